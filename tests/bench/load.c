@@ -22,12 +22,14 @@
 struct flight {
     uint64_t sent_ns;
     bool is_put;
+    const char *said; /* NULL: the verb */
 };
 
 struct connection {
     int fd;
     uint16_t port;
     unsigned first, count; /* requests in flight: a ring */
+    uint32_t turn, key;    /* of what it says next */
     struct flight flights[LOAD_DEPTH_MAX];
     struct list in_free; /* open loop */
     size_t size;         /* bytes of `input` */
@@ -89,7 +91,8 @@ static bool load_choose(struct load *load, const struct connection *connection, 
 
     if (load->is_finished)
         return false;
-    *key = load_random(load) % options->keys;
+    *key = options->has_own_key ? (uint32_t)(connection - load->connections)
+                                : load_random(load) % options->keys;
     while (options->owners && options->owners[*key] != port)
         *key = (*key + 1) % options->keys;
     *is_put = options->verb == LOAD_PUT;
@@ -123,6 +126,17 @@ static bool load_is_due(struct load *load, uint64_t now, uint64_t *due_ns)
     return true;
 }
 
+/* Writes the next of the requests that a connection says in turn. */
+static size_t load_say(struct load *load, struct connection *connection, struct flight *flight,
+                       uint32_t key, char *into)
+{
+    if (connection->turn == 0)
+        connection->key = key;
+    flight->said = load->options.says[connection->turn];
+    connection->turn = (connection->turn + 1) % load->options.say_count;
+    return load_commands(into, flight->said, connection->key, load_random(load));
+}
+
 /* Sends until `depth` requests are in flight, in one write. */
 static void load_send(struct load *load, struct connection *connection)
 {
@@ -136,8 +150,10 @@ static void load_send(struct load *load, struct connection *connection)
            load_choose(load, connection, &is_put, &key)) {
         unsigned at = (connection->first + connection->count++) % LOAD_DEPTH_MAX;
 
-        connection->flights[at] = (struct flight){due, is_put};
-        size += load_request(out + size, &load->options, connection->port, is_put, key);
+        connection->flights[at] = (struct flight){due, is_put, NULL};
+        size += load->options.say_count
+                    ? load_say(load, connection, &connection->flights[at], key, out + size)
+                    : load_request(out + size, &load->options, connection->port, is_put, key);
     }
     if (size && send(connection->fd, out, size, MSG_NOSIGNAL) != (ssize_t)size)
         load_die("send");
@@ -188,9 +204,11 @@ static void load_receive(struct load *load, struct connection *connection)
     connection->size += (size_t)got;
     while (connection->count && at < connection->size) {
         struct flight *flight = &connection->flights[connection->first];
+        const char *input = connection->input + at;
 
-        if (!load_reply_find(connection->input + at, connection->size - at,
-                             is_etcd && !flight->is_put, &reply))
+        if (flight->said ? !load_replies(input, connection->size - at, flight->said, &reply)
+                         : !load_reply_find(input, connection->size - at,
+                                            is_etcd && !flight->is_put, &reply))
             break;
         at += reply.size;
         load_count(load, flight, &reply);
@@ -344,6 +362,8 @@ static const char *const load_usage =
     "     [--depth 1] [--seconds 5 | --count N] [--warm-ms 1000] [--round 1] [--puts 50]\n"
     "     [--rate N [--within MS]]        N requests a second, good if answered within MS\n"
     "     [--owners FILE]                 a digit per key: the port that is asked for it\n"
+    "     [--say COMMANDS]... [--own-key] of Redis, in turn; each connection about a key of its "
+    "own\n"
     "     [--metrics]                     drive it, print one JSON line\n"
     "load --probe ... --port P            print the bytes of one request and of its reply\n"
     "load --free-ports N                  print N free ports\n";
@@ -374,7 +394,15 @@ static void load_option(struct load_options *options, int option, const char *te
 {
     int ports[LOAD_TARGETS_MAX];
     uint32_t number = text ? (uint32_t)strtoul(text, NULL, 10) : 0;
+    uint32_t *const numbers[128] = {
+        ['k'] = &options->keys,        ['c'] = &options->connections, ['t'] = &options->seconds,
+        ['n'] = &options->count,       ['w'] = &options->warm_ms,     ['R'] = &options->round,
+        ['u'] = &options->percent_put, ['a'] = &options->rate,        ['h'] = &options->within_ms};
 
+    if (numbers[option]) {
+        *numbers[option] = number;
+        return;
+    }
     switch (option) {
     case 'r':
         options->row = text;
@@ -385,38 +413,18 @@ static void load_option(struct load_options *options, int option, const char *te
     case 'v':
         options->verb = load_verb(text);
         break;
-    case 'k':
-        options->keys = number;
-        break;
     case 's':
         options->size = number < LOAD_VALUE_MAX ? number : LOAD_VALUE_MAX;
-        break;
-    case 'c':
-        options->connections = number;
         break;
     case 'd':
         options->depth = number < LOAD_DEPTH_MAX ? number : LOAD_DEPTH_MAX;
         break;
-    case 't':
-        options->seconds = number;
+    case 'S':
+        if (options->say_count < LOAD_SAYS_MAX)
+            options->says[options->say_count++] = text;
         break;
-    case 'n':
-        options->count = number;
-        break;
-    case 'w':
-        options->warm_ms = number;
-        break;
-    case 'R':
-        options->round = number;
-        break;
-    case 'u':
-        options->percent_put = number;
-        break;
-    case 'a':
-        options->rate = number;
-        break;
-    case 'h':
-        options->within_ms = number;
+    case 'K':
+        options->has_own_key = true;
         break;
     case 'e':
         options->protocol = LOAD_ETCD;
@@ -440,17 +448,15 @@ static void load_option(struct load_options *options, int option, const char *te
 
 int main(int argc, char **argv)
 {
-    static const struct option names[] = {{"row", 1, 0, 'r'},        {"query", 1, 0, 'q'},
-                                          {"verb", 1, 0, 'v'},       {"keys", 1, 0, 'k'},
-                                          {"size", 1, 0, 's'},       {"connections", 1, 0, 'c'},
-                                          {"depth", 1, 0, 'd'},      {"seconds", 1, 0, 't'},
-                                          {"count", 1, 0, 'n'},      {"warm-ms", 1, 0, 'w'},
-                                          {"round", 1, 0, 'R'},      {"puts", 1, 0, 'u'},
-                                          {"etcd", 0, 0, 'e'},       {"metrics", 0, 0, 'm'},
-                                          {"rate", 1, 0, 'a'},       {"within", 1, 0, 'h'},
-                                          {"pid", 1, 0, 'i'},        {"owners", 1, 0, 'o'},
-                                          {"port", 1, 0, 'p'},       {"probe", 0, 0, 'P'},
-                                          {"free-ports", 1, 0, 'F'}, {0}};
+    static const struct option names[] = {
+        {"row", 1, 0, 'r'},     {"query", 1, 0, 'q'},      {"verb", 1, 0, 'v'},
+        {"keys", 1, 0, 'k'},    {"size", 1, 0, 's'},       {"connections", 1, 0, 'c'},
+        {"depth", 1, 0, 'd'},   {"seconds", 1, 0, 't'},    {"count", 1, 0, 'n'},
+        {"warm-ms", 1, 0, 'w'}, {"round", 1, 0, 'R'},      {"puts", 1, 0, 'u'},
+        {"etcd", 0, 0, 'e'},    {"metrics", 0, 0, 'm'},    {"rate", 1, 0, 'a'},
+        {"within", 1, 0, 'h'},  {"pid", 1, 0, 'i'},        {"owners", 1, 0, 'o'},
+        {"port", 1, 0, 'p'},    {"probe", 0, 0, 'P'},      {"say", 1, 0, 'S'},
+        {"own-key", 0, 0, 'K'}, {"free-ports", 1, 0, 'F'}, {0}};
     static struct load load;
     const char *owners = NULL;
     bool is_probe = false;

@@ -14,6 +14,7 @@
 #define LOAD_VALUE_MAX 16384   /* bytes */
 #define LOAD_REQUEST_MAX 32768 /* bytes of one request: a value in base64, and a head */
 #define LOAD_INPUT_MAX 262144  /* bytes of replies of one connection not yet taken */
+#define LOAD_SAYS_MAX 4        /* requests that a connection makes in turn */
 #define LOAD_STATUS_MAX 600
 #define LOAD_BUCKETS (64 * 32) /* of the latency histogram: 32 per power of two, 3 % wide */
 
@@ -34,7 +35,10 @@ struct load_options {
     uint32_t rate;         /* requests a second, whatever comes back; 0: an answer makes the next */
     const uint8_t *owners; /* per key the number of the port that is asked for it; NULL: any is */
     uint32_t within_ms;    /* later answers do not count as good; 0: all do */
-    bool has_metrics;      /* the targets serve /metrics */
+    const char *says[LOAD_SAYS_MAX]; /* as load_redis.c tells, all about one key; none: `verb` */
+    unsigned say_count;
+    bool has_own_key; /* each connection keeps to one */
+    bool has_metrics; /* the targets serve /metrics */
 };
 
 /* One reply at the beginning of the input. */
@@ -66,6 +70,10 @@ size_t load_request(char *into, const struct load_options *options, uint16_t por
 /* load_reply_find looks for a whole reply at the beginning of `input`. False: more bytes are
  * needed. A reply of Redis' protocol has the status it would have in HTTP, any other status 0. */
 bool load_reply_find(const char *input, size_t size, bool is_etcd_get, struct load_reply *reply);
+/* load_commands writes a request of Redis' commands, load_replies is load_reply_find for what
+ * answers it; NULL: for one reply. */
+size_t load_commands(char *into, const char *request, uint32_t key, uint32_t lot);
+bool load_replies(const char *input, size_t size, const char *request, struct load_reply *reply);
 /* load_exchange sends one request to 127.0.0.1:port on a connection of its own and reads the reply
  * of at most `size` bytes into `into`; returns its size, 0 if there was none. */
 size_t load_exchange(uint16_t port, const char *request, size_t request_size, char *into,

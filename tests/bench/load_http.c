@@ -123,21 +123,6 @@ static const char *load_field(const char *head, size_t size, const char *name)
     return NULL;
 }
 
-/* "+OK", "$5 hello", "$-1" for nothing, "-ERR ...": what GET and SET are answered. */
-static bool load_reply_redis(const char *input, size_t size, struct load_reply *reply)
-{
-    const char *end = memmem(input, size, "\r\n", 2);
-
-    if (!end)
-        return false;
-    reply->is_miss = strncmp(input, "$-1", 3) == 0;
-    reply->status = reply->is_miss ? 404 : *input == '-' ? 500 : 200;
-    reply->size = (size_t)(end - input) + 2;
-    if (*input == '$' && !reply->is_miss)
-        reply->size += strtoul(input + 1, NULL, 10) + 2;
-    return reply->size <= size;
-}
-
 bool load_reply_find(const char *input, size_t size, bool is_etcd_get, struct load_reply *reply)
 {
     const char *end = memmem(input, size, "\r\n\r\n", 4), *field;
@@ -145,7 +130,7 @@ bool load_reply_find(const char *input, size_t size, bool is_etcd_get, struct lo
 
     memset(reply, 0, sizeof *reply);
     if (size && memchr("+-$", input[0], 3))
-        return load_reply_redis(input, size, reply);
+        return load_replies(input, size, NULL, reply);
     if (!end)
         return false;
     head = (size_t)(end - input) + 4;

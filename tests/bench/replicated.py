@@ -2,18 +2,20 @@
 """Commands of Redis whose writes are on a second machine when the client hears of them: three peers
 in memory beside a redis-server with one replica and `WAIT 1 0` behind each write.
 
-    tests/bench/replicated.py [BUILD]     a build directory with gossamerd
+    tests/bench/replicated.py [BUILD]     a build directory with gossamerd and bench/load
 
     ROUNDS=3 SECONDS=2    each round measures both sides in the order A B B A
     CONNECTIONS=50        one request in flight on each, in turn to all peers; to the one master
+    PARTS="GET growth"    these alone
 
-Prints a table: medians of the rounds, and the median of the ratio within each round. "per CPU-s" is
-what a second of the processor time of all servers of a side together does. Then what it costs the
-peers to add and take an element of 100,000, beside one of ten.
+Servers run on core 0, the load on core 1. Prints a table of what a second of the processor time of
+all servers of a side together does: medians of the rounds, and the median of the ratio within each
+round. Each client has a key of its own, then all draw theirs from 10,000. After that comes what it
+costs the peers to add and take an element of 100,000, beside one of ten.
 """
+import json
 import os
 import random
-import selectors
 import shutil
 import socket
 import statistics
@@ -23,18 +25,24 @@ import tempfile
 import time
 
 BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
-ROUNDS, SECONDS = int(os.environ.get("ROUNDS", "3")), float(os.environ.get("SECONDS", "2"))
-CONNECTIONS = int(os.environ.get("CONNECTIONS", "50"))
+ROUNDS, SECONDS = int(os.environ.get("ROUNDS", "3")), int(os.environ.get("SECONDS", "2"))
+CONNECTIONS = os.environ.get("CONNECTIONS", "50")
+KEYS = 10_000
 LIMITER = ("local n = redis.call('INCR', KEYS[1]) if n == 1 then "
            "redis.call('PEXPIRE', KEYS[1], ARGV[1]) end return n")
 ROWS: dict[str, list[list[str]]] = {  # commands that a client sends in turn
-    "GET": [["GET", "key:%d"]],
-    "SET": [["SET", "key:%d", "0123456789abcdef"]],
-    "INCR": [["INCR", "count:%d"]],
-    "LPUSH, BRPOP": [["LPUSH", "list:%d", "0123456789abcdef"], ["BRPOP", "list:%d", "0"]],
-    "ZADD": [["ZADD", "zset:%d", "1", "member:%d"]],
-    "rate limiter": [["EVAL", LIMITER, "1", "limit:%d", "60000"]],
+    "GET": [["GET", "key:%"]],
+    "SET": [["SET", "key:%", "0123456789abcdef"]],
+    "INCR": [["INCR", "count:%"]],
+    "LPUSH/BRPOP": [["LPUSH", "list:%", "0123456789abcdef"], ["BRPOP", "list:%", "0"]],
+    "ZADD": [["ZADD", "zset:%", "#", "member"]],
+    "limiter": [["EVAL", LIMITER, "1", "limit:%", "60000"]],
 }
+PARTS = os.environ.get("PARTS", "").split() or [*ROWS, "growth"]
+
+
+def pinned(core: int, *command: str) -> list[str]:
+    return ["taskset", "-c", str(core), *command] if (os.cpu_count() or 1) > 1 else list(command)
 
 
 def spell(*words: str) -> bytes:
@@ -58,12 +66,12 @@ def free_ports(count: int) -> list[int]:
 class Side:
     """Servers of one kind, and what they have cost."""
 
-    def __init__(self, work: str, commands: list[list[str]], ports: list[int], wait: bytes) -> None:
+    def __init__(self, work: str, commands: list[list[str]], ports: list[int], wait: str) -> None:
         self.ports, self.wait = ports, wait
         self.processes = []
         for number, command in enumerate(commands):
             with open(f"{work}/log.{ports[0]}.{number}", "wb") as log:
-                self.processes.append(subprocess.Popen(command, stdout=log, stderr=log))
+                self.processes.append(subprocess.Popen(pinned(0, *command), stdout=log, stderr=log))
 
     def ask(self, *words: str) -> bytes:
         with socket.create_connection(("127.0.0.1", self.ports[0]), 5) as sock:
@@ -95,39 +103,29 @@ class Side:
             process.wait(30)
 
 
-def load(side: Side, commands: list[list[str]], is_write: bool) -> float:
+def load(side: Side, commands: list[list[str]], *options: str) -> float:
     """Requests per second of processor time."""
-    texts = [[spell(*(word % number if "%" in word else word for word in command))
-              + (side.wait if is_write else b"") for command in commands]
-             for number in range(CONNECTIONS)]
-    ends = 2 if is_write and side.wait else 1  # replies to one request
-    selector, done = selectors.DefaultSelector(), 0
-    for number in range(CONNECTIONS):
-        sock = socket.create_connection(("127.0.0.1", side.ports[number % len(side.ports)]))
-        sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        selector.register(sock, selectors.EVENT_READ, [number, 0, b""])
-        sock.sendall(texts[number][0])
-    before, stop = side.cpu(), time.monotonic() + SECONDS
-    while time.monotonic() < stop:
-        for key, _ in selector.select(0.1):
-            state = key.data
-            assert isinstance(key.fileobj, socket.socket)
-            sock = key.fileobj
-            state[2] += sock.recv(65536)
-            if b"-ERR" in state[2] or b"-OVER" in state[2] or b"-NOQ" in state[2]:
-                sys.exit(f"{commands}: {state[2]!r}")
-            if state[2].count(b"\r\n") < ends or (ends == 2 and b"\r\n:" not in state[2]):
-                continue
-            if state[2].startswith(b"*") and state[2].count(b"\r\n") < 4 + ends:
-                continue
-            done += 1
-            state[1], state[2] = (state[1] + 1) % len(commands), b""
-            sock.sendall(texts[state[0]][state[1]])
-    cost = side.cpu() - before
-    for key in list(selector.get_map().values()):
-        assert isinstance(key.fileobj, socket.socket)
-        key.fileobj.close()
-    return done / cost
+    wait = side.wait if commands[0][0] != "GET" else ""
+    says = [word for command in commands for word in ("--say", "\t".join(command) + wait)]
+    row = json.loads(subprocess.run(
+        pinned(1, f"{BUILD}/bench/load", "--port", ",".join(map(str, side.ports)),
+               "--pid", ",".join(str(process.pid) for process in side.processes),
+               "--connections", CONNECTIONS, "--keys", str(KEYS), "--warm-ms", "500",
+               "--seconds", str(SECONDS), *says, *options),
+        check=True, capture_output=True).stdout)
+    if row["failed"]:
+        sys.exit(f"{commands}: {row['failed']} requests failed: {row['statuses']}")
+    return float(row["ops_per_cpu_s"])
+
+
+def compare(ours: Side, theirs: Side, commands: list[list[str]], *options: str) -> str:
+    rounds = []
+    for _ in range(ROUNDS):
+        costs = [load(side, commands, *options) for side in (ours, theirs, theirs, ours)]
+        rounds.append(((costs[0] + costs[3]) / 2, (costs[1] + costs[2]) / 2))
+    return (f"{statistics.median(a for a, _ in rounds):,.0f} | "
+            f"{statistics.median(b for _, b in rounds):,.0f} | "
+            f"{statistics.median(a / b for a, b in rounds):.2f}")
 
 
 def peers(work: str) -> Side:
@@ -139,7 +137,7 @@ def peers(work: str) -> Side:
                  "--set", f"resp.listen=127.0.0.1:{ports[6 + i]}", "--set", "resp.namespace=app",
                  "--set", f"node.host=peer-{i + 1}", "--set", f"mesh.secret_file={work}/key",
                  *(["--join", f"127.0.0.1:{ports[3]}"] if i else [])] for i in range(3)]
-    side = Side(work, commands, ports[6:], b"")
+    side = Side(work, commands, ports[6:], "")
     side.until(b"PONG", "PING")
     time.sleep(5)  # until all own their share
     subprocess.run([f"{BUILD}/gossamer", "--addr", f"http://127.0.0.1:{ports[0]}", "namespaces",
@@ -153,7 +151,7 @@ def redis(work: str) -> Side:
     common = ["--bind", "127.0.0.1", "--save", "", "--appendonly", "no", "--dir", work]
     side = Side(work, [["redis-server", "--port", str(ports[0]), *common],
                        ["redis-server", "--port", str(ports[1]), *common, "--replicaof",
-                        "127.0.0.1", str(ports[0])]], ports[:1], spell("WAIT", "1", "0"))
+                        "127.0.0.1", str(ports[0])]], ports[:1], "\nWAIT\t1\t0")
     side.until(b"state=online", "INFO", "replication")
     return side
 
@@ -206,17 +204,18 @@ def main() -> None:
     with tempfile.TemporaryDirectory() as work:
         ours, theirs = peers(work), redis(work)
         try:
-            print(f"{'per CPU-s':14} {'Gossamer':>10} {'redis':>10} {'ratio':>7}")
-            for name, commands in ROWS.items():
-                rounds = []
-                for _ in range(ROUNDS):
-                    costs = [load(side, commands, name != "GET")
-                             for side in (ours, theirs, theirs, ours)]
-                    rounds.append((costs[0] + costs[3], costs[1] + costs[2]))
-                print(f"{name:14} {statistics.median(a for a, _ in rounds) / 2:10,.0f} "
-                      f"{statistics.median(b for _, b in rounds) / 2:10,.0f} "
-                      f"{statistics.median(a / b for a, b in rounds):7.2f}", flush=True)
-            growth(ours)
+            for side in (ours, theirs):
+                load(side, [["SET", "key:%", "0123456789abcdef"]], "--count", str(20 * KEYS))
+            print("| command | a key each | redis | ratio | any keys | redis | ratio |\n"
+                  "|---|--:|--:|--:|--:|--:|--:|")
+            for name in ROWS:
+                if name in PARTS:
+                    own = [[word.replace(":%", ":own:%") for word in command]
+                           for command in ROWS[name]] if name != "GET" else ROWS[name]
+                    print(f"| {name} | {compare(ours, theirs, own, '--own-key')} | "
+                          f"{compare(ours, theirs, ROWS[name])} |", flush=True)
+            if "growth" in PARTS:
+                growth(ours)
         finally:
             ours.end()
             theirs.end()

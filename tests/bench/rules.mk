@@ -50,7 +50,7 @@ bench-redis: $(BUILD)/gossamerd $(BUILD)/bench/load ## GET and SET of Redis clie
 
 PROVIDES += bench-replicated
 .PHONY: bench-replicated
-bench-replicated: $(BUILD)/gossamerd $(BUILD)/gossamer ## commands of Redis at three peers beside a redis-server that waits for its replica
+bench-replicated: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/load ## commands of Redis at three peers beside a redis-server that waits for its replica
 	@.ci/deps redis-server
 	@tests/bench/replicated.py $(BUILD)
 

@@ -5,7 +5,7 @@
 
     ROUNDS=3 SECONDS=3    each round measures all sides forwards and backwards
     CONNECTIONS=64        one request in flight on each, in turn to all members
-    PARTS="get cas lock killed frozen"
+    PARTS="get cas lock hot killed frozen"
     OUTAGES=1             how often each member is killed, and how often frozen
     BENCH_DIR=run         where the data go: a real disk, so that syncing costs what it costs
 
@@ -32,7 +32,7 @@ BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
 ROUNDS = int(os.environ.get("ROUNDS", "3"))
 SECONDS = os.environ.get("SECONDS", "3")
 CONNECTIONS = os.environ.get("CONNECTIONS", "64")
-PARTS = os.environ.get("PARTS", "get cas lock killed frozen").split()
+PARTS = os.environ.get("PARTS", "get cas lock hot killed frozen").split()
 OUTAGES = int(os.environ.get("OUTAGES", "1"))
 
 SIDES = {"gossamer": "Gossamer", "etcd-grpc": "etcd, gRPC", "etcd-json": "etcd, JSON"}
@@ -166,12 +166,24 @@ def compare(servers: dict[str, Members], verb: str) -> None:
         rows = [row for pair in rounds for row in pair[side]]
         if not rows:
             continue
-        cells = [f"{statistics.median(row[field] for row in rows):,.{digits}f}"
+        cells = [f"{statistics.median(row.get(field, 0) for row in rows):,.{digits}f}"
                  for field, digits in (("ops_s", 0), ("ops_per_cpu_s", 0), ("p50_ms", 2),
                                        ("p99_ms", 2), ("failed", 0))]
         ratio = (f"{statistics.median(ratios):.2f}x | {wanted:.0f}x" if side == "gossamer"
                  else " | ")
         print(f"| {title} | {name} | {' | '.join(cells)} | {ratio} |", flush=True)
+
+
+def hot(servers: dict[str, Members]) -> None:
+    """One key is written by more and more clients, through all members."""
+    for side in ("gossamer", "etcd-grpc"):
+        for clients in ("1", "8", "64"):
+            row = json.loads(subprocess.check_output(
+                load(side, servers[side], "hot", "--seconds", SECONDS, "--connections", clients)))
+            print(f"{SIDES[side]}, one key, {clients} clients: {row['ops_s']:,.0f} writes a second,"
+                  f" {row['failed']} failed; the client that was worst off had"
+                  f" {row['least_share']:.0%} of an equal share and waited {row['worst_ms']:.0f} ms",
+                  flush=True)
 
 
 def outage(side: str, members: Members, number: int, how: signal.Signals) -> Row:
@@ -226,8 +238,10 @@ def main() -> None:
             compare(servers, verb)
         if verbs:
             print()
+        if "hot" in PARTS:
+            hot(servers)
         for part in PARTS:
-            if part not in VERBS:
+            if part in ("killed", "frozen"):
                 outages(servers, part)
         print(f"load of the machine: {os.getloadavg()[0]:.1f} over 1 min,"
               f" on {os.cpu_count()} cores")

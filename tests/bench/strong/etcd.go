@@ -53,6 +53,11 @@ func (e *etcdJSON) cas(key, version, value string) (string, error) {
 	return field(body, "revision"), err
 }
 
+func (e *etcdJSON) put(key, value string) error {
+	_, err := e.post("kv/put", `{"key":"`+encode(key)+`","value":"`+encode(value)+`"}`)
+	return err
+}
+
 func (e *etcdJSON) lock(name string) (func() error, error) {
 	if e.lease == "" {
 		body, err := e.post("lease/grant", `{"TTL":60}`)
@@ -106,6 +111,13 @@ func (e *etcdGRPC) cas(key, version, value string) (string, error) {
 		return "", fmt.Errorf("compare failed")
 	}
 	return fmt.Sprint(answer.Header.Revision), nil
+}
+
+func (e *etcdGRPC) put(key, value string) error {
+	ctx, cancel := context.WithTimeout(context.Background(), *patience)
+	defer cancel()
+	_, err := e.client.Put(ctx, key, value)
+	return err
 }
 
 func (e *etcdGRPC) lock(name string) (func() error, error) {

@@ -26,6 +26,14 @@ func (g *gossamer) cas(key, version, value string) (string, error) {
 	return answer.etag, err
 }
 
+func (g *gossamer) put(key, value string) error {
+	answer, err := g.request("PUT", "/v1/kv/"+*space+"/"+key, "", value)
+	if err == nil && answer.status/100 != 2 {
+		err = answer.unexpected()
+	}
+	return err
+}
+
 func (g *gossamer) lock(name string) (func() error, error) {
 	path := "/v1/locks/" + *space + "/locks/" + name // beside the values
 	answer, err := g.request("POST", path+"?ttl=60s", "", "")

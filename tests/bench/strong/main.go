@@ -1,11 +1,12 @@
 // strong asks a cluster for keys with one order, one request in flight on each connection, and
 // prints a line of JSON: requests a second, and for a second of the servers' processor time.
 //
-//	strong --target gossamer|etcd-json|etcd-grpc --ports P,P,P [--pids P,P,P] --verb get|cas|lock|gap
+//	strong --target gossamer|etcd-json|etcd-grpc --ports P,P,P [--pids P,P,P] --verb get|cas|lock|gap|hot
 //
 // Every connection has keys of its own, so that no compare-and-set meets another. One that fails or
 // gets no answer goes on with the next member. `gap` writes and tells the longest time in which
-// nothing was acknowledged, and that of the one connection that was worst off.
+// nothing was acknowledged, and that of the one connection that was worst off. `hot` has all
+// connections write one key, and tells the same.
 package main
 
 import (
@@ -24,6 +25,7 @@ import (
 type client interface {
 	get(key string) (version string, err error)
 	cas(key, version, value string) (next string, err error)
+	put(key, value string) error
 	close()
 }
 
@@ -38,7 +40,7 @@ var (
 	target      = flag.String("target", "gossamer", "gossamer, etcd-json or etcd-grpc")
 	ports       = flag.String("ports", "", "of all members, on 127.0.0.1")
 	pids        = flag.String("pids", "", "of all members")
-	verb        = flag.String("verb", "get", "get, cas, lock or gap")
+	verb        = flag.String("verb", "get", "get, cas, lock, gap or hot")
 	space       = flag.String("space", "strong", "gossamer: a namespace with conflict=strong")
 	connections = flag.Int("connections", 64, "")
 	keys        = flag.Int("keys", 100, "of each connection")
@@ -96,6 +98,8 @@ func (w *worker) ask() (err error) {
 			return err
 		}
 		return release()
+	case *verb == "hot":
+		return w.client.put("bench/hot", w.value)
 	case *verb == "get" && isKnown:
 		_, err = w.client.get(key)
 		return err
@@ -113,7 +117,7 @@ func (w *worker) ask() (err error) {
 
 // fill gives every key a value.
 func (w *worker) fill() {
-	for len(w.versions) < *keys && *verb != "lock" {
+	for len(w.versions) < *keys && *verb != "lock" && *verb != "hot" {
 		if err := w.ask(); err != nil {
 			fmt.Fprintln(os.Stderr, "strong:", err)
 			os.Exit(1)
@@ -212,10 +216,13 @@ func report(workers []*worker, used float64, begin, end time.Time) {
 	var latencies []time.Duration
 	var answered []time.Time
 	var why string
-	failed, worst := 0, time.Duration(0)
+	failed, worst, fewest := 0, time.Duration(0), len(workers[0].answered)
 	for _, w := range workers {
 		latencies, answered = append(latencies, w.latencies...), append(answered, w.answered...)
 		failed += w.failed
+		if len(w.answered) < fewest {
+			fewest = len(w.answered)
+		}
 		if w.why != nil {
 			why = w.why.Error()
 		}
@@ -234,7 +241,10 @@ func report(workers []*worker, used float64, begin, end time.Time) {
 		row["p50_ms"] = milliseconds(latencies[len(latencies)/2])
 		row["p99_ms"] = milliseconds(latencies[len(latencies)*99/100])
 	}
-	if *verb == "gap" {
+	if *verb == "hot" && count > 0 {
+		row["least_share"] = float64(fewest*len(workers)) / count
+	}
+	if *verb == "gap" || *verb == "hot" {
 		row["gap_ms"] = milliseconds(longest(answered, begin, end))
 		row["worst_ms"] = milliseconds(worst)
 	}
