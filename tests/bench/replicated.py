@@ -11,7 +11,7 @@ in memory beside a redis-server with one replica and `WAIT 1 0` behind each writ
 Servers run on core 0, the load on core 1. Prints a table of what a second of the processor time of
 all servers of a side together does: medians of the rounds, and the median of the ratio within each
 round. Each client has a key of its own, then all draw theirs from 10,000. After that comes what it
-costs the peers to add and take an element of 100,000, beside one of ten.
+costs the peers to add and take an element of 100,000, beside one of ten, on disk and in memory.
 """
 import json
 import os
@@ -23,6 +23,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from contextlib import closing
 
 BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
 ROUNDS, SECONDS = int(os.environ.get("ROUNDS", "3")), int(os.environ.get("SECONDS", "2"))
@@ -96,7 +97,7 @@ class Side:
                 ticks += sum(map(int, file.read().rsplit(")", 1)[1].split()[11:13]))
         return ticks / os.sysconf("SC_CLK_TCK")
 
-    def end(self) -> None:
+    def close(self) -> None:
         for process in self.processes:
             process.terminate()
         for process in self.processes:
@@ -128,11 +129,12 @@ def compare(ours: Side, theirs: Side, commands: list[list[str]], *options: str) 
             f"{statistics.median(a / b for a, b in rounds):.2f}")
 
 
-def peers(work: str) -> Side:
+def peers(work: str, store: str) -> Side:
     ports = free_ports(9)
+    work = tempfile.mkdtemp(dir=work)
     subprocess.run([f"{BUILD}/gossamerd", "keygen", f"{work}/key"], check=True, capture_output=True)
     commands = [[f"{BUILD}/gossamerd", "--name", f"peer-{i + 1}", "--data", f"{work}/peer-{i}",
-                 "--store", "memory", "--http", f"127.0.0.1:{ports[i]}",
+                 "--store", store, "--http", f"127.0.0.1:{ports[i]}",
                  "--mesh", f"127.0.0.1:{ports[3 + i]}", "--set", "mesh.profile=local",
                  "--set", f"resp.listen=127.0.0.1:{ports[6 + i]}", "--set", "resp.namespace=app",
                  "--set", f"node.host=peer-{i + 1}", "--set", f"mesh.secret_file={work}/key",
@@ -175,50 +177,55 @@ def fill(side: Side, size: int) -> None:
                 sys.exit(f"{command[:2]} is refused")
 
 
-def growth(side: Side) -> None:
-    sizes = (10, 100_000)
-    for size in sizes:
-        fill(side, size)
+def cost(side: Side, name: str, size: int) -> tuple[float, float]:
+    """Of one command, in us: processor time of all peers, and how long its client waits."""
+    with socket.create_connection(("127.0.0.1", side.ports[0]), 10) as sock:
+        before, begun, done = side.cpu(), time.monotonic(), 0
+        while time.monotonic() < begun + SECONDS:
+            for command in changes(name, size):
+                sock.sendall(spell(*command))
+                done += sock.recv(100)[:1] in (b":", b"$")
+        return (side.cpu() - before) * 1e6 / done, (time.monotonic() - begun) * 1e6 / done
+
+
+def growth(side: Side, store: str) -> None:
+    few, many = 10, 100_000
+    fill(side, few)
+    fill(side, many)
     for name in ("RPUSH, LPOP", "ZADD, ZREMRANGEBYRANK"):
-        rounds = []
-        for _ in range(ROUNDS):
-            costs = []
-            for size in sizes:
-                with socket.create_connection(("127.0.0.1", side.ports[0]), 10) as sock:
-                    before, stop, done = side.cpu(), time.monotonic() + SECONDS, 0
-                    while time.monotonic() < stop:
-                        for command in changes(name, size):
-                            sock.sendall(spell(*command))
-                            done += sock.recv(100)[:1] in (b":", b"$")
-                    costs.append((side.cpu() - before) / done)
-            rounds.append(costs)
-        few, many = (statistics.median(costs[i] for costs in rounds) * 1e6 for i in (0, 1))
-        print(f"{name}: {few:,.0f} us of processor time at 10 elements, {many:,.0f} at 100,000: "
-              f"{statistics.median(b / a for a, b in rounds):.2f} times", flush=True)
+        rounds = [(cost(side, name, few), cost(side, name, many)) for _ in range(ROUNDS)]
+        cells = [f"{statistics.median(a[i] for a, _ in rounds):,.0f} | "
+                 f"{statistics.median(b[i] for _, b in rounds):,.0f} | "
+                 f"{statistics.median(b[i] / a[i] for a, b in rounds):.2f}" for i in (0, 1)]
+        print(f"| {name} | {store} | {' | '.join(cells)} |", flush=True)
+
+
+def rates(ours: Side, theirs: Side) -> None:
+    for side in (ours, theirs):
+        load(side, [["SET", "key:%", "0123456789abcdef"]], "--count", str(20 * KEYS))
+    print("| command | a key each | redis | ratio | any keys | redis | ratio |\n"
+          "|---|--:|--:|--:|--:|--:|--:|")
+    for name, commands in ROWS.items():
+        if name in PARTS:
+            print(f"| {name} | {compare(ours, theirs, commands, '--own-key')} | "
+                  f"{compare(ours, theirs, commands)} |", flush=True)
 
 
 def main() -> None:
     if not shutil.which("redis-server"):
         print("bench-replicated: no redis-server")
         return
-    with tempfile.TemporaryDirectory() as work:
-        ours, theirs = peers(work), redis(work)
-        try:
-            for side in (ours, theirs):
-                load(side, [["SET", "key:%", "0123456789abcdef"]], "--count", str(20 * KEYS))
-            print("| command | a key each | redis | ratio | any keys | redis | ratio |\n"
-                  "|---|--:|--:|--:|--:|--:|--:|")
-            for name in ROWS:
-                if name in PARTS:
-                    own = [[word.replace(":%", ":own:%") for word in command]
-                           for command in ROWS[name]] if name != "GET" else ROWS[name]
-                    print(f"| {name} | {compare(ours, theirs, own, '--own-key')} | "
-                          f"{compare(ours, theirs, ROWS[name])} |", flush=True)
-            if "growth" in PARTS:
-                growth(ours)
-        finally:
-            ours.end()
-            theirs.end()
+    os.makedirs("run", exist_ok=True)
+    with tempfile.TemporaryDirectory(prefix="bench.", dir="run") as work:
+        if any(name in PARTS for name in ROWS):
+            with closing(peers(work, "memory")) as ours, closing(redis(work)) as theirs:
+                rates(ours, theirs)
+        if "growth" in PARTS:
+            print("\n| commands | store | processor us at 10 | at 100,000 | ratio |"
+                  " waiting us at 10 | at 100,000 | ratio |\n|---|---|--:|--:|--:|--:|--:|--:|")
+            for store in ("rocksdb", "memory"):
+                with closing(peers(work, store)) as ours:
+                    growth(ours, store)
 
 
 main()

@@ -182,8 +182,8 @@ def hot(servers: dict[str, Members]) -> None:
                 load(side, servers[side], "hot", "--seconds", SECONDS, "--connections", clients)))
             print(f"{SIDES[side]}, one key, {clients} clients: {row['ops_s']:,.0f} writes a second,"
                   f" {row['failed']} failed; the client that was worst off had"
-                  f" {row['least_share']:.0%} of an equal share and waited {row['worst_ms']:.0f} ms",
-                  flush=True)
+                  f" {row['least_share']:.0%} of an equal share"
+                  f" and waited {row['worst_ms']:.0f} ms", flush=True)
 
 
 def outage(side: str, members: Members, number: int, how: signal.Signals) -> Row:
