@@ -115,8 +115,10 @@ enum status crdt_object_encode(const struct crdt_object *object, struct writer *
 #define CRDT_PROMISE_ACTOR UINT64_C(0xFFFFFFFFFFFF) /* seen: the ballot that is promised */
 #define CRDT_BALLOT_VERSIONS 4096u                  /* in one ballot */
 #define CRDT_ONCE_MAX 32u
+#define CRDT_ONCE_KEEP_MS (2 * REQUEST_TIMEOUT_MAX_MS) /* then nobody repeats an operation */
 #define CRDT_FORGOT_MAX 8u
-#define CRDT_ANSWERS_MAX 48u /* bytes that are kept */
+#define CRDT_ANSWERS_SHORT 48u /* bytes that are kept as long as the name of their operation */
+#define CRDT_ANSWERS_MAX 2048u /* and that are while the row has room for them */
 
 /* An operation that is in the value: who repeats it gets its first answer. */
 struct crdt_once {
@@ -169,6 +171,9 @@ void crdt_order_release(struct crdt_object *object);
 const struct crdt_once *crdt_order_find(const struct crdt_order *order, const struct dot *id);
 uint64_t crdt_order_forgot(const struct crdt_order *order, uint64_t actor);
 void crdt_order_note(struct crdt_order *order, const struct crdt_once *once);
+/* crdt_order_over forgets the operations of an actor below a stamp, unless the latest of another
+ * actor would have to make room for that. */
+void crdt_order_over(struct crdt_order *order, uint64_t actor, uint64_t below);
 
 /* --- expiry (crdt_expire.c), docs/design/deletion.md#expiry. The writer sets a wall clock time in
  * ms once; every owner applies the same rule, so an expiry changes no dot, no fingerprint, no

@@ -214,6 +214,7 @@ struct op {
     struct dot
         once; /* names a change of a key with one order, by the peer that took it; stamp 0: none */
     bool is_again; /* and another owner may have made it */
+    uint64_t over; /* nobody asks any more for changes that its peer named below this stamp */
     /* Writes of a key with one order: the lock they are made under, as a hash of its name, and the
      * holder's token. Refused (PRECONDITION) where a later one of this lock was seen. stamp 0: none
      */

@@ -11,7 +11,7 @@
  *              written, a once begins: dot | revision u64 | flags)
  *   once       flags u8 (1 created, 2 counted, 4 answered; 5 bits: so many before it is another of
  *              the same actor, 0: none) [| actor u64] | stamp varint | revision varint
- *              [| number u64] [| size u8 | answers]
+ *              [| number u64] [| size varint | answers]
  *   dot        actor u64 | stamp u64
  *
  * Stamps and revisions of operations are differences to the operation before, those of the first to
@@ -39,7 +39,6 @@
 #define ONCE_NUMBER 2u
 #define ONCE_ANSWERS 4u
 #define ONCE_SAME 8u /* and above: how far before it is one of the same actor */
-#define ORDER_KEEP_MS (2 * REQUEST_TIMEOUT_MAX_MS)
 
 /* No actor is above these: their entries and values are the last. NULL: the row has no version. */
 static const struct crdt_value *order_value(const struct crdt_object *object)
@@ -161,7 +160,7 @@ static bool order_read_once(struct reader *in, bool is_short, struct crdt_order 
     once.is_created = flags & ONCE_CREATED;
     once.has_number = flags & ONCE_NUMBER;
     once.number = once.has_number ? (int64_t)read_u64(in) : 0;
-    once.answers = flags & ONCE_ANSWERS ? read_slice(in, read_u8(in)) : SLICE_NONE;
+    once.answers = flags & ONCE_ANSWERS ? read_slice(in, crdt_varint_read(in)) : SLICE_NONE;
     order->done[order->count++] = once;
     return true;
 }
@@ -339,11 +338,22 @@ void crdt_order_note(struct crdt_order *order, const struct crdt_once *once)
     uint64_t ms = crdt_stamp_ms(once->id.stamp);
 
     for (unsigned i = order->count; i-- > 0;)
-        if (crdt_stamp_ms(order->done[i].id.stamp) + ORDER_KEEP_MS < ms)
+        if (crdt_stamp_ms(order->done[i].id.stamp) + CRDT_ONCE_KEEP_MS < ms)
             order_forget(order, i);
     if (order->count == CRDT_ONCE_MAX)
         order_forget(order, 0);
     order->done[order->count++] = *once;
+}
+
+void crdt_order_over(struct crdt_order *order, uint64_t actor, uint64_t below)
+{
+    bool has_place = order->forgot_count < CRDT_FORGOT_MAX;
+
+    for (unsigned i = 0; i < order->forgot_count; i++)
+        has_place |= order->forgot[i].actor == actor;
+    for (unsigned i = order->count; has_place && i-- > 0;)
+        if (order->done[i].id.actor == actor && order->done[i].id.stamp < below)
+            order_forget(order, i);
 }
 
 /* --- what was written before */
@@ -407,7 +417,7 @@ static size_t order_size(const struct crdt_order *order)
     size_t size = ORDER_FIXED + CRDT_FORGOT_MAX * ORDER_DOT + order->count * ORDER_ONCE;
 
     for (unsigned i = 0; i < order->count; i++)
-        size += order->done[i].answers.size + (order->done[i].answers.size > 0);
+        size += order->done[i].answers.size + (order->done[i].answers.size > 0 ? 2u : 0u);
     return size;
 }
 
@@ -432,7 +442,7 @@ static void order_write_once(struct writer *meta, const struct crdt_order *order
         write_u64(meta, (uint64_t)once->number);
     if (once->answers.size > 0) {
         ensure(once->answers.size <= CRDT_ANSWERS_MAX);
-        write_u8(meta, (uint8_t)once->answers.size);
+        crdt_varint_write(meta, once->answers.size);
         write_slice(meta, once->answers);
     }
 }
@@ -447,6 +457,10 @@ void crdt_order_close(struct crdt_object *object, struct crdt_order *order, uint
     if (object->value_count == 0)
         *value = (struct crdt_value){.kind = CRDT_TOMBSTONE};
     ensure(object->value_count <= 1 && value->meta.size <= META_SIZE_MAX - fixed);
+    for (unsigned i = 0; i < order->count; i++)
+        if (order->done[i].answers.size > CRDT_ANSWERS_SHORT &&
+            order_size(order) + value->meta.size > META_SIZE_MAX)
+            order->done[i].answers = SLICE_NONE;
     while (order_size(order) + value->meta.size > META_SIZE_MAX)
         order_forget(order, 0);
     write_u64(&meta, order->revision);

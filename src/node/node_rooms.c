@@ -269,6 +269,7 @@ enum status node_new(struct node **made, const struct node_config *config,
     list_init(&node->facts);
     list_init(&node->group_queue);
     list_init(&node->packed);
+    list_init(&node->open_names);
     list_init(&node->watches->others);
     node->join_timer.kind = TIMER_JOIN;
     node->persist_timer.kind = TIMER_PERSIST;

@@ -125,6 +125,7 @@ struct task_idempotency {
 struct node_task {
     struct node_timer timer; /* deadline, or the end of a pause or of one try */
     struct list in_load;     /* waiting for the same cold row, or for a group */
+    struct list in_named;    /* a change with one order that this peer has named */
     enum node_task_kind kind;
     enum node_task_step step;
     uint64_t id;          /* request number of everything it sends; 0: a free place */

@@ -21,6 +21,7 @@ struct node_task *node_task_new(struct node *node, enum node_task_kind kind)
     task->timer.kind = TIMER_TASK;
     task->started = node->now;
     list_init(&task->in_load);
+    list_init(&task->in_named);
     return task;
 }
 
@@ -108,6 +109,7 @@ void node_task_end(struct node *node, struct node_task *task)
         task_leaves(node, task);
     heap_remove(&node->timers, &task->timer.in_timers);
     list_remove(&task->in_load);
+    list_remove(&task->in_named);
     node_task_free(task);
     pool_give(&node->tasks, task);
 }

@@ -44,6 +44,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .fence = op->fence.stamp,
                .once_by = op->once.actor,
                .once = op->once.stamp,
+               .over = op->over,
                .again = op->once.stamp && (op->is_again || task->coord.is_sent ||
                                            task->away.tries > task->away.declines),
                .trace = op->trace}};

@@ -3,6 +3,7 @@
  * in strong/node_strong.c. */
 #include "node_request_impl.h"
 #include "redis.h"
+#include "txn.h"
 
 /* Tells whether a change is one that owners can agree on: of one value, by a majority. */
 static bool order_admits(const struct op *op)
@@ -11,6 +12,17 @@ static bool order_admits(const struct op *op)
            op->consistency != CONSISTENCY_ONE &&
            (op->kind != OP_UPDATE || (op->type != CRDT_SET && op->type != CRDT_MAP &&
                                       op->type != CRDT_END && op->ttl_ms == 0));
+}
+
+/* Below which stamp rows need not remember changes of ours: those have been answered. A change with
+ * an Idempotency-Key may be asked for again all the same, through any peer. */
+static uint64_t order_over(struct node *node, const struct node_task *task)
+{
+    if (task->op.idempotency.size > 0)
+        node->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
+    if (node->now < node->names_kept || txn_is_record(task->op.ns)) /* that keeps other names */
+        return 0;
+    return list_entry(node->open_names.next, struct node_task, in_named)->op.once.stamp;
 }
 
 void node_order_name(struct node *node, struct node_task *task, uint64_t above)
@@ -22,6 +34,9 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
     above = above > node->named ? above : node->named; /* and then we know by how much */
     node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
     task->op.once = (struct dot){node->actor, node->named};
+    list_remove(&task->in_named);
+    list_push_back(&node->open_names, &task->in_named);
+    task->op.over = order_over(node, task);
 }
 
 bool node_order_is_late(const struct node *node, const struct node_task *task)

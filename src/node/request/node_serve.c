@@ -53,6 +53,7 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
                     .balance = asked->balance,
                     .client = asked->client,
                     .once = {asked->once_by, asked->once},
+                    .over = asked->over,
                     .fence = {asked->fence_of, asked->fence},
                     .is_again = asked->again,
                     .trace = asked->trace};

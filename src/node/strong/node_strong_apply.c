@@ -224,6 +224,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         return apply_bury(task, order);
     if (node_op_is_edit(&task->op))
         once.answers = node_strong_answers(task);
+    crdt_order_over(order, task->op.once.actor, task->op.over);
     once.id = task->op.once;
     once.is_created = task->coord.is_created;
     once.has_number = task->op.kind == OP_UPDATE && task->op.type == CRDT_COUNTER &&
@@ -333,8 +334,9 @@ static void apply_close(struct node *node, struct node_task *round, struct crdt_
 {
     struct crdt_object *object = &node->object_b, *before = &node->object_a;
     struct blob *old = round->object;
+    SCRATCH uint8_t meta[META_SIZE_MAX];
 
-    crdt_order_close(object, order, ++round->round.version, effects_alloc(node->fx, META_SIZE_MAX));
+    crdt_order_close(object, order, ++round->round.version, meta);
     round->object = node_strong_blob(object);
     ensure(round->object);
     if (crdt_object_decode(blob_slice(round->object), object) != STATUS_OK)

@@ -55,10 +55,12 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
 
 struct slice node_strong_answers(const struct node_task *task)
 {
+    /* What a command has taken out of a value is nowhere else. */
+    size_t most = task->op.type == TYPE_EDIT ? CRDT_ANSWERS_MAX : CRDT_ANSWERS_SHORT;
     SCRATCH struct crdt_object shown;
 
     if (crdt_object_decode(blob_slice(task->object), &shown) != STATUS_OK ||
-        shown.values[0].body.size > CRDT_ANSWERS_MAX)
+        shown.values[0].body.size > most)
         return SLICE_NONE;
     return shown.values[0].body;
 }

@@ -232,6 +232,51 @@ TEST(test_a_key_begins_with_what_was_written_before)
     assert_int_equal(crdt_order_forgot(&order, 9), 101);
 }
 
+TEST(test_operations_that_are_over_are_forgotten)
+{
+    struct crdt_order order = {0};
+
+    for (uint64_t i = 1; i <= 6; i++)
+        crdt_order_note(&order, &(struct crdt_once){.id = {7 + i % 2, BALLOT(i)}});
+    crdt_order_over(&order, 7, BALLOT(6));
+    assert_int_equal(order.count, 4);
+    assert_non_null(crdt_order_find(&order, &(struct dot){7, BALLOT(6)}));
+    assert_int_equal(crdt_order_forgot(&order, 7), BALLOT(4));
+    assert_int_equal(crdt_order_forgot(&order, 8), 0);
+}
+
+/* Or what is known of another actor would count for all. */
+TEST(test_nobody_makes_room_for_what_is_over)
+{
+    struct crdt_order order = {0};
+
+    for (uint64_t actor = 1; actor <= CRDT_FORGOT_MAX + 1; actor++) {
+        crdt_order_note(&order, &(struct crdt_once){.id = {actor, BALLOT(1)}});
+        crdt_order_over(&order, actor, BALLOT(2));
+    }
+    assert_int_equal(order.count, 1);
+    assert_int_equal(order.forgotten, 0);
+}
+
+TEST(test_long_answers_make_room_for_names)
+{
+    static uint8_t room[META_SIZE_MAX], answer[CRDT_ANSWERS_MAX / 2];
+    struct crdt_object object;
+    struct crdt_order order = {0};
+
+    for (uint64_t i = 0; i < CRDT_ONCE_MAX; i++)
+        crdt_order_note(&order,
+                        &(struct crdt_once){.id = {7, BALLOT(i)},
+                                            .answers = slice_of(answer, i == 0 ? CRDT_ANSWERS_SHORT
+                                                                               : sizeof(answer))});
+    row(&object, &order, "x", BALLOT(40), room);
+    crdt_order_open(&object, &order);
+    assert_int_equal(order.count, CRDT_ONCE_MAX);
+    assert_int_equal(order.done[0].answers.size, CRDT_ANSWERS_SHORT);
+    for (unsigned i = 1; i < CRDT_ONCE_MAX; i++)
+        assert_int_equal(order.done[i].answers.size, i < CRDT_ONCE_MAX - 2 ? 0 : sizeof(answer));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -244,6 +289,9 @@ int main(void)
         cmocka_unit_test(test_names_of_the_first_rows_are_read),
         cmocka_unit_test(test_what_was_forgotten_is_known_by_actor),
         cmocka_unit_test(test_a_key_begins_with_what_was_written_before),
+        cmocka_unit_test(test_operations_that_are_over_are_forgotten),
+        cmocka_unit_test(test_nobody_makes_room_for_what_is_over),
+        cmocka_unit_test(test_long_answers_make_room_for_names),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

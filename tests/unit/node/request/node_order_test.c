@@ -1,6 +1,6 @@
 /* node_order_test.c: a namespace becomes strong while clients write to it. Whatever is acknowledged
  * is kept: peers hear of the change one after the other, and owners in the middle of a write. */
-#include "net.h"
+#include "strong/strong_net.h"
 
 #define KEYS 6u /* through each peer one; the last one is counted through all */
 
@@ -63,10 +63,48 @@ TEST(test_what_is_written_while_a_namespace_becomes_strong_is_kept)
     assert_in_range(made, 4, 8); /* one that is not empty any more does not */
 }
 
+static unsigned names_in_row(struct net *net)
+{
+    struct crdt_order order;
+
+    net_run(net, 50);
+    crdt_order_open(strong_row(net, 0), &order);
+    return order.count;
+}
+
+/* They are in every write of the row. */
+TEST(test_names_of_answered_changes_are_not_kept)
+{
+    struct net *net = strong_net(3);
+
+    for (unsigned i = 0; i < 30; i++)
+        assert_int_equal(strong_do(net, i % 3, OP_PUT, "x")->status, STATUS_OK);
+    assert_int_equal(names_in_row(net), 3);
+    net_delete(net);
+}
+
+/* Who has not heard the answer may ask again, and gets it from the row. */
+TEST(test_names_of_open_changes_are_kept)
+{
+    struct net *net = strong_net(3);
+    struct op op = strong_op(OP_PUT, "x");
+
+    for (unsigned i = 0; i < 5; i++)
+        (void)net_ask(net, 1, &op);
+    assert_int_equal(names_in_row(net), 5);
+    op.idempotency = slice_text("again");
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_int_equal(strong_do(net, 1, OP_PUT, "y")->status, STATUS_OK);
+    assert_int_equal(names_in_row(net), 7);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_what_is_written_while_a_namespace_becomes_strong_is_kept),
+        cmocka_unit_test(test_names_of_answered_changes_are_not_kept),
+        cmocka_unit_test(test_names_of_open_changes_are_kept),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -66,18 +66,20 @@ TEST(test_who_repeats_gets_the_first_answer)
 /* The answer was too long to be kept, and went with who gave it. Nothing is added twice. */
 TEST(test_a_lost_answer_is_unknown)
 {
-    static const char text[] = "0123456789012345678901234567890123456789012345678901";
+    static char text[CRDT_ANSWERS_MAX + 1];
     struct net *net = strong_net(3);
     struct op op;
 
+    memset(text, 't', sizeof(text) - 1);
     (void)strong_do(net, 0, OP_PUT, text);
     op = edit_op("get", "");
     op.once = (struct dot){77, 3000};
-    (void)answer_of(net_do(net, 0, &op)); /* a read leaves no name behind */
-    (void)answer_of(net_do(net, 1, &op));
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK); /* a read leaves no name behind */
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     op = edit_op("getset", "x");
     op.once = (struct dot){77, 3000};
-    assert_int_equal(answer_of(net_do(net, 0, &op)).text.size, sizeof(text) - 1 + 7);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_memory_equal(net->reply.bodies[0] + 5, "$2048\r\nttt", 10);
     assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
     assert_string_equal(strong_do(net, 2, OP_GET, NULL)->bodies[0], "x");
     net_delete(net);
@@ -102,6 +104,23 @@ TEST(test_where_it_is_refused)
     net_delete(net);
 }
 
+/* A job was gone when the owner that had taken it out of its list stood still. */
+TEST(test_who_repeats_a_pop_gets_its_element)
+{
+    static char job[200];
+    struct net *net = strong_net(3);
+    struct op op;
+
+    memset(job, 'j', sizeof(job) - 1);
+    op = edit_op("rpush", job);
+    assert_int_equal(number_of(net_do(net, 0, &op)), 1);
+    op = edit_op("lpop", "");
+    op.once = (struct dot){77, 3000};
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(answer_of(net_do(net, i, &op)).text.size, sizeof(job) - 1 + 8);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -109,6 +128,7 @@ int main(void)
         cmocka_unit_test(test_who_repeats_gets_the_first_answer),
         cmocka_unit_test(test_a_lost_answer_is_unknown),
         cmocka_unit_test(test_where_it_is_refused),
+        cmocka_unit_test(test_who_repeats_a_pop_gets_its_element),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

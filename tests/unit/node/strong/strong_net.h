@@ -40,8 +40,8 @@ NET_MAYBE const struct net_reply *strong_do(struct net *net, unsigned peer, enum
     return net_do(net, peer, &op);
 }
 
-/* The version a peer has of the key. */
-NET_MAYBE uint64_t strong_version(struct net *net, unsigned peer)
+/* The row a peer has of the key; it is good until that changes. */
+NET_MAYBE struct crdt_object *strong_row(struct net *net, unsigned peer)
 {
     static struct crdt_object object;
     struct node *node = net->peers[peer].node;
@@ -50,12 +50,18 @@ NET_MAYBE uint64_t strong_version(struct net *net, unsigned peer)
     struct slice row, key = node_row_key(node, slice_text(LOCKS), slice_text("k"), room);
     struct store_pin pin = {0};
 
+    crdt_object_clear(&object);
     if (ports.get(ports.context, STORE_OBJ, key, &pin) != STATUS_OK)
-        return 0;
+        return &object;
     assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
     assert_int_equal(crdt_object_decode(row, &object), STATUS_OK);
     ports.release(ports.context, &pin);
-    return crdt_order_version(&object);
+    return &object;
+}
+
+NET_MAYBE uint64_t strong_version(struct net *net, unsigned peer)
+{
+    return crdt_order_version(strong_row(net, peer));
 }
 
 /* Finds who runs a round; -1: nobody. */
