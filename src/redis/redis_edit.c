@@ -105,8 +105,10 @@ static void edit_call(struct edit_work *work, const struct edit_step *step)
 
 static void edit_script(struct edit_work *work, const struct edit_step *step)
 {
-    struct redis_value before = work->value;
+    struct redis_value before;
 
+    redis_shut(&work->call);
+    before = work->value;
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
     work->answer = (struct edit_answer){.kind = ANSWER_ELSE};
@@ -224,5 +226,6 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     buffer_close(&work.reply);
     if (work.status != STATUS_OK)
         return work.status;
+    redis_shut(&work.call);
     return work.value.is_changed ? edit_write(object, dot, &work.value) : STATUS_NOT_MODIFIED;
 }

@@ -149,7 +149,7 @@ static void key_pexpiretime(struct redis_call *call)
 
 void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
 {
-    struct slice body = value->body;
+    struct slice body = redis_body(call, value);
     uint8_t *room;
 
     if (value->type == REDIS_NONE) {
@@ -179,6 +179,7 @@ static void key_drafted(struct redis_call *call)
 {
     const struct redis_value *value = call->value;
 
+    redis_shut(call);
     if (value->body.size > REDIS_DRAFT_MAX ||
         (value->type != REDIS_STRING && redis_is_paged(value->body)))
         reply_error(call, "ERR the value is too large for a draft");

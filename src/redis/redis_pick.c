@@ -1,9 +1,17 @@
 /* redis_pick.c: some entries of a collection: those that a pattern fits, or by lot. */
 #include "glob.h"
+#include "hash.h"
 #include "redis_room.h"
 
+#define PIECE_LEAST 32768u    /* bytes of entries that one call looks at, if there are so many */
+#define PIECE_MOST (1u << 20) /* and whatever its COUNT is */
+#define CURSOR_BOX_BITS 16u   /* with the hash 53: some clients hold cursors in doubles */
+#define CURSOR_HASH_BITS 37u
+#define CURSOR_FAR                                                                                 \
+    (8u << 20) /* bytes around its box in which the entry of a cursor is looked for */
+
 /* By the rules of strtoul: nothing is 0. */
-static bool pick_cursor(struct slice text)
+static bool pick_cursor(struct slice text, uint64_t *cursor)
 {
     size_t at = text.size > 0 && (text.data[0] == '-' || text.data[0] == '+');
     uint64_t number = 0;
@@ -15,14 +23,13 @@ static bool pick_cursor(struct slice text)
             __builtin_mul_overflow(number, 10, &number) ||
             __builtin_add_overflow(number, text.data[at] - '0', &number))
             return false;
+    *cursor = number;
     return true;
 }
 
 /* Reads MATCH and COUNT; false: an error is replied. */
-static bool pick_options(struct redis_call *call, struct slice *match)
+static bool pick_options(struct redis_call *call, struct slice *match, int64_t *count)
 {
-    int64_t number;
-
     for (uint32_t i = 3; i < call->count; i += 2) {
         bool is_match = redis_word(call->args[i], "match");
 
@@ -34,9 +41,9 @@ static bool pick_options(struct redis_call *call, struct slice *match)
             *match = call->args[i + 1];
             continue;
         }
-        if (!redis_arg_integer(call, i + 1, &number))
+        if (!redis_arg_integer(call, i + 1, count))
             return false;
-        if (number < 1) {
+        if (*count < 1) {
             reply_error(call, REPLY_SYNTAX);
             return false;
         }
@@ -44,29 +51,81 @@ static bool pick_options(struct redis_call *call, struct slice *match)
     return true;
 }
 
-/* HSCAN, SSCAN and ZSCAN answer with all that there is, and so with nothing twice and nothing left
- * out, whatever changes between two calls: a value has a bound, and COUNT is a hint. */
+/* A cursor names the entry that comes next, by a hash of its key, and the box that had it. So no
+ * peer has to remember one, and nothing is left out, whatever changes between two calls. Where that
+ * very entry is gone the walk begins again: clients of Redis expect to meet entries twice. */
+static uint64_t pick_cursor_of(uint32_t box, struct slice key)
+{
+    return (hash_xxh64(0, key.data, key.size) >> (64 - CURSOR_HASH_BITS) | 1) << CURSOR_BOX_BITS |
+           (box & ((1u << CURSOR_BOX_BITS) - 1));
+}
+
+static bool pick_is_in(const struct redis_seq *seq, uint32_t box, uint64_t cursor,
+                       struct redis_at *at)
+{
+    if (!redis_seq_has(seq, &seq->boxes[box]))
+        return false;
+    for (*at = (struct redis_at){.box = box};
+         at->index < seq->boxes[box].count && redis_seq_read(seq, at); redis_seq_next(seq, at))
+        if (pick_cursor_of((uint32_t)cursor, at->key) == cursor)
+            return true;
+    return false;
+}
+
+static struct redis_at pick_resume(const struct redis_seq *seq, uint64_t cursor)
+{
+    const struct redis_pages *pages = seq->call->edit->pages;
+    uint32_t was = cursor & ((1u << CURSOR_BOX_BITS) - 1);
+    size_t size = 0;
+    struct redis_at at;
+
+    was = was < seq->box_count ? was : seq->box_count - 1;
+    for (uint32_t i = 0; cursor > 0 && i < 2 * seq->box_count && size < CURSOR_FAR; i++) {
+        uint32_t box = i % 2 ? was + i / 2 + 1 : was - i / 2;
+
+        if (box >= seq->box_count)
+            continue;
+        if (pick_is_in(seq, box, cursor, &at))
+            return at;
+        if (pages && pages->is_missing && (i & (i + 1)) == 0)
+            break; /* twice as far when they are here */
+        size += seq->boxes[box].size;
+    }
+    return (struct redis_at){0};
+}
+
 void redis_scan(struct redis_call *call, enum redis_type type,
                 void (*tell)(struct redis_call *call, struct slice item))
 {
     struct slice match = slice_text("*");
-    struct redis_at at = {0};
+    struct redis_at from, at;
     struct redis_parts parts;
     const struct redis_seq *seq = &parts.seqs[0];
-    uint64_t count = 0;
+    uint64_t cursor, count = 0, size = 0;
+    int64_t wanted = 10, looks = 0;
+    uint8_t room[REDIS_NUMBER_ROOM];
+    uint32_t end;
 
-    if (!pick_cursor(call->args[2])) {
+    if (!pick_cursor(call->args[2], &cursor)) {
         reply_error(call, "ERR invalid cursor");
         return;
     }
-    if (!redis_open(call, type, &parts) || (seq->count > 0 && !pick_options(call, &match)))
+    if (!redis_open(call, type, &parts) || (seq->count > 0 && !pick_options(call, &match, &wanted)))
         return;
-    for (; redis_seq_read(seq, &at); redis_seq_next(seq, &at))
+    from = pick_resume(seq, cursor);
+    for (end = from.box;
+         end < seq->box_count && size < PIECE_MOST && (size < PIECE_LEAST || looks < wanted);
+         end++) {
+        size += seq->boxes[end].size;
+        looks += seq->boxes[end].count;
+    }
+    for (at = from; redis_seq_read(seq, &at) && at.box < end; redis_seq_next(seq, &at))
         count += glob_matches(match, at.key);
     reply_list(call, 2);
-    reply_bulk(call, slice_text("0"));
+    reply_bulk(call,
+               redis_digits(end < seq->box_count ? (int64_t)pick_cursor_of(end, at.key) : 0, room));
     reply_list(call, tell ? 2 * count : count);
-    for (at = (struct redis_at){0}; redis_seq_read(seq, &at); redis_seq_next(seq, &at)) {
+    for (at = from; redis_seq_read(seq, &at) && at.box < end; redis_seq_next(seq, &at)) {
         if (!glob_matches(match, at.key))
             continue;
         reply_bulk(call, at.key);

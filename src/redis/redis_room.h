@@ -16,14 +16,6 @@ enum redis_type {
     REDIS_TYPES = 7,
 };
 
-struct redis_value {
-    enum redis_type type;
-    struct slice body, meta; /* of a collection with its first byte */
-    uint64_t expires;        /* wall ms, 0: never */
-    uint64_t revision;
-    bool is_changed;
-};
-
 /* A command at work. Its function reads the arguments, changes the value and writes one reply. */
 struct redis_call {
     const struct redis_edit *edit;
@@ -98,19 +90,20 @@ struct redis_box {
     struct redis_page *page; /* which has just these bytes, behind `from`; NULL: none */
     uint32_t from;
     uint32_t size, count;
-    uint32_t room; /* 0: the bytes are another's, and are copied before a change */
+    uint32_t room;                /* 0: the bytes are another's, and are copied before a change */
+    uint32_t start_room, *starts; /* where each entry begins; NULL: nobody has looked */
 };
 struct redis_seq {
     const struct redis_call *call;
     struct redis_box *boxes;
     uint32_t box_count, box_room;
-    uint64_t count; /* entries */
+    uint32_t partings; /* of boxes in pages, since it was opened */
+    uint64_t count;    /* entries */
 };
 /* A place between entries; the one behind it is `key` and `item` after redis_seq_read. */
 struct redis_at {
     uint32_t box, index, offset;
     struct slice key, item;
-    uint32_t marked, *marks; /* redis_seq_back's */
 };
 /* redis_seq_open begins with encoded entries, SLICE_NONE: with none; `shelf` has their pages, NULL:
  * they have none. redis_seq_size and redis_seq_write encode them. */
@@ -154,12 +147,25 @@ struct redis_parts {
     uint32_t count; /* sequences */
     struct redis_seq seqs[REDIS_SEQS_MAX];
 };
-/* redis_open takes the value apart; false: WRONGTYPE is replied. redis_close makes it the value
- * again; without entries in its first sequence it is deleted, unless it is a stream. */
+struct redis_value {
+    enum redis_type type;
+    struct slice body, meta; /* of a collection with its first byte; empty while it is only parts */
+    struct redis_parts parts; /* as the last command has left it; count 0: nobody took it apart */
+    uint64_t expires;         /* wall ms, 0: never */
+    uint64_t revision;
+    bool is_changed;
+};
 /* redis_is_sound tells whether bytes from outside are a value of a type. */
 bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct slice body);
+/* redis_open takes the value apart; false: WRONGTYPE is replied. Who changes the parts has to call
+ * redis_close, which makes them the value; without entries in its first sequence it is deleted,
+ * unless it is a stream. */
 bool redis_open(struct redis_call *call, enum redis_type type, struct redis_parts *parts);
 void redis_close(struct redis_call *call, struct redis_parts *parts);
+/* redis_body returns the bytes of a value. redis_shut has the value be nothing but those, so that a
+ * copy of it stays as it is. */
+struct slice redis_body(const struct redis_call *call, const struct redis_value *value);
+void redis_shut(struct redis_call *call);
 /* redis_page has the boxes of a large value lie in pages. */
 void redis_page(struct redis_call *call);
 
@@ -173,7 +179,7 @@ uint32_t redis_pages_count(struct redis_parts *parts);
 size_t redis_pages_size(uint32_t count);
 void redis_pages_write(const struct redis_parts *parts, struct writer *out);
 /* redis_pages_make makes pages of boxes, if enough lie in the value. False: it does not. */
-bool redis_pages_make(struct redis_call *call, struct redis_parts *parts);
+bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts);
 
 /* --- redis_key.c */
 /* redis_tell_dump replies a value as DUMP does, redis_dumped takes its bytes out of what DUMP gave;

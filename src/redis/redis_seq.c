@@ -7,15 +7,18 @@
  * the entries of a map the keys rise; those of a list have none, and are found by counting. A box
  * is never empty, and two neighbours that are small become one.
  *
- * Of a large sequence most boxes lie in pages beside the value (redis_page.c): the highest bit of
- * `entries` is set, and in their place is where (page u32 | from u32). Boxes grow with their
- * number, so a change writes about as much of the list of boxes as it writes of boxes.
+ * Of a large sequence most entries lie in pages beside the value (redis_page.c): the highest bit of
+ * `entries` is set, and in the place of the box is where (page u32 | from u32). A change leaves
+ * them there. It parts the box, and what is new goes between the parts:
+ *
+ *   [a b c d e f]   insert x, remove e    [a b] x [c d] [f]      [ ]: in the page
  */
 #include "redis_room.h"
 
 #define BOX_FULL 4096u      /* bytes; more than that are cut in two */
 #define BOX_FULL_MAX 65536u /* the same of very many boxes */
 #define BOX_GROWS 5u        /* for each box there is */
+#define PARTINGS_MAX 64u    /* of boxes in pages; for more changes at once they are copied */
 #define BOX_PAGED 0x80000000u
 #define ENTRY_LEAST 2u
 #define HEAD_SIZE 4u
@@ -80,6 +83,27 @@ bool redis_seq_has(const struct redis_seq *seq, struct redis_box *box)
     data = redis_page_data(seq->call, box->page);
     box->data = data ? data + box->from : NULL;
     return data != NULL;
+}
+
+/* Entries can only be read forwards. So a box that is looked into is read once, and where they
+ * begin is kept, and goes along with changes. NULL: its page is missing. */
+static const uint32_t *seq_starts(const struct redis_seq *seq, struct redis_box *box)
+{
+    const uint8_t *at, *end;
+    struct slice key, item;
+
+    if (box->starts || !redis_seq_has(seq, box))
+        return box->starts;
+    box->start_room = box->count + box->count / 2 + 4;
+    box->starts = redis_room(seq->call, box->start_room * sizeof *box->starts);
+    at = box->data;
+    end = at + box->size;
+    for (uint32_t i = 0; i < box->count; i++) {
+        box->starts[i] = (uint32_t)(at - box->data);
+        at = entry_read(at, end, &key, &item);
+        at = at ? at : end;
+    }
+    return box->starts;
 }
 
 /* --- as bytes */
@@ -207,7 +231,6 @@ static bool seq_pass(const struct redis_seq *seq, struct redis_at *at)
         return false;
     at->offset = (uint32_t)(at->item.data + at->item.size - seq->boxes[at->box].data);
     at->index++;
-    at->marked = 0;
     return true;
 }
 
@@ -216,31 +239,27 @@ void redis_seq_next(const struct redis_seq *seq, struct redis_at *at)
     (void)seq_pass(seq, at);
 }
 
-/* Entries can only be read forwards: a box that is entered from behind is read once, and where its
- * entries begin is kept for the next steps. */
+/* The place before an entry of a box, or behind its last one. */
+static struct redis_at seq_place_at(const struct redis_seq *seq, uint32_t number, uint32_t index)
+{
+    struct redis_box *box = &seq->boxes[number];
+    struct redis_at at = {.box = number, .index = index, .offset = index ? box->size : 0};
+
+    if (index > 0 && index < box->count && seq_starts(seq, box))
+        at.offset = box->starts[index];
+    return at;
+}
+
 bool redis_seq_back(const struct redis_seq *seq, struct redis_at *at)
 {
-    struct redis_at from;
-
     if (at->index == 0) {
         do
             if (at->box == 0)
                 return false;
         while (!redis_seq_has(seq, &seq->boxes[--at->box]));
         at->index = seq->boxes[at->box].count;
-        at->marked = 0;
     }
-    if (at->marked != at->box + 1) {
-        at->marks = redis_room(seq->call, at->index * sizeof *at->marks);
-        at->marked = at->box + 1;
-        from = (struct redis_at){.box = at->box};
-        for (uint32_t i = 0; i < at->index; i++) {
-            at->marks[i] = from.offset;
-            if (!seq_pass(seq, &from))
-                return false;
-        }
-    }
-    at->offset = at->marks[--at->index];
+    *at = seq_place_at(seq, at->box, at->index - 1);
     return redis_seq_read(seq, at);
 }
 
@@ -250,9 +269,7 @@ struct redis_at redis_seq_nth(const struct redis_seq *seq, uint64_t rank)
 
     while (at.box < seq->box_count && rank >= seq->boxes[at.box].count)
         rank -= seq->boxes[at.box++].count;
-    while (at.index < rank && seq_pass(seq, &at))
-        continue;
-    return at;
+    return at.box < seq->box_count ? seq_place_at(seq, at.box, (uint32_t)rank) : at;
 }
 
 uint64_t redis_seq_rank(const struct redis_seq *seq, const struct redis_at *at)
@@ -264,30 +281,44 @@ uint64_t redis_seq_rank(const struct redis_seq *seq, const struct redis_at *at)
     return rank;
 }
 
+/* Compares the key of the entry at an offset with another. */
+static int seq_compare(const struct redis_box *box, uint32_t offset, struct slice other)
+{
+    struct slice key, item;
+
+    return entry_read(box->data + offset, box->data + box->size, &key, &item)
+               ? slice_compare(key, other)
+               : 1;
+}
+
 bool redis_seq_find(const struct redis_seq *seq, struct slice key, struct redis_at *at)
 {
-    uint32_t low = 0, high = seq->box_count;
-    int order;
+    uint32_t low = 1, high = seq->box_count, number;
+    const uint32_t *starts;
 
+    *at = (struct redis_at){0};
     while (low < high) { /* the last box whose first key is not larger */
+        at->box = (low + high) / 2;
+        if (!redis_seq_has(seq, &seq->boxes[at->box]))
+            return false; /* where to look on stands in it */
+        if (seq_compare(&seq->boxes[at->box], 0, key) <= 0)
+            low = at->box + 1;
+        else
+            high = at->box;
+    }
+    at->box = number = low - 1;
+    if (seq->box_count == 0 || !(starts = seq_starts(seq, &seq->boxes[number])))
+        return false;
+    for (low = 0, high = seq->boxes[number].count; low < high;) {
         uint32_t middle = (low + high) / 2;
 
-        *at = (struct redis_at){.box = middle};
-        if (!redis_seq_has(seq, &seq->boxes[middle]))
-            return false; /* where to look on stands in it */
-        if (redis_seq_read(seq, at) && slice_compare(at->key, key) <= 0)
+        if (seq_compare(&seq->boxes[number], starts[middle], key) < 0)
             low = middle + 1;
         else
             high = middle;
     }
-    *at = (struct redis_at){.box = low > 0 ? low - 1 : 0};
-    while (redis_seq_read(seq, at)) {
-        order = slice_compare(at->key, key);
-        if (order >= 0)
-            return order == 0;
-        redis_seq_next(seq, at);
-    }
-    return false;
+    *at = seq_place_at(seq, number, low);
+    return redis_seq_read(seq, at) && slice_equal(at->key, key);
 }
 
 /* --- changes */
@@ -334,14 +365,57 @@ static uint8_t *seq_own(struct redis_seq *seq, struct redis_box *box, size_t mor
     return (uint8_t *)(uintptr_t)box->data;
 }
 
+/* Makes two boxes of one, at a place inside of it. Their bytes stay where they are. */
+static void seq_part(struct redis_seq *seq, const struct redis_at *at)
+{
+    struct redis_box *box = &seq->boxes[at->box];
+    struct redis_box rest = {.data = box->data + at->offset,
+                             .page = box->page,
+                             .from = box->from + at->offset,
+                             .size = box->size - at->offset,
+                             .count = box->count - at->index};
+
+    box->size = at->offset;
+    box->count = at->index;
+    box->room = box->room < at->offset ? box->room : at->offset;
+    seq_add_box(seq, at->box + 1, rest);
+}
+
+/* Makes a place in a page one between two boxes. False: its box is to be copied instead. */
+static bool seq_open_at(struct redis_seq *seq, struct redis_at *at)
+{
+    struct redis_box *box = &seq->boxes[at->box];
+
+    if (!box->page)
+        return false;
+    if (at->index > 0 && at->index < box->count) {
+        if (seq->partings == PARTINGS_MAX || !redis_seq_has(seq, box))
+            return false;
+        seq->partings++;
+        seq_part(seq, at);
+    }
+    *at = (struct redis_at){.box = at->box + (at->index > 0)};
+    return true;
+}
+
+/* Makes a place between two boxes one in a box of the value. */
+static void seq_step_in(struct redis_seq *seq, struct redis_at *at)
+{
+    const struct redis_box *before = at->box > 0 ? &seq->boxes[at->box - 1] : NULL;
+
+    if (before && !before->page)
+        *at = (struct redis_at){.box = at->box - 1, .index = before->count, .offset = before->size};
+    else if (at->box == seq->box_count || seq->boxes[at->box].page)
+        seq_add_box(seq, at->box, (struct redis_box){0});
+}
+
 /* Makes one box of two that are small, near the place of a change. */
 static void seq_join(struct redis_seq *seq, struct redis_at *at)
 {
     for (uint32_t i = at->box > 2 ? at->box - 2 : 0; i <= at->box + 1 && i + 1 < seq->box_count;) {
         struct redis_box *box = &seq->boxes[i], *next = box + 1;
 
-        if (box->size + next->size > seq_full(seq) / 2 || !redis_seq_has(seq, box) ||
-            !redis_seq_has(seq, next)) {
+        if (box->size + next->size > seq_full(seq) / 2 || box->page || next->page) {
             i++;
             continue;
         }
@@ -349,13 +423,11 @@ static void seq_join(struct redis_seq *seq, struct redis_at *at)
             at->index += box->count;
             at->offset += box->size;
         }
-        if (at->box > i) {
-            at->box--;
-            at->marked = 0;
-        }
+        at->box -= at->box > i;
         memcpy(seq_own(seq, box, next->size) + box->size, next->data, next->size);
         box->size += next->size;
         box->count += next->count;
+        box->starts = NULL;
         seq_drop_boxes(seq, i + 1, 1);
     }
 }
@@ -363,7 +435,7 @@ static void seq_join(struct redis_seq *seq, struct redis_at *at)
 /* Cuts a box that has grown too large, in the middle, or beside the end that it grows at. */
 static void seq_cut(struct redis_seq *seq, struct redis_at *at)
 {
-    struct redis_box *box = &seq->boxes[at->box], rest;
+    struct redis_box *box = &seq->boxes[at->box];
     struct redis_at cut = {.box = at->box};
     uint32_t goal = at->index == box->count - 1 ? box->size : at->index == 0 ? 0 : box->size / 2;
 
@@ -371,16 +443,10 @@ static void seq_cut(struct redis_seq *seq, struct redis_at *at)
         return;
     while (seq_pass(seq, &cut) && cut.offset < goal && cut.index < box->count - 1)
         continue;
-    rest = (struct redis_box){.data = box->data + cut.offset,
-                              .size = box->size - cut.offset,
-                              .count = box->count - cut.index};
-    box->size = cut.offset;
-    box->count = cut.index;
-    box->room = box->room < cut.offset ? box->room : cut.offset;
+    seq_part(seq, &cut);
     if (at->index >= cut.index)
         *at = (struct redis_at){
             .box = at->box + 1, .index = at->index - cut.index, .offset = at->offset - cut.offset};
-    seq_add_box(seq, cut.box + 1, rest);
     seq_join(seq, at);
 }
 
@@ -393,14 +459,8 @@ void redis_seq_insert(struct redis_seq *seq, struct redis_at *at, struct slice k
 
     head_size += entry_put_size(head + head_size, item.size);
     size = head_size + key.size + item.size;
-    if (at->box == seq->box_count && at->box > 0) { /* behind the last entry */
-        at->box--;
-        at->index = seq->boxes[at->box].count;
-        at->marked = 0;
-        at->offset = seq->boxes[at->box].size;
-    }
-    if (seq->box_count == 0)
-        seq_add_box(seq, 0, (struct redis_box){0});
+    if (at->box == seq->box_count || seq_open_at(seq, at))
+        seq_step_in(seq, at);
     box = &seq->boxes[at->box];
     if (!redis_seq_has(seq, box))
         return;
@@ -412,10 +472,15 @@ void redis_seq_insert(struct redis_seq *seq, struct redis_at *at, struct slice k
         memcpy(data + head_size, key.data, key.size);
     if (item.size > 0)
         memcpy(data + head_size + key.size, item.data, item.size);
+    if (box->count == box->start_room)
+        box->starts = NULL;
+    for (uint32_t i = box->count; box->starts && i > at->index; i--)
+        box->starts[i] = box->starts[i - 1] + (uint32_t)size;
+    if (box->starts)
+        box->starts[at->index] = at->offset;
     box->size += (uint32_t)size;
     box->count++;
     seq->count++;
-    at->marked = 0;
     seq_cut(seq, at);
 }
 
@@ -430,9 +495,9 @@ static uint32_t seq_take(struct redis_seq *seq, const struct redis_at *at, uint6
         continue;
     taken = end.index - at->index;
     size = end.offset - at->offset;
-    box->page = NULL;
-    if (at->offset == 0) { /* the rest is where it was */
+    if (at->offset == 0) { /* the rest is where it was, also in a page */
         box->data += size;
+        box->from += size;
         box->room -= box->room > size ? size : box->room;
     } else if (end.offset < box->size) {
         uint8_t *data = seq_own(seq, box, 0);
@@ -441,6 +506,8 @@ static uint32_t seq_take(struct redis_seq *seq, const struct redis_at *at, uint6
     }
     box->size -= size;
     box->count -= taken;
+    for (uint32_t i = at->index; box->starts && i < box->count; i++)
+        box->starts[i] = box->starts[i + taken] - size;
     seq->count -= taken;
     return taken;
 }
@@ -450,6 +517,8 @@ void redis_seq_remove_many(struct redis_seq *seq, struct redis_at *at, uint64_t 
     while (count > 0 && redis_seq_read(seq, at)) {
         uint32_t boxes = 0;
 
+        if (count < seq->boxes[at->box].count - at->index)
+            (void)seq_open_at(seq, at);
         for (; at->index == 0 && at->box + boxes < seq->box_count; boxes++) {
             const struct redis_box *box = &seq->boxes[at->box + boxes];
 

@@ -3,7 +3,10 @@
  *   type u8 | sequences x (size u32 | sequence) | its pages, if it is large (redis_page.c)
  *
  * a set, a hash and a list have one; a sorted set has two, by member and by score
- * (redis_zset.c), a stream four (redis_stream.h). */
+ * (redis_zset.c), a stream four (redis_stream.h).
+ *
+ * It is taken apart for the first command that looks into it, and put together behind the last: a
+ * step costs what it changes, however many there are. */
 #include "ensure.h"
 #include "redis_zset.h"
 
@@ -22,6 +25,7 @@ void redis_put(struct redis_call *call, enum redis_type type, struct slice body)
     }
     value->type = type;
     value->body = body;
+    value->parts.count = 0;
     value->is_changed = true;
 }
 
@@ -32,6 +36,7 @@ void redis_drop(struct redis_call *call)
     value->is_changed |= value->type != REDIS_NONE;
     value->type = REDIS_NONE;
     value->body = value->meta = SLICE_NONE;
+    value->parts.count = 0;
     value->expires = 0;
 }
 
@@ -101,12 +106,21 @@ bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct 
 
 bool redis_open(struct redis_call *call, enum redis_type type, struct redis_parts *parts)
 {
+    struct redis_value *value = call->value;
+
     if (!redis_is(call, type))
         return false;
-    if (value_read(call, type, call->value->body, parts))
-        return true;
-    reply_error(call, "ERR the value is damaged");
-    return false;
+    if (value->parts.count > 0) {
+        *parts = value->parts;
+    } else if (!value_read(call, type, value->body, parts)) {
+        reply_error(call, "ERR the value is damaged");
+        return false;
+    } else if (value->type != REDIS_NONE) {
+        value->parts = *parts;
+    }
+    for (uint32_t i = 0; i < parts->count; i++)
+        parts->seqs[i].call = call;
+    return true;
 }
 
 static struct slice value_write(const struct redis_call *call, struct redis_parts *parts)
@@ -128,10 +142,28 @@ static struct slice value_write(const struct redis_call *call, struct redis_part
 
 void redis_close(struct redis_call *call, struct redis_parts *parts)
 {
-    if (parts->seqs[0].count == 0 && parts->type != REDIS_STREAM)
+    if (parts->seqs[0].count == 0 && parts->type != REDIS_STREAM) {
         redis_drop(call);
-    else
-        redis_put(call, parts->type, value_write(call, parts));
+        return;
+    }
+    redis_put(call, parts->type, SLICE_NONE);
+    call->value->parts = *parts;
+}
+
+struct slice redis_body(const struct redis_call *call, const struct redis_value *value)
+{
+    struct redis_parts parts;
+
+    if (value->body.size > 0 || value->parts.count == 0)
+        return value->body;
+    parts = value->parts;
+    return value_write(call, &parts);
+}
+
+void redis_shut(struct redis_call *call)
+{
+    call->value->body = redis_body(call, call->value);
+    call->value->parts.count = 0;
 }
 
 /* --- pages */
@@ -139,13 +171,13 @@ void redis_close(struct redis_call *call, struct redis_parts *parts)
 void redis_page(struct redis_call *call)
 {
     const struct redis_pages *pages = call->edit->pages;
-    const struct redis_value *value = call->value;
+    struct redis_value *value = call->value;
     struct redis_parts parts;
 
     if (pages && value->is_changed && VALUE_SEQS[value->type] > 0 &&
-        value->body.size > pages->inside_max &&
-        value_read(call, value->type, value->body, &parts) && redis_pages_make(call, &parts))
-        redis_put(call, value->type, value_write(call, &parts));
+        (value->body.size == 0 || value->body.size > pages->inside_max) &&
+        redis_open(call, value->type, &parts) && redis_pages_make(call, &parts))
+        redis_close(call, &parts);
 }
 
 void redis_pages_of(struct slice body, void (*tell)(void *context, const uint8_t *name),

@@ -27,8 +27,8 @@ RESP_RENDER(resp_any)
     return RESP_DONE;
 }
 
-/* --- MEMORY USAGE key [SAMPLES count]: a listing tells how large values are, and the first key
- * that begins like this one is itself */
+/* --- MEMORY USAGE key [SAMPLES count]: the owner of a key with one order tells it. Of others a
+ * listing does, in which the first key that begins like this one is itself */
 
 RESP_BUILD(resp_memory_build)
 {
@@ -42,6 +42,8 @@ RESP_BUILD(resp_memory_build)
         return RESP_FAULT;
     if (samples < 0)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
+    if (resp_is_ordered(call))
+        return resp_edit(call);
     if (!resp_key_name(call, call->args[2], &call->op->prefix))
         return RESP_FAULT;
     call->op->kind = OP_LIST;
@@ -55,6 +57,8 @@ RESP_RENDER(resp_memory)
 
     if (!result)
         return resp_memory_tell(call);
+    if (resp_is_ordered(call))
+        return resp_edited(call, result);
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     resp_args(call);

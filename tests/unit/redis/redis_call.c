@@ -15,6 +15,7 @@ static unsigned room_count;
 static uint64_t turn, seed;
 static bool is_resp3;
 static char reply[REPLY_MAX];
+static struct buffer steps = {.max = VALUE_SIZE_MAX};
 
 /* Every piece of every value is a page here, and half of them are at hand only when they were asked
  * for once. */
@@ -24,7 +25,7 @@ static struct {
     bool is_far;
 } pages[PAGES_MAX];
 static uint64_t page_count;
-size_t call_written;
+size_t call_written, call_roomed;
 uint32_t call_fetched, call_looked;
 
 static bool page_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
@@ -63,13 +64,14 @@ void call_pages(uint32_t inside_max)
     beside.inside_max = inside_max;
     for (uint64_t i = 0; i < page_count; i++)
         pages[i].is_far = i % 2;
-    call_written = call_fetched = call_looked = 0;
+    call_written = call_roomed = call_fetched = call_looked = 0;
 }
 
 static void *call_room(void *context, size_t size)
 {
     (void)context;
     assert_in_range(room_count, 0, ROOMS_MAX - 1);
+    call_roomed += size;
     rooms[room_count] = malloc(size + 1);
     assert_non_null(rooms[room_count]);
     return rooms[room_count++];
@@ -115,40 +117,35 @@ static void call_keep(void)
 static void call_read(const struct buffer *answers)
 {
     struct reader in = reader_over(slice_of(answers->data, answers->size));
-    struct edit_answer answer = edit_take_answer(&in);
     size_t size = 0;
 
-    assert_true(reader_is_done(&in));
-    assert_int_equal(answer.kind, ANSWER_TEXT);
-    assert_in_range(answer.text.size, 3, REPLY_MAX);
-    for (size_t i = 0; i + 2 < answer.text.size; i++) {
-        bool is_end = memcmp(answer.text.data + i, "\r\n", 2) == 0;
+    while (reader_left(&in) > 0) {
+        struct edit_answer answer = edit_take_answer(&in);
 
-        reply[size++] = is_end ? ' ' : (char)answer.text.data[i];
-        i += is_end;
+        assert_int_equal(answer.kind, ANSWER_TEXT);
+        assert_in_range(answer.text.size, 3, REPLY_MAX - size);
+        for (size_t i = 0; i < answer.text.size; i++) {
+            bool is_end = i + 1 < answer.text.size && memcmp(answer.text.data + i, "\r\n", 2) == 0;
+
+            reply[size++] = is_end ? ' ' : (char)answer.text.data[i];
+            i += is_end;
+        }
     }
-    reply[size] = 0;
+    assert_true(reader_is_done(&in) && size > 0);
+    reply[size - 1] = 0;
 }
 
-const char *call_bytes(const struct slice *args, uint32_t count)
+const char *call_exec(void)
 {
     struct dot dot = {CRDT_SHOWN_ACTOR, 10 + ++turn};
-    struct redis_edit edit = {
-        .pages = &beside, .wall_ms = CALL_NOW, .seed = seed, .room = call_room};
-    struct writer command, steps;
+    struct redis_edit edit = {.steps = slice_of(steps.data, steps.size),
+                              .pages = &beside,
+                              .wall_ms = CALL_NOW,
+                              .seed = seed,
+                              .room = call_room};
     struct buffer answers;
-    size_t size = 0;
     enum status status;
 
-    for (uint32_t i = 0; i < count; i++)
-        size += REDIS_ARG_SIZE + args[i].size;
-    command = writer_over(call_room(NULL, size), size);
-    redis_call_put(&command, args, count);
-    steps = writer_over(call_room(NULL, size + EDIT_STEP_SIZE), size + EDIT_STEP_SIZE);
-    edit_put(&steps, &(struct edit_step){.kind = EDIT_CALL,
-                                         .flags = is_resp3 ? EDIT_RESP3 : 0,
-                                         .text = writer_done(&command)});
-    edit.steps = writer_done(&steps);
     assert_true(redis_steps_are_sound(edit.steps));
     buffer_init(&answers, REPLY_MAX);
     while ((status = redis_edit(&object, &dot, &edit, &answers)) == STATUS_COLD)
@@ -161,12 +158,19 @@ const char *call_bytes(const struct slice *args, uint32_t count)
     }
     call_read(&answers);
     buffer_close(&answers);
+    buffer_clear(&steps, 0);
     while (room_count > 0)
         free(rooms[--room_count]);
     return reply;
 }
 
-const char *call(const char *line)
+const char *call_bytes(const struct slice *args, uint32_t count)
+{
+    assert_true(redis_step_put(&steps, EDIT_CALL, is_resp3, args, count));
+    return call_exec();
+}
+
+void call_queue(const char *line)
 {
     struct slice words[WORDS_MAX];
     uint32_t count = 0;
@@ -179,7 +183,13 @@ const char *call(const char *line)
             size == 2 && memcmp(line, "''", 2) == 0 ? SLICE_NONE : slice_of(line, size);
         line += size + (line[size] == ' ');
     }
-    return call_bytes(words, count);
+    assert_true(redis_step_put(&steps, EDIT_CALL, is_resp3, words, count));
+}
+
+const char *call(const char *line)
+{
+    call_queue(line);
+    return call_exec();
 }
 
 struct slice call_row(void)

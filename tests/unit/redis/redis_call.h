@@ -15,6 +15,7 @@ void call_protocol(int version);
  * Half of them have to be asked for first. */
 void call_pages(uint32_t inside_max);
 extern size_t call_written;   /* bytes of pages since then */
+extern size_t call_roomed;    /* bytes of room that commands have asked for */
 extern uint32_t call_fetched; /* pages that had to be asked for */
 extern uint32_t call_looked;  /* times that somebody asked for one */
 /* call makes a command, words with a space between them ('' is an empty one), and returns its reply
@@ -22,6 +23,9 @@ extern uint32_t call_looked;  /* times that somebody asked for one */
 const char *call(const char *line);
 /* call_bytes does so with arguments that may be any bytes. */
 const char *call_bytes(const struct slice *args, uint32_t count);
+/* call_queue keeps a command, and call_exec makes all of them as one: their replies in a row. */
+void call_queue(const char *line);
+const char *call_exec(void);
 
 /* call_value is what the key holds by now, of a collection; call_row without its pages. */
 struct slice call_value(void);

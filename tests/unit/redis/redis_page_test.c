@@ -143,6 +143,18 @@ TEST(test_restored_bytes_name_none)
     SAYS("LRANGE k 0 -1", "*3 $1 a $1 b $1 c");
 }
 
+/* What is taken from the end of a box leaves the rest where it lies. */
+TEST(test_a_pop_writes_no_page)
+{
+    size_t before;
+
+    fill("RPUSH", 100000);
+    before = call_row().size;
+    assert_in_range(cost("LPOP", NULL, 1000), 1, before);
+    assert_int_equal(call_written, 0);
+    SAYS("LRANGE k 0 1", "*2 $4 1000 $8 m0001000");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -153,6 +165,7 @@ int main(void)
         cmocka_unit_test(test_many_are_removed),
         cmocka_unit_test(test_pages_are_in_use),
         cmocka_unit_test(test_restored_bytes_name_none),
+        cmocka_unit_test(test_a_pop_writes_no_page),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

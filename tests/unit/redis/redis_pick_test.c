@@ -1,0 +1,99 @@
+/* redis_pick_test.c: walks through large collections, while those change. Small ones, and members
+ * by lot, are in redis_hash_test.c and redis_set_test.c. */
+#include "redis_call.h"
+
+#define MEMBERS 30000u
+
+static uint8_t met[MEMBERS];
+
+static void member(const char *command, unsigned number, const char *more)
+{
+    char line[64];
+
+    (void)snprintf(line, sizeof line, "%s k member:%05u%s", command, number, more);
+    call_queue(line);
+}
+
+/* Walks to the end and returns how many calls that took. `between` hears of the last member met. */
+static unsigned walk(void (*between)(unsigned first, unsigned last))
+{
+    unsigned long long cursor = 0;
+    unsigned calls = 0;
+    char line[64];
+
+    call_new();
+    for (unsigned i = 0; i < MEMBERS; i++)
+        member("SADD", i, "");
+    (void)call_exec();
+    memset(met, 0, sizeof met);
+    do {
+        unsigned first = MEMBERS, last = 0;
+        const char *at;
+
+        (void)snprintf(line, sizeof line, "SSCAN k %llu MATCH member:????? COUNT 10", cursor);
+        at = call(line);
+        cursor = strtoull(strchr(at + 3, ' '), NULL, 10);
+        assert_in_range(cursor, 0, 1ull << 53);
+        while ((at = strchr(at + 1, ':'))) {
+            met[last = (unsigned)strtoul(at + 1, NULL, 10)]++;
+            first = first < last ? first : last;
+        }
+        if (between && cursor > 0)
+            between(first, last);
+        assert_in_range(++calls, 1, 40);
+    } while (cursor > 0);
+    return calls;
+}
+
+static void remove_met(unsigned first, unsigned last)
+{
+    for (unsigned i = first; i <= last; i++)
+        member("SREM", i, "");
+    (void)call_exec();
+}
+
+static void add_before(unsigned first, unsigned last)
+{
+    for (unsigned i = first; i <= last; i++)
+        member("SADD", i, "-and-more");
+    (void)call_exec();
+}
+
+TEST(test_each_member_is_met_once_in_pieces)
+{
+    void (*const changes[])(unsigned, unsigned) = {NULL, remove_met, add_before};
+
+    for (unsigned k = 0; k < 3; k++) {
+        assert_in_range(walk(changes[k]), 5, 20);
+        for (unsigned i = 0; i < MEMBERS; i++)
+            assert_int_equal(met[i], 1);
+    }
+}
+
+static unsigned removed;
+
+static void remove_next(unsigned first, unsigned last)
+{
+    if (removed > 0 || first < MEMBERS / 2)
+        return;
+    removed = last + 1;
+    remove_met(removed, removed);
+}
+
+TEST(test_nothing_is_left_out_when_the_next_member_goes)
+{
+    (void)walk(remove_next);
+    assert_int_not_equal(removed, 0);
+    for (unsigned i = 0; i < MEMBERS; i++)
+        assert_int_equal(met[i] > 0, i != removed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_each_member_is_met_once_in_pieces),
+        cmocka_unit_test(test_nothing_is_left_out_when_the_next_member_goes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
