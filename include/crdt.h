@@ -160,8 +160,13 @@ bool crdt_order_is_closed(const struct crdt_object *object);
 bool crdt_order_is_before(const struct crdt_object *object);
 void crdt_order_adopt(struct crdt_object *object, struct crdt_order *order, uint64_t version,
                       uint8_t *room);
-/* crdt_order_is_locked tells whether a transaction has the key of a row. */
+/* crdt_order_is_locked tells whether a transaction has the key of a row; crdt_order_locked returns
+ * the stamp of its name, 0: none has. */
 bool crdt_order_is_locked(const struct crdt_object *object);
+uint64_t crdt_order_locked(const struct crdt_object *object);
+/* crdt_order_revision returns what clients see of the version of such a row; 0: it never had a
+ * value. */
+uint64_t crdt_order_revision(const struct crdt_object *object);
 /* crdt_order_release makes an ordinary object of a row, for a namespace that has no order any more:
  * the value is of one more writer, and may have siblings. */
 void crdt_order_release(struct crdt_object *object);

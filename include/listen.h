@@ -24,6 +24,9 @@ enum listen_kind {
 #define NOTIFY_HASH 32u
 #define NOTIFY_EXPIRED 64u
 #define NOTIFY_OTHER 128u
+#define NOTIFY_LIST 256u
+#define NOTIFY_ZSET 512u
+#define NOTIFY_STREAM 1024u
 
 /* What somebody said, for a client that listens. */
 struct result_heard {

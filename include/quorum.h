@@ -69,8 +69,10 @@ struct quorum_list_request {
     uint8_t copies_min; /* peers that list a key so that it needs no other's word; see quorum_list.c
                            0: peers may leave nothing out */
     uint64_t wall_ms;   /* what has expired by now is not listed */
-    bool is_lww;        /* of concurrent values only the newest counts */
-    bool is_packed;     /* DONE gives the rows as `object` as well */
+    /* It ends with CONFLICT where a transaction has a key whose name is between these stamps. */
+    uint64_t taken_from, taken_to;
+    bool is_lww;    /* of concurrent values only the newest counts */
+    bool is_packed; /* DONE gives the rows as `object` as well */
 };
 
 enum quorum_output_kind {

@@ -109,6 +109,8 @@ uint64_t crdt_object_gone(const struct crdt_object *object)
 {
     uint64_t gone = 1;
 
+    if (crdt_order_is_locked(object)) /* it may have a value by now: listings have to meet it */
+        return UINT64_MAX;
     for (unsigned i = 0; i < object->value_count; i++) {
         const struct crdt_value *value = &object->values[i];
         uint64_t expires = expire_is_value(value) ? crdt_value_expires(object, value) : gone;

@@ -283,6 +283,26 @@ bool crdt_order_is_locked(const struct crdt_object *object)
            (value->meta.data[ORDER_FLAGS_AT] & ORDER_LOCKED);
 }
 
+uint64_t crdt_order_locked(const struct crdt_object *object)
+{
+    CRDT_SCRATCH struct crdt_order order;
+
+    if (!crdt_order_is_locked(object))
+        return 0;
+    (void)order_show(order_value(object), &order);
+    return order.lock.stamp;
+}
+
+uint64_t crdt_order_revision(const struct crdt_object *object)
+{
+    const struct crdt_value *value = order_value(object);
+    uint64_t revision = !value                  ? 0
+                        : value->meta.size >= 8 ? bytes_load_u64(value->meta.data)
+                                                : value->stamp;
+
+    return revision > 1 ? revision : 0;
+}
+
 /* --- operations that are in the value */
 
 const struct crdt_once *crdt_order_find(const struct crdt_order *order, const struct dot *id)

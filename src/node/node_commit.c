@@ -97,7 +97,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
     }
     if (status == STATUS_OK && (done->is_split || done->was_split))
         node_conflicts_note(node, row_key, done->is_split);
-    if (status == STATUS_OK && !done->is_delete && !done->is_promise)
+    if (status == STATUS_OK && !done->is_delete && !done->is_quiet)
         node_watch_stored(node, done, row_key);
     blob_drop(&done->row_key);
     blob_drop(&done->record);

@@ -102,6 +102,8 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->copies_min = request->copies_min;
     buffer_init(&listing->doubts, LIST_DOUBTS_MAX);
     listing->wall_ms = request->wall_ms;
+    listing->taken_from = request->taken_from;
+    listing->taken_to = request->taken_to;
     listing->is_lww = request->is_lww;
     listing->is_packed = request->is_packed;
     if (request->may_miss >= request->peer_count) /* somebody must answer */
@@ -231,6 +233,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
     while (quorum_pages_first(pages, listing->peer_count, &key)) {
         struct quorum_item *item = &quorum->items[count];
         bool is_doubtful = list_is_doubtful(listing, key);
+        uint64_t locked;
         uint16_t winner;
 
         if (is_bounded && slice_compare(key, bound) > 0)
@@ -241,6 +244,8 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         }
         /* Heads that cannot be merged would be two contents under one dot; one of them stands. */
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
+        locked = crdt_order_locked(&quorum->a);
+        listing->is_taken |= locked > listing->taken_from && locked < listing->taken_to;
         list_view(listing, &quorum->a);
         if (!crdt_object_winner(&quorum->a, &winner) ||
             quorum->a.values[winner].kind == CRDT_TOMBSTONE) {
@@ -392,7 +397,9 @@ static void list_judge(struct quorum *quorum, struct quorum_op *op)
     answered = list_count(listing, PART_ANSWERED);
     if (answered + listing->may_miss >= listing->peer_count) {
         output.item_count = list_merge(quorum, listing, &output.is_truncated, &reach);
-        if (listing->doubts.size > 0 && !listing->is_checked)
+        if (listing->is_taken)
+            list_finish(quorum, op, &(struct quorum_output){.status = STATUS_CONFLICT});
+        else if (listing->doubts.size > 0 && !listing->is_checked)
             list_check(quorum, op);
         else if (output.item_count == 0 && output.is_truncated)
             list_again(quorum, op, reach);

@@ -55,6 +55,8 @@ struct quorum_listing {
     uint32_t limit;
     uint32_t ask; /* rows of one peer's page: more than `limit` while all were gone */
     uint16_t may_miss, peer_count;
+    uint64_t taken_from, taken_to;    /* as in the request */
+    bool is_taken;                    /* such a key was met */
     uint8_t copies_min;               /* of a key that peers with has_passed are not asked about */
     bool is_checking, is_checked;     /* they are asked about `doubts`; have told */
     struct buffer doubts;             /* n x (length u16 | key), ascending */

@@ -5,7 +5,7 @@
  *   __key*__:*                no database is named: the first one */
 #include "resp.h"
 
-/* Letters of notify-keyspace-events. Those of kinds of data that are not here are read, and mean
+/* Letters of notify-keyspace-events. Those of events that are not told here are read, and mean
  * nothing. */
 static const struct notify_letter {
     char letter;
@@ -14,19 +14,20 @@ static const struct notify_letter {
                       {'E', NOTIFY_KEYEVENT},
                       {'g', NOTIFY_GENERIC},
                       {'$', NOTIFY_STRING},
+                      {'l', NOTIFY_LIST},
                       {'s', NOTIFY_SET},
                       {'h', NOTIFY_HASH},
+                      {'z', NOTIFY_ZSET},
                       {'x', NOTIFY_EXPIRED},
+                      {'t', NOTIFY_STREAM},
                       {'d', NOTIFY_OTHER},
-                      {'l', 0},
-                      {'z', 0},
-                      {'t', 0},
                       {'e', 0},
                       {'m', 0},
                       {'n', 0}};
 #define LETTERS (sizeof notify_letters / sizeof notify_letters[0])
 #define NOTIFY_ALL                                                                                 \
-    (NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_SET | NOTIFY_HASH | NOTIFY_EXPIRED | NOTIFY_OTHER)
+    (NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_SET | NOTIFY_HASH | NOTIFY_EXPIRED | NOTIFY_OTHER |   \
+     NOTIFY_LIST | NOTIFY_ZSET | NOTIFY_STREAM)
 
 bool resp_notify_read(struct slice text, unsigned *notify)
 {

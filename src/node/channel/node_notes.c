@@ -7,6 +7,7 @@
  * One watch serves all listeners of a peer, and there is none while nobody listens. */
 #include "keyname.h"
 #include "node_channel_impl.h"
+#include "redis.h"
 #include "watch/node_watch.h"
 
 static void notes_watch(struct node *node, struct node_note *note)
@@ -105,17 +106,31 @@ void node_notes_set(struct node *node, const struct op *op, ticket asker)
  * the name is that of the usual one. */
 static const char *notes_event(const struct result *result, unsigned *class)
 {
+    static const struct {
+        const char *type, *event;
+        unsigned class;
+    } usual[] = {{"list", "rpush", NOTIFY_LIST},
+                 {"set", "sadd", NOTIFY_SET},
+                 {"hash", "hset", NOTIFY_HASH},
+                 {"zset", "zadd", NOTIFY_ZSET},
+                 {"stream", "xadd", NOTIFY_STREAM}};
     unsigned type = result->value_count > 0 ? result->values[0].type : TYPE_VALUE;
+    const char *name = type == TYPE_REDIS ? redis_type_name(result->values[0].body)
+                       : type == TYPE_SET ? "set"
+                       : type == TYPE_MAP ? "hash"
+                                          : "string";
 
     if (result->event == WATCH_DELETE) {
         *class = result->reason == REASON_EXPIRED ? NOTIFY_EXPIRED : NOTIFY_GENERIC;
         return result->reason == REASON_EXPIRED ? "expired" : "del";
     }
-    *class = type == TYPE_SET   ? NOTIFY_SET
-             : type == TYPE_MAP ? NOTIFY_HASH
-             : type == TYPE_HLL ? NOTIFY_OTHER
-                                : NOTIFY_STRING;
-    return type == TYPE_SET ? "sadd" : type == TYPE_MAP ? "hset" : "set";
+    for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++) {
+        *class = usual[i].class;
+        if (slice_equal(slice_text(name), slice_text(usual[i].type)))
+            return usual[i].event;
+    }
+    *class = type == TYPE_HLL ? NOTIFY_OTHER : NOTIFY_STRING;
+    return "set";
 }
 
 /* Says `body` to who listens to "__keyspace@0__:cart". */

@@ -54,8 +54,8 @@ enum node_phase { NODE_CLOSED, NODE_READING, NODE_SCANNING, NODE_OPEN, NODE_ENDI
 struct node_write {
     uint64_t ticket, task; /* task 0: nobody waits */
     bool is_object;
-    bool is_delete;  /* of the row and its index row; `record` is empty */
-    bool is_promise; /* of a key with one order: clients see no change */
+    bool is_delete; /* of the row and its index row; `record` is empty */
+    bool is_quiet;  /* of a key with one order: clients see no change */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
     uint32_t gc, partition;                                  /* gc: a round's, 0: none */
     struct hash16 before, after;

@@ -77,8 +77,6 @@ static void write_note(struct node *node, struct node_write *write, const struct
     static const struct hash16 none;
 
     write->is_object = true;
-    write->is_promise = task->kind == TASK_PROMISE ||
-                        (task->kind == TASK_ROUND && task->round.phase == ROUND_PROMISE);
     write->partition = place_partition(node->place, task->hash_prefix);
     write->had_before = memcmp(&write->before, &none, sizeof(none)) != 0;
     write->after = crdt_object_fingerprint(node->founding.hash_seed, row_key, object);
@@ -100,6 +98,18 @@ static bool write_is_indexed(const struct node_task *task, const struct crdt_obj
 
     return store_name_is_element(task->op.key) ||
            (memcmp(before, &none, sizeof(none)) != 0 && task->old.gone == crdt_object_gone(object));
+}
+
+/* Tells whether clients see nothing of a write: it is a promise, or a version that leaves the value
+ * as the row had it. */
+static bool write_is_quiet(const struct node_task *task, const struct crdt_object *object,
+                           bool is_queued)
+{
+    if (task->kind == TASK_PROMISE ||
+        (task->kind == TASK_ROUND && task->round.phase == ROUND_PROMISE))
+        return true;
+    return !is_queued && (task->kind == TASK_ROUND || task->kind == TASK_PUT) &&
+           crdt_order_is_closed(object) && crdt_order_revision(object) == task->old.revision;
 }
 
 /* A write of an object: its row, then the index row. */
@@ -138,9 +148,9 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
 
     struct blob *record = store_record_write(STORE_OBJ, row_key, bytes);
     /* What is queued may still be refused, and its index row with it. */
-    bool is_indexed =
-        write_is_indexed(task, object, before) &&
-        (store_name_is_element(task->op.key) || !store_pending_get(node->pending, row_key));
+    bool is_queued = store_pending_get(node->pending, row_key) != NULL;
+    bool is_indexed = write_is_indexed(task, object, before) &&
+                      (store_name_is_element(task->op.key) || !is_queued);
     struct node_write *write =
         record ? node_write_start(node, out->rows, is_indexed ? 1 : 2) : NULL;
 
@@ -155,6 +165,7 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
     effects_hold_blob(node->fx, record);
     write->record = blob_take(record);
     write->task = task->id;
+    write->is_quiet = write_is_quiet(task, object, is_queued);
     write->before = *before;
     row_key = blob_slice(write->row_key);
     write_note(node, write, task, row_key, object);

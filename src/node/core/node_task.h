@@ -48,6 +48,7 @@ enum node_task_step {
 struct task_old {
     bool is_dead, is_split; /* nothing in it is live; several values */
     uint32_t size, headed;  /* its bytes without the key; the same if we have but its head */
+    uint64_t revision;      /* of a key with one order; 0: it never had a value */
     uint64_t gone;          /* when nothing in it lives any more; 0: that was not looked at */
 };
 
@@ -186,9 +187,10 @@ struct node_task {
                     bool is_changed; /* the step is made: who has acknowledged it? */
                 } keys;              /* OP_KEYS */
                 struct {
-                    bool is_wide; /* of several cells */
-                    bool is_set;  /* settings are written: who has not heard of them? */
-                } list;           /* OP_LIST, and what looks for a namespace's keys */
+                    uint64_t began; /* a stamp */
+                    bool is_wide;   /* of several cells */
+                    bool is_set;    /* settings are written: who has not heard of them? */
+                } list;             /* OP_LIST, and what looks for a namespace's keys */
             };
         };
         struct {                   /* TASK_MERGE, TASK_GIVE, TASK_ROW: a row on its way */

@@ -5,6 +5,8 @@
 #include "watch/node_watch.h"
 
 #define AGAIN_US INSTANT_MS(100)
+#define TAKEN_US INSTANT_MS(250) /* so long a transaction is waited for, */
+#define TAKEN_OLD_MS 5000u       /* unless it is so old: its peer has died */
 
 /* Tells whether every partition of a class keeps enough reachable owners in both sets. */
 static bool list_is_covered(struct node *node, unsigned class, enum consistency consistency)
@@ -69,6 +71,21 @@ static void list_ask_all(struct node *node, struct node_task *task,
         request->may_miss = (uint16_t)away;
 }
 
+/* A script is answered when its transaction is decided, a moment before its keys are changed. So
+ * transactions that began before the listing are waited for: FLUSHDB behind RENAME finds the key.
+ */
+static void list_awaits(struct node *node, struct node_task *task,
+                        struct quorum_list_request *request)
+{
+    if (!node_is_ordered(node, task->op.ns) || node->now - task->started >= TAKEN_US ||
+        node->now + TAKEN_US >= task->deadline)
+        return;
+    if (task->list.began == 0)
+        task->list.began = node_stamp(node);
+    request->taken_from = crdt_stamp_of(crdt_stamp_ms(task->list.began) - TAKEN_OLD_MS);
+    request->taken_to = task->list.began;
+}
+
 void node_list_begin(struct node *node, struct node_task *task)
 {
     node_space_complete(node, &task->op);
@@ -88,6 +105,7 @@ void node_list_begin(struct node *node, struct node_task *task)
     enum status status;
 
     node_task_go(task, STEP_LIST);
+    list_awaits(node, task, &request);
     task->list.is_wide = node_span_is_wide(node, task);
     if (task->list.is_wide)
         node_span_begin(node, task, &request);
@@ -138,8 +156,8 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
                                    .total = done->total};
 
     ensure(task->step == STEP_LIST);
-    if (done->status == STATUS_LAYOUT) {
-        node_task_pause(node, task); /* tables are compared meanwhile, then it begins again */
+    if (done->status == STATUS_LAYOUT || done->status == STATUS_CONFLICT) {
+        node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
         return;
     }
     if (task->list.is_wide && done->status != STATUS_OK) {

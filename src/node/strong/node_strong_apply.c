@@ -241,12 +241,13 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
 static bool apply_expiry(struct node *node, struct crdt_object *object, struct crdt_order *order,
                          uint64_t version)
 {
-    const struct crdt_value gone = {.kind = CRDT_TOMBSTONE};
+    struct crdt_value gone = {.kind = CRDT_TOMBSTONE};
 
     if (object->value_count == 0 || object->values[0].kind == CRDT_TOMBSTONE ||
         !crdt_object_is_dead(object, node_wall_ms(node)))
         return false;
     order->revision = version;
+    gone.expires = object->values[0].expires; /* watchers are told why */
     return crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, version, &gone) == STATUS_OK;
 }
 

@@ -122,7 +122,7 @@ static void watch_look(struct node *node, uint64_t prefix, const struct watch_an
     now->fingerprint = watch_fingerprint(node, &answer->op, prefix, object);
     now->stamp = crdt_object_stamp_max(object);
     node_space_resolve(node, &answer->op, object);
-    has_order = crdt_order_is_closed(object);
+    has_order = node_space_is_strong(node, answer->op.ns, answer->op.key);
     (void)crdt_object_expire(object, node_wall_ms(node));
     now->shown = has_order ? crdt_object_stamp_max(object) : now->fingerprint;
     now->is_live =

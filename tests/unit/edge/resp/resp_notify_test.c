@@ -4,8 +4,9 @@
 
 TEST(test_letters)
 {
-    static const char *const rows[][2] = {{"KEA", "AKE"}, {"Ex", "Ex"}, {"K$g", "Kg$"}, {"KE", ""},
-                                          {"A", ""},      {"", ""},     {"Elztx", "Ex"}};
+    static const char *const rows[][2] = {{"KEA", "AKE"},      {"Ex", "Ex"}, {"K$g", "Kg$"},
+                                          {"KE", ""},          {"A", ""},    {"", ""},
+                                          {"Elztxem", "Elzxt"}};
     char text[NOTIFY_TEXT];
     unsigned notify;
 

@@ -1,9 +1,11 @@
 /* node_notes_test.c: changes of keys are told as Redis tells them, at the peers that want it. */
 #include "channel_net.h"
+#include "gc_net.h"
+#include "redis.h"
 
 #define ALL                                                                                        \
     (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT | NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_SET |             \
-     NOTIFY_HASH | NOTIFY_EXPIRED)
+     NOTIFY_HASH | NOTIFY_EXPIRED | NOTIFY_LIST)
 
 /* Listens to a pattern that is about keys of the namespace "n", database 0. */
 static ticket listen(struct net *net, unsigned index, uint64_t client, const char *pattern,
@@ -110,6 +112,49 @@ TEST(test_keys_of_a_namespace)
     net_delete(net);
 }
 
+static void command(struct net *net, unsigned index, const char *const words[3])
+{
+    const struct slice args[] = {slice_text(words[0]), slice_text(words[1]), slice_text(words[2])};
+    struct op op = net_op(OP_UPDATE, words[1], NULL);
+    struct buffer steps;
+
+    buffer_init(&steps, 100);
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, args, 3));
+    op.type = TYPE_EDIT;
+    op.body = slice_of(steps.data, steps.size);
+    assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
+    buffer_close(&steps);
+    net_run(net, 50);
+}
+
+/* Owners write their rows also when they have only looked, or when a value's time is over. */
+TEST(test_keys_with_one_order_tell_what_has_happened)
+{
+    struct net *net = net_formed(3, 3);
+    struct op strong = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("n"),
+                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    ticket listener;
+
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+    net_run(net, 3000);
+    listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
+    net_run(net, 3000);
+    command(net, 0, (const char *[]){"lpop", "never", "1"});
+    assert_int_equal(net->told_count, 0);
+    command(net, 0, (const char *[]){"rpush", "jobs", "a"});
+    command(net, 2, (const char *[]){"sadd", "tags", "a"});
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "rpush"), 1);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "sadd"), 1);
+    command(net, 0, (const char *[]){"pexpire", "jobs", "500"});
+    net_run(net, 30000);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "expired"), 1);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "del"), 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -117,6 +162,7 @@ int main(void)
         cmocka_unit_test(test_only_what_is_switched_on),
         cmocka_unit_test(test_nobody_watches_for_nobody),
         cmocka_unit_test(test_keys_of_a_namespace),
+        cmocka_unit_test(test_keys_with_one_order_tell_what_has_happened),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -70,12 +70,29 @@ TEST(test_a_script_begins_when_nobody_runs)
     net_delete(net);
 }
 
+/* A script is answered before its keys are changed, and FLUSHDB behind it left them. */
+TEST(test_a_listing_behind_a_script_finds_what_it_made)
+{
+    for (unsigned peer = 0; peer < 3; peer++) {
+        struct net *net = strong_net(3);
+        struct op list = {.kind = OP_LIST, .ns = slice_text(LOCKS)};
+
+        for (unsigned i = 0; i < 3; i++)
+            net->peers[i].sync_ms = 10;
+        (void)script_move(net, 1);
+        assert_int_equal(net_do(net, peer, &list)->status, STATUS_OK);
+        assert_int_equal(net->reply.items, 2);
+        net_delete(net);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_scripts_of_one_peer_follow_each_other),
         cmocka_unit_test(test_who_was_late_is_made_at_once_then),
         cmocka_unit_test(test_a_script_begins_when_nobody_runs),
+        cmocka_unit_test(test_a_listing_behind_a_script_finds_what_it_made),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
