@@ -94,8 +94,9 @@ void txn_ask_put(struct writer *out, const struct txn_ask *ask);
 bool txn_ask_take(struct slice bytes, struct txn_ask *ask);
 
 enum txn_told {
-    /* then u8: its tests hold | why u8, why u8: status of each side if done | where they do not:
-       answers to the steps of a string up to the test | revision u64, from newer owners */
+    /* then u8: its tests hold | why u8, why u8: status of each side if done | size u32, size u32:
+       of its answer | where they do not hold: answers to the steps of a string up to the test |
+       revision u64 */
     TOLD_TAKEN = 1,
     TOLD_BUSY, /* TRY: another one has the key */
     TOLD_DONE, /* DO: the answer */

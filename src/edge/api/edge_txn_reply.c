@@ -62,7 +62,9 @@ void edge_txn_refuse(struct edge_answer *answer, enum table_end end, const struc
         edge_fault_set(&fault, PROBLEM_CONFLICT, "a lease that the request names has ended", NULL);
     else
         edge_fault_set(&fault, PROBLEM_TOO_LARGE,
-                       "a table holds 1,000 entries and 256 KiB, an answer 1 MiB", NULL);
+                       "a table holds 1,000 entries and 256 KiB, its answer 1 MiB; that of a "
+                       "transaction has 8 MiB",
+                       NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

@@ -42,7 +42,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
         node->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     edit.texts = node->texts;
     edit.pages = node_pages_begin(node, node_strong_round(node, task));
-    buffer_init(&answers, VALUE_SIZE_MAX);
+    buffer_init(&answers, ANSWERS_MAX);
     status = redis_edit(object, &task->coord.next, &edit, &answers);
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)
         node_strong_answer(task, slice_of(answers.data, answers.size),

@@ -8,8 +8,9 @@
 #include "request/node_request.h"
 #include "txn.h"
 
-#define TXN_RECORD_NAME 32u /* digits of the key of a transaction's record */
-#define TXN_OLD_MS 1000u    /* of a maker that is gone nothing more comes after so long */
+#define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes: with what is said of them they are a value */
+#define TXN_RECORD_NAME 32u                /* digits of the key of a transaction's record */
+#define TXN_OLD_MS 1000u /* of a maker that is gone nothing more comes after so long */
 
 /* node_strong.c */
 /* node_strong_begin has a task wait for a round on its key, whose ballot is above `above`. */

@@ -109,6 +109,8 @@ static void txn_taken(struct node *node, struct node_txn *txn, struct txn_key *k
     key->holds = read_u8(in) != 0;
     key->why[1] = status_from_wire(read_u8(in));
     key->why[0] = status_from_wire(read_u8(in));
+    key->sizes[1] = read_u32(in);
+    key->sizes[0] = read_u32(in);
     if (txn->use == USE_SCRIPTS)
         blob_drop(&key->answer);
     if (txn->use == USE_SCRIPTS && !key->holds)
@@ -145,6 +147,9 @@ static void txn_seen(struct node_txn *txn, struct txn_key *key, struct reader *i
     txn->is_then &= holds;
     txn->is_moving |= key->seen != revision;
     key->seen = revision;
+    txn->shown += 4 + reader_left(in);
+    if (txn->use == USE_CLIENT && txn->shown >= VALUE_SIZE_MAX)
+        txn->status = STATUS_TOO_LARGE;
     txn_answered(key, in);
 }
 
@@ -253,6 +258,8 @@ static bool txn_reply(struct node *node, struct node_txn *txn)
         size += 4 + txn->keys[i].answer->size;
         count -= node_txn_is_once(&txn->keys[i].part); /* the last place */
     }
+    if (size > VALUE_SIZE_MAX) /* what is drawn by lot is longer than when it was tried */
+        return false;
     out = effects_writer(node->fx, size);
     write_u8(&out, txn->is_then);
     for (uint32_t i = 0; i < count; i++)
@@ -284,6 +291,7 @@ static void txn_go(struct node_txn *txn, enum txn_phase phase)
 {
     txn->phase = phase;
     txn->next = 0;
+    txn->shown = 0;
 }
 
 /* Begins, or begins anew under another name: nobody can do anything for the old one any more. */
@@ -308,11 +316,17 @@ static void txn_start(struct node *node, struct node_txn *txn)
 /* Puts together what all keys have told. */
 static void txn_judge(struct node_txn *txn)
 {
+    size_t size = 0;
+
     txn->is_then = true;
     for (uint32_t i = 0; i < txn->count; i++)
         txn->is_then &= txn->keys[i].holds;
-    for (uint32_t i = 0; i < txn->count && txn->status == STATUS_OK; i++)
-        txn->status = txn->keys[i].why[txn->is_then];
+    for (uint32_t i = 0; i < txn->count && txn->status == STATUS_OK; i++) {
+        size += 4 + txn->keys[i].sizes[txn->is_then];
+        txn->status = txn->use == USE_CLIENT && size >= VALUE_SIZE_MAX
+                          ? STATUS_TOO_LARGE
+                          : txn->keys[i].why[txn->is_then];
+    }
 }
 
 /* Every key has answered whether it is had, or one has refused. */
@@ -513,7 +527,7 @@ void node_txn_help(struct node *node, const struct dot *name, struct slice ns, s
         return; /* it is looked at again */
     metric_add(&node->metrics, METRIC_TXNS_HELPED, 1);
     txn->name = *name;
-    txn->keys[0].is_asked = !txn_is_record(ns);
+    txn->keys[0].is_asked = !txn_is_record(ns) || key.size != TXN_RECORD_NAME;
     txn_go(txn, PHASE_ASK);
     txn_run(node, txn);
 }

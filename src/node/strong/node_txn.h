@@ -34,6 +34,7 @@ struct txn_key {
     bool is_sure;       /* USE_SCRIPTS: nobody else can have changed what they know of it */
     bool holds;         /* its tests */
     enum status why[2]; /* a side cannot be done, `then` last */
+    uint32_t sizes[2];  /* of its answer, in the same order */
     struct blob *answer;
     uint64_t seen; /* LOOK: its revision, and 1. DO: the new one */
 };
@@ -60,6 +61,7 @@ struct node_txn {
     bool was_then;       /* is_repeated: they did */
     bool is_unknown;     /* whether the record says so */
     enum status status;  /* why it failed */
+    size_t shown;        /* LOOK: bytes of the answers so far */
     uint32_t busy;       /* the first key that another one has */
     uint32_t next, open; /* the key that is asked next; questions that are out */
     uint32_t count;

@@ -162,6 +162,7 @@ static enum status key_take(struct node *node, struct node_task *task, struct cr
 {
     struct slice answers = SLICE_NONE;
     enum status other, then;
+    uint32_t other_size;
     struct writer out;
     bool holds;
 
@@ -170,6 +171,7 @@ static enum status key_take(struct node *node, struct node_task *task, struct cr
         return STATUS_NOT_MODIFIED;
     }
     other = key_try(node, task, object, ask, false);
+    other_size = other == STATUS_OK ? (uint32_t)key_answer(task).size : 0;
     then = key_try(node, task, object, ask, true);
     if (then == STATUS_COLD || other == STATUS_COLD)
         return STATUS_COLD;
@@ -179,10 +181,12 @@ static enum status key_take(struct node *node, struct node_task *task, struct cr
                                     : then != STATUS_OK || key_text_holds(task);
     if (!holds && ask->type == TYPE_EDIT)
         answers = key_answer(task);
-    out = effects_writer(node->fx, 11 + answers.size);
+    out = effects_writer(node->fx, 19 + answers.size);
     write_u8(&out, holds);
     write_u8(&out, (uint8_t)then);
     write_u8(&out, (uint8_t)other);
+    write_u32(&out, then == STATUS_OK ? (uint32_t)key_answer(task).size : 0);
+    write_u32(&out, other_size);
     write_slice(&out, answers);
     if (answers.size > 0)
         write_u64(&out, order->revision);

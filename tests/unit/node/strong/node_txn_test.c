@@ -200,6 +200,74 @@ TEST(test_a_request_with_a_name_is_made_once)
     net_delete(net);
 }
 
+/* The key that stands for an Idempotency-Key is let go like any other. */
+TEST(test_what_a_dead_peer_began_can_be_repeated)
+{
+    struct net *net = strong_net(5);
+    char text[8];
+
+    for (unsigned ms = 0; ms < 16; ms += 2) {
+        struct op op;
+        unsigned tries = 0;
+
+        (void)snprintf(text, sizeof(text), "%u", ms);
+        op = all_of(KEYS, 3, NULL, text);
+        op.idempotency = slice_text(text);
+        (void)net_ask(net, 0, &op);
+        net_run(net, ms);
+        net_kill(net, 0);
+        net_boot(net, 0);
+        net_run(net, 8000);
+        while (net_do(net, 1, &op)->status != STATUS_OK)
+            assert_in_range(++tries, 1, 3);
+        assert_string_equal(text_of(net, 2, "a"), text);
+    }
+    net_delete(net);
+}
+
+/* Reads so many keys, and sets the first of them if there is a text. */
+static enum status read_many(struct net *net, unsigned count, const char *text)
+{
+    const struct edit_step step[2] = {{.kind = EDIT_GET},
+                                      {.kind = EDIT_SET, .text = slice_text(text)}};
+    struct op op = all_of(KEYS, 1, NULL, "");
+    struct writer out = writer_over(room, sizeof(room));
+    uint8_t bytes[256];
+
+    for (unsigned i = 0; i < count; i++)
+        txn_part_put(&out,
+                     &(struct txn_part){.ns = op.ns,
+                                        .key = slice_text(KEYS[i]),
+                                        .type = TYPE_EDIT,
+                                        .then = steps(bytes, step, i == 0 && text[0] ? 2 : 1)});
+    op.body = writer_done(&out);
+    return net_do(net, 0, &op)->status;
+}
+
+/* They ended the peer that was asked. */
+TEST(test_answers_that_are_too_large_together_change_nothing)
+{
+    static uint8_t large[VALUE_SIZE_MAX / 3 + 1];
+    struct net *net = strong_net(3);
+
+    large[0] = 'L';
+    for (unsigned i = 0; i < 3; i++) {
+        struct op op = strong_op(OP_PUT, NULL);
+
+        op.key = slice_text(KEYS[i]);
+        op.body = slice_of(large, sizeof(large));
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    assert_int_equal(read_many(net, 3, ""), STATUS_TOO_LARGE);
+    assert_int_equal(read_many(net, 3, "new"), STATUS_TOO_LARGE);
+    assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
+    assert_string_equal(text_of(net, 1, KEYS[0]), "L");
+    assert_int_equal(read_many(net, 2, ""), STATUS_OK);
+    assert_int_equal(read_many(net, 2, "new"), STATUS_OK);
+    assert_string_equal(text_of(net, 1, KEYS[0]), "new");
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -210,6 +278,8 @@ int main(void)
         cmocka_unit_test(test_many_at_once_wait_for_each_other),
         cmocka_unit_test(test_who_wants_the_same_keys_waits_for_the_first),
         cmocka_unit_test(test_a_request_with_a_name_is_made_once),
+        cmocka_unit_test(test_what_a_dead_peer_began_can_be_repeated),
+        cmocka_unit_test(test_answers_that_are_too_large_together_change_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
