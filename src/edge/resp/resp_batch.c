@@ -84,7 +84,8 @@ void resp_batch(const struct resp_call *first, const struct resp_bounds *bounds)
     uint32_t count = 0;
     struct slice key;
 
-    if (!first->slot->resp.is_edit || first->resp->track || !batch_takes(first->command))
+    if (!first->slot->resp.is_edit || first->resp->track ||
+        edge_conn_unread(first->conn).size == 0 || !batch_takes(first->command))
         return;
     key = first->args[redis_key_at(slice_text(first->command->name))];
     while (edge_conn_has_room(first->conn) && next.slot->text.size < BATCH_STEPS_MAX &&

@@ -191,7 +191,7 @@ enum edge_step resp_build(struct resp_call *call)
     }
     if (!call->slot->resp.is_begun) {
         resp_lock(&call->slot->resp, call->op, call->command->scope == SCOPE_WRITE);
-        if (call->resp->runs || call->slot->resp.is_run)
+        if (call->resp->runs || call->slot->resp.is_run || call->slot->resp.is_wide)
             call->slot->resp.key = EVERY_KEY;
         if (resp_waits(call))
             return STEP_WAIT;

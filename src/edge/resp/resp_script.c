@@ -1,6 +1,8 @@
 /* resp_script.c: EVAL and its kind. A script about one key is run by its owner, as one change
  * (redis_script.c); any other, or one that asks for more than it said, here (resp_run.c).
  *
+ * Commands about other keys pass a script only when it is known to keep to the one that it names.
+ *
  * Clients name a script by the SHA-1 of its text. That is remembered when the text has come, so a
  * client may have to send it again to another peer: NOSCRIPT tells it to. */
 #include "blob.h"
@@ -17,31 +19,29 @@ static void script_hex(const uint8_t sha[SHA1_SIZE], char text[2 * SHA1_SIZE + 1
     text[2 * SHA1_SIZE] = 0;
 }
 
-static struct slice script_named(const struct edge *edge, struct slice name)
+static struct edge_script *script_named(struct edge *edge, struct slice name)
 {
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX && edge->scripts[i].text; i++)
         if (resp_is_word(name, edge->scripts[i].sha))
-            return blob_slice(edge->scripts[i].text);
-    return SLICE_NONE;
+            return &edge->scripts[i];
+    return NULL;
 }
 
 /* Remembers a text in place of the oldest. */
-static const char *script_learn(struct edge *edge, struct slice text)
+static struct edge_script *script_learn(struct edge *edge, struct slice text)
 {
     struct edge_script *place = &edge->scripts[edge->script_next % RESP_SCRIPTS_MAX];
     uint8_t sha[SHA1_SIZE];
-    char hex[2 * SHA1_SIZE + 1];
 
-    hash_sha1(text, sha);
-    script_hex(sha, hex);
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX && edge->scripts[i].text; i++)
-        if (strcmp(edge->scripts[i].sha, hex) == 0)
-            return edge->scripts[i].sha;
+        if (slice_equal(blob_slice(edge->scripts[i].text), text))
+            return &edge->scripts[i];
     blob_drop(&place->text);
-    place->text = blob_copy(text);
-    memcpy(place->sha, hex, sizeof hex);
+    *place = (struct edge_script){.text = blob_copy(text)};
+    hash_sha1(text, sha);
+    script_hex(sha, place->sha);
     edge->script_next++;
-    return place->sha;
+    return place;
 }
 
 void resp_scripts_close(struct edge *edge)
@@ -68,7 +68,7 @@ static enum resp_verdict script_load(struct resp_call *call)
         is_lua = !slice_has_prefix(reply, slice_text("-ERR Error compiling script"));
     }
     if (is_lua)
-        resp_put_text(call->out, script_learn(call->conn->edge, call->args[2]));
+        resp_put_text(call->out, script_learn(call->conn->edge, call->args[2])->sha);
     else
         edge_put(call->out, reply.data, reply.size);
     script_delete(script);
@@ -86,7 +86,7 @@ RESP_RENDER(resp_script)
     } else if (resp_is_word(call->args[1], "exists") && call->count > 2) {
         resp_put_count(call->out, call->count - 2);
         for (uint32_t i = 2; i < call->count; i++)
-            resp_put_number(call->out, script_named(edge, call->args[i]).size > 0);
+            resp_put_number(call->out, script_named(edge, call->args[i]) != NULL);
     } else if (resp_is_word(call->args[1], "flush") && call->count <= 3) {
         if (call->count == 3 && !resp_is_word(call->args[2], "async") &&
             !resp_is_word(call->args[2], "sync"))
@@ -107,6 +107,8 @@ RESP_RENDER(resp_script)
 bool resp_script_input(struct resp_call *call, struct script_input *input)
 {
     bool is_named = call->command->name[4] == 's';
+    struct edge *edge = call->conn->edge;
+    const struct edge_script *known;
     int64_t keys;
 
     if (call->count < 3)
@@ -118,12 +120,12 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
                           keys < 0
                               ? "Number of keys can't be negative"
                               : "Number of keys can't be greater than number of args") == RESP_DONE;
-    input->text = is_named ? script_named(call->conn->edge, call->args[1]) : call->args[1];
-    if (is_named && input->text.size == 0)
+    known = (is_named ? script_named : script_learn)(edge, call->args[1]);
+    if (!known)
         return resp_fault(call, PROBLEM_NOT_FOUND,
                           "-NOSCRIPT No matching script. Please use EVAL.") == RESP_DONE;
-    if (!is_named)
-        (void)script_learn(call->conn->edge, input->text);
+    call->slot->resp.last = (uint32_t)(known - edge->scripts);
+    input->text = is_named ? blob_slice(known->text) : call->args[1];
     input->is_read_only = call->command->scope == SCOPE_READ;
     input->keys = call->args + 3;
     input->key_count = (uint32_t)keys;
@@ -148,6 +150,7 @@ RESP_BUILD(resp_eval)
 {
     struct buffer *text = &call->slot->text;
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
+    const struct edge_script *known;
 
     if (call->slot->resp.is_run)
         return resp_run(call);
@@ -161,6 +164,8 @@ RESP_BUILD(resp_eval)
         return resp_run(call);
     if (!resp_key(call, call->args[3]))
         return RESP_FAULT;
+    known = &call->conn->edge->scripts[call->slot->resp.last];
+    call->slot->resp.is_wide = !known->has_kept || known->has_strayed;
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (!script_put(call, &input, text))
@@ -171,6 +176,7 @@ RESP_BUILD(resp_eval)
 
 RESP_RENDER(resp_evaled)
 {
+    struct edge_script *known = &call->conn->edge->scripts[call->slot->resp.last];
     struct reader in;
 
     if (call->slot->resp.is_run)
@@ -178,8 +184,12 @@ RESP_RENDER(resp_evaled)
     if (result->status == STATUS_OK && result->value_count > 0) {
         in = reader_over(result->values[0].body);
         call->slot->resp.is_run = edit_take_answer(&in).kind == ANSWER_ELSE;
-        if (call->slot->resp.is_run)
+        known->has_kept |= !call->slot->resp.is_run;
+        known->has_strayed |= call->slot->resp.is_run;
+        if (call->slot->resp.is_run) {
+            call->slot->resp.is_begun = false; /* it waits for all that came before it */
             return RESP_OP;
+        }
     }
     return resp_edited(call, result);
 }

@@ -79,6 +79,40 @@ TEST(test_what_is_refused)
     owner_close(owner);
 }
 
+/* Sends a script and a command about another key behind it. True: that did not wait. */
+static bool is_passed(struct owner *owner, const char *script)
+{
+    uint32_t slot;
+    struct op op;
+    bool is_open, has_passed;
+
+    assert_true(redis_ask(&owner->client, script));
+    op = owner->client.op;
+    slot = owner->client.slot;
+    has_passed = redis_ask(&owner->client, "SET other second");
+    if (has_passed)
+        assert_false(owner_answer(owner));
+    owner->client.op = op;
+    owner->client.slot = slot;
+    do
+        is_open = owner_answer(owner);
+    while (is_open);
+    (void)client_take(&owner->client);
+    return has_passed;
+}
+
+TEST(test_nothing_passes_a_script_that_reaches_for_other_keys)
+{
+    struct owner *owner = owner_open();
+
+    for (unsigned i = 0; i < 3; i++) {
+        assert_false(is_passed(owner, "EVAL return~redis.call('set','other','first') 1 k"));
+        owner_says(owner, "GET other", "$6\r\nsecond\r\n");
+        assert_int_equal(is_passed(owner, "EVAL " COUNT " 1 k"), i > 0);
+    }
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -86,6 +120,7 @@ int main(void)
         cmocka_unit_test(test_a_value_outlives_its_script),
         cmocka_unit_test(test_names_of_scripts),
         cmocka_unit_test(test_what_is_refused),
+        cmocka_unit_test(test_nothing_passes_a_script_that_reaches_for_other_keys),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
