@@ -11,6 +11,13 @@
 #include "rows.h"
 #include "node_request_impl.h"
 #include "move/node_move.h"
+#include "txn.h"
+
+/* What transactions keep of their own is merged, also where the rows of users are replaced. */
+static uint64_t restore_replaces(const struct node_task *task, const struct row *row)
+{
+    return txn_is_record(row->ns) ? 0 : task->op.replace;
+}
 
 /* Looks at every row. Stamps of other times move the clock as any peer's do, and no further. */
 static bool restore_is_sound(struct node *node, struct slice body)
@@ -63,13 +70,13 @@ static void restore_fill(struct node *node, struct node_task *task)
            task->restore.used < task->op.body.size) {
         struct reader in = reader_over(slice_of(task->op.body.data + task->restore.used,
                                                 task->op.body.size - task->restore.used));
-        struct op op = {
-            .kind = OP_RESTORE, .consistency = task->op.consistency, .replace = task->op.replace};
+        struct op op = {.kind = OP_RESTORE, .consistency = task->op.consistency};
         struct node_task *child;
         struct row row;
 
         if (row_read(&in, &row) != STATUS_OK)
             ensure_unreachable(); /* it was read before */
+        op.replace = restore_replaces(task, &row);
         op.ns = row.ns;
         op.key = row.name;
         child = node_replica_task(node, TASK_ROW, &op, row.object);
@@ -114,7 +121,7 @@ static bool restore_is_refused(struct node *node, struct node_task *task)
         struct writer out;
 
         if (!node_space_is_strong(node, row.ns, key) ||
-            (!task->op.replace && !restore_is_foreign(node, &row)))
+            (!restore_replaces(task, &row) && !restore_is_foreign(node, &row)))
             continue;
         out = effects_writer(node->fx, row.ns.size + 1 + key.size);
         write_slice(&out, row.ns);

@@ -1,6 +1,7 @@
 /* node_restore_test.c: everything is read out of one cluster and merged into another, of another
  * size and with another hash seed. */
 #include "strong/table_net.h"
+#include "txn.h"
 
 static uint8_t archive[65536];
 static size_t archive_size;
@@ -315,6 +316,21 @@ TEST(test_a_lock_that_is_held_is_not_restored)
     net_delete(net);
 }
 
+/* Users do not know of that namespace. */
+TEST(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing)
+{
+    struct net *net = strong_net(3);
+    struct op op = strong_op(OP_PUT, "made");
+
+    op.ns = slice_text(TXN_SPACE);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    take(net, 0, "", 0);
+    op = (struct op){.kind = OP_RESTORE, .replace = 7, .body = slice_of(archive, archive_size)};
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    assert_int_equal(net->reply.rows_stored, 1);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -327,6 +343,7 @@ int main(void)
         cmocka_unit_test(test_a_value_leaves_its_order_behind),
         cmocka_unit_test(test_a_restored_lock_ends),
         cmocka_unit_test(test_a_lock_that_is_held_is_not_restored),
+        cmocka_unit_test(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
