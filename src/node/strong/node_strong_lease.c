@@ -264,6 +264,7 @@ static void lease_due(struct node *node, struct lease_table *table)
         lease_forget(node, table);
     } else if (ask.count > 0) { /* which writes the row, perhaps at once: `table` is another then */
         metric_add(&node->metrics, METRIC_LEASES_ENDED, ask.count);
+        node->lease_ended = node->now;
         table_ask_else(&ask);
         ensure(!ask.out.is_full);
         lease_propose(node, blob_slice(row_key), table_ask_end(&ask));

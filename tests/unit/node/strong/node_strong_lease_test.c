@@ -33,6 +33,12 @@ TEST(test_a_lease_ends_when_nobody_renews_it)
     net_run(net, 600);
     assert_false(is_held(net, 2));
     assert_int_equal(ended(net), 1);
+    for (unsigned i = 0; i < 3; i++) {
+        const struct result_cluster *told =
+            &net_do(net, i, &(struct op){.kind = OP_CLUSTER})->cluster;
+
+        assert_true(told->leases_ended == 0 || told->lease_ended_s == 0);
+    }
     assert_int_equal(table_get(net, 0, "b").result.total, 1);
     assert_true(table_lease(net, 0, TABLE_RENEW, 0).result.is_missing);
     net_delete(net);
