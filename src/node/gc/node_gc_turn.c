@@ -118,10 +118,11 @@ static bool gc_next(struct node *node)
     if (gc->going) {
         return gc_start(node, gc->going - 1);
     }
+    gc->cursor %= count;
     for (uint32_t i = 0, tried = 0; i < looks && tried < GC_TRIES_MAX; i++) {
-        uint32_t partition = gc->cursor % count;
+        uint32_t partition = gc->cursor;
 
-        gc->cursor = (partition + 1) % count;
+        gc->cursor = partition + 1 < count ? partition + 1 : 0;
         if (gc->again[partition] > node->now ||
             (sync_dead(node->sync, partition) == 0 && !node_gc_is_due(node, partition)))
             continue;
