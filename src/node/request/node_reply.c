@@ -87,7 +87,8 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
     if (op->kind == OP_GET && !node_condition_holds(op, object))
         result->status = op->condition & (CONDITION_MATCH | CONDITION_EXISTS) ? STATUS_PRECONDITION
                                                                               : STATUS_NOT_MODIFIED;
-    if (object->entry_count == 0 || op->is_brief)
+    /* Who asked for all and was shown nothing gets a context too: it discards nothing. */
+    if ((object->entry_count == 0 && !op->has_siblings) || op->is_brief)
         return;
     if (op->has_siblings || op->kind == OP_UPDATE || result->status == STATUS_MISSING)
         crdt_context_of_all(object, &node->context);
