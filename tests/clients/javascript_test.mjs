@@ -11,6 +11,18 @@ const NOBODY = `http://127.0.0.1:${away.address().port}`;
 const union = (values) => [...new Set(values.flatMap((value) => value.split(",")))].sort().join(",");
 const store = new Store("javascript", { peers, merge: union });
 
+/* What becomes of the next answers: they are "kept", "lost", or a status in their place. */
+function spoil(...fates) {
+  const ask = globalThis.fetch;
+  globalThis.fetch = async (url, how) => {
+    const answer = await ask(url, how);
+    const fate = fates.shift();
+    if (!fates.length) globalThis.fetch = ask;
+    if (fate === "lost") throw new TypeError("fetch failed");
+    return fate === "kept" ? answer : new Response("{}", { status: fate });
+  };
+}
+
 const tests = {
   async "values come back as they went, under any key"() {
     for (const key of ["a", "a b/ü?%#+&", "/slash//"])
@@ -35,6 +47,37 @@ const tests = {
     assert.equal(await store.get("list"), "a,b,c");
     await store.change("list", (now) => `${now},d`);
     assert.equal(await new Store("javascript", { peers }).get("list"), "a,b,c,d");
+  },
+  async "a change loses no write to a key that is new or strong"() {
+    const cases = [["javascript", [null]], ["strong", [null, "milk"]], ["strong", ["milk,tea", "milk"]]];
+    for (const [namespace, wanted] of cases) {
+      const mine = new Store(namespace, { peers, merge: union });
+      const seen = [];
+      await mine.change("js/new", async (now) => {
+        if (seen.push(now) === 1) await new Store(namespace, { peers }).change("js/new", () => "milk");
+        return now === "milk" ? "milk,tea" : "tea";
+      });
+      assert.deepEqual([await mine.get("js/new"), seen], ["milk,tea", wanted]);
+    }
+    const hasty = new Store("strong", { peers, patience: 200 });
+    const always = () => hasty.put("js/new", "theirs").then(() => "mine");
+    await assert.rejects(hasty.change("js/new", always), { status: 412, outcome: "not-stored" });
+  },
+  async "a change whose answer is lost is made once"() {
+    for (const mine of [new Store("strong", { peers }), store])
+      for (const wanted of ["x", "xx"]) {
+        spoil("kept", "lost");
+        await mine.change("js/once", (now) => `${now ?? ""}x`);
+        assert.equal(await mine.get("js/once"), wanted);
+      }
+  },
+  async "what may be stored is not called not-stored"() {
+    for (const fates of [["lost", 409], [502, 409], [501]]) {
+      spoil(...fates);
+      await assert.rejects(store.put("doubt", "v"), { outcome: "unknown" });
+    }
+    spoil("kept", 403);
+    await assert.rejects(store.add("counted"), { outcome: "stored-partial" });
   },
   async "create stores once, a counter counts all"() {
     assert.equal(await store.create("only", "1"), true);

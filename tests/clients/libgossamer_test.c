@@ -95,6 +95,31 @@ static void test_siblings(struct gossamer *store)
     gossamer_close(other);
 }
 
+/* Adds a b; before the first time somebody else stores an a. */
+static bool gains_b(void *context, const struct gossamer_bytes *now, struct gossamer_bytes *made)
+{
+    struct gossamer **other = context;
+    char a[] = "a", text[64];
+
+    if (*other)
+        assert(gossamer_change(*other, "new", becomes, a) == GOSSAMER_OK);
+    gossamer_close(*other);
+    *other = NULL;
+    snprintf(text, sizeof text, "%sb", now->data ? now->data : "");
+    return becomes(text, now, made);
+}
+
+static void test_no_write_is_lost(const char *space, const char *wanted)
+{
+    struct gossamer_options options = {.peers = all, .merge = joined};
+    struct gossamer *store = gossamer_open(space, &options);
+    struct gossamer *other = gossamer_open(space, &options);
+
+    assert(gossamer_change(store, "new", gains_b, &other) == GOSSAMER_OK);
+    assert(holds(store, "new", wanted));
+    gossamer_close(store);
+}
+
 static void test_once(struct gossamer *store)
 {
     int64_t sum = 0;
@@ -232,29 +257,70 @@ static bool note(void *context, const char *key, const struct gossamer_bytes *va
     return strcmp(key, "\xff") != 0;
 }
 
-/* While a peer is dead each new stream begins with a reset: the same one has to go on. */
-static void test_reset(void)
+/* Starts a peer that says what `serve` does, and opens a store there. */
+static struct gossamer *played(void (*serve)(int listener), pid_t *pid)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     socklen_t size = sizeof name;
-    int listener = socket(AF_INET, SOCK_STREAM, 0), status;
-    char peer[64], heard[100] = "";
-    struct gossamer *store;
-    pid_t pid;
+    int listener = socket(AF_INET, SOCK_STREAM, 0);
+    char peer[64];
 
     assert(bind(listener, (struct sockaddr *)&name, size) == 0 && listen(listener, 8) == 0);
     assert(getsockname(listener, (struct sockaddr *)&name, &size) == 0);
-    pid = fork();
-    if (pid == 0) {
+    *pid = fork();
+    if (*pid == 0) {
         alarm(20);
-        resets(listener);
+        serve(listener);
         _exit(0);
     }
     close(listener);
     snprintf(peer, sizeof peer, "http://127.0.0.1:%u", ntohs(name.sin_port));
-    store = opened(peer, NULL, NULL);
+    return opened(peer, NULL, NULL);
+}
+
+/* While a peer is dead each new stream begins with a reset: the same one has to go on. */
+static void test_reset(void)
+{
+    char heard[100] = "";
+    int status;
+    pid_t pid;
+    struct gossamer *store = played(resets, &pid);
+
     assert(gossamer_watch(store, "", note, heard) == GOSSAMER_OK);
     assert(strcmp(heard, "gone=1 \xfe=2 gone= \xfe=3 \xff=4 ") == 0);
+    gossamer_close(store);
+    assert(waitpid(pid, &status, 0) == pid && status == 0);
+}
+
+/* --- a peer whose answers are lost */
+
+static void answers(int listener, const char *request, const char *head)
+{
+    int fd = asked_for(listener, request);
+
+    says(fd, head);
+    says(fd, head[0] ? "\r\nConnection: close\r\nContent-Length: 0\r\n\r\n" : "");
+    close(fd);
+}
+
+static void loses(int listener)
+{
+    answers(listener, "GET", "HTTP/1.1 200 OK\r\nGossamer-Context: c\r\nGossamer-Revision: 1");
+    answers(listener, "Idempotency-Key: ", "");
+    answers(listener, "Idempotency-Key: ", "HTTP/1.1 204 No Content");
+    answers(listener, "PUT", "");
+    answers(listener, "PUT", "HTTP/1.1 409 Conflict");
+}
+
+static void test_what_may_be_stored_is_not_refused(void)
+{
+    char v[] = "v";
+    int status;
+    pid_t pid;
+    struct gossamer *store = played(loses, &pid);
+
+    assert(gossamer_change(store, "k", becomes, v) == GOSSAMER_OK);
+    assert(gossamer_put(store, "k", gossamer_text(v), NULL) == GOSSAMER_SILENT);
     gossamer_close(store);
     assert(waitpid(pid, &status, 0) == pid && status == 0);
 }
@@ -272,6 +338,10 @@ int main(int count, char **peers)
     snprintf(away, sizeof away, "http://127.0.0.1:%u", ntohs(name.sin_port));
     snprintf(all, sizeof all, "%s,%s,%s", peers[1], peers[2], peers[3]);
     test_reset();
+    test_what_may_be_stored_is_not_refused();
+    test_no_write_is_lost("c", "a+b");
+    test_no_write_is_lost("strong", "ab");
+    test_no_write_is_lost("strong", "ab");
     store = opened(all, joined, NULL);
     test_values(store);
     test_siblings(store);

@@ -1,4 +1,6 @@
 """The Python client, with the peers that the arguments name."""
+import contextlib
+import http.client
 import json
 import os
 import signal
@@ -8,6 +10,7 @@ import sys
 import time
 import unittest
 from collections.abc import Iterator
+from unittest import mock
 
 from gossamer import Error, Store
 
@@ -19,6 +22,20 @@ NOBODY = f"http://127.0.0.1:{AWAY.getsockname()[1]}"
 
 def union(values: list[bytes]) -> bytes:
     return b",".join(sorted({part for value in values for part in value.split(b",")}))
+
+
+def spoiled(*fates: str) -> contextlib.AbstractContextManager[object]:
+    """What becomes of the next answers: they are "kept", "lost", or a status in their place."""
+    real, left = http.client.HTTPConnection.getresponse, list(fates)
+
+    def getresponse(connection: http.client.HTTPConnection) -> http.client.HTTPResponse:
+        answer, fate = real(connection), left.pop(0) if left else "kept"
+        if fate == "lost":
+            raise ConnectionResetError
+        answer.status = answer.status if fate == "kept" else int(fate)
+        return answer
+
+    return mock.patch.object(http.client.HTTPConnection, "getresponse", getresponse)
 
 
 class ClientTest(unittest.TestCase):
@@ -48,6 +65,49 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(dict(self.store.items("list")), {"list": b"a,b,c"})
         self.store.change("list", lambda value: (value or b"") + b",d")
         self.assertEqual(Store("python", PEERS).get("list"), b"a,b,c,d")
+
+    def test_a_change_loses_no_write_to_a_key_that_is_new_or_strong(self) -> None:
+        def check(namespace: str, key: str, wanted: list[bytes | None]) -> None:
+            store, seen = Store(namespace, PEERS, merge=union), []
+
+            def meanwhile(now: bytes | None) -> bytes:
+                seen.append(now)
+                if len(seen) == 1:
+                    Store(namespace, PEERS).change(key, lambda _: b"milk")
+                return b"milk,tea" if now == b"milk" else b"tea"
+
+            store.change(key, meanwhile)
+            self.assertEqual((store.get(key), seen), (b"milk,tea", wanted))
+
+        check("python", "new", [None])
+        check("strong", "python/new", [None, b"milk"])
+        check("strong", "python/new", [b"milk,tea", b"milk"])
+        self.store = Store("strong", PEERS, patience=0.2)
+        self.store.delete("python/new")
+        check("strong", "python/new", [None, b"milk"])
+
+        def always(_: object) -> bytes:
+            self.store.put("python/new", "theirs")
+            return b"mine"
+
+        with self.assertRaisesRegex(Error, "others changed the key first"):
+            self.store.change("python/new", always)
+
+    def test_a_change_whose_answer_is_lost_is_made_once(self) -> None:
+        for store in (Store("strong", PEERS), Store("python", PEERS)):
+            for wanted in (b"x", b"xx"):
+                with spoiled("kept", "lost"):
+                    store.change("python/once", lambda now: (now or b"") + b"x")
+                self.assertEqual(store.get("python/once"), wanted)
+
+    def test_what_may_be_stored_is_not_called_not_stored(self) -> None:
+        for fates in (("lost", "409"), ("502", "409"), ("501",)):
+            with spoiled(*fates), self.assertRaises(Error) as caught:
+                self.store.put("doubt", "v")
+            self.assertEqual(caught.exception.outcome, "unknown")
+        with spoiled("kept", "403"), self.assertRaises(Error) as caught:
+            self.store.add("counted")
+        self.assertEqual(caught.exception.outcome, "stored-partial")
 
     def test_a_deleted_sibling_is_no_value(self) -> None:
         self.store.put("gone", "a")

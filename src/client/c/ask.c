@@ -29,6 +29,26 @@ void ask_pause(unsigned ms)
     nanosleep(&pause, NULL);
 }
 
+struct patience ask_patience(const struct gossamer *store)
+{
+    unsigned ms = store->options.patience_ms;
+
+    return (struct patience){ask_now_ms() + (ms ? ms : PATIENCE_MS), PAUSE_MS};
+}
+
+bool ask_is_patient(const struct patience *patience)
+{
+    return ask_now_ms() + patience->pause_ms <= patience->end_ms;
+}
+
+void ask_rest(struct patience *patience)
+{
+    unsigned pause = patience->pause_ms;
+
+    ask_pause(pause / 2 + (unsigned)(ask_now_ms() * 7919 % (pause / 2)));
+    patience->pause_ms = 2 * pause < PAUSE_MAX_MS ? 2 * pause : PAUSE_MAX_MS;
+}
+
 bool ask_grow(struct gossamer_bytes *bytes, const void *data, size_t size)
 {
     char *grown = realloc(bytes->data, bytes->size + size + 1);
@@ -136,6 +156,7 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     CURL *curl = store->curl;
     struct curl_slist *fields = ask_field(ask_fields(store, ask), "Idempotency-Key", once);
     CURLcode code = CURLE_URL_MALFORMAT;
+    struct curl_header *found;
 
     curl_easy_reset(curl);
     if (ask_url(store, ask, url)) {
@@ -158,10 +179,13 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     if (code != CURLE_OK) {
         snprintf(store->error, sizeof store->error, "%.400s: %s", store->peer[store->at],
                  curl_easy_strerror(code));
+        answer->is_unsent = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
         return;
     }
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer->status);
     ask_keep(curl, "Gossamer-Context", answer->context);
+    answer->is_strong =
+        curl_easy_header(curl, "Gossamer-Revision", 0, CURLH_HEADER, -1, &found) == CURLHE_OK;
     if (store->session[0])
         ask_keep(curl, "Gossamer-Session", store->session);
 }
@@ -185,8 +209,9 @@ static bool ask_is_again(long status)
 enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
                                 struct answer *answer)
 {
-    unsigned patience = store->options.patience_ms, pause = PAUSE_MS;
-    uint64_t end = ask_now_ms() + (patience ? patience : PATIENCE_MS), once[2] = {0, 0};
+    struct patience patience = ask_patience(store);
+    uint64_t once[2] = {0, 0};
+    bool may_be_stored = false; /* by an earlier try, whatever is said of this one */
     char number[40] = "";
 
     if (ask->is_once && getrandom(once, sizeof once, 0) == sizeof once)
@@ -203,13 +228,12 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
             return GOSSAMER_MISSING;
         gossamer_free(&answer->body);
         if (!ask_is_again(answer->status))
-            return GOSSAMER_REFUSED;
-        if (ask_now_ms() + pause > end)
+            return may_be_stored ? GOSSAMER_SILENT : GOSSAMER_REFUSED;
+        if (!ask_is_patient(&patience))
             return GOSSAMER_SILENT;
+        may_be_stored |= ask->method && !answer->is_unsent && answer->status / 100 != 4;
         store->at = (store->at + 1) % store->peer_count;
-        if (tries % store->peer_count == 0) {
-            ask_pause(pause / 2 + (unsigned)(ask_now_ms() * 7919 % (pause / 2)));
-            pause = 2 * pause < PAUSE_MAX_MS ? 2 * pause : PAUSE_MAX_MS;
-        }
+        if (tries % store->peer_count == 0)
+            ask_rest(&patience);
     }
 }

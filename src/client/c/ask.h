@@ -36,6 +36,14 @@ struct answer {
     long status; /* 0: nobody answered */
     struct gossamer_bytes body;
     char context[ASK_FIELD_MAX];
+    bool is_strong; /* the key has a revision */
+    bool is_unsent; /* no connection was made */
+};
+
+/* How long something is tried. */
+struct patience {
+    uint64_t end_ms;
+    unsigned pause_ms; /* the next one */
 };
 
 /* ask_peers asks one after the other until somebody knows. The answer's body is the caller's. */
@@ -50,5 +58,10 @@ bool ask_grow(struct gossamer_bytes *bytes, const void *data, size_t size);
 /* ask_value decodes a value in a JSON document: `data` or `data_b64`, each NULL where it is not. */
 struct gossamer_bytes ask_value(const char *data, size_t size, const char *base64);
 void ask_pause(unsigned ms);
+/* ask_patience begins the time that a store has; ask_is_patient tells that there is some for a
+ * pause and another try; ask_rest makes that pause. */
+struct patience ask_patience(const struct gossamer *store);
+bool ask_is_patient(const struct patience *patience);
+void ask_rest(struct patience *patience);
 
 #endif

@@ -188,24 +188,47 @@ enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
                                             .is_first = true});
 }
 
-enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
-                                      gossamer_update *update, void *context)
+/* Reads, changes and writes once. `is_late`: somebody else was first, and nothing is stored. */
+static enum gossamer_outcome store_change(struct gossamer *store, const char *key,
+                                          gossamer_update *update, void *context, bool *is_late)
 {
-    struct answer answer;
-    struct gossamer_bytes made = {NULL, 0};
-    enum gossamer_outcome outcome = store_read(store, key, &answer);
+    struct answer shown, answer = {0};
+    enum gossamer_outcome outcome = store_read(store, key, &shown);
+    /* Older peers have no context for a key that is new. Where it may be strong, a write that is
+     * repeated must not take itself for another's. */
+    struct ask ask = {.method = "PUT",
+                      .key = key,
+                      .context = shown.context,
+                      .is_first = !shown.context[0],
+                      .is_once = outcome == GOSSAMER_MISSING || shown.is_strong};
 
     if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
         outcome = GOSSAMER_REFUSED;
         snprintf(store->error, sizeof store->error, "it was not changed");
-        if (update(context, &answer.body, &made) && made.data)
-            outcome = store_write(
-                store, &(struct ask){
-                           .method = "PUT", .key = key, .body = made, .context = answer.context});
+        if (update(context, &shown.body, &ask.body) && ask.body.data)
+            outcome = ask_peers(store, &ask, &answer);
     }
+    *is_late = ask.is_once && answer.status == 412;
+    gossamer_free(&shown.body);
     gossamer_free(&answer.body);
-    gossamer_free(&made);
+    gossamer_free(&ask.body);
     return outcome;
+}
+
+enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
+                                      gossamer_update *update, void *context)
+{
+    for (struct patience patience = ask_patience(store);; ask_rest(&patience)) {
+        bool is_late;
+        enum gossamer_outcome outcome = store_change(store, key, update, context, &is_late);
+
+        if (!is_late)
+            return outcome;
+        if (!ask_is_patient(&patience))
+            break;
+    }
+    snprintf(store->error, sizeof store->error, "others changed the key first, each time (412)");
+    return GOSSAMER_REFUSED;
 }
 
 enum gossamer_outcome gossamer_delete(struct gossamer *store, const char *key)
@@ -235,5 +258,5 @@ enum gossamer_outcome gossamer_add(struct gossamer *store, const char *key, int6
     *sum = json_integer_value(json_object_get(document, "value"));
     json_decref(document);
     gossamer_free(&answer.body);
-    return outcome;
+    return outcome == GOSSAMER_REFUSED ? GOSSAMER_SILENT : outcome; /* it is counted */
 }

@@ -79,7 +79,8 @@ enum gossamer_outcome gossamer_put(struct gossamer *store, const char *key,
 enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
                                       struct gossamer_bytes value, const char *ttl);
 /* gossamer_change stores what `update` makes in place of what it was made of. What somebody else
- * writes meanwhile stays beside it, until `merge` unites both. */
+ * writes meanwhile stays beside it, until `merge` unites both. In a namespace that is strong
+ * `update` is called again, with that; REFUSED if others were first until the patience was over. */
 enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
                                       gossamer_update *update, void *context);
 /* gossamer_delete deletes a key; one that is not there is no error. */

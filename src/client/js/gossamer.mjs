@@ -16,17 +16,21 @@ const PAUSE_MAX_MS = 1000;
 const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
 const QUIET_MS = 40000; // a watched stream says something every 15 seconds
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
+const OVERTAKEN = { type: "precondition-failed", detail: "others changed the key first, each time" };
 
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
+/* Sleeps about so long, and returns the next pause. */
+const relax = (pause) => sleep(pause * (0.5 + Math.random() / 2)).then(() => Math.min(2 * pause, PAUSE_MAX_MS));
 
 /* What no peer could do. `status` is that of HTTP (0: nobody answered), `kind` the last part of the problem's type,
  * `outcome` what is known of a write: "not-stored", "stored-partial" or "unknown". */
 export class GossamerError extends Error {
-  constructor(status, problem) {
+  /* `before` is the outcome of an earlier try that may have been stored. */
+  constructor(status, problem, before) {
     super(`${problem.detail ?? "no answer"} (${status})`);
     this.status = status;
     this.kind = (problem.type ?? "").split("/").pop();
-    this.outcome = problem.outcome ?? (status ? "not-stored" : "unknown");
+    this.outcome = before ?? problem.outcome ?? (status && status < 500 ? "not-stored" : "unknown");
   }
 }
 
@@ -73,13 +77,22 @@ export class Store {
   }
 
   /* Stores update(value) in place of the value it was made of. What somebody else writes meanwhile stays beside it,
-   * until `merge` unites both. Returns the new value. */
+   * until `merge` unites both; in a namespace that is strong `update` is called again, with that. Returns the new
+   * value. */
   async change(key, update, { ttl } = {}) {
-    const { value, context } = await this.#read(key);
-    const made = stored(await update(value));
-    const fields = context ? { "Gossamer-Context": context } : {};
-    await this.#ask("PUT", this.#path(key, { ttl }), { body: made, fields });
-    return made;
+    const end = Date.now() + this.patience;
+    for (let pause = PAUSE_MS; ; pause = await relax(pause)) {
+      const { value, headers } = await this.#read(key);
+      const body = stored(await update(value));
+      const context = headers.get("Gossamer-Context"); // older peers have none for a key that is new
+      const fields = context ? { "Gossamer-Context": context } : { "If-None-Match": "*" };
+      // Where it may be strong, a write that is repeated must not take itself for another's.
+      const isOnce = value === null || headers.has("Gossamer-Revision");
+      if (isOnce) fields["Idempotency-Key"] = number();
+      const answer = await this.#ask("PUT", this.#path(key, { ttl }), { body, fields, also: isOnce ? [412] : [] });
+      if (answer.status !== 412) return body;
+      if (Date.now() + pause > end) throw new GossamerError(412, OVERTAKEN);
+    }
   }
 
   /* Deletes a key; one that is not there is no error. */
@@ -92,7 +105,10 @@ export class Store {
     const path = this.#path(key, {}, "crdt");
     const body = JSON.stringify({ counter: { add: amount } });
     await this.#ask("POST", path, { body, fields: { "Idempotency-Key": number() } });
-    return JSON.parse(text((await this.#ask("GET", path)).bytes)).value;
+    const { bytes } = await this.#ask("GET", path).catch((error) => {
+      throw Object.assign(error, { outcome: "stored-partial" }); // it is counted, and only the sum is not known
+    });
+    return JSON.parse(text(bytes)).value;
   }
 
   /* Yields [key, value] of all keys that begin with `prefix`, in order. */
@@ -158,15 +174,14 @@ export class Store {
     return `/v1/${room}/${encodeURIComponent(this.namespace)}${place}${asked ? `?${asked}` : ""}`;
   }
 
-  /* The merged value, and what a write has to name to replace what it was made of. */
+  /* The merged value, and the fields that it came with. */
   async #read(key) {
     const path = this.#path(key, { siblings: "all" });
     const { status, headers, bytes } = await this.#ask("GET", path, { also: [300, 404] });
-    const context = headers.get("Gossamer-Context");
-    if (status === 404) return { value: null, context };
-    if (status !== 300) return { value: this.#value(bytes), context };
+    if (status === 404) return { value: null, headers };
+    if (status !== 300) return { value: this.#value(bytes), headers };
     const values = JSON.parse(text(bytes)).values.map((one) => this.#data(one)).filter((one) => one !== null);
-    return { value: values.length > 1 && this.merge ? this.merge(values) : values[0] ?? null, context };
+    return { value: values.length > 1 && this.merge ? this.merge(values) : values[0] ?? null, headers };
   }
 
   async #page(prefix, query) {
@@ -235,8 +250,10 @@ export class Store {
   async #askPeers(method, path, { body, fields = {}, also = [] }) {
     const end = Date.now() + this.patience;
     let pause = PAUSE_MS;
+    let before;
     for (let tries = 1; ; tries++) {
       let status = 0;
+      let isSent = true;
       let problem = {};
       try {
         const headers = this.#fields(fields);
@@ -249,13 +266,13 @@ export class Store {
         problem = JSON.parse(text(bytes));
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
+        isSent = error.cause?.code !== "ECONNREFUSED";
       }
-      if ((status && !AGAIN.has(status)) || Date.now() + pause > end) throw new GossamerError(status, problem);
+      const failure = new GossamerError(status, problem, before);
+      if ((status && !AGAIN.has(status)) || Date.now() + pause > end) throw failure;
+      if (isSent && failure.outcome !== "not-stored") before = failure.outcome;
       this.#at++;
-      if (tries % this.#peers.length === 0) {
-        await sleep(pause * (0.5 + Math.random() / 2));
-        pause = Math.min(2 * pause, PAUSE_MAX_MS);
-      }
+      if (tries % this.#peers.length === 0) pause = await relax(pause);
     }
   }
 

@@ -31,6 +31,7 @@ PAUSE_MAX_S = 1.0
 ASK_S = 5.0  # for one peer, which gives up by itself after two
 QUIET_S = 40.0  # a watched stream says something every 15 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
+OVERTAKEN = b'{"type": "precondition-failed", "detail": "others changed the key first, each time"}'
 
 
 class Error(OSError):
@@ -38,14 +39,16 @@ class Error(OSError):
     the problem's type, `outcome` what is known of a write: "not-stored", "stored-partial" or
     "unknown"."""
 
-    def __init__(self, status: int, body: bytes) -> None:
+    def __init__(self, status: int, body: bytes, before: str = "") -> None:
+        """`before` is the outcome of an earlier try that may have been stored."""
         try:
             problem = json.loads(body)
         except ValueError:
             problem = {"detail": body.decode(errors="replace") or "no answer"}
         self.status = status
         self.kind = str(problem.get("type", "")).rpartition("/")[2]
-        self.outcome = problem.get("outcome", "unknown" if status == 0 else "not-stored")
+        likely = "not-stored" if 0 < status < 500 else "unknown"
+        self.outcome = before or problem.get("outcome", likely)
         super().__init__(f"{problem.get('detail', self.kind)} ({status})")
 
 
@@ -93,12 +96,24 @@ class Store:
     def change(self, key: str, update: Callable[[bytes | None], str | bytes],
                ttl: str = "") -> bytes:
         """Stores update(value) in place of the value it was made of. What somebody else writes
-        meanwhile stays beside it, until `merge` unites both. Returns the new value."""
-        value, context = self._read(key)
-        made = _bytes(update(value))
-        fields = {"Gossamer-Context": context} if context else {}
-        self._write("PUT", self._path(key, ttl=ttl), made, fields)
-        return made
+        meanwhile stays beside it, until `merge` unites both; in a namespace that is strong `update`
+        is called again, with that. Returns the new value."""
+        end, pause = time.monotonic() + self.patience, PAUSE_S
+        while True:
+            value, shown = self._read(key)
+            made = _bytes(update(value))
+            context = shown["Gossamer-Context"]  # older peers have none for a key that is new
+            fields = {"Gossamer-Context": context} if context else {"If-None-Match": "*"}
+            # Where it may be strong, a write that is repeated must not take itself for another's.
+            is_once = value is None or "Gossamer-Revision" in shown
+            if is_once:
+                fields["Idempotency-Key"] = str(uuid.uuid4())
+            path = self._path(key, ttl=ttl)
+            if self._write("PUT", path, made, fields, (412,) if is_once else ())[0] != 412:
+                return made
+            if time.monotonic() + pause > end:
+                raise Error(412, OVERTAKEN)
+            pause = _rest(pause)
 
     def delete(self, key: str) -> None:
         """Deletes a key; one that is not there is no error."""
@@ -109,7 +124,11 @@ class Store:
         body = json.dumps({"counter": {"add": amount}})
         path = self._path(key, "crdt")
         self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})
-        return int(json.loads(self._ask("GET", path)[2])["value"])
+        try:
+            return int(json.loads(self._ask("GET", path)[2])["value"])
+        except Error as error:
+            error.outcome = "stored-partial"  # it is counted, and only the sum is not known
+            raise
 
     def items(self, prefix: str = "") -> Iterator[tuple[str, bytes]]:
         """Yields keys that begin with `prefix` and their values, in order; counters are none."""
@@ -162,17 +181,16 @@ class Store:
         asked = urllib.parse.urlencode({name: text for name, text in query.items() if text})
         return path + ("?" + asked if asked else "")
 
-    def _read(self, key: str) -> tuple[bytes | None, str]:
-        """The merged value, and what a write has to name to replace what it was made of."""
+    def _read(self, key: str) -> tuple[bytes | None, http.client.HTTPMessage]:
+        """The merged value, and the fields that it came with."""
         status, fields, body = self._ask("GET", self._path(key, siblings="all"), none=(300, 404))
-        context = fields.get("Gossamer-Context", "")
         if status != 300:
-            return (body if status == 200 else None), context
+            return (body if status == 200 else None), fields
         values = [_data(value) for value in json.loads(body)["values"]]
         live = [value for value in values if value is not None]
         if len(live) > 1 and self.merge:
-            return self.merge(live), context
-        return (live[0] if live else None), context
+            return self.merge(live), fields
+        return (live[0] if live else None), fields
 
     def _all(self, prefix: str, known: set[str]) -> Iterator[tuple[str, bytes | None]]:
         """Yields what there is, then what is gone of what was known."""
@@ -236,9 +254,9 @@ class Store:
     def _ask(self, method: str, path: str, body: bytes | None = None,
              fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
         """Asks peers until one knows. Statuses in `none` are answers too."""
-        end, pause, tries = time.monotonic() + self.patience, PAUSE_S, 0
+        end, pause, tries, before = time.monotonic() + self.patience, PAUSE_S, 0, ""
         while True:
-            status, said = 0, b""
+            status, said, is_sent = 0, b"", True
             try:
                 self._connection = self._connection or self._connect(ASK_S)
                 self._connection.request(method, path, body, self._fields(fields or {}))
@@ -250,15 +268,24 @@ class Store:
             except (http.client.HTTPException, OSError) as error:
                 peer = self._peers[self._at % len(self._peers)]
                 said = f"{peer.geturl()}: {error or type(error).__name__}".encode()
+                is_sent = not isinstance(error, ConnectionRefusedError)
+            failure = Error(status, said, before)
             if (status and status not in AGAIN) or time.monotonic() + pause > end:
-                raise Error(status, said)
+                raise failure
+            if is_sent and failure.outcome != "not-stored":
+                before = failure.outcome
             if self._connection:
                 self._connection.close()
             self._connection = None
             self._at, tries = self._at + 1, tries + 1
             if tries % len(self._peers) == 0:
-                time.sleep(pause * random.uniform(0.5, 1))
-                pause = min(2 * pause, PAUSE_MAX_S)
+                pause = _rest(pause)
+
+
+def _rest(pause: float) -> float:
+    """Sleeps about so long, and returns the next pause."""
+    time.sleep(pause * random.uniform(0.5, 1))
+    return min(2 * pause, PAUSE_MAX_S)
 
 
 def _peer(name: str) -> urllib.parse.SplitResult:
