@@ -31,6 +31,7 @@ struct cli_lock {
     char peers[CLI_ADDRESSES_MAX][256]; /* as --addr names them, then others that they know */
     unsigned peer_count, peer;          /* the one that answered last */
     unsigned long limit;
+    bool is_election;
     long ttl_ms, wait_ms; /* wait: -1: as long as it takes */
     char once[33];        /* finds our place in line through any peer */
     char token[24];       /* while it is held */
@@ -57,7 +58,8 @@ enum cli_lock_state cli_lock_renew(struct cli_lock *lock);
 void cli_lock_release(struct cli_lock *lock);
 
 /* cli_under_run runs a program while the lock is held, and ends it before somebody else can have
- * the lock. Returns an exit code. `is_ended`: a signal from outside was for the program. */
+ * the lock. Returns an exit code when all that it has started have ended too. `is_ended`: a signal
+ * from outside was for the program. */
 int cli_under_run(struct cli_lock *lock, const char *const *words, bool *is_ended);
 
 int cli_lock(struct cli *cli);

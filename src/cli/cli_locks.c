@@ -120,7 +120,7 @@ static int elect_observe(struct cli_lock *lock)
 
 int cli_elect(struct cli *cli)
 {
-    struct cli_lock lock = {0};
+    struct cli_lock lock = {.is_election = true};
     bool is_ended = false;
     int code = cli_lock_open(&lock, cli);
 

@@ -157,19 +157,19 @@ static bool has_file(void *path)
     return access(path, F_OK) == 0;
 }
 
-/* Both the tool and its program stand still. When the program wakes up first it still believes in
- * its lock, and the store does not. */
+/* The tool, its warden and its program stand still. When the program wakes up first it still
+ * believes in its lock, and the store does not. */
 TEST(test_a_frozen_holder_writes_nothing)
 {
     const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
     struct client *client = &cluster.peers[0].client;
-    char tool[300], addr[32], log[300], pid[300], script[1600], wrote[300];
+    char tool[300], addr[32], log[300], pid[300], script[2400], wrote[300];
     char *argv[] = {tool, "lock", "strong/ice", "--ttl", "1s",   "--addr",
                     addr, "--",   "sh",         "-c",    script, NULL};
     struct client_reply reply;
     pid_t holder;
     FILE *file;
-    int sleeper;
+    int sleeper, warden;
 
     snprintf(tool, sizeof tool, "%s/asan/gossamer", build);
     if (access(tool, X_OK) != 0)
@@ -178,21 +178,23 @@ TEST(test_a_frozen_holder_writes_nothing)
     snprintf(log, sizeof log, "%s/lock.log", cluster.directory);
     snprintf(pid, sizeof pid, "%s/pid", cluster.directory);
     snprintf(wrote, sizeof wrote, "%s/wrote", cluster.directory);
-    snprintf(script, sizeof script,
-             "echo $$ >%s.new; mv %s.new %s; kill -STOP $PPID $$; %s kv put strong/ice-age late "
-             "--addr %s --fence $GOSSAMER_FENCE; echo $? >%s.new; mv %s.new %s; sleep 60",
-             pid, pid, pid, tool, addr, wrote, wrote, wrote);
+    snprintf(
+        script, sizeof script,
+        "echo $$ $PPID >%s.new; mv %s.new %s; kill -STOP $PPID $$; %s kv put strong/ice-age late "
+        "--addr %s --fence $GOSSAMER_FENCE; echo $? >%s.new; mv %s.new %s; sleep 60",
+        pid, pid, pid, tool, addr, wrote, wrote, wrote);
     holder = proc_start(argv, log);
     cluster_await(has_file, pid, 20, "the program runs");
     file = fopen(pid, "r");
-    assert_int_equal(fscanf(file, "%d", &sleeper), 1);
+    assert_int_equal(fscanf(file, "%d %d", &sleeper, &warden), 2);
     fclose(file);
+    assert_int_equal(kill(holder, SIGSTOP), 0);
     reply = ask(client, "POST", "/v1/locks/strong/ice?ttl=9s&wait=8s");
     assert_int_equal(reply.status, 201); /* it is somebody else's */
     assert_int_equal(kill(sleeper, SIGCONT), 0);
     cluster_await(has_file, wrote, 20, "it has tried to write");
     assert_int_equal(client_get(client, "/v1/kv/strong/ice-age").status, 404);
-    assert_int_equal(kill(holder, SIGCONT), 0);
+    assert_int_equal(kill(warden, SIGCONT) | kill(holder, SIGCONT), 0);
     assert_int_equal(proc_wait(holder, 10000), 123); /* docs/COMMANDS.md#exit-codes */
 }
 

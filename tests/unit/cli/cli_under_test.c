@@ -2,6 +2,9 @@
 #include "cli_fixture.h"
 #include "cli_lock.h"
 
+#include <poll.h>
+#include <sys/syscall.h>
+
 static struct stub stub;
 static struct told told;
 
@@ -71,12 +74,141 @@ TEST(test_signals_are_handed_on)
     assert_string_equal(told.out, "heard\n");
 }
 
+/* --- what the program has started */
+
+/* A tool in a process of its own. Its program writes to `out`, which ends when all have, and reads
+ * descriptor 9, which ends with `in`. */
+struct job {
+    pid_t pid, warden;
+    FILE *out;
+    int in;
+};
+
+/* The script says its $PPID when it is ready. */
+static struct job job_start(const char *command, const char *script)
+{
+    const char *words[] = {"gossamer", command, "app/free", "--ttl", "3s",   "--addr",
+                           stub.addr,  "--",    "sh",       "-c",    script, NULL};
+    struct job job = {0};
+    int in[2], out[2];
+    char line[32];
+
+    assert_int_equal(pipe2(in, O_CLOEXEC) | pipe2(out, O_CLOEXEC), 0);
+    fflush(NULL);
+    job.pid = fork();
+    if (job.pid == 0) {
+        setpgid(0, 0);
+        close(in[1]);
+        dup2(out[1], STDOUT_FILENO);
+        dup2(out[1], STDERR_FILENO);
+        dup2(fcntl(in[0], F_DUPFD_CLOEXEC, 10), 9);
+        _exit(cli_run(11, (char **)(uintptr_t)words));
+    }
+    close(in[0]);
+    close(out[1]);
+    job.in = in[1];
+    job.out = fdopen(out[0], "r");
+    setvbuf(job.out, NULL, _IONBF, 0);
+    assert_non_null(fgets(line, sizeof(line), job.out));
+    job.warden = (pid_t)strtol(line, NULL, 10);
+    assert_true(job.warden > 1);
+    return job;
+}
+
+static void job_says(const struct job *job, const char *text)
+{
+    char line[300];
+
+    do
+        assert_int_equal(poll(&(struct pollfd){fileno(job->out), POLLIN, 0}, 1, 30000), 1);
+    while (fgets(line, sizeof(line), job->out) && !(text && strstr(line, text)));
+    assert_int_equal(feof(job->out) != 0, !text); /* NULL: nobody is left who could */
+}
+
+static int job_end(const struct job *job)
+{
+    int status;
+
+    job_says(job, NULL);
+    close(job->in);
+    fclose(job->out);
+    assert_int_equal(waitpid(job->pid, &status, 0), job->pid);
+    return WIFEXITED(status) ? WEXITSTATUS(status) : -WTERMSIG(status);
+}
+
+#define DEAF "setsid sh -c \"trap '' TERM; echo $PPID; read x <&9\""
+#define CHILD "sh -c \"echo $PPID; read x <&9\""
+
+TEST(test_the_lock_outlasts_what_the_program_has_started)
+{
+    for (int is_ended = 0; is_ended < 2; is_ended++) {
+        struct job job = job_start("lock", is_ended ? DEAF "; echo late" : CHILD " & exit 7");
+
+        if (is_ended)
+            kill(job.pid, SIGTERM);
+        job_says(&job, "app/free is held until");
+        assert_int_equal(write(job.in, "\n", 1), 1);
+        assert_int_equal(job_end(&job), is_ended ? 128 + SIGTERM : 7);
+    }
+}
+
+TEST(test_what_is_left_of_an_ended_program_is_told_to_end)
+{
+    struct job job = job_start("lock", CHILD "; echo late");
+
+    kill(job.pid, SIGTERM);
+    assert_int_equal(job_end(&job), 128 + SIGTERM);
+    job = job_start("elect", "read x <&9 & echo $PPID; exit 126"); /* is not run again */
+    assert_int_equal(job_end(&job), LOCK_EXIT_CANNOT);
+}
+
+TEST(test_nothing_outlives_a_tool_that_is_killed)
+{
+    for (int sign = -1; sign <= 1; sign += 2) { /* with its group, and alone */
+        struct job job = job_start("lock", DEAF " & wait");
+
+        kill(sign * job.pid, SIGKILL);
+        assert_int_equal(job_end(&job), -SIGKILL);
+    }
+}
+
+TEST(test_nothing_outlives_its_warden)
+{
+    struct job job = job_start("lock", DEAF " & wait");
+
+    kill(job.warden, SIGKILL);
+    assert_int_equal(job_end(&job), LOCK_EXIT_FAILED);
+}
+
+TEST(test_the_program_ends_while_the_tool_stands_still)
+{
+    struct job job = job_start("lock", DEAF " & wait");
+    struct pollfd warden = {(int)syscall(SYS_pidfd_open, job.warden, 0), POLLIN, 0};
+    int ended;
+
+    kill(job.pid, SIGSTOP);
+    ended = poll(&warden, 1, 30000);
+    kill(job.pid, SIGCONT);
+    close(warden.fd);
+    assert_int_equal(ended, 1);
+    assert_int_equal(job_end(&job), LOCK_EXIT_LOST);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_the_program_knows_its_lock, setup, teardown),
         cmocka_unit_test_setup_teardown(test_a_lost_lock_ends_the_program, setup, teardown),
         cmocka_unit_test_setup_teardown(test_signals_are_handed_on, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_lock_outlasts_what_the_program_has_started, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_what_is_left_of_an_ended_program_is_told_to_end, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_nothing_outlives_a_tool_that_is_killed, setup,
+                                        teardown),
+        cmocka_unit_test_setup_teardown(test_nothing_outlives_its_warden, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_the_program_ends_while_the_tool_stands_still, setup,
+                                        teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
