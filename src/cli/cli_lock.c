@@ -91,7 +91,8 @@ int cli_lock_open(struct cli_lock *lock, const struct cli *cli)
         (wait && !cli_duration_ms(wait, &lock->wait_ms)) ||
         (limit && (!cli_number(limit, 1000, &lock->limit) || lock->limit == 0)))
         return cli_fail(CLI_USAGE, cli->command->example,
-                        "--ttl is a time from 1s to 7d, --wait one up to 7d, --limit a number");
+                        "--ttl is a time from 1s to 7d, --wait one up to 7d, "
+                        "--limit a number from 1 to 1000");
     write_slice(&out, slice_text("/v1/locks/"));
     cli_escape(&out, ns, false);
     write_u8(&out, '/');

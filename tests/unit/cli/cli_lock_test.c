@@ -42,6 +42,7 @@ TEST(test_what_is_no_lock)
     assert_int_equal(told.code, CLI_USAGE);
     tool(&told, "lock", "app/a", "--limit", "0", "--", "true", NULL);
     assert_int_equal(told.code, CLI_USAGE);
+    assert_has(told.err, "--limit a number from 1 to 1000");
 }
 
 int main(void)
