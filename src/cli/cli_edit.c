@@ -1,10 +1,12 @@
 /* cli_edit.c: a value in the editor of whoever sits there. It is written back only if nobody else
  * has written meanwhile; else the text stays in its file. */
+#include "bounds.h"
 #include "cli_room.h"
 
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 static const char EDITOR[] = "eval \"${VISUAL:-${EDITOR:-editor}} \\\"\\$1\\\"\"";
@@ -102,6 +104,85 @@ void cli_editor_end(const char *path, bool is_stored)
         fprintf(stderr, "your text is in %s\n", path);
 }
 
+/* `error` may be NULL. Any number is good, and so is a mark of UTF-8 at the beginning. */
+static bool edit_is_json(struct slice text, json_error_t *error)
+{
+    size_t mark = slice_has_prefix(text, slice_text("\xef\xbb\xbf")) ? 3 : 0;
+    json_t *json = json_loadb(text.size ? (const char *)text.data + mark : "", text.size - mark,
+                              JSON_DECODE_ANY | JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, error);
+    bool is_good = json != NULL;
+
+    json_decref(json);
+    return is_good;
+}
+
+int cli_editor_check(const struct cli *cli, const char *type, struct slice before,
+                     struct slice text)
+{
+    const char *ending = strrchr(cli->arguments[0], '.');
+    bool is_meant = (type && (strstr(type, "/json") || strstr(type, "+json"))) ||
+                    (ending && strcmp(ending, ".json") == 0);
+    json_error_t error;
+
+    if (!is_meant || (before.size && !edit_is_json(before, NULL)) || edit_is_json(text, &error))
+        return CLI_DONE;
+    return cli_fail(CLI_USAGE, "gossamer set NS/KEY @FILE stores it all the same",
+                    "nothing was stored: it is no JSON, at line %d, column %d", error.line,
+                    error.column);
+}
+
+/* Writes the parameter for what a value has left of its life, by the clock of the peer. */
+static void edit_ttl(const struct cli_reply *reply, char query[40])
+{
+    const int64_t least = TTL_MIN_MS / 1000, most = TTL_MAX_MS / 1000;
+    struct tm ends = {0}, now = {0};
+    int64_t left;
+
+    query[0] = 0;
+    if (!strptime(reply->expires, "%Y-%m-%dT%H:%M:%S", &ends))
+        return;
+    left = timegm(&ends) -
+           (strptime(reply->date, "%a, %d %b %Y %H:%M:%S", &now) ? timegm(&now) : time(NULL));
+    snprintf(query, 40, "?ttl=%llds",
+             (long long)(left < least  ? least
+                         : left > most ? most
+                                       : left));
+}
+
+int cli_rewrite(const struct cli *cli, const struct cli_request *request, const char *etag,
+                const char *done)
+{
+    char path[CLI_URL_MAX + 40], query[40];
+    struct cli_request asked = {.method = "HEAD", .path = path};
+    struct cli_reply old = {0}, reply = {0};
+    int code = CLI_DONE;
+
+    if (etag) {
+        etag += etag[0] == '"';
+        snprintf(path, sizeof(path), "%s?sibling=%.11s", request->path, etag);
+        code = cli_ask(cli, &asked, &old);
+    }
+    if (code == CLI_DONE && old.status >= 400 && old.status != 404)
+        code = cli_problem(cli, &old);
+    if (code == CLI_DONE && old.status != 404) {
+        edit_ttl(&old, query);
+        snprintf(path, sizeof(path), "%s%s", request->path, query);
+        asked = *request;
+        asked.path = path;
+        asked.fields = old.kept;
+        code = cli_ask(cli, &asked, &reply);
+    }
+    if (code == CLI_DONE && (old.status == 404 || reply.status == 412))
+        code = cli_fail(CLI_CONFLICT, "gossamer get NS/KEY shows what is there now",
+                        "nothing was stored: somebody has changed %s meanwhile, or it has expired",
+                        cli->arguments[0]);
+    else if (code == CLI_DONE)
+        code = reply.status >= 400 ? cli_problem(cli, &reply) : cli_put_done(cli, &reply, done);
+    cli_reply_close(&old);
+    cli_reply_close(&reply);
+    return code;
+}
+
 /* Writes what was edited, unless the value is no longer the one that was shown. */
 static int edit_write(struct cli *cli, const char *path, const struct cli_reply *shown,
                       const struct buffer *text)
@@ -110,12 +191,16 @@ static int edit_write(struct cli *cli, const char *path, const struct cli_reply 
         .method = "PUT",
         .path = path,
         .body = slice_of(text->size ? text->data : (const uint8_t *)"", text->size),
-        .type = shown->type[0] ? shown->type : "text/plain; charset=utf-8",
+        .type = shown->status == 200 && shown->type[0] ? shown->type : "text/plain; charset=utf-8",
         .context = shown->context[0] ? shown->context : NULL,
         .if_match = shown->etag[0] ? shown->etag : NULL,
         .is_new = !shown->etag[0]};
+    int code = cli_editor_check(cli, request.type,
+                                shown->status == 200 ? slice_of(shown->body.data, shown->body.size)
+                                                     : SLICE_NONE,
+                                request.body);
 
-    return cli_change(cli, &request, "stored");
+    return code == CLI_DONE ? cli_rewrite(cli, &request, request.if_match, "stored") : code;
 }
 
 int cli_edit(struct cli *cli)

@@ -121,6 +121,20 @@ static void http_keep(char *room, size_t room_size, const char *line, size_t siz
     snprintf(room, room_size, "%.*s", (int)size, line);
 }
 
+/* Notes a field that a value was stored with. One without a Cache-Control leaves with no-store. */
+static void http_keep_stored(struct cli_reply *reply, const char *line, size_t size)
+{
+    static const char *const names[] = {"Gossamer-Meta-", "Content-Encoding:", "Cache-Control:"};
+    size_t used = strlen(reply->kept);
+
+    if (slice_equal(slice_of(line, size), slice_text("Cache-Control: no-store\r\n")))
+        return;
+    for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+        if (size > strlen(names[i]) && strncasecmp(line, names[i], strlen(names[i])) == 0 &&
+            used + size < sizeof(reply->kept))
+            snprintf(reply->kept + used, sizeof(reply->kept) - used, "%.*s", (int)size, line);
+}
+
 static size_t http_head(char *line, size_t one, size_t size, void *context)
 {
     struct cli_reply *reply = context;
@@ -133,6 +147,8 @@ static size_t http_head(char *line, size_t one, size_t size, void *context)
                   {"Gossamer-Route:", reply->route, sizeof(reply->route)},
                   {"ETag:", reply->etag, sizeof(reply->etag)},
                   {"Content-Type:", reply->type, sizeof(reply->type)},
+                  {"Date:", reply->date, sizeof(reply->date)},
+                  {"Gossamer-Expires:", reply->expires, sizeof(reply->expires)},
                   {"Gossamer-Next:", reply->next, sizeof(reply->next)},
                   {"Gossamer-Partitions:", reply->partitions, sizeof(reply->partitions)}};
 
@@ -143,6 +159,7 @@ static size_t http_head(char *line, size_t one, size_t size, void *context)
         if (size > name && strncasecmp(line, fields[i].name, name) == 0)
             http_keep(fields[i].room, fields[i].size, line + name, size - name);
     }
+    http_keep_stored(reply, line, size);
     return size;
 }
 
@@ -189,6 +206,14 @@ static struct curl_slist *http_fields(const struct cli *cli, const struct cli_re
     if (request->accept) {
         snprintf(line, sizeof(line), "Accept: %s", request->accept);
         list = curl_slist_append(list, line);
+    }
+    for (const char *at = request->fields; at && *at; at += strspn(at, "\r\n")) {
+        int size = (int)strcspn(at, "\r\n"), name = (int)strcspn(at, ":");
+        bool is_empty = size <= name + 2; /* curl sends that only if it is written "Name;" */
+
+        snprintf(line, sizeof(line), "%.*s%s", is_empty ? name : size, at, is_empty ? ";" : "");
+        list = curl_slist_append(list, line);
+        at += size;
     }
     snprintf(line, sizeof(line), "Content-Type:%s%s", request->type ? " " : "",
              request->type ? request->type : "");

@@ -191,6 +191,7 @@ struct cli_request {
     const char *if_match; /* write only in place of the value with this tag; NULL: of any */
     bool is_new;          /* write only where there is none */
     const char *accept;   /* media type that is wanted; NULL: any */
+    const char *fields;   /* more of them, each with a line end; NULL: none */
     /* Takes the body of a good answer piece by piece, however long that goes on; false ends it.
      * NULL: it is gathered in the reply. */
     bool (*take)(void *taker, struct slice bytes);
@@ -203,7 +204,8 @@ struct cli_reply {
     long status; /* 0: none came */
     struct buffer body;
     char context[2100], siblings[24], route[512], etag[40];
-    char type[128];
+    char type[128], date[32], expires[32];
+    char kept[3600]; /* the other fields that are stored with a value, as `fields` of a request */
     char next[CLI_NEXT_MAX], partitions[32]; /* of a backup */
 };
 
@@ -255,6 +257,14 @@ bool cli_value(const char *value, struct buffer *file, struct cli_request *reque
  * removes the file once the text is stored, or says where it is. */
 int cli_editor(struct buffer *text, char path[CLI_EDIT_PATH]);
 void cli_editor_end(const char *path, bool is_stored);
+/* cli_editor_check refuses a text that is no JSON where the key NS/KEY, or its type, says that it
+ * is and the text `before` was. CLI_USAGE: told already. */
+int cli_editor_check(const struct cli *cli, const char *type, struct slice before,
+                     struct slice text);
+/* cli_rewrite sends a PUT whose value takes over the time to live and the fields of the one with
+ * this tag (NULL: none), and tells `done`. CLI_CONFLICT: somebody else has changed the key. */
+int cli_rewrite(const struct cli *cli, const struct cli_request *request, const char *etag,
+                const char *done);
 
 /* --- consent (cli_consent.c) */
 

@@ -55,6 +55,8 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
             break;
         one->is_deleted = json_is_true(json_object_get(value, "tombstone"));
         one->type = json_string_value(json_object_get(value, "type"));
+        one->etag = json_string_value(json_object_get(value, "etag"));
+        one->expires = json_string_value(json_object_get(value, "expires"));
         cli_past(value, "modified");
         one->modified = json_string_value(json_object_get(value, "modified"));
         one->text = slice_of(data, json_string_length(json_object_get(value, "data")));
@@ -79,9 +81,23 @@ static void siblings_close(struct cli_siblings *siblings)
     json_decref(siblings->json);
 }
 
-/* Writes a value in place of all that were shown; NULL deletes the key. */
+/* Whose type, fields and time to live a merged value gets: no part of it shall end sooner than it
+ * would have. Of equals the newest. */
+static const struct cli_sibling *siblings_longest(const struct cli_siblings *siblings)
+{
+    const struct cli_sibling *longest = siblings->items;
+
+    for (const struct cli_sibling *one = longest; one < siblings->items + siblings->count; one++)
+        if (longest->is_deleted || (!one->is_deleted && longest->expires &&
+                                    (!one->expires || strcmp(one->expires, longest->expires) > 0)))
+            longest = one;
+    return longest;
+}
+
+/* Writes a value that is `like` one of them in place of all that were shown; NULL deletes the key.
+ */
 static int siblings_write(struct cli *cli, const char *path, const struct cli_siblings *siblings,
-                          const struct slice *text, const char *type)
+                          const struct slice *text, const struct cli_sibling *like)
 {
     struct cli_request request = {
         .method = text ? "PUT" : "DELETE",
@@ -91,11 +107,11 @@ static int siblings_write(struct cli *cli, const char *path, const struct cli_si
 
     if (text) {
         request.body = text->size ? *text : slice_text("");
-        request.type = type ? type : "application/octet-stream";
+        request.type = like->type ? like->type : "application/octet-stream";
     }
     snprintf(done, sizeof(done), "%s in place of %u values", text ? "stored" : "deleted",
              siblings->count);
-    return cli_change(cli, &request, done);
+    return text ? cli_rewrite(cli, &request, like->etag, done) : cli_change(cli, &request, done);
 }
 
 static int siblings_keep(struct cli *cli, const char *path, const struct cli_siblings *siblings,
@@ -109,12 +125,13 @@ static int siblings_keep(struct cli *cli, const char *path, const struct cli_sib
     return siblings_write(cli, path, siblings,
                           siblings->items[which - 1].is_deleted ? NULL
                                                                 : &siblings->items[which - 1].text,
-                          siblings->items[which - 1].type);
+                          &siblings->items[which - 1]);
 }
 
 /* Lets somebody put the values together in an editor. What was typed is kept until it is stored. */
 static int siblings_merge(struct cli *cli, const char *path, const struct cli_siblings *siblings)
 {
+    const struct cli_sibling *like = siblings_longest(siblings);
     char file[CLI_EDIT_PATH] = "";
     struct buffer text, shown;
     struct slice merged;
@@ -130,7 +147,9 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
     if (code == CLI_DONE && memmem(merged.data, merged.size, CLI_MARK, strlen(CLI_MARK)))
         code = cli_fail(CLI_FAILURE, NULL, "nothing was done: there are lines with %s", CLI_MARK);
     if (code == CLI_DONE)
-        code = siblings_write(cli, path, siblings, &merged, siblings->items[0].type);
+        code = cli_editor_check(cli, like->type, like->text, merged);
+    if (code == CLI_DONE)
+        code = siblings_write(cli, path, siblings, &merged, like);
     cli_editor_end(file, code == CLI_DONE || slice_equal(merged, slice_of(shown.data, shown.size)));
     buffer_close(&shown);
     buffer_close(&text);
@@ -147,7 +166,7 @@ static int siblings_replace(struct cli *cli, const char *path, const struct cli_
 
     buffer_init(&file, CLI_BODY_MAX);
     if (cli_value(value, &file, &request))
-        code = siblings_write(cli, path, siblings, &request.body, siblings->items[0].type);
+        code = siblings_write(cli, path, siblings, &request.body, siblings_longest(siblings));
     buffer_close(&file);
     return code;
 }

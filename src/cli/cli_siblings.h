@@ -10,7 +10,8 @@
 struct cli_sibling {
     struct slice text;
     struct buffer bytes; /* of a value that is no UTF-8 */
-    const char *type, *modified;
+    const char *type, *modified, *etag;
+    const char *expires;      /* NULL: never */
     bool is_text, is_deleted; /* deleted: while others wrote */
 };
 

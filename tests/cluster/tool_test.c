@@ -187,6 +187,37 @@ TEST(test_editing)
            "your text is in ");
     expect("gossamer get app/motd", 0, "other");
     expect("VISUAL='echo new >' gossamer edit app/none && gossamer get app/none", 0, "new");
+    expect("VISUAL='gossamer set app/motd third; echo >' gossamer edit app/motd", 4,
+           "somebody has changed app/motd meanwhile");
+    expect("VISUAL='echo {broken >' gossamer edit app/a.json", 2, "it is no JSON, at line 1");
+    expect("VISUAL='echo [1] >' gossamer edit app/a.json && gossamer get app/a.json", 0, "[1]");
+}
+
+#define URL "U=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/app/kept; "
+#define PUT "curl -sf -X PUT -H 'Gossamer-Meta-Who: me' -H 'Cache-Control: max-age=9' -d one "
+#define BESIDE                                                                                     \
+    URL "C=$(curl -sI $U | grep Gossamer-Context | tr -d '\\r'); " PUT "-H \"$C\" $U?ttl=2h; "     \
+        "curl -sf -X PUT -d two -H \"$C\" $U?ttl=1h; "
+
+/* Fails unless app/kept has the fields of PUT, and about two hours to live. */
+static void expect_kept(void)
+{
+    expect(URL "curl -sI $U", 0, "Gossamer-Meta-Who: me\r\n");
+    assert_non_null(strstr(said, "Cache-Control: max-age=9\r\n"));
+    assert_null(strstr(said, "Gossamer-Siblings"));
+    expect(URL "E=$(curl -sI $U | sed -n 's/^Gossamer-Expires: //p' | tr -d '\\r'); "
+               "echo $((($(date -d \"$E\" +%s) - $(date +%s) + 1800) / 3600)) hours",
+           0, "2 hours");
+}
+
+TEST(test_a_changed_value_keeps_its_fields_and_its_time_to_live)
+{
+    expect(URL PUT "$U?ttl=2h; VISUAL='echo other >' gossamer edit app/kept", 0, "stored");
+    expect_kept();
+    expect(BESIDE "gossamer resolve app/kept --keep 2", 0, "in place of 2 values");
+    expect_kept();
+    expect(BESIDE "gossamer resolve app/kept merged", 0, "in place of 2 values");
+    expect_kept();
 }
 
 /* --- at a terminal */
@@ -391,6 +422,8 @@ int main(void)
         cmocka_unit_test_setup(test_completion_of_the_daemon, find_tool),
         cmocka_unit_test_setup(test_conflicts_are_resolved, find_tool),
         cmocka_unit_test_setup(test_editing, find_tool),
+        cmocka_unit_test_setup(test_a_changed_value_keeps_its_fields_and_its_time_to_live,
+                               find_tool),
         cmocka_unit_test_setup(test_page, find_tool),
         cmocka_unit_test_setup(test_preview, find_tool),
         cmocka_unit_test_setup(test_nothing_is_said, find_tool),
