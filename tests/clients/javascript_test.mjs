@@ -38,6 +38,19 @@ const tests = {
     await store.delete("a");
     assert.equal(await store.get("a"), null);
   },
+  async "lists and watches tell keys and values as they were written"() {
+    const written = new Map([["odd/tab\tü💀", "\ufeffa"], ["odd/\udcff", "b"]]);
+    for (const [key, value] of written) {
+      await store.put(key, value);
+      assert.equal(await store.get(key), value);
+    }
+    for await (const [key, value] of store.watch("odd/")) {
+      if (value === null) assert.ok(written.delete(key), key);
+      else assert.equal(value, written.get(key));
+      if (!written.size) break;
+      await store.delete(key);
+    }
+  },
   async "changes that did not see each other are merged"() {
     await store.put("list", "a");
     await store.change("list", async () => {
@@ -102,7 +115,7 @@ const tests = {
   },
   async "what is no value replaces none"() {
     await store.put("kept", "v");
-    for (const nothing of [undefined, null, { a: 1 }]) {
+    for (const nothing of [undefined, null, { a: 1 }, [{ a: 1 }, { b: 2 }], new Map()]) {
       await assert.rejects(store.change("kept", () => nothing), TypeError);
       await assert.rejects(store.put("kept", nothing), TypeError);
       await assert.rejects(store.create("none", nothing), TypeError);

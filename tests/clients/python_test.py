@@ -145,6 +145,8 @@ class ClientTest(unittest.TestCase):
         port = place.partition(":")[2]
         for peers in (PEERS[0], PEERS[0] + "/", place, port, f" {place} ,", [port]):
             self.assertEqual(Store("python", peers).get("here"), b"v", peers)
+        self.assertEqual(Store("python", [int(port)]).get("here"), b"v")
+        self.assertEqual(Store("python", int(port)).get("here"), b"v")
         for nobody in ("", [], [" "]):
             self.assertRaisesRegex(ValueError, "no peer", Store, "python", nobody)
         with self.assertRaisesRegex(Error, NOBODY):
@@ -154,6 +156,8 @@ class ClientTest(unittest.TestCase):
         self.store.put("kept", "v")
         with self.assertRaises(TypeError):
             self.store.change("kept", lambda _: None)  # type: ignore[arg-type, return-value]
+        for other in ({"a": 1}, set(), 5):
+            self.assertRaisesRegex(TypeError, "a text or bytes", self.store.put, "kept", other)
         self.assertEqual(self.store.get("kept"), b"v")
         for refused in (self.store.get, self.store.delete):
             with self.assertRaisesRegex(Error, "the key is empty"):

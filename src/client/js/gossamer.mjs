@@ -117,8 +117,9 @@ export class Store {
       const page = await this.#page(prefix, { values: true, next });
       for (const item of page.items) {
         if (item.type !== "value") continue;
-        const value = ((item.siblings ?? 1) === 1 ? this.#data(item) : null) ?? (await this.get(item.key));
-        if (value !== null) yield [item.key, value];
+        const key = keyOf(item);
+        const value = ((item.siblings ?? 1) === 1 ? this.#data(item) : null) ?? (await this.get(key));
+        if (value !== null) yield [key, value];
       }
       next = page.next;
     }
@@ -153,12 +154,13 @@ export class Store {
           yield* this.#all(prefix, known); // changes may be missing; from here on the stream has all
           continue;
         }
-        if (event === "delete" && known.delete(change.key)) yield [change.key, null];
+        const key = keyOf(change);
+        if (event === "delete" && known.delete(key)) yield [key, null];
         if (!["put", "conflict"].includes(event) || change.type !== "value") continue;
-        const value = (event === "put" ? this.#data(change) : null) ?? (await this.get(change.key));
+        const value = (event === "put" ? this.#data(change) : null) ?? (await this.get(key));
         if (value === null) continue;
-        known.add(change.key);
-        yield [change.key, value];
+        known.add(key);
+        yield [key, value];
       }
     }
   }
@@ -170,7 +172,7 @@ export class Store {
     if (parts.includes(".") || parts.includes(".."))
       throw new RangeError(`fetch would leave out the dots of "${key}"`);
     const asked = new URLSearchParams(Object.entries(query).filter(([, value]) => value)).toString();
-    const place = key === undefined ? "" : `/${parts.map(encodeURIComponent).join("/")}`;
+    const place = key === undefined ? "" : `/${parts.map(escaped).join("/")}`;
     return `/v1/${room}/${encodeURIComponent(this.namespace)}${place}${asked ? `?${asked}` : ""}`;
   }
 
@@ -282,13 +284,29 @@ export class Store {
 
   /* A value in a JSON document; null if it has none there. */
   #data(one) {
-    if (one.data_b64 !== undefined) return this.#value(Uint8Array.from(atob(one.data_b64), (c) => c.charCodeAt(0)));
+    if (one.data_b64 !== undefined) return this.#value(bytesOf(one.data_b64));
     if (one.data === undefined) return null;
     return this.binary ? new TextEncoder().encode(one.data) : one.data;
   }
 }
 
-const text = (bytes) => new TextDecoder().decode(bytes);
+const text = (bytes, fatal = false) => new TextDecoder("utf-8", { ignoreBOM: true, fatal }).decode(bytes);
+const bytesOf = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
+
+/* A key in a JSON document. Of one that is no UTF-8 the bytes from 0x80 on become U+DC80 to U+DCFF, which no text has. */
+function keyOf({ key, key_b64: code }) {
+  if (!code) return key;
+  try {
+    return text(bytesOf(code), true);
+  } catch {
+    return String.fromCharCode(...Array.from(bytesOf(code), (byte) => (byte < 0x80 ? byte : 0xdc00 + byte)));
+  }
+}
+
+const escaped = (part) =>
+  part.replace(/([\udc80-\udcff])|./gsu, (c, byte) =>
+    byte ? `%${(c.charCodeAt(0) - 0xdc00).toString(16)}` : encodeURIComponent(c),
+  );
 
 /* Addresses as people write them. */
 function origins(peers) {
@@ -303,7 +321,9 @@ function origins(peers) {
 
 /* What fetch would send for no value, or for an object, is nothing anybody wants to keep. */
 function stored(value) {
-  if (value === undefined || value === null || (typeof value === "object" && String(value) === "[object Object]"))
+  if (ArrayBuffer.isView(value) || [ArrayBuffer, Blob, FormData].some((kind) => value instanceof kind)) return value;
+  const isObject = typeof value === "object" && /\[object \w+\]/.test(String(value));
+  if (value === undefined || value === null || typeof value === "function" || isObject)
     throw new TypeError("a value is a text or bytes; JSON.stringify makes a text of an object");
   return value;
 }

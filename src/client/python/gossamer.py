@@ -55,14 +55,15 @@ class Error(OSError):
 class Store:
     """The keys of one namespace."""
 
-    def __init__(self, namespace: str, peers: str | Sequence[str] = "http://127.0.0.1:7480", *,
+    def __init__(self, namespace: str,
+                 peers: str | int | Sequence[str | int] = "http://127.0.0.1:7480", *,
                  merge: Merge | None = None, token: str = "", patience: float = 10.0,
                  seen: str = "") -> None:
         """`peers` are URLs, host:port, or ports of this machine; a text has commas between them.
         `merge` makes one value of several that were written without seeing each other; without
         it the newest counts. `seen` is a session's token, see session()."""
         self.namespace, self.merge, self.patience, self.seen = namespace, merge, patience, seen
-        names = peers.split(",") if isinstance(peers, str) else peers
+        names = str(peers).split(",") if isinstance(peers, (str, int)) else map(str, peers)
         self._peers = [_peer(name.strip()) for name in names if name.strip()]
         if not self._peers:
             raise ValueError("no peer is named")
@@ -295,9 +296,11 @@ def _peer(name: str) -> urllib.parse.SplitResult:
 
 
 def _bytes(value: str | bytes) -> bytes:
-    if value is None:  # a function without a return
-        raise TypeError("there is no value to store")
-    return value.encode() if isinstance(value, str) else value
+    if hasattr(value, "read"):  # a file, of which a second try would find nothing left
+        value = value.read()
+    if not isinstance(value, (str, bytes, bytearray, memoryview)):
+        raise TypeError("a value is a text or bytes; json.dumps makes a text of an object")
+    return value.encode() if isinstance(value, str) else bytes(value)
 
 
 def _quoted(key: str) -> str:
