@@ -17,6 +17,9 @@
 struct edge_cursor {
     uint64_t number;   /* 0: free */
     struct buffer key; /* behind this one */
+    uint64_t client;   /* that got it */
+    uint64_t turn;     /* cursors that were given before it */
+    bool is_spent;     /* its page has been answered */
 };
 
 /* What a connection needs only while it has something to say or to hear. */
@@ -79,9 +82,9 @@ struct edge {
                          * touched; NULL: no client has spoken it yet */
     struct list redis;  /* clients that speak it, the oldest first (resp_clients.c) */
     uint64_t resp_clients, resp_counts[RESP_COMMANDS_MAX]; /* that ever came; commands by row */
-    struct edge_cursor cursors[RESP_CURSORS_MAX];          /* of SCAN, the newest ones */
-    unsigned cursor_next;
-    struct edge_script scripts[RESP_SCRIPTS_MAX]; /* the newest ones */
+    struct edge_cursor cursors[RESP_CURSORS_MAX];          /* of SCAN */
+    uint64_t cursor_count;                                 /* that were ever given */
+    struct edge_script scripts[RESP_SCRIPTS_MAX];          /* the newest ones */
     unsigned script_next;
     struct edge_slow slow[RESP_SLOW_MAX];      /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
     uint64_t slow_count, slow_from;            /* that ever were; since SLOWLOG RESET */

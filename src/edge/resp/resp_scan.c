@@ -1,5 +1,5 @@
 /* resp_scan.c: walking over keys. The core lists them in byte order behind a key; a cursor of Redis
- * is a number. So the peer remembers the newest cursors it gave out and the keys they stand for;
+ * is a number. So the peer remembers cursors that it gave out and the keys they stand for;
  * one that it does not know is refused, because a walk that silently ended early would be worse. */
 #include <stdlib.h>
 #include "keyname.h"
@@ -7,7 +7,8 @@
 
 #define COUNT_DEFAULT 100u /* each page asks every owner: ten, as with Redis, would be slow */
 #define COUNT_MAX 1000u
-#define KEYS_MAX 100000 /* looked at by KEYS: ten pages of a listing */
+#define CURSORS_SHARE (RESP_CURSORS_MAX / 8) /* that a client keeps when room is short */
+#define KEYS_MAX 100000                      /* looked at by KEYS: ten pages of a listing */
 
 /* What every match begins with. */
 static struct slice scan_prefix(struct slice pattern)
@@ -21,26 +22,68 @@ static struct slice scan_prefix(struct slice pattern)
 
 /* --- cursors */
 
-/* Keeps the key behind which a walk goes on; 0: no memory. */
-static uint64_t scan_remember(struct edge *edge, struct slice key)
+static struct edge_cursor *scan_recall(struct edge *edge, int64_t number)
 {
-    struct edge_cursor *cursor = &edge->cursors[edge->cursor_next++ % RESP_CURSORS_MAX];
+    for (unsigned i = 0; i < RESP_CURSORS_MAX && number != 0; i++)
+        if (edge->cursors[i].number == (uint64_t)number)
+            return &edge->cursors[i];
+    return NULL;
+}
+
+/* How well a cursor can be done without: best one that was spent, then one of a client with more
+ * than its share. */
+static unsigned scan_spareness(const struct edge *edge, const struct edge_cursor *cursor)
+{
+    unsigned held = 0;
+
+    for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
+        held += edge->cursors[i].client == cursor->client;
+    return 2u * cursor->is_spent + (held > CURSORS_SHARE);
+}
+
+/* A free place, or the oldest of those that are missed least. */
+static struct edge_cursor *scan_place(struct edge *edge)
+{
+    struct edge_cursor *best = edge->cursors;
+    unsigned most = 0;
+
+    if (edge->cursor_count < RESP_CURSORS_MAX)
+        return &edge->cursors[edge->cursor_count];
+    for (struct edge_cursor *at = edge->cursors; at < edge->cursors + RESP_CURSORS_MAX; at++) {
+        unsigned spareness = scan_spareness(edge, at);
+
+        if (spareness > most || (spareness == most && at->turn < best->turn)) {
+            most = spareness;
+            best = at;
+        }
+    }
+    return best;
+}
+
+/* Keeps the key behind which a walk goes on; 0: no memory. */
+static uint64_t scan_remember(const struct resp_call *call, struct slice key)
+{
+    struct edge *edge = call->conn->edge;
+    struct edge_cursor *cursor = scan_place(edge);
 
     buffer_clear(&cursor->key, EDGE_KEEP_MAX);
     cursor->key.max = KEY_SIZE_MAX;
     cursor->number = prng_next(&edge->prng) >> 11 | 1; /* 53 bits: some clients know no more */
+    cursor->client = call->resp->number;
+    cursor->turn = edge->cursor_count++;
+    cursor->is_spent = false;
     return buffer_append(&cursor->key, key.data, key.size) ? cursor->number : 0;
 }
 
-static bool scan_recall(const struct edge *edge, uint64_t number, struct slice *key)
+/* The cursor of a command has got its page. It is good while there is room. */
+static void scan_spend(const struct resp_call *call)
 {
-    for (unsigned i = 0; i < RESP_CURSORS_MAX; i++) {
-        if (edge->cursors[i].number == number) {
-            *key = slice_of(edge->cursors[i].key.data, edge->cursors[i].key.size);
-            return true;
-        }
-    }
-    return false;
+    int64_t number;
+    struct edge_cursor *cursor =
+        resp_integer(call->args[1], &number) ? scan_recall(call->conn->edge, number) : NULL;
+
+    if (cursor)
+        cursor->is_spent = true;
 }
 
 /* --- SCAN cursor [MATCH pattern] [COUNT count] [TYPE type], KEYS pattern */
@@ -108,16 +151,20 @@ static enum resp_verdict scan_build(struct resp_call *call, const struct scan_wi
 
 RESP_BUILD(resp_scan)
 {
+    const struct edge_cursor *cursor;
     struct scan_wish wish;
-    int64_t cursor;
+    int64_t number;
 
     if (call->slot->resp.step > 0)
         return resp_kind_ask(call);
-    if (!resp_integer(call->args[1], &cursor))
+    if (!resp_integer(call->args[1], &number))
         return resp_fault(call, PROBLEM_BAD_REQUEST, "invalid cursor");
     if (!scan_read(call, &wish))
         return RESP_FAULT;
-    if (cursor != 0 && !scan_recall(call->conn->edge, (uint64_t)cursor, &call->op->after))
+    cursor = scan_recall(call->conn->edge, number);
+    if (cursor)
+        call->op->after = slice_of(cursor->key.data, cursor->key.size);
+    else if (number != 0)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "this peer does not know the cursor any more: begin again with 0");
     return scan_build(call, &wish, wish.count < COUNT_MAX ? (uint32_t)wish.count : COUNT_MAX);
@@ -148,10 +195,11 @@ static bool scan_take(struct resp_call *call, const struct scan_wish *wish,
         if (resp_kind_is_vague(wish->type, &result->items[i]) &&
             scan_fits(&pattern, result->items[i].key))
             is_good = resp_kind_add(call, result->items[i].key);
+    scan_spend(call);
     if (is_good && result->is_truncated && result->item_count > 0) {
         struct slice last = result->items[result->item_count - 1].key;
 
-        work->number = (int64_t)scan_remember(call->conn->edge, last);
+        work->number = (int64_t)scan_remember(call, last);
         is_good = work->number != 0;
     }
     return is_good;

@@ -147,6 +147,43 @@ TEST(test_flushdb_deletes_page_by_page)
     client_close(&client);
 }
 
+/* Asks for a page that is not the last one, and returns the cursor behind it. */
+static unsigned long long scan_page(struct client *client, unsigned long long cursor)
+{
+    struct result_item item = {.key = slice_text("k")};
+    struct result page = {.kind = OP_LIST, .item_count = 1, .items = &item, .is_truncated = true};
+    char line[80];
+
+    snprintf(line, sizeof line, "SCAN %llu", cursor);
+    assert_true(redis_ask(client, line));
+    assert_false(redis_reply(client, &page));
+    assert_int_equal(sscanf(client_take(client), "*2\r\n$%*u\r\n%llu", &cursor), 1);
+    return cursor;
+}
+
+/* To cursors a client is its number. */
+TEST(test_walks_of_one_client_leave_the_cursors_of_others)
+{
+    struct client client;
+    unsigned long long mine, again, theirs = 0;
+
+    redis_open(&client);
+    again = scan_page(&client, 0);
+    mine = scan_page(&client, again);
+    client.conn->resp->number++;
+    for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) /* one long walk */
+        theirs = scan_page(&client, theirs);
+    (void)scan_page(&client, again);                    /* as after an answer that was lost */
+    for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) /* many that are given up */
+        theirs = scan_page(&client, 0);
+    for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) { /* a connection for each page */
+        client.conn->resp->number++;
+        theirs = scan_page(&client, theirs);
+    }
+    (void)scan_page(&client, mine);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +193,7 @@ int main(void)
         cmocka_unit_test(test_flushdb_deletes_page_by_page),
         cmocka_unit_test(test_keys_ends_at_its_bound),
         cmocka_unit_test(test_a_long_walk_ends_with_its_client),
+        cmocka_unit_test(test_walks_of_one_client_leave_the_cursors_of_others),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
