@@ -330,27 +330,60 @@ static enum edge_step resp_begin(struct resp_call *call)
     return STEP_AGAIN;
 }
 
-/* What no command is: nothing behind it can be understood. */
-static enum edge_step resp_reject(struct edge_conn *conn, struct slice bytes, const char *why)
+/* Answers an error to what has not been read as a command. */
+static void resp_tell(struct edge_conn *conn, enum edge_problem problem, const char *kind,
+                      const char *why)
 {
     static const struct resp_command none;
-    bool is_command = bytes.data[0] == '*';
-    struct edge_slot *slot;
+    struct edge_slot *slot = edge_ring_push(&conn->ring, &conn->number);
     struct resp_call call;
 
-    metric_add(conn->edge->config.metrics[0], METRIC_DROP_RESP, 1);
-    edge_conn_close(conn);
-    if (!is_command) /* a browser that was sent here, perhaps: it gets no answer */
-        return STEP_WAIT;
-    slot = edge_ring_push(&conn->ring, &conn->number);
     if (!slot) {
         edge_conn_cut(conn);
-        return STEP_WAIT;
+        return;
     }
     slot->resp.command = &none;
     call = resp_call_of(conn, conn->number);
-    resp_render(&call, resp_fault(&call, PROBLEM_BAD_REQUEST, "Protocol error: ", why), NULL);
+    resp_render(&call, resp_fault(&call, problem, kind, why), NULL);
+}
+
+/* What no command is: nothing behind it can be understood. */
+static enum edge_step resp_reject(struct edge_conn *conn, struct slice bytes, const char *why)
+{
+    /* Else a browser that was sent here, perhaps: it gets no answer. */
+    bool is_command = bytes.data[0] == '*' || conn->resp->parser.is_long;
+
+    metric_add(conn->edge->config.metrics[0], METRIC_DROP_RESP, 1);
+    edge_conn_close(conn);
+    if (is_command)
+        resp_tell(conn, PROBLEM_BAD_REQUEST, "Protocol error: ", why);
     return STEP_WAIT;
+}
+
+/* A command that is too long to be kept is passed over, and refused at its end: a client that is
+ * still sending would not hear of it. */
+static enum edge_step resp_step_long(struct edge_conn *conn)
+{
+    struct resp *resp = conn->resp;
+    struct slice bytes = edge_conn_unread(conn);
+    enum status status = bytes.size ? resp_parse_skip(&resp->parser, bytes) : STATUS_INCOMPLETE;
+
+    if (status == STATUS_BAD)
+        return resp_reject(conn, bytes, resp->parser.why);
+    if (resp->parser.at > 0)
+        conn->since = conn->now;
+    conn->start += resp->parser.at;
+    resp->parser.at = 0;
+    if (status == STATUS_INCOMPLETE && resp->is_ended)
+        edge_conn_close(conn);
+    if (status == STATUS_INCOMPLETE)
+        return STEP_WAIT;
+    resp->parser = (struct resp_parser){0};
+    if (resp->multi == MULTI_EMPTY || resp->multi == MULTI_QUEUED)
+        resp_refuse(resp);
+    resp_tell(conn, PROBLEM_TOO_LARGE, "",
+              "a command has at most 8 MiB, and a value http.value_max");
+    return STEP_AGAIN;
 }
 
 static enum edge_step resp_step_command(struct edge_conn *conn)
@@ -373,7 +406,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     if (status == STATUS_INCOMPLETE)
         return STEP_WAIT;
     if (status != STATUS_OK)
-        return resp_reject(conn, bytes, resp->parser.why);
+        return resp->parser.is_long ? STEP_AGAIN : resp_reject(conn, bytes, resp->parser.why);
     if (resp->parser.count == 0) {
         conn->start += resp->parser.at;
         resp->parser = (struct resp_parser){0};
@@ -441,7 +474,7 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
             step = resp_step_part(conn);
         else if (conn->phase != PHASE_CLOSED && edge_conn_has_room(conn) &&
                  resp->multi != MULTI_MADE)
-            step = resp_step_command(conn);
+            step = resp->parser.is_long ? resp_step_long(conn) : resp_step_command(conn);
         else
             return false;
     }

@@ -13,8 +13,10 @@
 #include "bytes.h"
 #include "text/edge_text.h"
 
-#define LENGTH_SIZE_MAX 10  /* of a length; more than any bound has */
-#define ELEMENT_SIZE_MIN 6u /* bytes of one that is empty: $0 CR LF CR LF */
+#define LENGTH_SIZE_MAX 10         /* of a length; more than any bound has */
+#define ELEMENT_SIZE_MIN 6u        /* bytes of one that is empty: $0 CR LF CR LF */
+#define SKIP_SIZE_MAX (512u << 20) /* bytes of one that is passed over: Redis takes no more */
+#define PARSE_NO_LENGTH "expected '$' and the length of an argument"
 #define PARSE_TOO_LONG "a command has at most 8 MiB: send several"
 
 bool resp_integer(struct slice text, int64_t *number)
@@ -91,11 +93,13 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     if (status == STATUS_INCOMPLETE)
         return status;
     if (status != STATUS_OK || size < 0)
-        return parse_refuse(parser, "expected '$' and the length of an argument");
-    if ((uint64_t)size > bounds->size)
+        return parse_refuse(parser, PARSE_NO_LENGTH);
+    if ((uint64_t)size > bounds->size && bounds->size < bounds->total)
         return parse_refuse(parser, "an argument is too long, of a client without a token");
-    if (at > bounds->total || (uint64_t)size > bounds->total - at)
+    if (at > bounds->total || (uint64_t)size > bounds->total - at) {
+        parser->is_long = true;
         return parse_refuse(parser, PARSE_TOO_LONG);
+    }
     if (bytes.size - at < (uint64_t)size + 2)
         return STATUS_INCOMPLETE;
     if (bytes.data[at + (size_t)size] != '\r' || bytes.data[at + (size_t)size + 1] != '\n')
@@ -149,4 +153,27 @@ enum status resp_parse(struct resp_parser *parser, struct slice bytes,
         return resp_parse(&again, bytes, bounds, args);
     }
     return STATUS_OK;
+}
+
+enum status resp_parse_skip(struct resp_parser *parser, struct slice bytes)
+{
+    for (;; parser->have++) {
+        size_t here = bytes.size - parser->at;
+        enum status status;
+        int64_t size;
+
+        here = here < parser->left ? here : parser->left;
+        parser->at += here;
+        parser->left -= here;
+        if (parser->left == 0 && parser->have == parser->count)
+            return STATUS_OK;
+        status = parser->left ? STATUS_INCOMPLETE : parse_length(bytes, &parser->at, '$', &size);
+        if (status == STATUS_INCOMPLETE)
+            return status;
+        if (status != STATUS_OK || size < 0)
+            return parse_refuse(parser, PARSE_NO_LENGTH);
+        if (size > SKIP_SIZE_MAX)
+            return parse_refuse(parser, PARSE_TOO_LONG);
+        parser->left = (size_t)size + 2;
+    }
 }

@@ -11,6 +11,8 @@ struct resp_parser {
     uint32_t count;  /* its elements, 0: not told yet */
     uint32_t have;   /* of them, complete */
     const char *why; /* BAD: what is wrong, for people */
+    bool is_long;    /* BAD, but only too long: resp_parse_skip finds its end */
+    size_t left;     /* then: bytes of an element that are yet to be passed over */
 };
 
 /* What a client may send. */
@@ -25,6 +27,10 @@ struct resp_bounds {
  * which there may be none; INCOMPLETE; BAD. */
 enum status resp_parse(struct resp_parser *parser, struct slice bytes,
                        const struct resp_bounds *bounds, struct slice *args) MUST_USE;
+
+/* resp_parse_skip goes on with a request that is too long. The bytes up to parser->at are not
+ * needed again: the caller drops them, and sets it to 0. OK: it ends there; INCOMPLETE; BAD. */
+enum status resp_parse_skip(struct resp_parser *parser, struct slice bytes) MUST_USE;
 
 /* resp_integer reads a whole number of 64 bits by Redis' rules: neither spaces nor a plus, no zero
  * in front, and no minus before zero. False: it is none. */

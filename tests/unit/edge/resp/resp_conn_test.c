@@ -86,7 +86,7 @@ TEST(test_what_is_no_command_ends_the_connection)
 
     redis_open(&client);
     assert_true(redis_ask(&client, "GET a"));
-    assert_false(client_send(&client, "*1\r\n$99999999\r\n"));
+    assert_false(client_send(&client, "*1\r\n$999999999\r\n"));
     reply(&client, client.slot, &MISSING); /* what came before is answered */
     assert_memory_equal(client_take(&client), "$-1\r\n-ERR Protocol error: ", 26);
     assert_true(edge_conn_wants_close(client.conn));
@@ -154,6 +154,38 @@ TEST(test_a_long_value_leaves_the_others)
     client_close(&client);
 }
 
+/* Sends ten million bytes of an argument, which the connection does not keep. */
+static void send_long_command(struct client *client)
+{
+    static const uint8_t piece[100000];
+
+    assert_false(client_send(client, "*5\r\n$3\r\nSET\r\n$1\r\nk\r\n$10000000\r\n"));
+    for (unsigned i = 0; i < 100; i++) {
+        assert_true(edge_conn_wants_read(client->conn));
+        assert_int_equal(edge_conn_receive(client->conn, 0, slice_of(piece, sizeof piece)),
+                         STATUS_OK);
+        assert_false(edge_conn_next(client->conn, &client->op, &client->slot));
+        assert_int_equal(edge_conn_unread(client->conn).size, 0);
+    }
+    assert_false(client_send(client, "\r\n$2\r\nEX\r\n$"));
+    assert_false(client_send(client, "1\r\n9\r\n"));
+    redis_hears(client, "-ERR a command has at most 8 MiB, and a value http.value_max\r\n");
+}
+
+TEST(test_a_command_above_8_MiB_leaves_the_others)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    send_long_command(&client);
+    assert_false(redis_ask(&client, "MULTI"));
+    redis_hears(&client, "+OK\r\n");
+    send_long_command(&client);
+    assert_false(redis_ask(&client, "EXEC"));
+    assert_memory_equal(client_take(&client), "-EXECABORT", 10);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +197,7 @@ int main(void)
         cmocka_unit_test(test_the_end_of_input_is_no_end_of_work),
         cmocka_unit_test(test_a_slow_command_ends),
         cmocka_unit_test(test_an_idle_client_stays),
+        cmocka_unit_test(test_a_command_above_8_MiB_leaves_the_others),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
