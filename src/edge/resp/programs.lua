@@ -1,7 +1,8 @@
 -- Commands about several keys, made of those about one (resp_program.c). KEYS[1] is the command's
 -- name in lower case, KEYS[2] the version of the protocol, ARGV its arguments. All of it happens at
 -- one moment; after an error nothing of it does. redis.tell is redis.call, and then the end: the
--- client gets the reply as it is; redis.list(n) wants n of them.
+-- client gets the reply as it is; redis.list(n) wants n of them. nil is "no list", false "no
+-- string".
 
 --- del unlink exists touch
 local count = 0
@@ -63,7 +64,7 @@ for i = 1, #ARGV - 1 do
   local value = redis.call(KEYS[1]:sub(2), ARGV[i])
   if value then return {ARGV[i], value} end
 end
-return false
+return nil
 
 --- bzpopmin bzpopmax
 if KEYS[2] == '3' then redis.setresp(3) end
@@ -314,7 +315,7 @@ for i = at + 1, at + keys do
   end
   if one then found[#found + 1] = one[1] end
 end
-if not found[1] then return false end
+if not found[1] then return nil end
 if KEYS[2] ~= '3' then return found end
 local map = {}
 for _, one in ipairs(found) do map[one[1]] = one[2] end

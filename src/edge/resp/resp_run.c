@@ -463,7 +463,8 @@ static bool run_is_patient(const struct resp_call *call, const struct resp_run *
     struct slice reply = script_reply(run->stack[0]);
 
     return run->until > call->conn->now && !call->resp->is_ended && run->key_count > 0 &&
-           (slice_equal(reply, slice_text("$-1\r\n")) || slice_equal(reply, slice_text("_\r\n")));
+           (slice_equal(reply, slice_text("$-1\r\n")) || slice_equal(reply, slice_text("_\r\n")) ||
+            slice_equal(reply, slice_text("*-1\r\n")));
 }
 
 /* There may be something now, or somebody else was faster. Nothing is taken for a client that has
@@ -548,6 +549,8 @@ RESP_RENDER(resp_ran)
     if (run->is_too_large) /* also where the script has caught the error */
         return resp_fault(call, PROBLEM_TOO_LARGE, "a script is about 1,000 keys at most");
     reply = script_reply(run->stack[0]);
+    if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
+        reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */
     edge_put(call->out, reply.data, reply.size);
     return RESP_DONE;
 }

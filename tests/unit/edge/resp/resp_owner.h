@@ -17,6 +17,7 @@ struct owner {
         struct crdt_object object;
     } keys[OWNER_KEYS];
     uint64_t stamp;
+    instant now;  /* when it answers */
     unsigned ops; /* that commands have cost */
     size_t used;
     uint8_t room[4u << 20]; /* what values point into */
@@ -166,7 +167,8 @@ static inline bool owner_answer(struct owner *owner)
     }
     if (object)
         result.revision = crdt_object_stamp_max(object);
-    return redis_reply(&owner->client, &result);
+    edge_conn_reply(owner->client.conn, owner->client.slot, owner->now, &result);
+    return edge_conn_next(owner->client.conn, &owner->client.op, &owner->client.slot);
 }
 
 /* Sends a command and returns the reply. */

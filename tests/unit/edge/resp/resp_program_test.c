@@ -95,12 +95,35 @@ TEST(test_sort)
     assert_replies(rows);
 }
 
+TEST(test_no_list_is_not_no_string)
+{
+    static const char *const rows[][2] = {
+        {"LMPOP 2 a b LEFT", "*-1\r\n"},
+        {"ZMPOP 2 a b MIN", "*-1\r\n"},
+        {"XREAD STREAMS a b 0 0", "*-1\r\n"},
+        {"XGROUP CREATE x g 0 MKSTREAM", "+OK\r\n"},
+        {"XGROUP CREATE y g 0 MKSTREAM", "+OK\r\n"},
+        {"XREADGROUP GROUP g c STREAMS x y > >", "*-1\r\n"},
+        {"LMOVE a b LEFT LEFT", "$-1\r\n"},
+        {"EVAL return~redis.call('lmpop',2,'a','b','left') 0", "$-1\r\n"},
+        {"MULTI", "+OK\r\n"},
+        {"BLPOP a b 0", "+QUEUED\r\n"},
+        {"BZPOPMIN a b 0", "+QUEUED\r\n"},
+        {"BLMOVE a b LEFT LEFT 0", "+QUEUED\r\n"},
+        {"EXEC", "*3\r\n*-1\r\n*-1\r\n$-1\r\n"},
+        {NULL, NULL},
+    };
+
+    assert_replies(rows);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_sorted_sets),
         cmocka_unit_test(test_texts),
         cmocka_unit_test(test_sort),
+        cmocka_unit_test(test_no_list_is_not_no_string),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

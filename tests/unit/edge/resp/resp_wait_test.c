@@ -74,6 +74,26 @@ TEST(test_times)
     owner_close(owner);
 }
 
+TEST(test_who_has_waited_in_vain_gets_no_list)
+{
+    static const char *const commands[] = {"BLMOVE a b LEFT LEFT 1", "BLMPOP 1 2 a b LEFT",
+                                           "XREAD BLOCK 1000 STREAMS a b 0 0"};
+
+    for (unsigned i = 0; i < 3; i++) {
+        struct owner *owner = owner_open();
+        bool is_open = redis_ask(&owner->client, commands[i]);
+
+        while (is_open && !owner->client.op.wait_ms)
+            is_open = owner_answer(owner);
+        assert_true(is_open);
+        owner->now = INSTANT_S(2);
+        while (is_open)
+            is_open = owner_answer(owner);
+        redis_hears(&owner->client, "*-1\r\n");
+        owner_close(owner);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -81,6 +101,7 @@ int main(void)
         cmocka_unit_test(test_nothing_is_waited_for),
         cmocka_unit_test(test_nothing_is_taken_for_who_has_gone),
         cmocka_unit_test(test_times),
+        cmocka_unit_test(test_who_has_waited_in_vain_gets_no_list),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
