@@ -23,6 +23,17 @@ static bool script_here(struct redis_call *call)
     return true;
 }
 
+/* Tells whether a command names keys behind its first one. */
+static bool script_names_more(const struct redis_call *call)
+{
+    static const char *const names[] = {"del", "exists", "pfcount", "touch", "unlink"};
+
+    for (size_t i = 0; i < sizeof names / sizeof names[0] && call->count > 2; i++)
+        if (redis_word(call->args[0], names[i]))
+            return true;
+    return false;
+}
+
 /* The value may lie in an argument now, which is the script's and goes with its next step. */
 static void script_keep_value(const struct redis_call *call)
 {
@@ -66,7 +77,8 @@ bool redis_script(struct redis_call *call)
         at = redis_key_at(call->args[0]);
         if (script_is_read_only(script) && redis_writes(call->args[0]))
             reply_error(call, "ERR Write commands are not allowed from read-only scripts.");
-        else if (at > 0 && at < call->count && slice_equal(call->args[at], key))
+        else if (at > 0 && at < call->count && slice_equal(call->args[at], key) &&
+                 !script_names_more(call))
             redis_call_make(call);
         else
             is_alone = script_here(call);

@@ -113,6 +113,21 @@ TEST(test_nothing_passes_a_script_that_reaches_for_other_keys)
     owner_close(owner);
 }
 
+TEST(test_a_script_about_one_key_names_more_in_a_command)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "PFADD a x y", ":1\r\n");
+    owner_says(owner, "PFADD b z", ":1\r\n");
+    owner_says(owner, "EVAL return~redis.call('pfcount','a','a') 1 a", ":2\r\n");
+    owner_says(owner, "EVAL return~redis.call('pfcount','a','b') 1 a", ":3\r\n");
+    owner_says(owner, "EVAL return~redis.call('exists','a','a') 1 a", ":2\r\n");
+    owner_says(owner, "EVAL return~redis.call('touch','a','b') 1 a", ":2\r\n");
+    owner_says(owner, "EVAL return~redis.call('del','a','b') 1 a", ":2\r\n");
+    owner_says(owner, "EVAL return~redis.call('unlink','a','b') 1 a", ":0\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -121,6 +136,7 @@ int main(void)
         cmocka_unit_test(test_names_of_scripts),
         cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_nothing_passes_a_script_that_reaches_for_other_keys),
+        cmocka_unit_test(test_a_script_about_one_key_names_more_in_a_command),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
