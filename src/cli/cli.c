@@ -189,7 +189,7 @@ static const struct cli_command commands[] = {
     {"namespaces convert", "OLD NEW",
      "copy what Redis clients keep into a strong namespace, where all their commands work",
      "gossamer namespaces convert default redis", 0, 2, 2, cli_space_convert},
-    {"redis copy", "FROM TO", "copy all keys of a Redis server to a peer, or back",
+    {"redis copy", "FROM TO", "copy a database of a Redis server to a peer, or back",
      "gossamer redis copy redis://10.0.0.7:6379 redis://127.0.0.1:19001", 0, 2, 2, cli_redis_copy},
     {"services", "[NAME]", "services people run: instances, health, where they are",
      "gossamer services --watch", OPTION(WATCH), 0, 1, cli_services},

@@ -355,62 +355,158 @@ TEST(test_nothing_is_said)
     expect("gossamer token list 2>/dev/null | wc -c", 0, "0");
 }
 
+/* --- redis copy: from the namespace `from` at one peer to `to` at another */
+
+static uint16_t copy_ports[2];
+static int old, new; /* clients of these */
+
+FIXTURE(find_servers)
+{
+    int failure = find_tool(state);
+
+    if (copy_ports[0] == 0) {
+        copy_ports[0] = redis_start(cluster_add(), "resp.namespace=from");
+        copy_ports[1] = redis_start(cluster_add(), "resp.namespace=to");
+        cluster_await_full(5);
+        expect("gossamer namespaces set from conflict=strong && gossamer namespaces set to "
+               "conflict=strong",
+               0, "");
+        old = redis_connect(copy_ports[0]);
+        new = redis_connect(copy_ports[1]);
+    }
+    assert_string_equal(redis_ask(old, "FLUSHDB"), "+OK\r\n");
+    assert_string_equal(redis_ask(new, "FLUSHDB"), "+OK\r\n");
+    return failure;
+}
+
+static void expect_copy(const char *path, int code, const char *text)
+{
+    char line[200];
+
+    snprintf(line, sizeof line, "gossamer redis copy redis://127.0.0.1:%u redis://127.0.0.1:%u%s",
+             copy_ports[0], copy_ports[1], path);
+    expect(line, code, text);
+}
+
+static void write_all(int server, const char *const *commands)
+{
+    for (; *commands; commands++) {
+        const char *reply = redis_ask(server, *commands);
+
+        if (reply[0] == '-')
+            fail_msg("%s: %s", *commands, reply);
+    }
+}
+
+static void expect_same(const char *const *commands)
+{
+    static char was[SAID_MAX];
+
+    for (; *commands; commands++) {
+        snprintf(was, sizeof was, "%s", redis_ask(old, *commands));
+        assert_string_equal(redis_ask(new, *commands), was);
+    }
+}
+
+#define COMMANDS(...) ((const char *const[]){__VA_ARGS__, NULL})
+
 /* What Redis clients see at both servers after it. */
 TEST(test_redis_copy)
 {
-    static const char *const WRITES[] = {
-        "SET text hello",
-        "SET brief x PX 600000",
-        "SETRANGE wide 2000000 x", /* more than a peer takes at once */
-        "RPUSH list a b c",
-        "SADD set a b",
-        "HSET hash f v g w",
-        "ZADD zset 1.5 m 2 n",
-        "XADD log 5-1 f v",
-        "XADD log 5-2 f w",
-        "XADD log 6-0 f x",
-        "XGROUP CREATE log g 0",
-        "XREADGROUP GROUP g c COUNT 2 STREAMS log >",
-        "XACK log g 5-1",
-    };
-    static const char *const READS[] = {
-        "DBSIZE",          "GET text",     "LRANGE list 0 -1", "LLEN long",
-        "LINDEX long 777", "SMEMBERS set", "HGETALL hash",     "ZRANGE zset 0 -1 WITHSCORES",
-        "XRANGE log - +",  "TTL text",     "STRLEN wide",      "GETRANGE wide 2000000 -1",
-    };
-    uint16_t ports[] = {redis_start(cluster_add(), "resp.namespace=from"),
-                        redis_start(cluster_add(), "resp.namespace=to")};
-    char line[200], was[1000];
-    int old, new;
+    write_all(old, COMMANDS("SET text hello", "SET brief x PX 600000",
+                            "SETRANGE wide 2000000 x", /* more than a peer takes at once */
+                            "RPUSH list a b c", "PEXPIRE list 600000", "SADD set a b",
+                            "HSET hash f v g w", "ZADD zset 1.5 m 2 n",
+                            "EVAL for~i=1,1000~do~redis.call('rpush',KEYS[1],i)end 1 long"));
+    for (unsigned i = 0; i < 2; i++) { /* again: the same */
+        expect_copy("", 0, "copied 8 keys");
+        expect_same(COMMANDS("GET text", "GET brief", "LRANGE list 0 -1", "LRANGE long 0 -1",
+                             "SMEMBERS set", "HGETALL hash", "ZRANGE zset 0 -1 WITHSCORES",
+                             "TTL text", "TTL set", "STRLEN wide", "GETRANGE wide 2000000 -1"));
+        assert_string_not_equal(redis_ask(new, "TTL brief"), ":-1\r\n");
+        assert_string_not_equal(redis_ask(new, "TTL list"), ":-1\r\n");
+    }
+}
 
-    cluster_await_full(5);
-    expect("gossamer namespaces set from conflict=strong && gossamer namespaces set to "
-           "conflict=strong",
-           0, "");
-    old = redis_connect(ports[0]);
-    new = redis_connect(ports[1]);
-    for (unsigned i = 0; i < sizeof WRITES / sizeof WRITES[0]; i++)
-        assert_int_not_equal(redis_ask(old, WRITES[i])[0], '-');
-    for (unsigned i = 0; i < 1000; i++) {
-        snprintf(line, sizeof line, "RPUSH long %u", i);
-        (void)redis_ask(old, line);
+TEST(test_redis_copy_onto_itself)
+{
+    write_all(old, COMMANDS("EVAL for~i=1,1000~do~redis.call('rpush',KEYS[1],i)end 1 long"));
+    expect_copy("/from", 2, "have the same data");
+    assert_string_equal(redis_ask(old, "LLEN long"), ":1000\r\n");
+    assert_string_equal(redis_ask(old, "KEYS *copy*"), "*0\r\n");
+}
+
+TEST(test_redis_copy_leaves_no_part)
+{
+#define UNFIT "EVAL return~redis.call('rpush',KEYS[1],'a',string.rep('x',2000000),'b') 1 "
+    write_all(old, COMMANDS(UNFIT "fresh", UNFIT "taken"));
+    write_all(new, COMMANDS("SADD taken mine"));
+    expect_copy("", 8, "2 keys could not be copied");
+    assert_string_equal(redis_ask(new, "KEYS *"), "*1\r\n$5\r\ntaken\r\n");
+    assert_string_equal(redis_ask(new, "SMEMBERS taken"), "*1\r\n$4\r\nmine\r\n");
+}
+
+TEST(test_redis_copy_of_streams)
+{
+    write_all(old, COMMANDS("EVAL for~i=1,400~do~redis.call('xadd',KEYS[1],i,'f',i)end 1 log",
+                            "XGROUP CREATE log g 0", "XGROUP CREATECONSUMER log g idle",
+                            "XREADGROUP GROUP g c COUNT 210 STREAMS log >", "XACK log g 1 3 4",
+                            "XDEL log 400", "XADD gone 5-5 f v", "XDEL gone 5-5",
+                            "EVAL local~t={}for~i=1,1200~do~t[i]=i~end~"
+                            "redis.call('xadd',KEYS[1],1,unpack(t)) 1 wide"));
+    expect_copy("", 0, "copied 3 keys");
+    expect_same(COMMANDS("XRANGE log - +", "XRANGE wide - +", "XINFO STREAM gone",
+                         "XINFO GROUPS log", "XPENDING log g", "XADD log 400 f v",
+                         "XREADGROUP GROUP g c COUNT 2 STREAMS log 0",
+                         "XREADGROUP GROUP g c COUNT 2 STREAMS log >"));
+}
+
+/* No page of 200 elements fits into an answer, and RENAME takes neither. */
+TEST(test_redis_copy_above_8_MiB)
+{
+    for (unsigned i = 0; i < 18; i++)
+        write_all(old, COMMANDS("EVAL for~i=1,5~do~redis.call('rpush',KEYS[1],"
+                                "string.rep(i,100000))end 1 heavy",
+                                "EVAL for~i=1,50~do~redis.call('hset',KEYS[1],"
+                                "redis.call('hlen',KEYS[1]),string.rep('x',10000))end 1 hash"));
+    write_all(new, COMMANDS("SET heavy light"));
+    expect_copy("", 0, "copied 2 keys");
+    expect_same(COMMANDS("LLEN heavy", "HLEN hash", "HGET hash 899", "KEYS *",
+                         "EVAL return~redis.sha1hex(redis.call('lindex',KEYS[1],88)) 1 heavy"));
+}
+
+static bool is_counted(void *context)
+{
+    (void)context;
+    return strstr(redis_ask(old, "INFO keyspace"), "db5:") != NULL;
+}
+
+TEST(test_redis_copy_names_other_databases)
+{
+    write_all(old, COMMANDS("SELECT 5", "SET k v", "SELECT 0"));
+    cluster_await(is_counted, NULL, 30, "the key of database 5 is counted");
+    expect_copy("", 0, "database 5 has keys too");
+}
+
+TEST(test_redis_copy_tells_no_password)
+{
+    static const struct {
+        const char *from;
+        int code;
+    } rows[] = {{"redis://:secret@127.0.0.1:%u/No!", 7},
+                {"rediss://:secret@127.0.0.1:%u", 2},
+                {"redis://127.0.0.1:1/secret@127.0.0.1:%u", 2},
+                {"redis://:secret@127.0.0.1:1/%u", 5}};
+
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *port = strchr(rows[i].from, '%');
+        char line[200];
+
+        snprintf(line, sizeof line, "gossamer redis copy '%.*s%u%s' redis://127.0.0.1:%u",
+                 (int)(port - rows[i].from), rows[i].from, copy_ports[0], port + 2, copy_ports[1]);
+        expect(line, rows[i].code, "error:");
+        assert_null(strstr(said, "secret"));
     }
-    snprintf(line, sizeof line, "gossamer redis copy redis://127.0.0.1:%u redis://127.0.0.1:%u",
-             ports[0], ports[1]);
-    expect(line, 0, "copied 9 keys");
-    expect(line, 0, "copied 9 keys"); /* again: the same */
-    for (unsigned i = 0; i < sizeof READS / sizeof READS[0]; i++) {
-        snprintf(was, sizeof was, "%s", redis_ask(old, READS[i]));
-        assert_string_equal(redis_ask(new, READS[i]), was);
-    }
-    assert_string_equal(redis_ask(new, "GET brief"), "$1\r\nx\r\n");
-    assert_string_not_equal(redis_ask(new, "TTL brief"), ":-1\r\n");
-    /* 5-2 was taken and not finished: it is given out again. */
-    assert_non_null(strstr(redis_ask(new, "XREADGROUP GROUP g c COUNT 1 STREAMS log >"), "5-2"));
-    (void)close(old);
-    (void)close(new);
-    expect("gossamer redis copy 127.0.0.1:1 redis://127.0.0.1:1", 2, "redis://");
-    expect("gossamer redis copy redis://127.0.0.1:1 redis://127.0.0.1:1", 5, "refused");
 }
 
 int main(void)
@@ -431,7 +527,13 @@ int main(void)
         cmocka_unit_test_setup(test_near_misses, find_tool),
         cmocka_unit_test_setup(test_colours_and_width, find_tool),
         cmocka_unit_test_setup(test_json, find_tool),
-        cmocka_unit_test_setup(test_redis_copy, find_tool),
+        cmocka_unit_test_setup(test_redis_copy, find_servers),
+        cmocka_unit_test_setup(test_redis_copy_onto_itself, find_servers),
+        cmocka_unit_test_setup(test_redis_copy_leaves_no_part, find_servers),
+        cmocka_unit_test_setup(test_redis_copy_of_streams, find_servers),
+        cmocka_unit_test_setup(test_redis_copy_above_8_MiB, find_servers),
+        cmocka_unit_test_setup(test_redis_copy_names_other_databases, find_servers),
+        cmocka_unit_test_setup(test_redis_copy_tells_no_password, find_servers),
         cmocka_unit_test_setup(test_doctor, find_tool),
         cmocka_unit_test_setup(test_convert, find_tool),
     };
