@@ -62,6 +62,18 @@ async function copies(ns, key) {
   return `${named(owners.map((owner) => owner.peer))}${silent.length ? `; ${named(silent)} did not answer` : agree ? ", all the same" : ", not yet the same"}`;
 }
 
+/* Whether a namespace has conflict=lww, or may have. */
+const lastWins = (ns) =>
+  askJson("/v1/namespaces")
+    .then(
+      ({ namespaces }) =>
+        namespaces.find((space) => space.namespace === ns) ?? askJson("/v1/namespaces/_default"),
+    )
+    .then(
+      ({ conflict }) => conflict === "lww",
+      () => true,
+    );
+
 async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
   const reply = await read(`${pathOf(ns, key)}?siblings=all`, { patience: patienceFor(size) }),
     path = pathOf(ns, key);
@@ -86,8 +98,13 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
       },
     );
   seek();
-  const save = (value, as) =>
-    change("PUT", path + ttl, value, { ...fields, ...(as && { "Content-Type": as }) });
+  /* Where the last write wins, nothing stays beside ours: it must not be made over another one. */
+  const save = async (value, as) =>
+    change("PUT", path + ttl, value, {
+      ...fields,
+      ...((await lastWins(ns)) && { "If-Match": headers.get("ETag") }),
+      ...(as && { "Content-Type": as }),
+    });
   const told = el("p", { class: "bad", role: "alert" });
   async function replace(as = type) {
     const [file] = upload.files,

@@ -84,6 +84,25 @@ def test_overtaken(browser: Browser, cluster: Cluster) -> None:
     browser.quiet()
 
 
+def test_last_write_wins(browser: Browser, cluster: Cluster) -> None:
+    """Where no two values stay side by side, an edit replaces nothing that was not shown."""
+    url = cluster.peers[0].url
+    ask(f"{url}/v1/namespaces/last", "PUT", b'{"conflict":"lww"}')
+    ask(f"{url}/v1/kv/last/k", "PUT", b"first")
+    browser.open(f"{url}/ui/#/key/last/k")
+    browser.click("Edit")
+    write(browser, "mine")
+    ask(f"{url}/v1/kv/last/k", "PUT", b"theirs")
+    browser.click("Save")
+    browser.see("The key was changed while you typed this.")
+    assert ask(f"{url}/v1/kv/last/k")[2] == b"theirs"
+    browser.click("Save")
+    browser.wait(f"{TYPED} === undefined")
+    assert ask(f"{url}/v1/kv/last/k")[2] == b"mine!"
+    browser.errors = [error for error in browser.errors if "status of 412" not in error]
+    browser.quiet()
+
+
 def test_member(browser: Browser, cluster: Cluster) -> None:
     """A member that was typed is there after another one was removed."""
     url = cluster.peers[0].url
@@ -237,6 +256,7 @@ ALONE: list[Callable[[Browser], None]] = [test_last]
 SHARED: list[Callable[[Browser, Cluster], None]] = [
     test_draft,
     test_overtaken,
+    test_last_write_wins,
     test_member,
     test_long_set,
     test_json,
