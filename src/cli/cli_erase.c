@@ -25,6 +25,14 @@ static int erase_path(const struct cli *cli, char path[CLI_URL_MAX])
     return CLI_DONE;
 }
 
+/* NS and NS/ have no prefix. */
+static bool erase_is_all(const char *text)
+{
+    const char *slash = strchr(text, '/');
+
+    return !slash || !slash[1];
+}
+
 /* Counts what would go, as far as one page of a listing does. */
 static int erase_consent(const struct cli *cli)
 {
@@ -46,9 +54,10 @@ static int erase_consent(const struct cli *cli)
     code = cli_get_json(cli, path, &page, &reply);
     items = json_object_get(page, "items");
     if (code == CLI_DONE && json_array_size(items) > 0)
-        code = cli_consent(cli, "This deletes %s%zu keys that begin with %s, the first is %s.",
+        code = cli_consent(cli, "This deletes %s%zu keys%s %s, the first is %s.",
                            json_is_string(json_object_get(page, "next")) ? "more than " : "",
-                           json_array_size(items), text,
+                           json_array_size(items),
+                           erase_is_all(text) ? ", all of the namespace" : " that begin with", text,
                            cli_text(json_array_get(items, 0), "key", room));
     json_decref(page);
     cli_reply_close(&reply);

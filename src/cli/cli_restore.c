@@ -156,7 +156,10 @@ int cli_restore(struct cli *cli)
         code = cli_fail(CLI_NOT_FOUND, cli_near_name(ns, names, hint),
                         "the archive has nothing of namespace \"%s\"", ns);
     json_decref(names);
-    if (code == CLI_DONE && cli->options[OPTION_REPLACE])
+    if (code == CLI_DONE && cli->options[OPTION_REPLACE] && ns)
+        code = cli_consent(
+            cli, "The archive's rows of \"%s\" take the place of what is there, newer or not.", ns);
+    else if (code == CLI_DONE && cli->options[OPTION_REPLACE])
         code = cli_consent(
             cli, "%llu rows of the archive take the place of what is there, newer or not.",
             (unsigned long long)totals.rows);

@@ -11,6 +11,8 @@ TEST(test_deleting_many)
     assert_int_equal(told.code, CLI_FAILURE);
     assert_has(told.err, "This deletes more than 1 keys that begin with app/img/, the first is a.");
     assert_has(told.err, "nothing was done");
+    tool_asked(&told, "n\n", "kv", "del", "app", "--prefix", "--addr", stub.addr, NULL);
+    assert_has(told.err, "keys, all of the namespace app,");
     tool_asked(&told, "y\n", "kv", "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "deleted 1234 keys");

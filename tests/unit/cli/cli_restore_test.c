@@ -38,6 +38,8 @@ TEST(test_rows_are_sent)
     tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_null(strstr(told.err, "hint:"));
+    tool_asked(&told, "n\n", "restore", name, "--replace", "--ns", "n", "--addr", stub.addr, NULL);
+    assert_has(told.err, "rows of \"n\" take the place"); /* not those of all */
     stub_close(&stub);
     unlink(name);
 }
