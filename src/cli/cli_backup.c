@@ -253,7 +253,12 @@ static int backup_verify(const struct cli *cli)
     char room[32], more[32];
     int code = cli_archive_verify(cli->arguments[0], &totals, &header, NULL);
 
-    if (code == CLI_DONE)
+    if (code == CLI_DONE && cli->is_json)
+        code = cli_put_json(json_pack(
+            "{s:o?, s:I, s:I, s:O?, s:O?}", "file", json_string(cli->arguments[0]), "rows",
+            (json_int_t)totals.rows, "bytes", (json_int_t)totals.bytes, "cluster_id",
+            json_object_get(header, "cluster_id"), "date", json_object_get(header, "date")));
+    else if (code == CLI_DONE)
         printf("%s is whole: %llu rows, %.1f MB, of cluster %s, taken %s\n", cli->arguments[0],
                (unsigned long long)totals.rows, (double)totals.bytes / 1e6,
                cli_text(header, "cluster_id", room), cli_text(header, "date", more));

@@ -34,6 +34,9 @@ TEST(test_pages_become_a_file)
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.out, "is whole: 2 rows");
     assert_has(told.out, "of cluster c1, taken 2");
+    tool(&told, "backup", "--verify", name, "-o", "json", NULL);
+    assert_has(told.out, "\"rows\":2,");
+    assert_has(told.out, "\"cluster_id\":\"c1\"");
     tool(&told, "backup", name, "-o", "json", "--addr", stub.addr, NULL);
     assert_has(told.out, "\"rows\":2,");
     stub_close(&stub);
