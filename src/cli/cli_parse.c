@@ -311,13 +311,16 @@ static const char *parse_near(const struct cli *cli, const char *words)
     bool is_kv = cli->argument_count > 1 && strcmp(cli->arguments[0], "kv") == 0;
     const struct cli_alias *alias = alias_of(cli->arguments[is_kv]);
     const char *near = alias ? alias->command : cli_near(words, command_words_at);
+    const char *brief = cli_near(cli->arguments[0], alias_word_at);
     char two[2 * WORD_MAX + 2];
 
+    if (!alias && near && brief && cli_distance(words, brief) < cli_distance(words, near))
+        return brief;
     if (!near && cli->argument_count > 1) {
         snprintf(two, sizeof(two), "%.60s %.60s", cli->arguments[0], cli->arguments[1]);
         near = cli_near(two, command_words_at);
     }
-    return near ? near : cli_near(cli->arguments[0], alias_word_at);
+    return near ? near : brief;
 }
 
 static int parse_unknown(const struct cli *cli)

@@ -86,6 +86,8 @@ TEST(test_mistakes_are_named)
     tool(&told, "gte", "app/a", NULL);
     assert_has(told.err, "unknown command \"gte\"");
     assert_has(told.err, "did you mean \"gossamer get\"?");
+    tool(&told, "gett", "app/a", NULL); /* nearer than rtt */
+    assert_has(told.err, "did you mean \"gossamer get\"?");
     tool(&told, "kv", "delete", "app/a", NULL);
     assert_has(told.err, "did you mean \"gossamer kv del\"?");
     tool(&told, "kv", NULL);
