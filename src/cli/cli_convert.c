@@ -53,10 +53,12 @@ static struct writer convert_path(char path[CLI_URL_MAX], const char *room, cons
     write_slice(&out, slice_text(room));
     write_u8(&out, '/');
     cli_escape(&out, slice_text(ns), false);
-    if (key) {
+    if (key)
         write_u8(&out, '/');
+    if (json_object_get(item, "key_b64")) /* it is no text, and spelled as in a path already */
+        write_slice(&out, slice_text(key));
+    else if (key)
         cli_escape(&out, slice_text(key), true);
-    }
     path[out.size] = 0;
     return out;
 }
@@ -256,13 +258,18 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
 static int convert_key(struct convert *convert, const json_t *item)
 {
     const char *type = json_string_value(json_object_get(item, "type"));
-    char why[100];
+    char why[128];
 
+    if (json_string_length(json_object_get(item, "key")) == 0) {
+        convert_leave(convert, item, "the empty key has no path: gossamer redis copy takes it");
+        return CLI_DONE;
+    }
     if (!type || strcmp(type, "value") == 0)
         return convert_value(convert, item);
     if (strcmp(type, "counter") == 0 || strcmp(type, "set") == 0 || strcmp(type, "map") == 0)
         return convert_typed(convert, item, type);
-    snprintf(why, sizeof(why), "it is of the type %.40s", type);
+    snprintf(why, sizeof(why), "it is of the type %.40s%s", type,
+             strstr(type, "Redis") ? ", and has one order: gossamer redis copy takes it" : "");
     convert_leave(convert, item, why);
     return CLI_DONE;
 }

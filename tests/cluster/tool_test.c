@@ -294,6 +294,10 @@ TEST(test_convert)
            "\"copied\":1,\"there\":5,");
     expect("gossamer get new/count", 0, "42");
     expect("gossamer crdt get old/count", 0, "41");
+    /* Keys that are no text were passed over without a word. */
+    expect("P=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv; curl -sfX PUT -d held $P/odd/a%00%FF%25 && "
+           "gossamer namespaces convert odd even && curl -sf $P/even/a%00%FF%25",
+           0, "held");
     expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
     expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
            "weak has settings, and is not strong");

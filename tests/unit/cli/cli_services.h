@@ -62,7 +62,7 @@ static inline const char *services_answer(const char *method, const char *path, 
          "{\"name\":\"api\",\"instances\":[{\"id\":\"d\",\"peer\":\"peer-2\"}]},"
          "{\"name\":\"app\",\"instances\":[{\"id\":\"e\",\"peer\":\"peer-2\"},{\"id\":\"e\","
          "\"peer\":\"peer-3\"}]}],\"changed\":7}"}};
-    char asked[400];
+    char asked[8192];
 
     snprintf(asked, sizeof(asked), "%s %s %s", method, path, body);
     for (unsigned i = 0; i < sizeof(good) / sizeof(good[0]); i++)
