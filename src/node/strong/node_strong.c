@@ -28,8 +28,6 @@
 #define TRIES_MAX 3u              /* before those hear of it whose change has not left */
 #define BARRED_US INSTANT_MS(50)  /* a key that a transaction has is looked at again */
 #define PARKED_US INSTANT_MS(500) /* and one that others only wait for */
-#define HELP_US INSTANT_MS(500)   /* and whoever makes that is given up, if he is away */
-#define SLOW_US INSTANT_S(3)      /* or if he is not */
 #define BALLOT_LEFT CRDT_ONCE_MAX + 1u /* versions a ballot must have for one more round */
 
 /* A version that a quorum took from us. */
@@ -175,10 +173,12 @@ static void round_rest(struct node *node, struct node_task *round)
     struct slice ns = effects_copy(node->fx, round->op.ns);
     struct slice key = effects_copy(node->fx, round->op.key);
     struct dot bar = round->round.bar;
-    uint64_t barred = bar.stamp ? node->now - round->round.barred_since : 0;
-    bool is_stuck = barred >= SLOW_US || (barred >= HELP_US && !node_txn_is_held(node, &bar));
+    bool is_over = list_is_empty(&round->round.barred) && list_is_empty(&round->round.parked);
+    bool is_stuck =
+        bar.stamp != 0 &&
+        node_txn_is_stuck(node, &bar, is_over ? 0 : node->now - round->round.barred_since);
 
-    if (list_is_empty(&round->round.barred) && list_is_empty(&round->round.parked)) {
+    if (is_over) {
         round_end(node, round);
     } else if (list_is_empty(&round->round.barred)) {
         uint64_t pause = round_parked(node, round);

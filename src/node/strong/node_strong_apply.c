@@ -281,18 +281,13 @@ static struct node_task *apply_next(struct node_task *round, const struct crdt_o
     return NULL;
 }
 
-/* Notes who has the key, and since when. One that began long ago has met nobody until now. */
+/* Notes who has the key, and since when. */
 static void apply_bar(const struct node *node, struct node_task *round, const struct dot *lock)
 {
-    uint64_t age;
-
     if (round->round.bar.stamp == lock->stamp)
         return;
     round->round.bar = *lock;
-    age = node->wall_ms - crdt_stamp_ms(lock->stamp);
     round->round.barred_since = node->now;
-    if (lock->stamp != 0 && (int64_t)age > TXN_OLD_MS && !node_txn_is_held(node, lock))
-        round->round.barred_since = 0;
 }
 
 /* The value with all that lies in pages, for who wants to read it. MISSING: nothing does; COLD;

@@ -10,7 +10,6 @@
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes: with what is said of them they are a value */
 #define TXN_RECORD_NAME 32u                /* digits of the key of a transaction's record */
-#define TXN_OLD_MS 1000u /* of a maker that is gone nothing more comes after so long */
 
 /* node_strong.c */
 /* node_strong_begin has a task wait for a round on its key, whose ballot is above `above`. */
@@ -85,10 +84,10 @@ void node_strong_table_again(struct node_task *task, const struct crdt_once *kno
 /* Has a transaction ended whose maker is silent: made if it was decided so, else given up. Then the
  * key that it was met at is let go. */
 void node_txn_help(struct node *node, const struct dot *name, struct slice ns, struct slice key);
-/* Tells whether the peer that makes a transaction is there, and may still be at it. */
-bool node_txn_is_held(const struct node *node, const struct dot *name);
 /* The same for one whose record is still there. */
 void node_txn_left(struct node *node, struct slice ns, struct slice key);
+/* Tells whether it is time for that, when somebody has waited so long for one of its keys. */
+bool node_txn_is_stuck(const struct node *node, const struct dot *name, uint64_t waited_us);
 
 /* node_txn_key.c */
 /* Does what a transaction asks of a key. OK: the row is written; NOT_MODIFIED: only told. */

@@ -178,7 +178,8 @@ static void txn_decided(struct node *node, struct node_txn *txn, enum txn_told t
                         struct reader *in)
 {
     if (txn->phase == PHASE_ASK && told == TOLD_MADE) {
-        txn_resume(node, txn, in);
+        if (!node_txn_is_ending(node, &txn->name, NULL))
+            txn_resume(node, txn, in);
         txn->keys[0].is_asked = false;
     } else if (txn->phase == PHASE_COMMIT && told != TOLD_MADE) {
         txn->is_met = true;
@@ -518,6 +519,8 @@ void node_txn_help(struct node *node, const struct dot *name, struct slice ns, s
     enum status why;
     struct node_txn *txn;
 
+    if (node_txn_is_ending(node, name, &part))
+        return;
     edit_put(&out, &step);
     part.then = writer_done(&out);
     out = effects_writer(node->fx, txn_part_size(&part));
@@ -526,6 +529,7 @@ void node_txn_help(struct node *node, const struct dot *name, struct slice ns, s
     if (!txn)
         return; /* it is looked at again */
     metric_add(&node->metrics, METRIC_TXNS_HELPED, 1);
+    node_txn_stuck(node, name);
     txn->name = *name;
     txn->keys[0].is_asked = !txn_is_record(ns) || key.size != TXN_RECORD_NAME;
     txn_go(txn, PHASE_ASK);

@@ -136,10 +136,12 @@ struct txn_scripts {
 };
 
 #define TXNS_MAX 8192u /* at once, clients that wait for news among them */
+#define TXNS_STUCK 64u
 struct node_txns {
     uint64_t serial;
-    uint64_t hot; /* hash of the key that others had last when one was taken */
-    instant met;  /* when */
+    uint64_t hot;                 /* hash of the key that others had last when one was taken */
+    instant met;                  /* when */
+    struct dot stuck[TXNS_STUCK]; /* whose records were asked lately, by hash */
     uint32_t count;
     struct txn_drafts *drafts;         /* owned; NULL: no script came */
     const struct txn_scripts *scripts; /* the same */
@@ -264,6 +266,11 @@ bool node_txn_reads(const struct node_txn *txn);
  * the place behind all keys: none. */
 void node_txn_met(struct node *node, const struct txn_key *key);
 uint32_t node_txn_hot(const struct node *node, const struct node_txn *txn);
+/* Notes that a transaction is stuck. node_txn_is_ending tells whether this peer is at letting its
+ * key go already; without a key: at doing all that it lists. */
+void node_txn_stuck(struct node *node, const struct dot *name);
+bool node_txn_is_ending(const struct node *node, const struct dot *name,
+                        const struct txn_part *key);
 /* Deletes the record; nobody needs it any more. */
 void node_txn_forget(struct node *node, const struct node_txn *txn);
 

@@ -9,6 +9,9 @@
 #define TXNS_OWN (TXNS_MAX - 256u) /* for clients; the others end what is stuck */
 #define MET_US INSTANT_S(1)        /* so long a key is waited for before others are taken */
 #define END_US INSTANT_S(5)        /* for what no client waits for */
+#define GONE_US INSTANT_MS(100)    /* a key is waited for whose maker is not alive */
+#define FAR_US INSTANT_MS(500)     /* or may be of another cell */
+#define SLOW_US INSTANT_S(3)       /* or is alive */
 
 struct node_txns *node_txns(struct node *node)
 {
@@ -232,18 +235,60 @@ bool node_txn_reads(const struct node_txn *txn)
     return is_reading;
 }
 
-bool node_txn_is_held(const struct node *node, const struct dot *name)
+/* --- those that are stuck */
+
+static bool txn_is_named(const struct dot *name, const struct dot *other)
+{
+    return name->stamp == other->stamp && name->actor == other->actor;
+}
+
+static size_t txn_stuck_place(const struct dot *name)
+{
+    uint8_t stamp[8];
+
+    bytes_store_u64(stamp, name->stamp);
+    return hash_xxh64(name->actor, stamp, sizeof(stamp)) % TXNS_STUCK;
+}
+
+void node_txn_stuck(struct node *node, const struct dot *name)
+{
+    node->txns->stuck[txn_stuck_place(name)] = *name;
+}
+
+/* How long a key is waited for. A peer that has started anew is another actor. */
+static uint64_t txn_patience(const struct node *node, const struct dot *name)
 {
     if (name->actor == node->actor) {
         for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
             if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
-                return true;
-        return false;
+                return SLOW_US;
+        return GONE_US;
     }
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
-        if (view->rank == RANK_ALIVE && view->record->actor == name->actor)
+        if (view->record->actor == name->actor)
+            return view->rank == RANK_ALIVE ? SLOW_US : GONE_US;
+    }
+    return node_cell_depth(node) > 0 ? FAR_US : GONE_US;
+}
+
+/* Its other keys are not waited for again, one after the other. */
+bool node_txn_is_stuck(const struct node *node, const struct dot *name, uint64_t waited_us)
+{
+    return (node->txns && txn_is_named(&node->txns->stuck[txn_stuck_place(name)], name)) ||
+           (waited_us >= GONE_US && waited_us >= txn_patience(node, name));
+}
+
+bool node_txn_is_ending(const struct node *node, const struct dot *name, const struct txn_part *key)
+{
+    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++) {
+        const struct node_txn *txn = node->txns->all[i];
+
+        if (txn && txn_is_named(&txn->name, name) &&
+            (txn->phase == PHASE_DO ||
+             (key && txn->phase == PHASE_ASK && slice_equal(txn->keys[0].part.key, key->key) &&
+              slice_equal(txn->keys[0].part.ns, key->ns))))
             return true;
     }
     return false;

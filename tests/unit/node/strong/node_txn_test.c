@@ -115,21 +115,32 @@ TEST(test_who_dies_leaves_all_keys_changed_or_none)
     net_delete(net);
 }
 
+static uint64_t helped_by_others(struct net *net)
+{
+    uint64_t count = 0;
+
+    for (unsigned i = 1; i < net->count; i++)
+        count += net_metric(net, i, METRIC_TXNS_HELPED);
+    return count;
+}
+
 /* Nobody needs the keys: the owners of the record see to it. */
 TEST(test_a_record_that_is_left_is_ended)
 {
     struct net *net = strong_net(5);
     uint64_t helped = 0;
 
-    for (unsigned ms = 8; ms < 24; ms += 2) {
-        struct op op = all_of(KEYS, 3, NULL, "x");
+    for (unsigned ms = 6; ms < 40 && helped == 0; ms++) {
+        struct op op = all_of(KEYS, 3, NULL, "x"), other;
+        uint64_t before = helped_by_others(net);
 
         (void)net_ask(net, 0, &op);
+        other = all_of(KEYS, 3, "never", "y");
         net_run(net, ms);
         net_kill(net, 0);
         net_run(net, 12000);
-        for (unsigned i = 1; i < 5; i++)
-            helped += net_metric(net, i, METRIC_TXNS_HELPED);
+        helped += helped_by_others(net) - before;
+        (void)net_do(net, 1, &other); /* without a record keys stay taken until somebody comes */
         net_boot(net, 0);
         net_run(net, 5000);
     }
@@ -268,6 +279,31 @@ TEST(test_answers_that_are_too_large_together_change_nothing)
     net_delete(net);
 }
 
+/* Stamps run ahead of the clock after a start: they do not tell how long ago a key was taken. */
+TEST(test_keys_of_a_dead_peer_are_waited_for_once)
+{
+    static const char *const ten[] = {"a", "b", "c", "d", "e", "f", "g", "h", "i", "j"};
+    struct net *net = strong_net(3);
+
+    for (unsigned ms = 2; ms < 14; ms += 2) {
+        struct op op = all_of(ten, 10, NULL, "x");
+        instant killed;
+
+        net->peers[0].node->named = crdt_stamp_of(net->peers[0].node->wall_ms + 5000);
+        (void)net_ask(net, 0, &op);
+        net_run(net, ms);
+        net_kill(net, 0);
+        killed = net->now;
+        for (unsigned i = 0; i < 10; i++)
+            (void)text_of(net, 1, ten[i]);
+        assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+        assert_in_range(net->now - killed, 0, INSTANT_MS(1000));
+        net_boot(net, 0);
+        net_run(net, 8000);
+    }
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -280,6 +316,7 @@ int main(void)
         cmocka_unit_test(test_a_request_with_a_name_is_made_once),
         cmocka_unit_test(test_what_a_dead_peer_began_can_be_repeated),
         cmocka_unit_test(test_answers_that_are_too_large_together_change_nothing),
+        cmocka_unit_test(test_keys_of_a_dead_peer_are_waited_for_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
