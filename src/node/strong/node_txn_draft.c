@@ -416,8 +416,10 @@ struct txn_draft *node_draft_open(struct node *node, const struct txn_part *part
     }
     look = node_draft_part(draft);
     buffer_init(&steps, VALUE_SIZE_MAX);
-    if (!draft_put_look(&steps, look.key))
+    if (!draft_put_look(&steps, look.key)) {
+        buffer_close(&steps);
         return NULL;
+    }
     look.then = slice_of(steps.data, steps.size);
     out = effects_writer(node->fx, txn_part_size(&look));
     txn_part_put(&out, &look);
