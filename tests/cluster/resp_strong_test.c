@@ -45,12 +45,30 @@ FIXTURE(setup)
     return 0;
 }
 
+struct step {
+    const char *words, *reply; /* how it begins */
+};
+
 /* Each through another peer than the one before. */
+static void run_steps(const struct step *steps, size_t count)
+{
+    int fds[PEERS];
+
+    for (unsigned i = 0; i < PEERS; i++)
+        fds[i] = redis_connect(ports[i]);
+    for (unsigned i = 0; i < count; i++) {
+        const char *reply = redis_ask(fds[i % PEERS], steps[i].words);
+
+        if (strncmp(reply, steps[i].reply, strlen(steps[i].reply)) != 0)
+            fail_msg("%s: %.200s", steps[i].words, reply);
+    }
+    for (unsigned i = 0; i < PEERS; i++)
+        close(fds[i]);
+}
+
 TEST(test_as_in_redis)
 {
-    static const struct {
-        const char *words, *reply;
-    } steps[] = {
+    static const struct step steps[] = {
 #include "resp_whole.def"
         {"SET n 5 EX 100", "+OK\r\n"},
         {"INCR n", ":6\r\n"},
@@ -72,18 +90,8 @@ TEST(test_as_in_redis)
         {"EVAL " RELEASE " 1 lock mine", ":1\r\n"},
         {"GET lock", "$-1\r\n"},
     };
-    int fds[PEERS];
 
-    for (unsigned i = 0; i < PEERS; i++)
-        fds[i] = redis_connect(ports[i]);
-    for (unsigned i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        const char *reply = redis_ask(fds[i % PEERS], steps[i].words);
-
-        if (strncmp(reply, steps[i].reply, strlen(steps[i].reply)) != 0)
-            fail_msg("%s: %s", steps[i].words, reply);
-    }
-    for (unsigned i = 0; i < PEERS; i++)
-        close(fds[i]);
+    run_steps(steps, sizeof steps / sizeof steps[0]);
 }
 
 #define FILL(command)                                                                              \
@@ -94,9 +102,7 @@ TEST(test_as_in_redis)
 /* Most of them lies in pages beside their keys: a script about several keys finds all of it. */
 TEST(test_scripts_find_all_of_large_values)
 {
-    static const struct {
-        const char *words, *reply;
-    } steps[] = {
+    static const struct step steps[] = {
         {FILL("rpush") "1 long", "$-1\r\n"},
         {FILL("sadd") "1 many", "$-1\r\n"},
         {"LMOVE long short LEFT RIGHT", "$403\r\nxxx"},
@@ -118,18 +124,8 @@ TEST(test_scripts_find_all_of_large_values)
         {LAST "long 0", "$3\r\n300\r\n"},
         {LAST "short -1", "$3\r\n299\r\n"},
     };
-    int fds[PEERS];
 
-    for (unsigned i = 0; i < PEERS; i++)
-        fds[i] = redis_connect(ports[i]);
-    for (unsigned i = 0; i < sizeof steps / sizeof steps[0]; i++) {
-        const char *reply = redis_ask(fds[i % PEERS], steps[i].words);
-
-        if (strncmp(reply, steps[i].reply, strlen(steps[i].reply)) != 0)
-            fail_msg("%s: %.200s", steps[i].words, reply);
-    }
-    for (unsigned i = 0; i < PEERS; i++)
-        close(fds[i]);
+    run_steps(steps, sizeof steps / sizeof steps[0]);
 }
 
 /* Sends MULTI, commands and EXEC in one piece, as libraries do; the replies, with that of ECHO. */
