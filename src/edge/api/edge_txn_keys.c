@@ -14,12 +14,13 @@
 #include "txn.h"
 
 #define PART_ROOM 256u /* bytes that a key or an act takes beside those of its text */
+#define KEYS_MAX (3 * TABLE_ACTS_MAX) /* each condition and each act may name another */
 
 /* The acts in the order of the request, as the key or table that each is about. */
 struct keys_order {
     uint16_t count[2], part[2][TABLE_ACTS_MAX]; /* `else` first */
     enum edit_kind did[2][TABLE_ACTS_MAX];
-    bool is_table[TXN_PARTS_MAX];
+    bool is_table[KEYS_MAX];
     struct writer out; /* over the bytes behind this */
 };
 
@@ -309,8 +310,8 @@ static json_t *keys_result(enum edit_kind did, struct reader *in)
 
 /* The answers of keys and tables, each of which is read as far as its acts have been told. */
 struct keys_answers {
-    struct reader keys[TXN_PARTS_MAX];
-    struct table_reply tables[TXN_PARTS_MAX];
+    struct reader keys[KEYS_MAX];
+    struct table_reply tables[KEYS_MAX];
 };
 
 static json_t *keys_results(const struct keys_order *order, struct txn_reply *reply)
@@ -319,7 +320,7 @@ static json_t *keys_results(const struct keys_order *order, struct txn_reply *re
     json_t *results = json_array();
     bool side = reply->is_then;
 
-    for (uint32_t i = 0; answers && i < TXN_PARTS_MAX && reader_left(&reply->in) > 0; i++) {
+    for (uint32_t i = 0; answers && i < KEYS_MAX && reader_left(&reply->in) > 0; i++) {
         struct slice answer = txn_answer_take(reply);
 
         answers->keys[i] = reader_over(answer);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "blob.h"
+#include "hash.h"
 #include "keyname.h"
 #include "redis.h"
 #include "resp.h"
@@ -12,10 +13,12 @@
 
 #define HEAD_SIZE 4u /* bytes of a command: is whole u8 | join u8 | parts u16 */
 #define PART_SIZE 2u /* and of each part: key u16 */
+#define QUEUE_CHAINS 256u
 
 struct queue_key {
     struct blob *name; /* namespace | key */
     uint8_t ns_size;
+    uint16_t next; /* in its chain */
     bool is_watched;
     uint64_t revision;     /* that it had */
     struct buffer steps;   /* edit.h */
@@ -25,6 +28,7 @@ struct queue_key {
 struct resp_queue {
     uint32_t count, room; /* keys */
     struct queue_key *keys;
+    uint16_t chains[QUEUE_CHAINS]; /* of keys, by the hash of their names: a place, and 1 */
     struct buffer commands;
     uint32_t command_count;
     size_t size;           /* bytes of all steps */
@@ -109,21 +113,28 @@ static struct queue_key *queue_key(struct resp_call *call, struct slice name)
 {
     struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
     struct resp_queue *queue = queue_open(call);
+    uint16_t *chain =
+        queue ? &queue->chains[hash_xxh64(0, name.data, name.size) % QUEUE_CHAINS] : NULL;
     struct queue_key *key;
 
-    for (uint32_t i = 0; queue && i < queue->count; i++)
-        if (slice_equal(queue_name(&queue->keys[i]), name) &&
-            slice_equal(queue_ns(&queue->keys[i]), ns))
-            return &queue->keys[i];
     if (!queue)
         return NULL;
+    for (uint16_t at = *chain; at > 0; at = key->next) {
+        key = &queue->keys[at - 1];
+        if (slice_equal(queue_name(key), name) && slice_equal(queue_ns(key), ns))
+            return key;
+    }
     if (queue->count == TXN_PARTS_MAX) {
         (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is about 1,000 keys at most");
         return NULL;
     }
     key = queue_new(queue, ns, name);
-    if (!key)
+    if (!key) {
         (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return NULL;
+    }
+    key->next = *chain;
+    *chain = (uint16_t)queue->count;
     return key;
 }
 
