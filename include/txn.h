@@ -12,7 +12,7 @@
 #include "bytes.h"
 #include "types.h"
 
-#define TXN_PARTS_MAX 1000u /* keys of one: so many does a table have entries */
+#define TXN_PARTS_MAX 10000u /* keys of one: those who wait for it give it up after 3 s */
 
 /* What is asked of a key. If all tests of all parts hold each key does `then`, else `other`. */
 struct txn_part {

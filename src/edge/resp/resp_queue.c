@@ -125,7 +125,7 @@ static struct queue_key *queue_key(struct resp_call *call, struct slice name)
             return key;
     }
     if (queue->count == TXN_PARTS_MAX) {
-        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is about 1,000 keys at most");
+        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is about 10,000 keys at most");
         return NULL;
     }
     key = queue_new(queue, ns, name);

@@ -10,6 +10,7 @@
  * got on. Time stands still for a script. */
 #include "resp_run.h"
 #include "ensure.h"
+#include "hash.h"
 #include <stdlib.h>
 
 /* --- what it has */
@@ -24,7 +25,8 @@ static void run_clear(struct resp_run *run)
     }
     free(run->keys);
     run->keys = NULL;
-    run->key_count = 0;
+    run->key_count = run->key_room = 0;
+    memset(run->chains, 0, sizeof run->chains);
 }
 
 static void run_delete(struct resp_run *run)
@@ -85,22 +87,28 @@ void resp_run_end(struct resp_call *call)
 
 uint32_t resp_run_key(struct resp_run *run, struct slice name)
 {
-    struct run_key *keys;
+    uint16_t *chain = &run->chains[hash_xxh64(0, name.data, name.size) % RUN_CHAINS];
+    struct run_key *key;
 
-    for (uint32_t i = 0; i < run->key_count; i++)
-        if (slice_equal(blob_slice(run->keys[i].name), name))
-            return i;
-    keys = run->key_count < TXN_PARTS_MAX ? realloc(run->keys, (run->key_count + 1) * sizeof *keys)
-                                          : NULL;
-    if (!keys)
+    for (uint16_t at = *chain; at > 0; at = run->keys[at - 1].next)
+        if (slice_equal(blob_slice(run->keys[at - 1].name), name))
+            return at - 1u;
+    if (run->key_count == TXN_PARTS_MAX)
         return RUN_ALL;
-    run->keys = keys;
-    keys += run->key_count;
-    *keys = (struct run_key){.name = blob_copy(name)};
-    if (!keys->name)
+    if (run->key_count == run->key_room) {
+        key = realloc(run->keys, (2 * run->key_room + 4) * sizeof *key);
+        if (!key)
+            return RUN_ALL;
+        run->keys = key;
+        run->key_room = 2 * run->key_room + 4;
+    }
+    key = &run->keys[run->key_count];
+    *key = (struct run_key){.name = blob_copy(name), .next = *chain};
+    if (!key->name)
         return RUN_ALL;
-    buffer_init(&keys->steps, VALUE_SIZE_MAX);
-    return run->key_count++;
+    buffer_init(&key->steps, VALUE_SIZE_MAX);
+    *chain = (uint16_t)++run->key_count;
+    return run->key_count - 1;
 }
 
 /* --- commands */
@@ -122,10 +130,7 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
         run->are_ours[run->depth] = input->is_ours;
         run->stack[run->depth++] = script;
     }
-    for (uint32_t i = 0; i < run->key_count; i++) {
-        run->keys[i].kept = run->keys[i].changes;
-        run->keys[i].kept_size = run->keys[i].steps.size;
-    }
+    run->pushes++;
     return script != NULL;
 }
 
@@ -273,7 +278,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         !redis_step_put(&run->step, EDIT_CALL, input.is_resp3, args, count)) {
         run->is_too_large |= run->asked == RUN_ALL;
         *reply =
-            run_say(run, run->asked == RUN_ALL ? "-ERR a script is about 1,000 keys at most\r\n"
+            run_say(run, run->asked == RUN_ALL ? "-ERR a script is about 10,000 keys at most\r\n"
                                                : "-ERR the command is too large\r\n");
         return RESP_DONE;
     }
@@ -286,6 +291,8 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
 static void run_undo(struct resp_run *run)
 {
     for (uint32_t i = 0; i < run->key_count; i++) {
+        if (run->keys[i].kept_at != run->pushes)
+            continue;
         run->keys[i].changes = run->keys[i].kept;
         run->keys[i].steps.size = run->keys[i].kept_size;
     }
@@ -429,6 +436,11 @@ static bool run_hear(struct resp_call *call, struct resp_run *run, const struct 
     key->revision = result->revision > 1 ? result->revision : 0;
     key->is_seen = true;
     if (run->is_writing && answer.text.size > 0 && answer.text.data[0] != '-') {
+        if (key->kept_at != run->pushes) {
+            key->kept_at = run->pushes;
+            key->kept = key->changes;
+            key->kept_size = key->steps.size;
+        }
         key->changes++;
         if (!buffer_append(&key->steps, run->step.data, run->step.size))
             return false;
@@ -547,7 +559,7 @@ RESP_RENDER(resp_ran)
         return RESP_OP;
     }
     if (run->is_too_large) /* also where the script has caught the error */
-        return resp_fault(call, PROBLEM_TOO_LARGE, "a script is about 1,000 keys at most");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "a script is about 10,000 keys at most");
     reply = script_reply(run->stack[0]);
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
         reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */

@@ -11,6 +11,7 @@
 
 #define RUN_DEPTH 3u      /* a script, the command that it calls, what that is made of */
 #define RUN_WAIT_MS 2000u /* then owners are asked again: one may have died */
+#define RUN_CHAINS 256u
 #define RUN_TRIES 100u
 #define DRAFT_TRIES 16u /* then owners are asked */
 #define WATCH_TRIES 2u
@@ -23,10 +24,12 @@ struct run_key {
     struct blob *name;
     uint64_t revision; /* that it was met with */
     bool is_seen;
+    uint16_t next; /* in its chain */
     uint32_t changes;
     struct buffer steps; /* them */
     uint32_t kept;       /* changes from before the command that is made of others, */
     size_t kept_size;    /* which stay when it fails */
+    uint32_t kept_at;    /* of `pushes`: when these were noted */
 };
 
 struct resp_run {
@@ -43,15 +46,17 @@ struct resp_run {
     bool are_ours[RUN_DEPTH];
     bool is_watching; /* a key that has changed ends it */
     bool is_ours;     /* the lowest is: after an error nothing is changed */
-    uint32_t key_count, asked;
+    uint32_t pushes;  /* scripts that have begun */
+    uint32_t key_count, key_room, asked;
     struct run_key *keys;
-    bool is_writing;    /* the command that is out changes its key */
-    struct buffer step; /* it */
-    struct buffer here; /* a reply that needed nobody */
-    struct buffer said; /* PUBLISH commands, as steps */
-    size_t said_size;   /* of those that are out */
-    instant begun;      /* this try */
-    instant until;      /* it waits for something to be there; 0: it does not */
+    uint16_t chains[RUN_CHAINS]; /* of keys, by the hash of their names: a place, and 1 */
+    bool is_writing;             /* the command that is out changes its key */
+    struct buffer step;          /* it */
+    struct buffer here;          /* a reply that needed nobody */
+    struct buffer said;          /* PUBLISH commands, as steps */
+    size_t said_size;            /* of those that are out */
+    instant begun;               /* this try */
+    instant until;               /* it waits for something to be there; 0: it does not */
 };
 
 /* --- resp_run.c */

@@ -18,8 +18,9 @@
 #include "field.h"
 #include "node_txn.h"
 
-#define ASKED_MAX 64u /* keys at once */
-#define LOOKS_MAX 5u  /* of one that only reads */
+#define ASKED_MAX 64u   /* keys at once */
+#define ASKED_IDLE 512u /* while few tasks are taken: they share a commit */
+#define LOOKS_MAX 5u    /* of one that only reads */
 
 /* --- asking */
 
@@ -30,13 +31,14 @@ static const enum txn_step STEPS[] = {
     [PHASE_ASK] = TXN_ABORT,     [PHASE_WAIT] = TXN_WAIT};
 
 /* Tells whether more is to be asked now. */
-static bool txn_asks(const struct node_txn *txn)
+static bool txn_asks(const struct node *node, const struct node_txn *txn)
 {
+    uint32_t most = pool_used(&node->tasks) < node->tasks.capacity / 8 ? ASKED_IDLE : ASKED_MAX;
     bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_ASK;
 
     if (txn->phase == PHASE_HOLD || (txn->phase == PHASE_LOOK && txn->status != STATUS_OK))
         return false;
-    return txn->next < (is_record ? 1 : txn->count) && txn->open < ASKED_MAX &&
+    return txn->next < (is_record ? 1 : txn->count) && txn->open < most &&
            !(txn->phase == PHASE_TAKE && (txn->is_met || txn->status != STATUS_OK));
 }
 
@@ -386,6 +388,15 @@ static bool txn_looked(struct node *node, struct node_txn *txn)
     return true;
 }
 
+/* Tells whether somebody still waits for it. */
+static bool txn_is_wanted(const struct node_txn *txn)
+{
+    list_for_each (&txn->scripts, link)
+        if (list_entry(link, struct txn_script, in_list)->task)
+            return true;
+    return txn->client != NULL;
+}
+
 /* All is answered that was asked in a phase. False: that was the last one. */
 static bool txn_turn(struct node *node, struct node_txn *txn)
 {
@@ -419,7 +430,7 @@ static bool txn_turn(struct node *node, struct node_txn *txn)
             txn_tell(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);
         return false;
     case PHASE_LET:
-        if ((!txn->client && list_is_empty(&txn->scripts)) || txn->status != STATUS_OK)
+        if (!txn_is_wanted(txn) || txn->status != STATUS_OK)
             return false;
         txn_start(node, txn);
         return true;
@@ -440,7 +451,7 @@ static void txn_run(struct node *node, struct node_txn *txn)
         return;
     txn->is_running = true;
     do
-        while (txn_asks(txn))
+        while (txn_asks(node, txn))
             txn_step(node, txn);
     while (txn->open == 0 && txn_turn(node, txn));
     txn->is_running = false;
@@ -485,6 +496,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
         return;
     }
     node_task_go(task, STEP_GROUP);
+    node_txn_allow(node, task, txn->count);
     task->txn = txn->number;
     txn->client = task;
     txn_start(node, txn);

@@ -81,6 +81,7 @@ struct txn_draft {
     bool is_loading, is_large;       /* its owners are being asked; or have to be each time */
     instant read;
     struct blob *past, *tried; /* steps of a script that runs, and what `now` becomes by them */
+    struct script_part *parts; /* node_script_chain */
     struct list waiting;       /* tasks: for what it holds */
     struct list in_used;
 };
@@ -97,7 +98,8 @@ struct txn_drafts {
     struct list line;        /* tasks: first questions of scripts, while another one runs */
     uint32_t running;        /* scripts that have been answered, and go on: one, unless others come
                                 back that had to wait for a draft */
-    struct node_task *alarm; /* ends that, if it takes long */
+    instant heard;           /* when one of them asked last */
+    struct node_task *alarm; /* ends that, if they are silent */
 };
 
 /* A script that is over. */
@@ -109,7 +111,8 @@ struct txn_script {
     uint32_t count;
     struct script_part {
         struct txn_draft *draft;
-        struct slice steps; /* empty: it was only read */
+        struct slice steps;       /* empty: it was only read */
+        struct script_part *next; /* node_script_chain */
     } parts[];
 };
 
@@ -213,10 +216,12 @@ void node_script_tell(struct node *node, struct list *scripts, enum status statu
                       enum outcome unless_ok);
 /* The first one of a list; NULL: it is empty. */
 struct txn_script *node_script_first(struct list *scripts);
-/* Adds the drafts that scripts have to do with to those in `all`, and returns how many there are.
- */
-uint32_t node_script_drafts(struct node *node, const struct list *scripts, struct txn_draft **all,
-                            uint32_t count);
+/* The drafts of a transaction, if there is one, and behind them the others that scripts have to do
+ * with. They last for this step. */
+struct txn_draft **node_script_drafts(struct node *node, const struct node_txn *txn,
+                                      const struct list *scripts, uint32_t *count);
+/* Gives each of these drafts its `parts`: what the scripts have done to it, in their order. */
+void node_script_chain(const struct list *scripts, struct txn_draft **drafts, uint32_t count);
 /* A request of what scripts have done to each key; empty: there was no memory. */
 struct slice node_script_request(struct node *node, const struct list *scripts,
                                  struct txn_draft **drafts, uint32_t count);
@@ -255,6 +260,8 @@ void node_txn_free(struct node *node, struct node_txn *txn);
 struct node_txn *node_txn_find(const struct node *node, uint64_t number);
 /* Tells whether clients may have one more; the last places are for ending what is stuck. */
 bool node_txn_has_room(const struct node *node);
+/* Gives a client more time for many keys, unless he has said how long he waits. */
+void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys);
 /* Asks about a key, or about the record. False: all tasks are taken. */
 bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
                   const struct txn_ask *ask);

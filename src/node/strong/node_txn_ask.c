@@ -9,6 +9,7 @@
 #define TXNS_OWN (TXNS_MAX - 256u) /* for clients; the others end what is stuck */
 #define MET_US INSTANT_S(1)        /* so long a key is waited for before others are taken */
 #define END_US INSTANT_S(5)        /* for what no client waits for */
+#define KEY_US INSTANT_MS(1)       /* that a client waits longer for each key */
 #define GONE_US INSTANT_MS(100)    /* a key is waited for whose maker is not alive */
 #define FAR_US INSTANT_MS(500)     /* or may be of another cell */
 #define SLOW_US INSTANT_S(3)       /* or is alive */
@@ -198,6 +199,14 @@ void node_txn_forget(struct node *node, const struct node_txn *txn)
 bool node_txn_has_room(const struct node *node)
 {
     return !node->txns || node->txns->count < TXNS_OWN;
+}
+
+void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys)
+{
+    if (task->op.timeout_ms > 0)
+        return;
+    task->deadline += keys * KEY_US;
+    heap_set(&node->timers, &task->timer.in_timers, task->timer.in_timers.when + keys * KEY_US);
 }
 
 static uint64_t txn_hash(const struct txn_key *key)

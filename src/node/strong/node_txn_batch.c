@@ -85,37 +85,48 @@ void node_script_tell(struct node *node, struct list *scripts, enum status statu
 
 /* --- the request of a transaction: what all its scripts have done to each key */
 
-uint32_t node_script_drafts(struct node *node, const struct list *scripts, struct txn_draft **all,
-                            uint32_t count)
+struct txn_draft **node_script_drafts(struct node *node, const struct node_txn *txn,
+                                      const struct list *scripts, uint32_t *count)
 {
     uint32_t walk = ++node->txns->drafts->walks;
+    size_t most = *count = txn ? txn->count : 0;
+    struct txn_draft **all;
 
-    for (uint32_t i = 0; i < count; i++)
+    list_for_each (scripts, link)
+        most += list_entry(link, struct txn_script, in_list)->count;
+    all = effects_alloc(node->fx, most * sizeof(struct txn_draft *));
+    for (uint32_t i = 0; i < *count; i++) {
+        all[i] = node_txn_draft(node, txn, i);
         all[i]->walk = walk;
+    }
     list_for_each (scripts, link) {
         const struct txn_script *script = list_entry(link, struct txn_script, in_list);
 
         for (uint32_t i = 0; i < script->count; i++) {
             if (script->parts[i].draft->walk != walk)
-                all[count++] = script->parts[i].draft;
+                all[(*count)++] = script->parts[i].draft;
             script->parts[i].draft->walk = walk;
         }
     }
-    return count;
+    return all;
 }
 
-static bool script_gather(const struct list *scripts, const struct txn_draft *draft,
-                          struct buffer *steps)
+void node_script_chain(const struct list *scripts, struct txn_draft **drafts, uint32_t count)
 {
-    list_for_each (scripts, link) {
-        const struct txn_script *script = list_entry(link, struct txn_script, in_list);
+    for (uint32_t i = 0; i < count; i++)
+        drafts[i]->parts = NULL;
+    for (struct list *link = scripts->prev; link != scripts; link = link->prev) {
+        struct txn_script *script = list_entry(link, struct txn_script, in_list);
 
-        for (uint32_t i = 0; i < script->count; i++)
-            if (script->parts[i].draft == draft && script->parts[i].steps.size > 0 &&
-                !buffer_append(steps, script->parts[i].steps.data, script->parts[i].steps.size))
-                return false;
+        for (uint32_t i = script->count; i-- > 0;) {
+            struct script_part *part = &script->parts[i];
+
+            if (part->steps.size == 0)
+                continue;
+            part->next = part->draft->parts;
+            part->draft->parts = part;
+        }
     }
-    return true;
 }
 
 struct slice node_script_request(struct node *node, const struct list *scripts,
@@ -127,13 +138,15 @@ struct slice node_script_request(struct node *node, const struct list *scripts,
 
     buffer_init(&request, 2 * VALUE_SIZE_MAX);
     buffer_init(&steps, 2 * VALUE_SIZE_MAX);
+    node_script_chain(scripts, drafts, count);
     for (uint32_t i = 0; i < count && is_good; i++) {
         struct txn_part part = node_draft_part(drafts[i]);
         struct writer out;
         uint8_t *room;
 
         steps.size = 0;
-        is_good = script_gather(scripts, drafts[i], &steps);
+        for (const struct script_part *own = drafts[i]->parts; own && is_good; own = own->next)
+            is_good = buffer_append(&steps, own->steps.data, own->steps.size);
         part.then = slice_of(steps.data, steps.size);
         room = buffer_reserve(&request, txn_part_size(&part));
         out = writer_over(room, room ? txn_part_size(&part) : 0);
@@ -197,8 +210,8 @@ void node_script_checked(struct node *node, struct node_txn *txn)
 /* All scripts in the list go together. */
 static void script_send(struct node *node, struct list *scripts, enum txn_use use)
 {
-    struct txn_draft **all = effects_alloc(node->fx, TXN_PARTS_MAX * sizeof(struct txn_draft *));
-    uint32_t count = node_script_drafts(node, scripts, all, 0);
+    uint32_t count;
+    struct txn_draft **all = node_script_drafts(node, NULL, scripts, &count);
     enum status why;
     struct node_txn *txn = node_txn_new(node, node_script_request(node, scripts, all, count), &why);
 

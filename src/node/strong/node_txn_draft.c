@@ -17,10 +17,11 @@
 #include "redis.h"
 #include "script.h"
 
-#define DRAFTS_MAX 4096u
-#define DRAFTS_SIZE_MAX (64u << 20) /* bytes of all */
-#define DRAFT_AGE_US INSTANT_S(10)  /* then it is read anew, also if nobody else changes the key */
-#define DRAFT_WALL_MS 1u            /* at which nothing ends any more */
+#define DRAFTS_MAX (3 * TXN_PARTS_MAX) /* of a transaction, the next one, and a script that runs   \
+                                        */
+#define DRAFTS_SIZE_MAX (64u << 20)    /* bytes of all */
+#define DRAFT_AGE_US INSTANT_S(10) /* then it is read anew, also if nobody else changes the key */
+#define DRAFT_WALL_MS 1u           /* at which nothing ends any more */
 
 struct txn_drafts *node_drafts_new(struct node *node)
 {
@@ -112,11 +113,12 @@ void node_drafts_close(struct node *node)
 /* Forgets what was not used for the longest time, until there is room. */
 static void draft_make_room(struct txn_drafts *drafts)
 {
-    list_for_each_safe (&drafts->used, link) {
-        struct txn_draft *draft = list_entry(link, struct txn_draft, in_used);
+    for (uint32_t left = drafts->map.count;
+         left > 0 && (drafts->map.count >= DRAFTS_MAX || drafts->size >= DRAFTS_SIZE_MAX); left--) {
+        struct txn_draft *draft =
+            list_entry(list_pop_front(&drafts->used), struct txn_draft, in_used);
 
-        if (drafts->map.count < DRAFTS_MAX && drafts->size < DRAFTS_SIZE_MAX)
-            return;
+        list_push_back(&drafts->used, &draft->in_used); /* the next search does not begin with it */
         if (!draft_is_used(draft))
             draft_delete(drafts, draft);
     }

@@ -5,6 +5,7 @@
 #include "node_txn.h"
 
 #define HOLD_US INSTANT_MS(50) /* so long others wait for scripts */
+#define HOLD_KEY_US 100u       /* and longer for each key */
 
 /* A task that has nobody to answer to, and ends after a while. NULL: there is no room. */
 struct node_task *node_script_alarm(struct node *node, uint64_t txn, uint64_t after)
@@ -93,7 +94,7 @@ void node_script_moved(struct node *node, struct node_txn *txn)
     txn->awaited += script_again(node, &lost, txn->number);
     txn->phase = PHASE_HOLD;
     if (txn->awaited > 0)
-        txn->alarm = node_script_alarm(node, txn->number, HOLD_US);
+        txn->alarm = node_script_alarm(node, txn->number, HOLD_US + txn->count * HOLD_KEY_US);
     if (!txn->alarm)
         node_script_resume(node, txn);
 }
@@ -128,16 +129,11 @@ static struct node_txn *script_widen(struct node *node, struct node_txn *txn, st
 /* All have run that were waited for, or their time is up. */
 void node_script_resume(struct node *node, struct node_txn *txn)
 {
-    struct txn_draft **all =
-        effects_alloc(node->fx, (txn->count + TXN_PARTS_MAX) * sizeof(struct txn_draft *));
-    bool writes = false;
-    struct slice request;
     uint32_t count;
+    struct txn_draft **all = node_script_drafts(node, txn, &txn->scripts, &count);
+    struct slice request = node_script_request(node, &txn->scripts, all, count);
+    bool writes = false;
 
-    for (uint32_t i = 0; i < txn->count; i++)
-        all[i] = node_txn_draft(node, txn, i);
-    count = node_script_drafts(node, &txn->scripts, all, txn->count);
-    request = node_script_request(node, &txn->scripts, all, count);
     node_script_calm(node, &txn->alarm);
     list_for_each (&txn->scripts, link)
         writes |= list_entry(link, struct txn_script, in_list)->writes;

@@ -16,9 +16,8 @@
 #include "node_txn.h"
 #include "redis.h"
 
-#define RUN_US INSTANT_MS(10)                           /* so long others wait for one that runs */
-#define WAITS_FOR_DRAFT UINT64_MAX                      /* of task->txn */
-#define KEY_PART_MAX (KEY_SIZE_MAX + NS_SIZE_MAX + 64u) /* bytes of a part without steps */
+#define RUN_US INSTANT_MS(10)      /* so long others wait for one that is silent */
+#define WAITS_FOR_DRAFT UINT64_MAX /* of task->txn */
 
 /* --- asking */
 
@@ -255,22 +254,38 @@ static struct node_txn *script_holder(struct node *node, const struct txn_script
     return holder;
 }
 
-/* Tells whether one more can go into a transaction with others; that has `keys` of its own. */
-static bool script_has_room(struct txn_drafts *drafts, const struct list *others, uint32_t keys,
-                            const struct txn_script *script)
+/* Marks its drafts, and returns how many were not. */
+static uint32_t script_mark(const struct txn_script *script, uint32_t walk)
 {
-    size_t size = script->memory->size + (size_t)keys * KEY_PART_MAX;
-    uint32_t walk = ++drafts->walks;
+    uint32_t count = 0;
 
-    keys += script->count;
+    for (uint32_t i = 0; i < script->count; i++) {
+        count += script->parts[i].draft->walk != walk;
+        script->parts[i].draft->walk = walk;
+    }
+    return count;
+}
+
+/* Tells whether one more can go into a transaction with others; a holder has keys of its own. */
+static bool script_has_room(struct node *node, const struct node_txn *holder,
+                            const struct list *others, const struct txn_script *script)
+{
+    uint32_t walk = ++node->txns->drafts->walks, keys = holder ? holder->count : 0;
+    size_t size = script->memory->size;
+
+    for (uint32_t i = 0; i < keys; i++) {
+        struct txn_draft *draft = node_txn_draft(node, holder, i);
+        struct txn_part part = node_draft_part(draft);
+
+        size += txn_part_size(&part);
+        draft->walk = walk;
+    }
+    keys += script_mark(script, walk);
     list_for_each (others, link) {
         const struct txn_script *other = list_entry(link, struct txn_script, in_list);
 
         size += other->memory->size;
-        for (uint32_t i = 0; i < other->count; i++) {
-            keys += other->parts[i].draft->walk != walk;
-            other->parts[i].draft->walk = walk;
-        }
+        keys += script_mark(other, walk);
     }
     return size <= VALUE_SIZE_MAX - TXN_RECORD_FIXED && keys <= TXN_PARTS_MAX;
 }
@@ -281,7 +296,7 @@ static void script_end(struct node *node, struct node_task *task)
     struct txn_script *script = script_take(node, drafts, task);
     struct node_txn *holder;
     const struct list *others;
-    bool is_free, has_room;
+    bool is_free, holds, has_room;
     enum status status;
 
     if (!script) {
@@ -294,8 +309,9 @@ static void script_end(struct node *node, struct node_task *task)
         holder = NULL;
     }
     others = holder ? &holder->scripts : &drafts->queue;
-    has_room = script_has_room(drafts, others, holder ? holder->count : 0, script);
-    if (!script_holds(script) || (!has_room && !list_is_empty(others))) {
+    holds = script_holds(script);
+    has_room = holds && script_has_room(node, holder, others, script);
+    if (!holds || (!has_room && !list_is_empty(others))) {
         node_script_told(node, script, false);
         return;
     }
@@ -306,6 +322,7 @@ static void script_end(struct node *node, struct node_task *task)
         return;
     }
     node_task_go(task, STEP_GROUP);
+    node_txn_allow(node, task, script->count);
     task->txn = WAITS_FOR_DRAFT;
     if (holder) {
         for (uint32_t i = 0; i < script->count; i++)
@@ -329,6 +346,9 @@ static bool script_expired(struct node *node, struct node_task *task)
     if (task->op.script == SCRIPT_NONE) { /* scripts have taken too long */
         if (txn) {
             node_script_resume(node, txn);
+        } else if (node->now < node_drafts(node)->heard + RUN_US) {
+            task->deadline = node_drafts(node)->heard + RUN_US;
+            heap_set(&node->timers, &task->timer.in_timers, task->deadline);
         } else {
             node_drafts(node)->running = 0;
             node_script_next(node);
@@ -375,6 +395,7 @@ void node_script_begin(struct node *node, struct node_task *task)
     } else if (task->op.script == SCRIPT_FIRST && drafts->running > 0) {
         script_line_up(node, task);
     } else {
+        drafts->heard = node->now;
         drafts->running -= task->op.script != SCRIPT_FIRST && drafts->running > 0;
         if (task->op.script == SCRIPT_END)
             script_end(node, task);

@@ -1,4 +1,5 @@
-// BullMQ: a job, one that tries again, one that waits, their events. Usage: bullmq.js PORT
+// BullMQ: a job, one that tries again, one that waits, their events; many that go.
+// Usage: bullmq.js PORT
 const assert = require('node:assert');
 const { Queue, QueueEvents, Worker } = require('bullmq');
 
@@ -22,6 +23,9 @@ async function main(port) {
   assert.deepEqual(results, [2, 3, 4]);
   assert.equal((await queue.getJobCounts('completed')).completed, 3);
   await worker.close();
+  await queue.addBulk(Array.from({ length: 300 }, (_, number) => ({ name: 'plain', data: { number } })));
+  await queue.drain();
+  assert.equal(await queue.getWaitingCount(), 0);
 }
 
 main(process.argv[2]).then(() => process.exit(0), (error) => { console.error(error); process.exit(1); });

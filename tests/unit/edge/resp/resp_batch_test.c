@@ -2,24 +2,9 @@
 #include "bounds.h"
 #include "resp_owner.h"
 
-/* Sends commands at once, with a ';' between them. */
-static bool ask_all(struct client *client, const char *lines)
-{
-    char text[8192], words[256];
-    size_t size = 0, length;
-
-    for (; *lines; lines += length + (lines[length] == ';')) {
-        length = strcspn(lines, ";");
-        (void)snprintf(words, sizeof words, "%.*s", (int)length, lines);
-        size += redis_spell(text + size, sizeof text - size, words);
-    }
-    assert_int_equal(edge_conn_receive(client->conn, 0, slice_of(text, size)), STATUS_OK);
-    return edge_conn_next(client->conn, &client->op, &client->slot);
-}
-
 static void says_all(struct owner *owner, const char *lines, unsigned ops, const char *reply)
 {
-    bool is_open = ask_all(&owner->client, lines);
+    bool is_open = redis_ask_all(&owner->client, lines);
 
     owner->ops = 0;
     while (is_open)
@@ -57,7 +42,7 @@ TEST(test_each_is_told_that_all_failed)
     const char *told;
 
     redis_open_strong(&client);
-    assert_true(ask_all(&client, "INCR k;INCR k"));
+    assert_true(redis_ask_all(&client, "INCR k;INCR k"));
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE,
                                                        .status = STATUS_DEADLINE,
                                                        .outcome = OUTCOME_UNKNOWN,
@@ -80,7 +65,7 @@ TEST(test_a_counter_is_counted_in_order)
     uint32_t slot;
 
     redis_open_strong(&client);
-    assert_true(ask_all(&client, "INCR k;INCR k;INCR k"));
+    assert_true(redis_ask_all(&client, "INCR k;INCR k;INCR k"));
     assert_true(redis_reply(&client, &counter));
     for (int i = 1; i <= 3; i++) {
         assert_int_equal(client.op.type, TYPE_COUNTER);
@@ -103,7 +88,7 @@ TEST(test_arguments_are_kept)
 
     memset(set + 6, 'x', 1000);
     redis_open_strong(&client);
-    assert_true(ask_all(&client, "INCR first;INCR first"));
+    assert_true(redis_ask_all(&client, "INCR first;INCR first"));
     slot = client.slot;
     for (unsigned i = 0; i < 2 * EDGE_KEEP_MAX / 1000; i++)
         if (redis_ask(&client, set))

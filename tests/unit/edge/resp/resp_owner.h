@@ -3,24 +3,25 @@
 #ifndef GOSSAMER_TESTS_RESP_OWNER_H
 #define GOSSAMER_TESTS_RESP_OWNER_H
 
+#include "hash.h"
 #include "redis.h"
 #include "resp/resp.h"
 #include "resp_client.h"
 #include "txn.h"
 
-#define OWNER_KEYS 1100u
+#define OWNER_KEYS (2 * TXN_PARTS_MAX)
 
 struct owner {
     struct client client;
     struct owner_key {
         char name[64];
         struct crdt_object object;
-    } keys[OWNER_KEYS];
+    } * keys[OWNER_KEYS]; /* by hash */
     uint64_t stamp;
     instant now;  /* when it answers */
     unsigned ops; /* that commands have cost */
     size_t used;
-    uint8_t room[4u << 20]; /* what values point into */
+    uint8_t room[16u << 20]; /* what values point into */
 };
 
 static void *owner_room(void *context, size_t size)
@@ -45,18 +46,22 @@ static inline struct owner *owner_open(void)
 static inline void owner_close(struct owner *owner)
 {
     client_close(&owner->client);
+    for (unsigned i = 0; i < OWNER_KEYS; i++)
+        free(owner->keys[i]);
     free(owner);
 }
 
 static inline struct crdt_object *owner_object(struct owner *owner, struct slice name)
 {
-    struct owner_key *key = owner->keys;
+    size_t at = hash_xxh64(0, name.data, name.size) % OWNER_KEYS;
 
-    while (key->name[0] && !slice_equal(slice_text(key->name), name))
-        key++;
-    assert_true(key < owner->keys + OWNER_KEYS && name.size < sizeof key->name);
-    memcpy(key->name, name.data, name.size);
-    return &key->object;
+    while (owner->keys[at] && !slice_equal(slice_text(owner->keys[at]->name), name))
+        at = (at + 1) % OWNER_KEYS;
+    if (!owner->keys[at])
+        owner->keys[at] = calloc(1, sizeof(struct owner_key));
+    assert_true(owner->keys[at] && name.size < sizeof owner->keys[at]->name);
+    memcpy(owner->keys[at]->name, name.data, name.size);
+    return &owner->keys[at]->object;
 }
 
 /* Makes steps and returns their answers. */
@@ -169,6 +174,21 @@ static inline bool owner_answer(struct owner *owner)
         result.revision = crdt_object_stamp_max(object);
     edge_conn_reply(owner->client.conn, owner->client.slot, owner->now, &result);
     return edge_conn_next(owner->client.conn, &owner->client.op, &owner->client.slot);
+}
+
+/* Sends commands at once, with a ';' between them. */
+static inline bool redis_ask_all(struct client *client, const char *lines)
+{
+    char text[8192], words[256];
+    size_t size = 0, length;
+
+    for (; *lines; lines += length + (lines[length] == ';')) {
+        length = strcspn(lines, ";");
+        (void)snprintf(words, sizeof words, "%.*s", (int)length, lines);
+        size += redis_spell(text + size, sizeof text - size, words);
+    }
+    assert_int_equal(edge_conn_receive(client->conn, 0, slice_of(text, size)), STATUS_OK);
+    return edge_conn_next(client->conn, &client->op, &client->slot);
 }
 
 /* Sends a command and returns the reply. */

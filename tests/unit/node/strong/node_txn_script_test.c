@@ -86,6 +86,27 @@ TEST(test_a_listing_behind_a_script_finds_what_it_made)
     }
 }
 
+TEST(test_a_script_that_goes_on_asking_keeps_its_turn)
+{
+    struct net *net = strong_net(3);
+    uint64_t revision;
+    ticket next;
+    struct op op;
+
+    script_move(net, 1);
+    (void)script_ask(net, 1, 0, &revision);
+    op = script_about(SCRIPT_FIRST, "b", EDIT_GET, 0);
+    next = net_ask(net, 1, &op);
+    for (unsigned i = 0; i < 10; i++) {
+        net_run(net, 4);
+        (void)script_ask(net, 1, 1, &revision);
+    }
+    assert_int_equal(net->answered[next % NET_ANSWERS], 0);
+    net_run(net, 20);
+    assert_int_not_equal(net->answered[next % NET_ANSWERS], 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -93,6 +114,7 @@ int main(void)
         cmocka_unit_test(test_who_was_late_is_made_at_once_then),
         cmocka_unit_test(test_a_script_begins_when_nobody_runs),
         cmocka_unit_test(test_a_listing_behind_a_script_finds_what_it_made),
+        cmocka_unit_test(test_a_script_that_goes_on_asking_keeps_its_turn),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -304,6 +304,34 @@ TEST(test_keys_of_a_dead_peer_are_waited_for_once)
     net_delete(net);
 }
 
+TEST(test_the_most_keys_change_as_one)
+{
+    static uint8_t many[TXN_PARTS_MAX * 64];
+    struct writer out = writer_over(many, sizeof(many));
+    struct op op = all_of(KEYS, 1, NULL, "x");
+    struct reader in = reader_over(op.body);
+    struct txn_part part;
+    struct net *net;
+    ticket asked;
+    char key[16];
+
+    net_operations_max = 512;
+    net = strong_net(3);
+    net_operations_max = 64;
+    assert_true(txn_part_take(&in, &part));
+    for (unsigned i = 0; i < TXN_PARTS_MAX; i++) {
+        part.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "k%u", i));
+        txn_part_put(&out, &part);
+    }
+    op.body = writer_done(&out);
+    asked = net_ask(net, 0, &op);
+    for (unsigned s = 0; s < 15 && net->reply.ticket != asked; s++)
+        net_run(net, 1000);
+    assert_int_not_equal(net->answered[asked % NET_ANSWERS], 0);
+    assert_string_equal(text_of(net, 1, key), "x");
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -317,6 +345,7 @@ int main(void)
         cmocka_unit_test(test_what_a_dead_peer_began_can_be_repeated),
         cmocka_unit_test(test_answers_that_are_too_large_together_change_nothing),
         cmocka_unit_test(test_keys_of_a_dead_peer_are_waited_for_once),
+        cmocka_unit_test(test_the_most_keys_change_as_one),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
