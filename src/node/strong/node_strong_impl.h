@@ -40,6 +40,9 @@ void node_strong_tell(struct node *node, struct node_task *round, const struct q
 struct redis_pages;
 /* For what commands do to the value of a round. */
 struct redis_pages *node_pages_begin(struct node *node, struct node_task *round);
+/* A reference to a page, if this peer has it at hand. */
+struct blob *node_pages_here(struct node *node, uint64_t hash_prefix, struct slice ns,
+                             struct slice key, const uint8_t *name);
 /* Reads those that were not at hand, writes those that are new. NONE: there are none; READY: that
  * is over, and node_pages_status tells how it went. */
 enum pages_way { PAGES_NONE, PAGES_WAIT, PAGES_READY };

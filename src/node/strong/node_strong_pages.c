@@ -175,29 +175,34 @@ struct page_reader {
     struct node_task *round;
 };
 
+struct blob *node_pages_here(struct node *node, uint64_t hash_prefix, struct slice ns,
+                             struct slice key, const uint8_t *name)
+{
+    const struct strong_page *kept = kept_slot(node, name);
+    uint8_t row[PAGE_ROW_MAX], room[STORE_KEY_SIZE_MAX];
+    struct slice object, bytes;
+    struct blob *page = NULL;
+
+    if (kept->bytes && memcmp(kept->name, name, REDIS_PAGE_NAME) == 0)
+        return blob_take(kept->bytes);
+    if (node_row_get(node, store_key_obj(hash_prefix, ns, page_row(key, name, row), room), true,
+                     &object) == STATUS_OK &&
+        page_open(object, &bytes) && (page = blob_copy(bytes)))
+        kept_put(node, name, page);
+    return page;
+}
+
 static bool page_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
 {
     const struct page_reader *reader = context;
     struct node_task *round = reader->round;
     struct strong_page *page = pages_find(round->round.pages, name);
-    const struct strong_page *kept = kept_slot(reader->node, name);
-    uint8_t row[PAGE_ROW_MAX], key[STORE_KEY_SIZE_MAX];
-    struct slice object;
 
     if (!page) {
         page = pages_add(pages_of(round), name, PAGE_WANTED);
-        if (kept->bytes && memcmp(kept->name, name, REDIS_PAGE_NAME) == 0)
-            page->bytes = blob_take(kept->bytes);
-        else if (node_row_get(reader->node,
-                              store_key_obj(round->hash_prefix, round->op.ns,
-                                            page_row(round->op.key, name, row), key),
-                              true, &object) == STATUS_OK &&
-                 page_open(object, bytes))
-            page->bytes = blob_copy(*bytes);
-        if (page->bytes) {
-            page->state = PAGE_HERE;
-            kept_put(reader->node, name, page->bytes);
-        }
+        page->bytes =
+            node_pages_here(reader->node, round->hash_prefix, round->op.ns, round->op.key, name);
+        page->state = page->bytes ? PAGE_HERE : PAGE_WANTED;
     }
     *bytes = page->bytes ? blob_slice(page->bytes) : SLICE_NONE;
     return page->bytes != NULL;
