@@ -79,6 +79,7 @@ struct txn_draft {
     uint32_t pins;                   /* scripts that are over, and not told yet */
     uint32_t walk;                   /* the last one that came by */
     bool is_loading, is_large;       /* its owners are being asked; or have to be each time */
+    bool is_guess; /* `owned` is this peer's copy, and no quorum has shown it yet */
     instant read;
     struct blob *past, *tried; /* steps of a script that runs, and what `now` becomes by them */
     struct script_part *parts; /* node_script_chain */
@@ -158,6 +159,21 @@ void node_txn_start(struct node *node, struct node_txn *txn);
 void node_txn_look(struct node *node, struct node_txn *txn);
 void node_txn_go(struct node *node, struct node_txn *txn, enum txn_phase phase);
 
+/* --- node_txn_copy.c */
+
+/* What this peer has of a key. */
+struct txn_copy {
+    struct blob *value; /* an encoded object; it lasts for this step */
+    uint64_t revision;
+    bool is_calm; /* no transaction has it, and its time is not over */
+    bool is_paged;
+};
+
+/* False: it has nothing at hand that a draft can be made of. */
+bool node_copy_read(struct node *node, const struct txn_part *part, struct txn_copy *copy);
+/* For commands on such a value: they read the pages that are at hand, and make none. */
+struct redis_pages *node_copy_pages(struct node *node, const struct txn_part *part);
+
 /* --- node_txn_draft.c */
 
 /* What there is of drafts; NULL: there is none. node_drafts_new begins, node_drafts_close frees it.
@@ -189,6 +205,8 @@ void node_draft_told(struct node *node, struct txn_draft *draft, struct slice to
 void node_draft_write(struct node *node, struct txn_draft *draft, struct blob *value);
 void node_draft_send(struct txn_draft *draft, uint64_t txn);
 void node_draft_made(struct txn_draft *draft, uint64_t revision);
+/* Owners have laid a large value out anew, in other pages: so does its draft, with its `parts`. */
+void node_draft_renew(struct node *node, struct txn_draft *draft);
 /* It is again as it was sent; as the owners have it; or nobody knows. */
 void node_draft_back(struct node *node, struct txn_draft *draft);
 void node_draft_drop(struct node *node, struct txn_draft *draft);

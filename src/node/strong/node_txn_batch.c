@@ -200,6 +200,10 @@ void node_script_checked(struct node *node, struct node_txn *txn)
         if (draft->revision + 1 != txn->keys[i].seen && draft->txn == 0 &&
             draft->now == draft->owned)
             node_draft_lose(node, draft);
+        if (draft->is_guess && draft->revision + 1 == txn->keys[i].seen) {
+            draft->is_guess = false;
+            draft->read = node->now;
+        }
     }
     if (txn->status == STATUS_OK)
         node_script_told(node, script, !txn->is_moving);
@@ -225,8 +229,11 @@ static void script_send(struct node *node, struct list *scripts, enum txn_use us
     list_take_all(&txn->scripts, scripts);
     for (uint32_t i = 0; i < count && use == USE_SCRIPTS; i++)
         node_draft_send(all[i], txn->number);
-    for (uint32_t i = 0; i < count && use == USE_CHECK; i++)
+    for (uint32_t i = 0; i < count && use == USE_CHECK; i++) {
         txn->keys[i].seen = node_txn_draft(node, txn, i)->revision + 1;
+        /* It may come true only after another key has been looked at: this is the first look. */
+        txn->is_moving |= all[i]->is_guess && count > 1;
+    }
     if (use == USE_SCRIPTS)
         node_txn_start(node, txn);
     else

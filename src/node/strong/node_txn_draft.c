@@ -9,19 +9,20 @@
  * Scripts run with their own clock, so the owners find what a draft shows: a value's time is over
  * at the moment at which the draft is looked at, and then it stays gone.
  *
- * A draft has all of the value, or there is none: owners refuse one of a value that is large, or
- * has pages beside it (node_strong_pages.c), and are asked about the key each time. */
+ * A peer that owns the key begins with its own copy (node_txn_copy.c). Only such a peer has drafts
+ * of values with pages: any other asks the owners about the key each time. */
 #include <stdlib.h>
 
 #include "node_txn.h"
 #include "redis.h"
 #include "script.h"
 
-#define DRAFTS_MAX (3 * TXN_PARTS_MAX) /* of a transaction, the next one, and a script that runs   \
-                                        */
-#define DRAFTS_SIZE_MAX (64u << 20)    /* bytes of all */
-#define DRAFT_AGE_US INSTANT_S(10) /* then it is read anew, also if nobody else changes the key */
-#define DRAFT_WALL_MS 1u           /* at which nothing ends any more */
+#define DRAFTS_MAX                                                                                 \
+    (3 * TXN_PARTS_MAX)             /* of a transaction, the next one, and a script that runs      \
+                                     */
+#define DRAFTS_SIZE_MAX (64u << 20) /* bytes of all */
+#define DRAFT_AGE_US INSTANT_S(10)  /* then it is read anew, also if nobody else changes the key */
+#define DRAFT_WALL_MS 1u            /* at which nothing ends any more */
 
 struct txn_drafts *node_drafts_new(struct node *node)
 {
@@ -188,6 +189,7 @@ static enum status draft_run(struct node *node, const struct txn_draft *draft,
     SCRATCH struct crdt_object object;
     struct redis_edit edit = {
         .steps = work->steps, .wall_ms = DRAFT_WALL_MS, .room = draft_room, .context = node->fx};
+    struct txn_part part = node_draft_part(draft);
     struct space_settings settings;
     struct dot dot = {CRDT_SHOWN_ACTOR, 0};
     enum status status;
@@ -195,12 +197,13 @@ static enum status draft_run(struct node *node, const struct txn_draft *draft,
     if (crdt_object_decode(blob_slice(work->value), &object) != STATUS_OK)
         return STATUS_CORRUPT;
     dot.stamp = crdt_object_stamp_max(&object) + 1;
-    node_space_settings(node, node_draft_part(draft).ns, &settings);
+    node_space_settings(node, part.ns, &settings);
     if (settings.ttl_ms > 0)
         edit.ends = node_wall_ms(node) + settings.ttl_ms;
     if (!node->texts)
         node->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     edit.texts = node->texts;
+    edit.pages = node_copy_pages(node, &part);
     status = redis_edit(&object, &dot, &edit, answers);
     if (status != STATUS_OK || !made)
         return status;
@@ -348,11 +351,16 @@ static void draft_take(struct node *node, struct txn_draft *draft, struct reader
                        uint64_t revision)
 {
     struct blob *value = draft_read(node, draft, in, revision);
+    struct txn_part part = node_draft_part(draft);
+    struct txn_copy copy;
 
+    if (!value && node_copy_read(node, &part, &copy) && copy.is_paged && copy.revision == revision)
+        value = blob_take(copy.value);
     draft_set(node->txns->drafts, draft, value);
     draft->revision = revision;
     draft->read = node->now;
     draft->is_large = !value;
+    draft->is_guess = false;
     blob_drop(&value);
 }
 
@@ -396,6 +404,21 @@ static void draft_look(struct node *node, struct txn_draft *draft)
     blob_drop(&nothing);
 }
 
+/* Begins with this peer's copy, unless owners have told of something later. */
+static void draft_guess(struct node *node, struct txn_draft *draft)
+{
+    struct txn_part part = node_draft_part(draft);
+    struct txn_copy copy;
+
+    if (!node_copy_read(node, &part, &copy) || !copy.is_calm || copy.revision < draft->revision)
+        return;
+    draft_set(node->txns->drafts, draft, copy.value);
+    draft->revision = copy.revision;
+    draft->read = node->now;
+    draft->is_large = false;
+    draft->is_guess = true;
+}
+
 struct txn_draft *node_draft_open(struct node *node, const struct txn_part *part)
 {
     struct txn_drafts *drafts = node_drafts(node);
@@ -412,6 +435,8 @@ struct txn_draft *node_draft_open(struct node *node, const struct txn_part *part
         draft_set(drafts, draft, NULL);
         draft->is_large = false;
     }
+    if (!draft->now && !draft_is_used(draft))
+        draft_guess(node, draft);
     if (draft->now || draft->is_large) {
         draft_look(node, draft);
         return draft;
@@ -500,6 +525,38 @@ void node_draft_made(struct txn_draft *draft, uint64_t revision)
         draft->revision = revision;
     blob_drop(&draft->owned);
     draft->owned = blob_take(draft->sent);
+    draft->is_guess = false;
+}
+
+void node_draft_renew(struct node *node, struct txn_draft *draft)
+{
+    struct txn_part part = node_draft_part(draft);
+    uint64_t turn = draft->turn;
+    struct txn_copy copy;
+    struct buffer answers;
+    struct blob *now;
+
+    if (!node_copy_read(node, &part, &copy) || !copy.is_paged || copy.revision != draft->revision)
+        return;
+    now = blob_take(copy.value);
+    buffer_init(&answers, VALUE_SIZE_MAX);
+    for (const struct script_part *own = draft->parts; own && now; own = own->next) {
+        struct blob *made = NULL;
+
+        answers.size = 0;
+        if (draft_run(node, draft, &(struct draft_work){now, own->steps}, &answers, &made) !=
+            STATUS_OK)
+            blob_drop(&made);
+        blob_drop(&now);
+        now = made;
+    }
+    buffer_close(&answers);
+    if (!now)
+        return;
+    draft_set(node->txns->drafts, draft, copy.value);
+    node_draft_write(node, draft, now);
+    draft->turn = turn; /* it holds what it held */
+    blob_drop(&now);
 }
 
 void node_draft_back(struct node *node, struct txn_draft *draft)

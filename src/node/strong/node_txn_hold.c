@@ -5,7 +5,8 @@
 #include "node_txn.h"
 
 #define HOLD_US INSTANT_MS(50) /* so long others wait for scripts */
-#define HOLD_KEY_US 100u       /* and longer for each key */
+#define HOLD_KEY_US 200u       /* and longer for each key */
+#define RENEW_SIZE 512u        /* bytes of a draft below which that is not worth a look */
 
 /* A task that has nobody to answer to, and ends after a while. NULL: there is no room. */
 struct node_task *node_script_alarm(struct node *node, uint64_t txn, uint64_t after)
@@ -165,6 +166,19 @@ void node_script_resume(struct node *node, struct node_txn *txn)
                 list_is_empty(&txn->scripts) || txn->status != STATUS_OK ? PHASE_LET : PHASE_TAKE);
 }
 
+/* Large values that a transaction has changed have other pages now. */
+static void script_renew(struct node *node, const struct node_txn *txn)
+{
+    const struct list *queue = &node->txns->drafts->queue;
+    uint32_t count;
+    struct txn_draft **all = node_script_drafts(node, txn, queue, &count);
+
+    node_script_chain(queue, all, count);
+    for (uint32_t i = 0; i < txn->count; i++)
+        if (txn->keys[i].part.then.size > 0 && all[i]->owned && all[i]->owned->size > RENEW_SIZE)
+            node_draft_renew(node, all[i]);
+}
+
 void node_script_ended(struct node *node, struct node_txn *txn)
 {
     bool is_made = txn->phase == PHASE_DO, is_undone = false;
@@ -189,6 +203,8 @@ void node_script_ended(struct node *node, struct node_txn *txn)
         if (txn->is_unknown)
             draft->revision = DRAFT_UNSURE;
     }
+    if (is_made)
+        script_renew(node, txn);
     node_script_tell(node, &txn->scripts, txn->status == STATUS_OK ? STATUS_DEADLINE : txn->status,
                      txn->is_unknown ? OUTCOME_UNKNOWN : OUTCOME_NOT_STORED);
     (void)script_again(node, &lost, 0);

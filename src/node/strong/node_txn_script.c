@@ -66,6 +66,8 @@ static void script_answer(struct node *node, struct node_task *task, struct txn_
         node->txns->drafts->running++;
         node_script_say(node, task, slice_of(answers.data, answers.size), draft->turn);
     } else {
+        if (status == STATUS_COLD) /* a page is not here, or not any more */
+            node_draft_forget(node, part.ns, part.key);
         node_script_fail(node, task, status, OUTCOME_NOT_STORED);
     }
     buffer_close(&answers);

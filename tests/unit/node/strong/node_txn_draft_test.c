@@ -65,8 +65,8 @@ TEST(test_a_draft_ends_with_its_key)
     net_delete(net);
 }
 
-/* Most of it lies beside the key, and would be missing: owners are asked about it. */
-TEST(test_there_is_no_draft_of_a_value_with_pages)
+/* Most of it lies beside the key, and is read there. */
+TEST(test_a_draft_of_a_value_with_pages_has_all_of_it)
 {
     struct net *net = strong_net(3);
     char item[400];
@@ -80,7 +80,8 @@ TEST(test_there_is_no_draft_of_a_value_with_pages)
             assert_memory_equal(REPLY(net, true, T("llen"), T("k")).data, ":1\r\n", 4);
     }
     net_run(net, 11000);
-    assert_int_equal(REPLY(net, true, T("llen"), T("k")).size, 0);
+    assert_memory_equal(REPLY(net, true, T("lpos"), T("k"), slice_of(item, sizeof(item))).data,
+                        ":0\r\n", 4);
     assert_memory_equal(REPLY(net, false, T("llen"), T("k")).data, ":20\r\n", 5);
     (void)REPLY(net, false, T("ltrim"), T("k"), T("0"), T("0"));
     (void)REPLY(net, false, T("lset"), T("k"), T("0"), T("short"));
@@ -94,7 +95,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_draft_holds_any_type),
         cmocka_unit_test(test_a_draft_ends_with_its_key),
-        cmocka_unit_test(test_there_is_no_draft_of_a_value_with_pages),
+        cmocka_unit_test(test_a_draft_of_a_value_with_pages_has_all_of_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

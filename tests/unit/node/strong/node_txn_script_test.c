@@ -51,6 +51,7 @@ TEST(test_a_script_begins_when_nobody_runs)
     struct op op;
 
     script_move(net, 1);
+    net->peers[1].is_cold = true; /* its own copy is not at hand */
     op = script_about(SCRIPT_FIRST, "new", EDIT_GET, 0);
     late = net_ask(net, 1, &op);
     assert_int_not_equal(net->reply.ticket, late);
