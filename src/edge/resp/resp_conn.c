@@ -214,6 +214,8 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
     conn->resp->due--;
     call = resp_call_of(conn, number);
     call.slot->resp.is_due = false;
+    if (call.slot->resp.place > 0 && call.slot->resp.is_run) /* resp_run_batch.c took it */
+        resp_count(conn->edge, call.command);
     call.slot->resp.place = 0;
     resp_args(&call);
     step = resp_build(&call);

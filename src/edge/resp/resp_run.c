@@ -9,107 +9,6 @@
  * moment or not at all. Where somebody else was faster the script begins anew; that somebody has
  * got on. Time stands still for a script. */
 #include "resp_run.h"
-#include "ensure.h"
-#include "hash.h"
-#include <stdlib.h>
-
-/* --- what it has */
-
-static void run_clear(struct resp_run *run)
-{
-    while (run->depth > 0)
-        script_delete(run->stack[--run->depth]);
-    for (uint32_t i = 0; i < run->key_count; i++) {
-        blob_drop(&run->keys[i].name);
-        buffer_close(&run->keys[i].steps);
-    }
-    free(run->keys);
-    run->keys = NULL;
-    run->key_count = run->key_room = 0;
-    memset(run->chains, 0, sizeof run->chains);
-}
-
-static void run_delete(struct resp_run *run)
-{
-    run_clear(run);
-    buffer_close(&run->step);
-    buffer_close(&run->here);
-    buffer_close(&run->said);
-    free(run);
-}
-
-void resp_run_close(struct resp *resp)
-{
-    while (resp->runs) {
-        struct resp_run *next = resp->runs->next;
-
-        run_delete(resp->runs);
-        resp->runs = next;
-    }
-}
-
-struct resp_run *resp_run_of(const struct resp_call *call)
-{
-    struct resp_run *run = call->resp->runs;
-
-    while (run && run->slot != call->number)
-        run = run->next;
-    return run;
-}
-
-struct resp_run *resp_run_new(struct resp_call *call)
-{
-    struct resp_run *run = calloc(1, sizeof *run);
-
-    if (!run)
-        return NULL;
-    run->slot = call->number;
-    buffer_init(&run->step, VALUE_SIZE_MAX);
-    buffer_init(&run->here, VALUE_SIZE_MAX);
-    buffer_init(&run->said, VALUE_SIZE_MAX);
-    run->next = call->resp->runs;
-    call->resp->runs = run;
-    return run;
-}
-
-void resp_run_end(struct resp_call *call)
-{
-    struct resp_run **link = &call->resp->runs, *run;
-
-    while (*link && (*link)->slot != call->number)
-        link = &(*link)->next;
-    run = *link;
-    if (!run)
-        return;
-    *link = run->next;
-    run_delete(run);
-}
-
-uint32_t resp_run_key(struct resp_run *run, struct slice name)
-{
-    uint16_t *chain = &run->chains[hash_xxh64(0, name.data, name.size) % RUN_CHAINS];
-    struct run_key *key;
-
-    for (uint16_t at = *chain; at > 0; at = run->keys[at - 1].next)
-        if (slice_equal(blob_slice(run->keys[at - 1].name), name))
-            return at - 1u;
-    if (run->key_count == TXN_PARTS_MAX)
-        return RUN_ALL;
-    if (run->key_count == run->key_room) {
-        key = realloc(run->keys, (2 * run->key_room + 4) * sizeof *key);
-        if (!key)
-            return RUN_ALL;
-        run->keys = key;
-        run->key_room = 2 * run->key_room + 4;
-    }
-    key = &run->keys[run->key_count];
-    *key = (struct run_key){.name = blob_copy(name), .next = *chain};
-    if (!key->name)
-        return RUN_ALL;
-    buffer_init(&key->steps, VALUE_SIZE_MAX);
-    *chain = (uint16_t)++run->key_count;
-    return run->key_count - 1;
-}
 
 /* --- commands */
 
@@ -121,7 +20,7 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
     struct script *script;
 
     whole.wall_ms = run->wall_ms;
-    whole.seed = run->wall_ms;
+    whole.seed = run->wall_ms + ((uint64_t)run->over << 48);
     if (!call->conn->edge->texts)
         call->conn->edge->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     whole.texts = call->conn->edge->texts;
@@ -158,7 +57,10 @@ static bool run_begin(struct resp_call *call, struct resp_run *run)
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
     struct slice names[2];
 
-    run_clear(run);
+    resp_run_clear(run);
+    if (run->is_direct)
+        resp_run_let_go(call, run);
+    run->over = 0;
     run->said.size = run->said_size = 0;
     run->is_too_large = false;
     run->wall_ms = call->conn->edge->wall_ms;
@@ -195,13 +97,14 @@ static struct slice run_say(struct resp_run *run, const char *text)
 }
 
 /* The error that call->fault tells. */
-static struct slice run_fault(const struct resp_call *call, struct resp_run *run)
+static struct slice run_fault(const struct resp_call *call, struct resp_run *run,
+                              const struct result *result)
 {
     struct edge_out out;
 
     run->here.size = 0;
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX);
-    resp_put_fault(&out, call->fault, NULL);
+    resp_put_fault(&out, call->fault, result);
     (void)edge_out_end(&out, 0);
     return slice_of(run->here.data, run->here.size);
 }
@@ -245,7 +148,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         if (resp_script_input(&here, &input) && run_push(call, run, &input))
             *reply = SLICE_NONE;
         else
-            *reply = run_fault(call, run);
+            *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }
     if (resp_program_input(&here, names, &input)) {
@@ -269,7 +172,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         return RESP_DONE;
     }
     if (!resp_key_name(call, args[at], &name)) {
-        *reply = run_fault(call, run);
+        *reply = run_fault(call, run, NULL);
         return RESP_DONE;
     }
     run->asked = resp_run_key(run, name);
@@ -374,29 +277,29 @@ static enum resp_verdict run_publish(struct resp_call *call, struct resp_run *ru
     return resp_publish(&said);
 }
 
-RESP_BUILD(resp_run)
+/* Scripts that stand behind this one go on with its keys. False: they cannot. */
+static bool run_join(struct resp_call *call, struct resp_run *run)
 {
-    struct resp_run *run = resp_run_of(call);
+    while (call->command->build == resp_eval && run->asked == RUN_ALL && !run->is_by_lot) {
+        struct script_input input = {.is_resp3 = call->resp->is_resp3};
+        enum run_next next = resp_run_next(call, run, resp_script_input, &input);
+
+        if (next != NEXT_SCRIPT)
+            return next == NEXT_NONE;
+        script_delete(run->stack[--run->depth]);
+        if (!run_push(call, run, &input))
+            return false;
+        run_on(call, run, SLICE_NONE);
+    }
+    return !run->is_by_lot; /* drafts would draw others */
+}
+
+/* What is to be asked next. */
+static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
+{
     struct buffer *text = &call->slot->text;
     const struct run_key *key;
 
-    if (!resp_is_ordered(call))
-        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-                          "' needs a namespace with conflict=strong");
-    if (!run) {
-        run = resp_run_new(call);
-        if (run && !resp_wait_read(call, run))
-            return RESP_FAULT;
-        if (!run || !run_begin(call, run))
-            return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        run_on(call, run, SLICE_NONE);
-    }
-    if (run->is_by_lot && !run->is_direct) { /* drafts would draw others */
-        run->is_direct = true;
-        if (!run_begin(call, run))
-            return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        run_on(call, run, SLICE_NONE);
-    }
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (run->asked == RUN_WAIT)
@@ -418,6 +321,37 @@ RESP_BUILD(resp_run)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
+}
+
+RESP_BUILD(resp_run)
+{
+    struct resp_run *run = resp_run_of(call);
+
+    if (run && run->is_settled && run->said.size == 0)
+        return RESP_DONE;
+    if (!resp_is_ordered(call))
+        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
+                          "' needs a namespace with conflict=strong");
+    if (!run) {
+        run = resp_run_new(call);
+        if (run && !resp_wait_read(call, run))
+            return RESP_FAULT;
+        if (!run || !run_begin(call, run))
+            return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        run_on(call, run, SLICE_NONE);
+    }
+    if (run->is_direct || run_join(call, run)) {
+        enum resp_verdict verdict = run_ask(call, run);
+
+        if (verdict != RESP_FAULT || run->joined == 0 || run->asked == RUN_SAY)
+            return verdict;
+    }
+    run->is_direct = true;
+    resp_args(call);
+    if (!run_begin(call, run))
+        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    run_on(call, run, SLICE_NONE);
+    return run_ask(call, run);
 }
 
 /* --- hearing */
@@ -472,9 +406,9 @@ static bool run_has_changed(struct resp_run *run, const struct result *result)
 /* Tells whether a command that waits has found nothing yet, and has time. */
 static bool run_is_patient(const struct resp_call *call, const struct resp_run *run)
 {
-    struct slice reply = script_reply(run->stack[0]);
+    struct slice reply = run->until > call->conn->now ? script_reply(run->stack[0]) : SLICE_NONE;
 
-    return run->until > call->conn->now && !call->resp->is_ended && run->key_count > 0 &&
+    return !call->resp->is_ended && run->key_count > 0 &&
            (slice_equal(reply, slice_text("$-1\r\n")) || slice_equal(reply, slice_text("_\r\n")) ||
             slice_equal(reply, slice_text("*-1\r\n")));
 }
@@ -524,8 +458,9 @@ static bool run_was_busy(struct resp_run *run, const struct result *result)
 static bool run_was_refused(const struct resp_run *run, const struct result *result)
 {
     return !run->is_direct && run->asked != RUN_WAIT && run->asked != RUN_REST &&
-           result->status != STATUS_OK && result->status != STATUS_DEADLINE &&
-           result->status != STATUS_OVERLOAD && result->status != STATUS_UNREACHABLE;
+           result->outcome != OUTCOME_UNKNOWN && result->status != STATUS_OK &&
+           result->status != STATUS_DEADLINE && result->status != STATUS_OVERLOAD &&
+           result->status != STATUS_UNREACHABLE;
 }
 
 RESP_RENDER(resp_ran)
@@ -542,14 +477,19 @@ RESP_RENDER(resp_ran)
             run->is_direct = true;
             return run_again(call, run);
         }
-        if (result->status != STATUS_OK || result->value_count == 0)
-            return resp_refused(call, result);
+        if (result->status != STATUS_OK || result->value_count == 0) {
+            (void)resp_refused(call, result);
+            if (is_end)
+                resp_run_settle(call, run, run_fault(call, run, result));
+            return RESP_FAULT;
+        }
         if (run->asked == RUN_WAIT || run->asked == RUN_REST ||
             (is_end ? !run_has_changed(run, result) : !run_hear(call, run, result)))
             return run_again(call, run);
         if (!is_end)
             return RESP_OP;
     }
+    resp_run_settle(call, run, SLICE_NONE);
     if (result && run->said_size < run->said.size) {
         run->asked = RUN_SAY;
         return RESP_OP;
@@ -560,7 +500,10 @@ RESP_RENDER(resp_ran)
     }
     if (run->is_too_large) /* also where the script has caught the error */
         return resp_fault(call, PROBLEM_TOO_LARGE, "a script is about 10,000 keys at most");
-    reply = script_reply(run->stack[0]);
+    reply =
+        run->is_settled ? slice_of(run->reply.data, run->reply.size) : script_reply(run->stack[0]);
+    if (reply.size == 0)
+        return resp_fault(call, PROBLEM_QUORUM_TIMEOUT, "the change may have been made");
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
         reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */
     edge_put(call->out, reply.data, reply.size);

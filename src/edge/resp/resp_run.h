@@ -54,15 +54,23 @@ struct resp_run {
     struct buffer step;          /* it */
     struct buffer here;          /* a reply that needed nobody */
     struct buffer said;          /* PUBLISH commands, as steps */
-    size_t said_size;            /* of those that are out */
-    instant begun;               /* this try */
-    instant until;               /* it waits for something to be there; 0: it does not */
+    uint32_t joined, over; /* scripts behind this one that run with it; of all, those that have */
+    bool is_settled; /* it is one of such, and `reply` is the last word; empty: there was no memory
+                      */
+    struct buffer reply;
+    size_t said_size; /* of those that are out */
+    instant begun;    /* this try */
+    instant until;    /* it waits for something to be there; 0: it does not */
 };
 
-/* --- resp_run.c */
+/* --- resp_run_state.c */
 /* resp_run_of returns what a command is made of, NULL: it has just begun; resp_run_new begins. */
 struct resp_run *resp_run_of(const struct resp_call *call);
 struct resp_run *resp_run_new(struct resp_call *call);
+/* resp_run_let_go has the scripts that run with it answered; or made, if they are not settled. */
+void resp_run_let_go(const struct resp_call *call, struct resp_run *run);
+/* resp_run_clear forgets its scripts and keys. */
+void resp_run_clear(struct resp_run *run);
 /* resp_run_key is the place of a key, a new one if need be; RUN_ALL: no memory. */
 uint32_t resp_run_key(struct resp_run *run, struct slice name);
 
@@ -77,6 +85,16 @@ bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
 /* resp_run_ask_draft asks the command that is out, resp_run_end_drafts says that all is over. */
 enum resp_verdict resp_run_ask_draft(struct resp_call *call, struct resp_run *run);
 enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *run);
+
+/* --- resp_run_batch.c */
+/* resp_run_next keeps the reply of a script that is over, and tells whether another goes on with
+ * its keys: that of `input`. APART: they cannot run as one. The arguments of the call are lost. */
+typedef bool run_reader(struct resp_call *call, struct script_input *input); /* resp_script_input */
+enum run_next { NEXT_NONE, NEXT_SCRIPT, NEXT_APART };
+enum run_next resp_run_next(struct resp_call *call, struct resp_run *run, run_reader *take,
+                            struct script_input *input);
+/* resp_run_settle notes that none of them runs again: all are made, or get this error. */
+void resp_run_settle(const struct resp_call *call, const struct resp_run *run, struct slice error);
 
 /* --- resp_wait.c */
 /* resp_wait_read notes how long a command waits; false: call->fault. resp_wait_ask makes an op that

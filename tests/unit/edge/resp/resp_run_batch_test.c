@@ -1,0 +1,106 @@
+/* resp_run_batch_test.c: scripts that a client sends together come to their end together. Each is
+ * made once, in its place. */
+#include "resp_owner.h"
+
+#define COUNT "EVAL return~redis.call('INCR',KEYS[1]) 2 a b"
+#define THREE COUNT ";" COUNT ";" COUNT
+
+/* Answers up to the end of a script. False: nothing more is asked. */
+static bool until_end(struct owner *owner, bool is_open)
+{
+    while (is_open && owner->client.op.script != SCRIPT_END)
+        is_open = owner_answer(owner);
+    return is_open;
+}
+
+/* Answers all; returns how many ends there were. */
+static unsigned ends_of(struct owner *owner, bool is_open)
+{
+    unsigned ends = 0;
+
+    for (; until_end(owner, is_open); is_open = owner_answer(owner))
+        ends++;
+    return ends;
+}
+
+static bool refuse(struct owner *owner, enum status status, enum outcome outcome)
+{
+    struct result result = {.kind = OP_UPDATE, .status = status, .outcome = outcome};
+
+    return redis_reply(&owner->client, &result);
+}
+
+TEST(test_scripts_behind_each_other_have_one_end)
+{
+    struct owner *owner = owner_open();
+
+    assert_int_equal(ends_of(owner, redis_ask_all(&owner->client, THREE)), 1);
+    redis_hears(&owner->client, ":1\r\n:2\r\n:3\r\n");
+    assert_int_equal(ends_of(owner, redis_ask_all(&owner->client, COUNT ";" COUNT ";GET a;" THREE)),
+                     2);
+    redis_hears(&owner->client, ":4\r\n:5\r\n$1\r\n5\r\n:6\r\n:7\r\n:8\r\n");
+    (void)ends_of(owner, redis_ask_all(&owner->client, COUNT ";EVAL return~{err='NO'} 0;" COUNT
+                                                             ";EVALSHA 1 0;" COUNT));
+    redis_hears(&owner->client,
+                ":9\r\n-NO\r\n:10\r\n-NOSCRIPT No matching script. Please use EVAL.\r\n:11\r\n");
+    owner_close(owner);
+}
+
+TEST(test_all_run_again_when_somebody_was_faster)
+{
+    struct owner *owner = owner_open();
+    struct buffer steps;
+
+    assert_true(until_end(owner, redis_ask_all(&owner->client, THREE)));
+    buffer_init(&steps, 100);
+    assert_true(
+        redis_step_put(&steps, EDIT_CALL, false,
+                       (struct slice[]){slice_text("set"), slice_text("a"), slice_text("10")}, 3));
+    (void)owner_edit(owner, owner_object(owner, slice_text("a")), slice_of(steps.data, steps.size));
+    buffer_close(&steps);
+    assert_int_equal(ends_of(owner, true), 2);
+    redis_hears(&owner->client, ":11\r\n:12\r\n:13\r\n");
+    owner_close(owner);
+}
+
+TEST(test_each_is_made_by_itself_where_drafts_will_not_do)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(until_end(owner, redis_ask_all(&owner->client, THREE)));
+    (void)ends_of(owner, refuse(owner, STATUS_TOO_LARGE, OUTCOME_NOT_STORED));
+    redis_hears(&owner->client, ":1\r\n:2\r\n:3\r\n");
+    (void)ends_of(
+        owner, redis_ask_all(&owner->client, COUNT ";EVAL return~redis.call('SPOP','s') 0;" COUNT));
+    redis_hears(&owner->client, ":4\r\n$-1\r\n:5\r\n");
+    owner_close(owner);
+}
+
+TEST(test_none_runs_again_that_may_have_been_made)
+{
+    static const enum status reasons[] = {STATUS_DEADLINE, STATUS_NOT_READY};
+    struct owner *owner = owner_open();
+
+    for (unsigned i = 0; i < 2; i++) {
+        const char *told;
+
+        assert_true(until_end(owner, redis_ask_all(&owner->client, THREE)));
+        assert_false(refuse(owner, reasons[i], OUTCOME_UNKNOWN));
+        told = client_take(&owner->client);
+        for (unsigned k = 0; k < 3; k++, told++)
+            assert_non_null(told = strstr(told, "may have been made"));
+    }
+    owner_close(owner);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_scripts_behind_each_other_have_one_end),
+        cmocka_unit_test(test_all_run_again_when_somebody_was_faster),
+        cmocka_unit_test(test_each_is_made_by_itself_where_drafts_will_not_do),
+        cmocka_unit_test(test_none_runs_again_that_may_have_been_made),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
