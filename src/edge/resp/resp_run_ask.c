@@ -150,11 +150,13 @@ enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *r
 {
     bool is_failed =
         run->is_too_large || (run->is_ours && script_reply(run->stack[0]).data[0] == '-');
+    /* A refusal is to be quick: the first keys are those that led to the others. */
+    uint32_t count = run->is_too_large && run->key_count > SOON_MAX ? SOON_MAX : run->key_count;
     bool is_good = true;
 
-    if (run->key_count == 0)
+    if (count == 0)
         return RESP_DONE;
-    for (uint32_t i = 0; i < run->key_count && is_good; i++) {
+    for (uint32_t i = 0; i < count && is_good; i++) {
         if (is_failed)
             run->keys[i].steps.size = 0;
         is_good = resp_run_put_part(call, run, &run->keys[i], &call->slot->text);

@@ -78,6 +78,19 @@ TEST(test_lots_are_drawn_by_the_owner)
     owner_close(owner);
 }
 
+TEST(test_a_refusal_looks_at_few_keys)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask(&owner->client, "EVAL for~i=0,10000~do~redis.call('GET',i)end 0"));
+    while (owner->client.op.script != SCRIPT_END)
+        assert_true(owner_answer(owner));
+    assert_in_range(parts_of(&owner->client.op), 1, 100);
+    assert_false(owner_answer(owner));
+    assert_non_null(strstr(client_take(&owner->client), "10,000 keys"));
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -85,6 +98,7 @@ int main(void)
         cmocka_unit_test(test_keys_of_one_command_are_named_at_once),
         cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
         cmocka_unit_test(test_lots_are_drawn_by_the_owner),
+        cmocka_unit_test(test_a_refusal_looks_at_few_keys),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
