@@ -27,16 +27,16 @@ static bool program_is_named(struct slice line, struct slice name)
 struct slice resp_program_find(struct slice name)
 {
     struct slice all = slice_of(resp_programs, (size_t)(resp_programs_end - resp_programs));
-    const uint8_t *end = all.data + all.size, *mark = all.data;
+    const uint8_t *end = all.data + all.size;
+    const uint8_t *mark = memmem(all.data, all.size, MARK, sizeof MARK - 1);
 
-    while ((mark = memmem(mark, (size_t)(end - mark), MARK, sizeof MARK - 1))) {
+    while (mark) {
         const uint8_t *names = mark + sizeof MARK - 1;
         const uint8_t *text = memchr(names, '\n', (size_t)(end - names));
-        const uint8_t *next = memmem(text, (size_t)(end - text), MARK, sizeof MARK - 1);
 
+        mark = memmem(text, (size_t)(end - text), MARK, sizeof MARK - 1);
         if (program_is_named(slice_of(names, (size_t)(text - names)), name))
-            return slice_of(text, (size_t)((next ? next : end) - text));
-        mark = text;
+            return slice_of(text, (size_t)((mark ? mark : end) - text));
     }
     return SLICE_NONE;
 }
