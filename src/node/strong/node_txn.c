@@ -552,7 +552,7 @@ void node_txn_left(struct node *node, struct slice ns, struct slice key)
 {
     struct dot name;
 
-    if (field_hex(key, &name.actor) == 16 &&
+    if (field_hex(slice_of(key.data, 16), &name.actor) == 16 &&
         field_hex(slice_of(key.data + 16, key.size - 16), &name.stamp) == 16)
         node_txn_help(node, &name, ns, key);
 }
