@@ -13,9 +13,9 @@
 #include "ensure.h"
 #include "redis_room.h"
 
-#define PAGE_FULL 65536u                   /* bytes, unless one box has more */
-#define PAGE_FULL_MAX 262144u              /* the same of very many pages */
-#define PAGE_GROWS 512u                    /* for each page there is */
+#define PAGE_FULL_MIN 4096u   /* bytes; else twice inside_max, unless one box has more */
+#define PAGE_FULL_MAX 262144u /* the same of very many pages */
+#define PAGE_GROWS 512u       /* for each page there is */
 #define PAGE_BOX_MAX (VALUE_SIZE_MAX - 64) /* bytes of a box that may have one */
 #define LOOSE_SHARE 200u                   /* of inside_max may be loose for each page, */
 #define LOOSE_PAGES 12u                    /* as if there were so many at least */
@@ -195,7 +195,8 @@ bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts)
     for (uint32_t i = 0; i < parts->count; i++)
         room += parts->seqs[i].box_count;
     all = redis_room(call, room * sizeof *all);
-    full = full > PAGE_FULL ? full : PAGE_FULL;
+    full = full > 2 * inside_max ? full : 2 * inside_max;
+    full = full > PAGE_FULL_MIN ? full : PAGE_FULL_MIN;
     for (uint32_t i = 0; i < parts->count; i++)
         for (uint32_t from = 0; from < parts->seqs[i].box_count; from = all[count++].to) {
             all[count] = page_stretch(&parts->seqs[i], from, full);
