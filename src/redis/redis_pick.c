@@ -7,8 +7,7 @@
 #define PIECE_MOST (1u << 20) /* and whatever its COUNT is */
 #define CURSOR_BOX_BITS 16u   /* with the hash 53: some clients hold cursors in doubles */
 #define CURSOR_HASH_BITS 37u
-#define CURSOR_FAR                                                                                 \
-    (8u << 20) /* bytes around its box in which the entry of a cursor is looked for */
+#define CURSOR_FAR (8u << 20) /* bytes around its box in which its entry is looked for */
 
 /* By the rules of strtoul: nothing is 0. */
 static bool pick_cursor(struct slice text, uint64_t *cursor)

@@ -17,12 +17,10 @@
 #include "redis.h"
 #include "script.h"
 
-#define DRAFTS_MAX                                                                                 \
-    (3 * TXN_PARTS_MAX)             /* of a transaction, the next one, and a script that runs      \
-                                     */
-#define DRAFTS_SIZE_MAX (64u << 20) /* bytes of all */
-#define DRAFT_AGE_US INSTANT_S(10)  /* then it is read anew, also if nobody else changes the key */
-#define DRAFT_WALL_MS 1u            /* at which nothing ends any more */
+#define DRAFTS_MAX (3 * TXN_PARTS_MAX) /* of a transaction, the next one, and a running script */
+#define DRAFTS_SIZE_MAX (64u << 20)    /* bytes of all */
+#define DRAFT_AGE_US INSTANT_S(10) /* then it is read anew, also if nobody else changes the key */
+#define DRAFT_WALL_MS 1u           /* at which nothing ends any more */
 
 struct txn_drafts *node_drafts_new(struct node *node)
 {
