@@ -22,6 +22,7 @@ struct demo_peer {
     pid_t pid; /* 0: not running */
     uint16_t http, mesh, resp;
     bool is_cut, has_served;
+    bool has_joined; /* it has been ready once: until then it is alive, and owns nothing */
     struct demo_facts facts;
     long rate; /* requests a second */
 };

@@ -68,15 +68,21 @@ static long demo_sum(const char *metrics, const char *name)
     return sum;
 }
 
+static bool demo_get(uint16_t port, const char *path, char *body, size_t size)
+{
+    char request[200];
+
+    snprintf(request, sizeof request,
+             "GET %s HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n", path);
+    return demo_ask(port, request, body, size) == 200;
+}
+
 void demo_look(struct demo_peer *peer, uint64_t since_us)
 {
     static char text[METRICS_SIZE];
     struct demo_facts facts = {0};
 
-    facts.is_known = peer->pid != 0 && demo_ask(peer->http,
-                                                "GET /metrics HTTP/1.1\r\nHost: localhost\r\n"
-                                                "Connection: close\r\n\r\n",
-                                                text, sizeof text) == 200;
+    facts.is_known = peer->pid != 0 && demo_get(peer->http, "/metrics", text, sizeof text);
     if (facts.is_known) {
         facts.alive = demo_sum(text, "gossamer_members{state=\"alive\"}");
         facts.keys = demo_sum(text, "gossamer_keys ");
@@ -84,6 +90,7 @@ void demo_look(struct demo_peer *peer, uint64_t since_us)
         facts.lacking = demo_sum(text, "gossamer_partitions{state=\"under_replicated\"}");
         facts.unavailable = demo_sum(text, "gossamer_partitions{state=\"unavailable\"}");
         peer->has_served = true;
+        peer->has_joined = peer->has_joined || demo_get(peer->http, "/readyz", text, sizeof text);
     }
     if (facts.is_known && peer->facts.is_known && since_us > 0)
         peer->rate = (facts.requests - peer->facts.requests) * 1000000 / (long)since_us;
@@ -123,7 +130,7 @@ void demo_try(struct demo *demo, unsigned number)
 {
     struct demo_traffic *traffic = &demo->traffic;
     unsigned from = demo_active(demo, number), to;
-    char request[300], answer[2000], value[40];
+    char request[300], answer[2000], value[40], path[40];
     instant begun = host_clock_now();
 
     if (from == DEMO_PEERS)
@@ -140,10 +147,8 @@ void demo_try(struct demo *demo, unsigned number)
         traffic->failed++;
         return;
     }
-    snprintf(request, sizeof request,
-             "GET /v1/kv/demo/key-%02u HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n",
-             number % KEYS);
-    if (demo_ask(demo->peers[to].http, request, answer, sizeof answer) != 200)
+    snprintf(path, sizeof path, "/v1/kv/demo/key-%02u", number % KEYS);
+    if (!demo_get(demo->peers[to].http, path, answer, sizeof answer))
         traffic->failed++;
     else if (strcmp(answer, value) != 0)
         traffic->wrong++;

@@ -16,6 +16,7 @@ static const char *demo_state(const struct demo_peer *peer)
            : peer->is_cut            ? "cut off"
            : !peer->facts.is_known   ? "starting"
            : peer->facts.unavailable ? "waiting"
+           : !peer->has_joined       ? "joining"
                                      : "running";
 }
 
@@ -33,6 +34,9 @@ static const char *demo_health(const struct demo *demo)
         return "Some keys are out of reach: restart a peer, or connect it again.";
     if (best->lacking > 0 || best->alive < (long)DEMO_PEERS)
         return "Every key is served. Some lack a copy until all peers are back.";
+    for (unsigned i = 0; i < DEMO_PEERS; i++)
+        if (!demo->peers[i].has_joined)
+            return "The peers take over their shares.";
     return "Your data is safe. Every key has its three copies.";
 }
 

@@ -25,6 +25,7 @@ static struct demo running(void)
         demo.peers[i] = (struct demo_peer){.pid = 7,
                                            .http = (uint16_t)(17001 + i),
                                            .has_served = true,
+                                           .has_joined = true,
                                            .facts = {.is_known = true, .alive = DEMO_PEERS}};
     return demo;
 }
@@ -46,6 +47,9 @@ TEST(test_sentences)
     demo.peers[1].facts.unavailable = 9;
     assert_non_null(strstr(drawn(&demo, true), "Some keys are out of reach"));
     demo = running();
+    demo.peers[3].has_joined = false; /* all are alive, and two of them may own everything */
+    assert_non_null(strstr(drawn(&demo, true), "The peers take over their shares."));
+    assert_non_null(strstr(drawn(&demo, true), "  peer-4  127.0.0.1:17004  joining"));
     assert_null(strstr(drawn(&demo, true), "taken"));
     demo.taken = 16991;
     assert_non_null(
