@@ -238,7 +238,7 @@ manual: $(UNIT) ## print the reference tables of docs/ from the tables in the co
 	@MANUAL=write $(RUN) $(foreach r,$(UNIT_ROOMS),$(call unit_items,$(r),%_manual_test))
 
 laws: $(LAWS) ## exhaustive small spaces
-	@$(RUN) -j $(JOBS) $(LAWS)
+	@$(RUN) -j $(JOBS) $(foreach t,$(LAWS),laws/$(notdir $(t)):$(LIMIT_laws)=$(t))
 
 sim: $(if $(SIM_SOURCES),$(BUILD)/$(FLAVOR)/simtest) ## build the simulator (tests/sim/rules.mk runs it)
 
@@ -256,7 +256,7 @@ CHECK_BUILDS := all lib $(UNIT) $(LAWS) $(if $(SIM_SOURCES),$(BUILD)/asan/simtes
 PROVIDES :=
 LIMIT_tidy := 120
 LIMIT_unit := 600
-LIMIT_laws := 300
+LIMIT_laws := 400
 LIMIT_build := 900
 
 include $(wildcard src/client/rules.mk) $(wildcard tests/*/rules.mk configs/rules.mk)
