@@ -1,7 +1,6 @@
 /* deeds.js: what can be done to the cluster from the page: each asks first and shows the preview. */
 import { ask, askJson, baseOf, change } from "./ask.js";
-import { askFirst } from "./dialog.js";
-import { bytes, el, number, percent, word } from "./dom.js";
+import { askFirst, bytes, el, number, percent, word } from "./dom.js";
 import { idOf, refresh, store } from "./store.js";
 
 const done = async (promise) => {

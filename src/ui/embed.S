@@ -20,7 +20,6 @@ ui_files:
     file app.js
     file ask.js
     file deeds.js
-    file dialog.js
     file dom.js
     file events.js
     file find.js

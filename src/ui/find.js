@@ -2,7 +2,7 @@
 import { askJson } from "./ask.js";
 import { invite } from "./deeds.js";
 import { el, foldersOf, keyOf, meant, query, short, to, toKey } from "./dom.js";
-import { store, tellsAll } from "./store.js";
+import { askSpaces, store } from "./store.js";
 
 const SPACES_MAX = 12;
 const DEEDS = [
@@ -16,9 +16,7 @@ const DEEDS = [
 
 /* Namespaces that have the text in their name, and keys that begin with it, of the largest namespaces. */
 async function everywhere(text, has) {
-  const { namespaces } = await askJson(
-    `/v1/namespaces${tellsAll(store.cluster) ? "?sizes=true" : ""}`,
-  );
+  const { namespaces } = await askSpaces();
   const names = namespaces
     .sort((a, b) => (b.keys ?? 0) - (a.keys ?? 0))
     .map((space) => space.namespace);

@@ -1,7 +1,7 @@
 /* key.js: one key: what it holds, where its copies are, editing and deleting. #/key/NS/KEY */
 import { ALONE, askJson, change, patienceFor, read } from "./ask.js";
-import { askFirst } from "./dialog.js";
 import {
+  askFirst,
   bytes,
   el,
   hold,

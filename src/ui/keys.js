@@ -1,6 +1,6 @@
 /* keys.js: namespaces with what they hold, hot keys, the keys of one, and those with several
  * values: #/keys, #/keys/NS/PREFIX, #/conflicts. */
-import { ALONE, askJson, read } from "./ask.js";
+import { ALONE, read } from "./ask.js";
 import {
   ago,
   bytes,
@@ -19,7 +19,7 @@ import {
   visible,
 } from "./dom.js";
 import { trail } from "./key.js";
-import { again, listen, tellsAll } from "./store.js";
+import { again, askSpaces, listen } from "./store.js";
 
 const PAGE = 200;
 
@@ -75,7 +75,7 @@ function openSpaces(root, isNew) {
   );
   if (isNew) root.querySelector("input").focus();
   let isAsked = false;
-  const end = listen(async ({ cluster, hot: keys, conflicts }) => {
+  const end = listen(async ({ hot: keys, conflicts }) => {
     show(
       hot,
       keys.map(({ ns, key, rate }) =>
@@ -94,9 +94,7 @@ function openSpaces(root, isNew) {
     cold.hidden = keys.length > 0;
     if (isAsked) return;
     isAsked = true;
-    const { namespaces } = await askJson(
-      `/v1/namespaces${tellsAll(cluster) ? "?sizes=true" : ""}`,
-    ).catch((error) => {
+    const { namespaces } = await askSpaces().catch((error) => {
       isAsked = error.status < 500; /* else again, when somebody answers */
       lead.textContent = error.message;
       return {};

@@ -205,7 +205,9 @@ async function askMembers(cluster) {
 }
 
 /* Peers of an older version tell less: who is there, and how far. They are asked again when another answers. */
-export const tellsAll = (cluster) => Boolean(cluster?.keys) && lacksMesh !== served();
+const tellsAll = (cluster) => Boolean(cluster?.keys) && lacksMesh !== served();
+export const askSpaces = () =>
+  askJson(`/v1/namespaces${tellsAll(store.cluster) ? "?sizes=true" : ""}`);
 async function askMesh(cluster) {
   if (tellsAll(cluster)) {
     try {

@@ -3,7 +3,7 @@
 import { ask, askJson, baseOf } from "./ask.js";
 import { bytes, clock, el, keyOf, ms, pathOf, rate, show, to } from "./dom.js";
 import { facts } from "./peer.js";
-import { known, listen, store, tellsAll } from "./store.js";
+import { askSpaces, known, listen, store } from "./store.js";
 
 const hex = (count) =>
   [...crypto.getRandomValues(new Uint8Array(count))]
@@ -67,7 +67,7 @@ async function sample(from, until) {
   await known();
   const spaces = store.hot.length
     ? store.hot
-    : (await askJson(`/v1/namespaces${tellsAll(store.cluster) ? "?sizes=true" : ""}`)).namespaces
+    : (await askSpaces()).namespaces
         .filter((space) => space.keys !== 0)
         .map((space) => ({ ns: space.namespace }));
   for (const { ns, key } of spaces) {

@@ -1,7 +1,6 @@
 /* value.js: a value for people: pictures as pictures, JSON indented, text as it is, the rest as bytes; and
  * the field to change it. */
-import { askFirst } from "./dialog.js";
-import { $, bytes, el, short, show } from "./dom.js";
+import { $, askFirst, bytes, el, short, show } from "./dom.js";
 
 const SHOWN_MAX = 262144,
   COLORED_MAX = 65536,
