@@ -387,9 +387,11 @@ static void task_name_missing(struct node *node, const struct node_task *task,
         (task->op.kind > OP_DELETE && task->op.kind != OP_SCAN && !node_op_is_write(&task->op)))
         return;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
-    outcome->total = owners.base_count;
-    outcome->required = quorum_required(task->op.consistency, owners.base_count);
-    for (uint8_t i = 0; i < owners.base_count; i++)
+    outcome->total = owners.count; /* while they move, those to come are needed as well */
+    outcome->required = quorum_required(
+        task->op.consistency,
+        owners.base_count > owners.target_count ? owners.base_count : owners.target_count);
+    for (uint8_t i = 0; i < owners.count; i++)
         if (owners.peers[i].id8 == node->self ? task->coord.is_alone
                                               : !node_peer_is_reachable(node, owners.peers[i].id8))
             node_outcome_lacks(outcome, owners.peers[i].id8);

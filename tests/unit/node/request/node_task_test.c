@@ -133,11 +133,31 @@ TEST(test_a_new_life_does_not_go_by_the_numbers_of_the_last)
     net_delete(net);
 }
 
+/* A write needs the newcomer as well as the one owner: the client is told so. */
+TEST(test_a_dead_newcomer_is_counted_among_the_owners)
+{
+    struct net *net = net_new(2, 3, (const char *[]){"", "0"});
+
+    net_opened(net, 0);
+    net_run(net, 3000);
+    net_fill(net, 1, 40);
+    net->peers[1].is_held = true; /* it cannot store what it pulled */
+    net_opened(net, 1);
+    net_run(net, 3000);
+    net_kill(net, 1);
+    net_run(net, 10000);
+    assert_int_equal(net_place(net, 0, 1), PLACE_JOINING);
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_UNREACHABLE);
+    assert_int_equal(net->reply.required, 2);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_D1_a_late_acknowledgement_is_never_anothers),
         cmocka_unit_test(test_a_new_life_does_not_go_by_the_numbers_of_the_last),
+        cmocka_unit_test(test_a_dead_newcomer_is_counted_among_the_owners),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
