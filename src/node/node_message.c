@@ -48,6 +48,7 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
 {
     uint64_t subject;
 
+    node_peer_heard(node, sender->id8);
     switch (message->kind) {
     case MESSAGE_PING:
         node_rows_heard(node, sender->id8, message->ping.rows);

@@ -281,8 +281,10 @@ void node_link_bytes(struct node *node, const struct event *event)
         }
         if (step.kind == SEAL_STREAM_MORE)
             return;
-        if (step.kind == SEAL_STREAM_RECORD)
+        if (step.kind == SEAL_STREAM_RECORD) {
             crdt_clock_observe(&node->clock, node->wall_ms, step.stamp);
+            node_peer_heard(node, link->peer);
+        }
 
         status = step.kind == SEAL_STREAM_READY ? link_ready(node, link)
                                                 : link_record(node, link, step.plain);

@@ -30,6 +30,21 @@ struct node_peer *node_peer(struct node *node, uint64_t id8)
     return peer;
 }
 
+void node_peer_heard(struct node *node, uint64_t id8)
+{
+    struct node_peer *peer = map_get(&node->peer_by_id, slice_of(&id8, sizeof(id8)));
+
+    if (peer)
+        peer->heard_at = node->now;
+}
+
+bool node_peer_is_silent(struct node *node, uint64_t id8)
+{
+    const struct node_peer *peer = node_peer(node, id8);
+
+    return peer && peer->missed_at > peer->heard_at;
+}
+
 bool node_peer_address(struct node *node, uint64_t id8, struct address *address)
 {
     const struct swim_view *view = swim_find(node->swim, id8);

@@ -56,8 +56,9 @@ struct node_peer {
     uint32_t forget_round[2];              /* the last questions of ours it said yes to */
     struct node_link *link;                /* the one we send on; READY, or on its way */
     instant cut_at;                        /* when a dial was last met by silence; 0: never */
-    uint64_t relay_key;                    /* node_relay.c: the relay that was tried last */
-    bool knows_us;                         /* as we are on the placement list: node_farewell.c */
+    instant heard_at, missed_at; /* its last word; the last turn it let pass without any */
+    uint64_t relay_key;          /* node_relay.c: the relay that was tried last */
+    bool knows_us;               /* as we are on the placement list: node_farewell.c */
     bool is_shy;    /* it gave no vote when asked: in recovery, say. Others are asked after it */
     uint32_t split; /* rows with several values it holds, as last heard */
     struct address address; /* of one that is no member of our view: the overlay found it */

@@ -35,7 +35,8 @@ void node_balance_rank(struct node *node, const struct node_task *task, const ui
         candidates[i] =
             (struct balance_candidate){.id8 = ids[i],
                                        .weight = record && record->weight ? record->weight : 1,
-                                       .is_suspect = node_rank(node, ids[i]) == RANK_SUSPECT};
+                                       .is_suspect = node_rank(node, ids[i]) == RANK_SUSPECT ||
+                                                     node_peer_is_silent(node, ids[i])};
     }
     balance_rank(node->balance, node->now, &choice, order);
     metric_add(&node->metrics, (enum metric)(METRIC_PICKS_RR + choice.policy - BALANCE_RR),

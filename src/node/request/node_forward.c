@@ -6,7 +6,11 @@
  * A write without a context discards whatever it finds when it takes effect, so one owner must be
  * done with it before the next begins: it is told the end of its turn, less MARGIN, as the deadline
  * and what comes after that is dropped (docs/design/requests.md#deadlines). Until then nobody else
- * is asked, also when the link breaks. */
+ * is asked, also when the link breaks.
+ *
+ * Changes of a key with one order have names, and may go on at any time. So when one of them has
+ * waited in vain for an owner that says nothing else either, all leave it, and it is asked last
+ * until it speaks again: a machine without power costs one turn, not one for each change. */
 #include "node_request_impl.h"
 #include "txn.h"
 
@@ -98,7 +102,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
                             const struct place_owners *owners, uint64_t *ordered)
 {
     uint64_t ids[SET_MAX] = {0}, writer = forward_writer(node, task, owners);
-    uint8_t order[SET_MAX], count = 0;
+    uint8_t order[SET_MAX], count = 0, at = 0;
 
     for (uint8_t i = 0; i < owners->count; i++) {
         uint64_t id8 = owners->peers[i].id8;
@@ -108,14 +112,20 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
             ids[count++] = id8;
     }
     node_balance_rank(node, task, ids, count, order);
-    for (uint8_t i = 0; i < count; i++) /* all rounds on a key at one owner: none are refused */
-        ordered[i] = ids[task->op.once.stamp ? i : order[i]];
-    for (uint8_t i = 1; i < count; i++)
-        if (ordered[i] == writer) {
-            memmove(ordered + 1, ordered, i * sizeof(*ordered));
-            ordered[0] = writer;
-        }
+    for (uint8_t i = 0; i < count && task->op.once.stamp == 0; i++)
+        ordered[at++] = ids[order[i]];
+    /* One owner has all rounds on a key, so none are refused: writer, list, who is silent. */
+    for (int place = 0; at < count; place++)
+        for (uint8_t i = 0; i < count; i++)
+            if (place == (node_peer_is_silent(node, ids[i]) ? 2 : ids[i] != writer))
+                ordered[at++] = ids[i];
     return count;
+}
+
+static bool forward_is_there(struct node *node, const struct node_task *task, uint64_t id8)
+{
+    return !node_forward_was_tried(task, id8) && node_peer_is_reachable(node, id8) &&
+           !node_peer_is_silent(node, id8);
 }
 
 /* Tells whether a change of ours should go to an owner before us, the `rank`th. */
@@ -126,12 +136,10 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
 
     if (task->kind != TASK_CLIENT || task->op.once.stamp == 0 || writer == node->self)
         return false;
-    if (writer && !node_forward_was_tried(task, writer) && node_peer_is_reachable(node, writer) &&
-        place_owners_find(owners, writer) >= 0)
+    if (writer && forward_is_there(node, task, writer) && place_owners_find(owners, writer) >= 0)
         return true;
     for (uint8_t i = 0; i < rank; i++)
-        if (owners->peers[i].is_base && !node_forward_was_tried(task, owners->peers[i].id8) &&
-            node_peer_is_reachable(node, owners->peers[i].id8))
+        if (owners->peers[i].is_base && forward_is_there(node, task, owners->peers[i].id8))
             return true;
     return false;
 }
@@ -164,7 +172,7 @@ void node_forward(struct node *node, struct node_task *task, const struct place_
 }
 
 /* The present try is over without an answer: the next owner. */
-void node_forward_again(struct node *node, struct node_task *task)
+static void forward_again(struct node *node, struct node_task *task)
 {
     bool was_away = task->away.to != 0;
 
@@ -177,6 +185,26 @@ void node_forward_again(struct node *node, struct node_task *task)
     node_task_begin(node, task);
 }
 
+void node_forward_expired(struct node *node, struct node_task *task)
+{
+    uint64_t id8 = task->away.to;
+    struct node_peer *peer = node_peer(node, id8);
+    bool is_news = peer && task->op.once.stamp != 0 && !node_peer_is_silent(node, id8) &&
+                   node->now >= peer->heard_at + ORDER_US / 2 &&
+                   node->now >= task->away.sent + ORDER_US;
+
+    if (is_news)
+        peer->missed_at = node->now;
+    forward_again(node, task);
+    for (uint32_t i = 0; is_news && i < node->tasks.capacity; i++) {
+        struct node_task *other = pool_at(&node->tasks, i);
+
+        if (other->id != 0 && other->step == STEP_AWAY && other->op.once.stamp != 0 &&
+            other->away.to == id8 && other->away.sent < node->now)
+            forward_again(node, other);
+    }
+}
+
 void node_forward_lost(struct node *node, uint64_t peer, bool was_ready)
 {
     for (uint32_t i = 0; i < node->tasks.capacity; i++) {
@@ -184,7 +212,7 @@ void node_forward_lost(struct node *node, uint64_t peer, bool was_ready)
 
         if (task->id != 0 && task->step == STEP_AWAY && node_away_is_at(node, task, peer) &&
             !((task->away.is_out || was_ready) && forward_takes_turns(&task->op)))
-            node_forward_again(node, task);
+            forward_again(node, task);
     }
 }
 

@@ -62,6 +62,13 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
 /* quorum has counted. `done` lives in the arena of this step. */
 void node_coord_done(struct node *node, struct node_task *task, const struct quorum_output *done);
 
+/* --- node_balance.c */
+
+/* Puts the owners of a request in the order in which to ask them: this peer first, it has its copy
+ * at hand. */
+void node_balance_order(struct node *node, const struct node_task *task,
+                        struct quorum_request *request, struct quorum_owner *owners);
+
 /* --- node_mesh.c */
 
 /* Tells whether a question is about what only all peers together know. */

@@ -40,12 +40,9 @@ instant node_away_patience(const struct node *node, const struct node_task *task
 bool node_away_hedge(struct node *node, struct node_task *task);
 
 /* node_balance.c */
-/* node_balance_rank writes the order in which to ask peers for a task, node_balance_order puts the
- * owners of a request in it: this peer first, it has its copy at hand. */
+/* node_balance_rank writes the order in which to ask peers for a task. */
 void node_balance_rank(struct node *node, const struct node_task *task, const uint64_t *ids,
                        uint8_t count, uint8_t *order);
-void node_balance_order(struct node *node, const struct node_task *task,
-                        struct quorum_request *request, struct quorum_owner *owners);
 /* node_may_ask counts a question to an owner, and tells whether there is a budget for it. The other
  * two are quorum's: the same for its questions, and how they ended. */
 bool node_may_ask(struct node *node, enum quorum_why why, bool is_read);
@@ -126,7 +123,7 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to);
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
                             const struct place_owners *owners, uint64_t *ordered);
 void node_forward(struct node *node, struct node_task *task, const struct place_owners *owners);
-void node_forward_again(struct node *node, struct node_task *task);
+void node_forward_expired(struct node *node, struct node_task *task);
 
 /* node_gather.c */
 uint32_t node_gather_last(struct node *node, uint32_t partition);

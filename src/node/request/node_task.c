@@ -102,7 +102,7 @@ void node_task_expired(struct node *node, struct node_task *task)
     }
     if (task->step == STEP_AWAY && node->now < task->deadline) {
         if (!node_away_hedge(node, task))
-            node_forward_again(node, task);
+            node_forward_expired(node, task);
         return;
     }
     if (task->step == STEP_AWAY)

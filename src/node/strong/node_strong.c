@@ -97,9 +97,7 @@ void node_strong_hold(struct node *node, const struct node_task *task, uint64_t 
 
 struct strong_writers *node_strong_writers(struct node *node)
 {
-    struct node_strong *strong = strong_state(node);
-
-    return strong ? &strong->writers : NULL;
+    return strong_state(node) ? &node->strong->writers : NULL;
 }
 
 struct node_task *node_strong_round(const struct node *node, const struct node_task *task)
@@ -242,9 +240,8 @@ void node_strong_again(struct node *node, struct node_task *round)
     round_start(node, round);
 }
 
-/* The round failed: what it would have written may be at some owners. Whoever sent nothing yet
- * hears of it when that goes on; the others are tried until their time is up, and never count
- * twice. */
+/* The round failed: some owners may have what it wrote. Whoever sent nothing yet hears of it when
+ * that goes on; the others are tried until their time is up, and never count twice. */
 static void round_retry(struct node *node, struct node_task *round, enum status status)
 {
     uint64_t pause = INSTANT_MS(1)
@@ -362,6 +359,8 @@ static void round_ask(struct node *node, struct node_task *round, enum round_pha
     enum status status;
 
     round_request(node, round, &request, owners);
+    node_balance_order(node, round, &request, owners);
+    request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
     request.ballot = phase == ROUND_READ ? round->round.ballot : 0;
     round->round.layout = request.layout;
     round->round.phase = phase;

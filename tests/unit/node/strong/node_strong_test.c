@@ -146,6 +146,51 @@ TEST(test_an_owner_that_stands_still_is_passed_over_soon)
     }
 }
 
+/* Writes 40 new keys through peer 0, one every `apart_ms`. Returns how long after the first was
+ * asked for the last was made. */
+static instant change_many(struct net *net, unsigned apart_ms)
+{
+    instant begun = net->now, last = 0;
+    ticket tickets[40];
+
+    for (unsigned i = 0; i < 40; i++) {
+        struct op op = strong_op(OP_PUT, "v");
+        char key[24];
+
+        (void)snprintf(key, sizeof(key), "k%u", (unsigned)net->tickets);
+        op.key = slice_text(key);
+        tickets[i] = net_ask(net, 0, &op);
+        net_run(net, apart_ms);
+    }
+    for (unsigned i = 0; i < 40; i++) {
+        while (net->answered[tickets[i] % NET_ANSWERS] < begun && net->now < begun + INSTANT_S(3))
+            net_run(net, 1);
+        assert_true(net->answered[tickets[i] % NET_ANSWERS] >= begun);
+        if (net->answered[tickets[i] % NET_ANSWERS] > last)
+            last = net->answered[tickets[i] % NET_ANSWERS];
+    }
+    return last - begun;
+}
+
+/* It is not dead for seconds. Who has waited for it once does not wait again, owner or not. */
+TEST(test_an_owner_that_stands_still_costs_one_turn)
+{
+    for (unsigned count = 3; count <= 5; count += 2) {
+        struct net *net = strong_net(count);
+        uint64_t rounds;
+
+        net->peers[2].sleeps_until = INSTANT_NEVER;
+        assert_in_range(change_many(net, 12), INSTANT_MS(500), INSTANT_MS(950));
+        assert_in_range(change_many(net, 0), 0, INSTANT_MS(100));
+        net->peers[2].sleeps_until = net->now;
+        net_run(net, 3000);
+        rounds = net_metric(net, 2, METRIC_ROUNDS_AGREED);
+        (void)change_many(net, 0);
+        assert_true(net_metric(net, 2, METRIC_ROUNDS_AGREED) > rounds);
+        net_delete(net);
+    }
+}
+
 /* Who wrote a key last goes on without asking, also when it wrote many others since. */
 TEST(test_changes_of_many_keys_cost_what_writes_cost)
 {
@@ -271,6 +316,7 @@ int main(void)
         cmocka_unit_test(test_many_at_once_count_each),
         cmocka_unit_test(test_a_majority_goes_on),
         cmocka_unit_test(test_an_owner_that_stands_still_is_passed_over_soon),
+        cmocka_unit_test(test_an_owner_that_stands_still_costs_one_turn),
         cmocka_unit_test(test_rounds_are_counted),
         cmocka_unit_test(test_changes_of_many_keys_cost_what_writes_cost),
         cmocka_unit_test(test_a_key_outlives_its_order),
