@@ -41,9 +41,9 @@ CC_lto = $(CC)
 CC_asan = $(ASAN_CC)
 FLAGS_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer
 # Unit tests are compiled once and run once. gcc warns of other things when it does not optimise, and
-# with -O3 of texts that might not fit.
+# else of texts that might not fit.
 UNIT_asan := -O0
-UNIT_release := -O2
+UNIT_release := -O2 -Wno-format-truncation
 # Tests are many programs, and lld links one in a third of the time.
 LLD := $(if $(shell command -v ld.lld),-fuse-ld=lld)
 LINK_asan := $(LLD) -Wl,--as-needed -fsanitize=address,undefined

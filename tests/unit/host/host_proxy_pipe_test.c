@@ -37,7 +37,7 @@ static size_t chunks(char *text)
 
 TEST(test_what_comes_leaves_however_slowly)
 {
-    char *text = malloc(SIZE + 20000), *got = malloc(SIZE + 20000);
+    char *text = malloc(SIZE + 20000), *got = malloc(SIZE + 20000 + 50000);
     size_t size = chunks(text), in = 0, out = 0;
     struct host_proxy_pipe pipe = {.rooms = &rooms, .body = {.framing = PROXY_CHUNKED}};
     int from[2], to[2];

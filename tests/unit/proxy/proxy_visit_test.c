@@ -232,7 +232,7 @@ TEST(test_nobody_sees_the_page_of_another)
 /* What a request changes is told to the other peers, which ask anew. */
 TEST(test_a_change_at_another_peer_counts)
 {
-    struct spent rows[PROXY_SPENT_MAX];
+    struct spent rows[1 + PROXY_SPENT_MAX];
 
     fetch("GET /a", "", MAX_AGE, "old");
     fetch("GET /b", "", MAX_AGE, "other");

@@ -26,7 +26,7 @@ static inline size_t redis_spell(char *text, size_t size, const char *words)
     for (const char *c = words; *c; c++)
         count += *c == ' ';
     at = (size_t)snprintf(text, size, "*%zu\r\n", count);
-    for (size_t length; count > 0; count--, words += length + 1) {
+    for (size_t length; count > 0; count--, words += length + (words[length] != 0)) {
         length = strcspn(words, " ");
         at += (size_t)snprintf(text + at, size - at, "$%zu\r\n", length);
         for (size_t i = 0; i < length; i++)
