@@ -292,6 +292,17 @@ TEST(test_a_batch_is_as_one_after_the_other)
     close(fd);
 }
 
+TEST(test_commands_as_lines)
+{
+    static const char lines[] = "SET typed 'a b'\r\n\nGET typed\n";
+    int fd = redis_connect(ports[0]);
+
+    redis_send(fd, lines, sizeof lines - 1);
+    assert_string_equal(redis_read(fd, NULL), "+OK\r\n");
+    assert_string_equal(redis_read(fd, NULL), "$3\r\na b\r\n");
+    close(fd);
+}
+
 /* --- H13 */
 
 TEST(test_H13_what_is_no_command)
@@ -338,6 +349,7 @@ int main(void)
         cmocka_unit_test(test_every_command_at_one_peer_in_memory),
         cmocka_unit_test(test_http_sees_the_same),
         cmocka_unit_test(test_a_batch_is_as_one_after_the_other),
+        cmocka_unit_test(test_commands_as_lines),
         cmocka_unit_test(test_H13_what_is_no_command),
         cmocka_unit_test(test_H13_no_command_before_AUTH),
     };

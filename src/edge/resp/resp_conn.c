@@ -350,14 +350,11 @@ static void resp_tell(struct edge_conn *conn, enum edge_problem problem, const c
 }
 
 /* What no command is: nothing behind it can be understood. */
-static enum edge_step resp_reject(struct edge_conn *conn, struct slice bytes, const char *why)
+static enum edge_step resp_reject(struct edge_conn *conn, const char *why)
 {
-    /* Else a browser that was sent here, perhaps: it gets no answer. */
-    bool is_command = bytes.data[0] == '*' || conn->resp->parser.is_long;
-
     metric_add(conn->edge->config.metrics[0], METRIC_DROP_RESP, 1);
     edge_conn_close(conn);
-    if (is_command)
+    if (why) /* else a browser that was sent here, perhaps: it gets no answer */
         resp_tell(conn, PROBLEM_BAD_REQUEST, "Protocol error: ", why);
     return STEP_WAIT;
 }
@@ -371,7 +368,7 @@ static enum edge_step resp_step_long(struct edge_conn *conn)
     enum status status = bytes.size ? resp_parse_skip(&resp->parser, bytes) : STATUS_INCOMPLETE;
 
     if (status == STATUS_BAD)
-        return resp_reject(conn, bytes, resp->parser.why);
+        return resp_reject(conn, resp->parser.why);
     if (resp->parser.at > 0)
         conn->since = conn->now;
     conn->start += resp->parser.at;
@@ -408,7 +405,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     if (status == STATUS_INCOMPLETE)
         return STEP_WAIT;
     if (status != STATUS_OK)
-        return resp->parser.is_long ? STEP_AGAIN : resp_reject(conn, bytes, resp->parser.why);
+        return resp->parser.is_long ? STEP_AGAIN : resp_reject(conn, resp->parser.why);
     if (resp->parser.count == 0) {
         conn->start += resp->parser.at;
         resp->parser = (struct resp_parser){0};
@@ -513,10 +510,8 @@ static instant resp_deadline(const struct edge_conn *conn)
 
 static void resp_expire(struct edge_conn *conn)
 {
-    struct slice bytes = edge_conn_unread(conn);
-
-    if (bytes.size)
-        (void)resp_reject(conn, bytes, "the command was not complete in time");
+    if (edge_conn_unread(conn).size)
+        (void)resp_reject(conn, "the command was not complete in time");
     else
         edge_conn_close(conn);
 }

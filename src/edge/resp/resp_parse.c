@@ -1,6 +1,5 @@
 /* resp_parse.c: requests of Redis clients. A request is an array of strings that say how long they
- * are; nothing else is taken, neither the lines people type into telnet nor what a browser sends.
- * An empty line between requests asks for nothing.
+ * are, or else a line (resp_line.c).
  *
  *      *2 CR LF $3 CR LF GET CR LF $5 CR LF hello CR LF
  *       |        |
@@ -109,27 +108,17 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     return STATUS_OK;
 }
 
-static enum status parse_empty(struct resp_parser *parser, struct slice bytes)
-{
-    if (bytes.size < 2)
-        return STATUS_INCOMPLETE;
-    if (bytes.data[1] != '\n')
-        return parse_refuse(parser, "a command begins with '*'");
-    parser->at = 2;
-    return STATUS_OK;
-}
-
 enum status resp_parse(struct resp_parser *parser, struct slice bytes,
                        const struct resp_bounds *bounds, struct slice *args)
 {
     bool is_resumed = parser->have > 0; /* the buffer may have moved since */
     enum status status = STATUS_OK;
 
+    if (bytes.size > 0 && bytes.data[0] != '*')
+        return resp_parse_line(parser, bytes, bounds, args);
     if (parser->count == 0) {
         int64_t count;
 
-        if (bytes.size > 0 && bytes.data[0] == '\r') /* redis-cli --pipe sends one */
-            return parse_empty(parser, bytes);
         status = parse_length(bytes, &parser->at, '*', &count);
         if (status == STATUS_INCOMPLETE)
             return status;

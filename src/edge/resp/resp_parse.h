@@ -1,4 +1,4 @@
-/* resp_parse.h: the one form of request of Redis' protocol, taken out of a buffer of input. */
+/* resp_parse.h: the requests of Redis' protocol, taken out of a buffer of input. */
 #ifndef GOSSAMER_EDGE_RESP_PARSE_H
 #define GOSSAMER_EDGE_RESP_PARSE_H
 
@@ -10,8 +10,9 @@ struct resp_parser {
     size_t at;       /* behind what is understood of it */
     uint32_t count;  /* its elements, 0: not told yet */
     uint32_t have;   /* of them, complete */
-    const char *why; /* BAD: what is wrong, for people */
+    const char *why; /* BAD: what is wrong, for people; NULL: it is another protocol */
     bool is_long;    /* BAD, but only too long: resp_parse_skip finds its end */
+    size_t seen;     /* bytes of a line that are not its end */
     size_t left;     /* then: bytes of an element that are yet to be passed over */
 };
 
@@ -27,6 +28,10 @@ struct resp_bounds {
  * which there may be none; INCOMPLETE; BAD. */
 enum status resp_parse(struct resp_parser *parser, struct slice bytes,
                        const struct resp_bounds *bounds, struct slice *args) MUST_USE;
+
+/* resp_parse_line does that for a request that is no array. */
+enum status resp_parse_line(struct resp_parser *parser, struct slice bytes,
+                            const struct resp_bounds *bounds, struct slice *args) MUST_USE;
 
 /* resp_parse_skip goes on with a request that is too long. The bytes up to parser->at are not
  * needed again: the caller drops them, and sets it to 0. OK: it ends there; INCOMPLETE; BAD. */

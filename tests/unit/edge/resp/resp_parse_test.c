@@ -48,10 +48,7 @@ TEST(test_every_prefix_waits)
 
 TEST(test_what_is_no_request)
 {
-    static const char *const bad[] = {"GET / HTTP/1.1\r\n",
-                                      "PING\r\n",
-                                      "$4\r\nPING\r\n",
-                                      "*01\r\n",
+    static const char *const bad[] = {"*01\r\n",
                                       "*1\r\n$01\r\na\r\n",
                                       "*5\r\n",
                                       "*99999999999999999",
@@ -65,9 +62,7 @@ TEST(test_what_is_no_request)
                                       "*1\r\n$2\r\nab\rx",
                                       "*1\r\n*1\r\n",
                                       "*1\r\n$4294967297\r\na",
-                                      "*1\r\n$\r\n",
-                                      "\rGET",
-                                      "\n"};
+                                      "*1\r\n$\r\n"};
 
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++)
         assert_int_equal(parse(bad[i]), STATUS_BAD);
