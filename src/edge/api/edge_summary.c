@@ -354,7 +354,8 @@ static void edge_ready_look(const struct result_cluster *c, struct ready_check c
 {
     const struct ready_check all[READY_CHECKS] = {
         {"founding", c->is_founded && c->is_ready, "founding known",
-         c->is_founded ? "still joining: it counts when it has taken over its share of the data"
+         c->is_founded ? "still joining: it counts when it has its share of the data, and after "
+                         "30 s at the earliest (mesh.profile=lan)"
                        : "founding not known yet"},
         {"store", !c->is_recovering, "store ok", "store is refilled"},
         {"draining", !c->is_draining, "not draining", "draining"},
