@@ -327,6 +327,15 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
            "--addr and GOSSAMER_ADDR say where";
 }
 
+/* Tells whether the next peer may be asked: nothing was sent, or a question got no answer. */
+static bool http_goes_on(const struct cli_request *request, const struct cli_reply *reply,
+                         CURLcode outcome)
+{
+    return outcome == CURLE_COULDNT_CONNECT ||
+           (outcome == CURLE_OPERATION_TIMEDOUT && reply->status == 0 &&
+            strcmp(request->method, "GET") == 0);
+}
+
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply)
 {
     struct cli_peer peers[CLI_ADDRESSES_MAX];
@@ -338,9 +347,9 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
     count = cli_peers_parse(cli->addresses, peers);
     if (count == 0)
         return CLI_USAGE;
-    while ((outcome = http_ask(cli, request, &peers[at], reply)) == CURLE_COULDNT_CONNECT &&
+    while (http_goes_on(request, reply, outcome = http_ask(cli, request, &peers[at], reply)) &&
            at + 1 < count)
-        at++; /* nothing was sent */
+        at++;
     if (outcome == CURLE_OK || (request->take && reply->status == 200))
         return CLI_DONE; /* a stream ends somehow */
     if (request->is_quiet)
