@@ -19,8 +19,9 @@ bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer 
     uint8_t text[64];
     struct writer out = writer_over(text, sizeof text);
 
-    if (body.size == 0 || body.data[0] >= REDIS_STRING || !SHOWS[body.data[0]].words[0])
-        return false; /* of a newer version */
+    if (body.size == 0 || body.data[0] >= REDIS_STRING || !SHOWS[body.data[0]].words[0] ||
+        redis_is_paged(body))
+        return false;
     value.type = (enum redis_type)body.data[0];
     while (call.count < 5 && SHOWS[value.type].words[call.count]) {
         args[call.count] = slice_text(SHOWS[value.type].words[call.count]);
