@@ -471,7 +471,7 @@ RESP_RENDER(resp_ran)
     if (result && run->asked != RUN_SAY) {
         bool is_end = run->asked == RUN_ALL;
 
-        if (run_was_busy(run, result))
+        if (resp_wait_is_lost(run, result) || run_was_busy(run, result))
             return run_again(call, run);
         if (run_was_refused(run, result)) {
             run->is_direct = true;

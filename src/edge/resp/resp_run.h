@@ -101,6 +101,11 @@ void resp_run_settle(const struct resp_call *call, const struct resp_run *run, s
  * is answered when one of the keys has changed. */
 bool resp_wait_read(struct resp_call *call, struct resp_run *run);
 enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *run, bool takes);
+/* resp_wait_is_lost tells whether nobody has answered that. A look at the keys shows if it matters.
+ */
+bool resp_wait_is_lost(const struct resp_run *run, const struct result *result);
+/* resp_wait_has_failed tells whether a result ends such a command with an error. */
+bool resp_wait_has_failed(const struct resp_run *run, const struct result *result);
 /* resp_wait_rest makes one that is answered after a while: by lot, longer the more often others
  * were faster, so that of many who want one key somebody gets on. */
 enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *run);

@@ -189,7 +189,7 @@ RESP_RENDER(resp_xreaded)
     end = stream_end(call, &ask);
     if (ask.keys != 1 && end == 0)
         return resp_ran(call, result);
-    if (!result || result->status != STATUS_OK || result->value_count == 0)
+    if (resp_wait_has_failed(run, result))
         return resp_refused(call, result);
     if (run && run->asked == RUN_WAIT) {
         run->asked = 0;

@@ -58,6 +58,18 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *r
     return RESP_OP;
 }
 
+bool resp_wait_is_lost(const struct resp_run *run, const struct result *result)
+{
+    return run->asked == RUN_WAIT &&
+           (result->status == STATUS_DEADLINE || result->status == STATUS_UNREACHABLE);
+}
+
+bool resp_wait_has_failed(const struct resp_run *run, const struct result *result)
+{
+    return !result || ((result->status != STATUS_OK || result->value_count == 0) &&
+                       !(run && resp_wait_is_lost(run, result)));
+}
+
 #define REST_DOUBLINGS 5u
 
 enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *run)
@@ -147,7 +159,7 @@ RESP_RENDER(resp_taken)
 {
     struct resp_run *run = resp_run_of(call);
 
-    if (!result || result->status != STATUS_OK || result->value_count == 0)
+    if (resp_wait_has_failed(run, result))
         return resp_refused(call, result);
     resp_args(call);
     if (run->asked == RUN_WAIT && !call->resp->is_ended) {

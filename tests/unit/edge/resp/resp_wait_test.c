@@ -65,6 +65,28 @@ TEST(test_nothing_is_taken_for_who_has_gone)
     }
 }
 
+/* Its peer stood still, say. */
+TEST(test_a_wait_that_nobody_answers_is_no_error)
+{
+    static const char *const commands[] = {"BLPOP a 0", "XREAD BLOCK 0 STREAMS a 0"};
+    const struct result lost = {.status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN};
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct owner *owner = owner_open();
+        struct client *client = &owner->client;
+
+        assert_true(redis_ask(client, commands[i]));
+        for (unsigned turn = 0; turn < 5; turn++) {
+            while (!client->op.wait_ms)
+                assert_true(owner_answer(owner));
+            edge_conn_reply(client->conn, client->slot, owner->now, &lost);
+            assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+        }
+        assert_int_equal(edge_conn_output(client->conn).size, 0);
+        owner_close(owner);
+    }
+}
+
 TEST(test_times)
 {
     struct owner *owner = owner_open();
@@ -100,6 +122,7 @@ int main(void)
         cmocka_unit_test(test_what_is_there_is_taken_at_once),
         cmocka_unit_test(test_nothing_is_waited_for),
         cmocka_unit_test(test_nothing_is_taken_for_who_has_gone),
+        cmocka_unit_test(test_a_wait_that_nobody_answers_is_no_error),
         cmocka_unit_test(test_times),
         cmocka_unit_test(test_who_has_waited_in_vain_gets_no_list),
     };
