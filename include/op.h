@@ -127,6 +127,9 @@ enum value_type {
     TYPE_TXN = 13,
     TYPE_EDIT = 14, /* OP_UPDATE of a key with one order: `body` is steps as edit.h tells */
     TYPE_ALL = 15,  /* OP_DELETE: everything, and what is in a collection is gone already */
+    /* OP_UPDATE of a key with one order: the value of an archive, of the kind etags[1], unless the
+       key is of the revision etags[0] or a later one */
+    TYPE_SAVED = 15,
 };
 
 enum consistency {
@@ -167,7 +170,7 @@ struct op {
      * path | type u8 | argument length u32 | argument), changes of rows of `key`; from a client
      * only. */
     bool is_many;
-    bool is_on;     /* OP_DRAIN; OP_KEYS: forced; OP_FORGET: expelled */
+    bool is_on;     /* OP_DRAIN; OP_KEYS: forced; OP_FORGET: expelled; OP_SCAN: one row */
     bool is_forced; /* OP_FORGET: also where most peers are out of sight */
     bool is_watch;  /* OP_MEMBERS, OP_EVENTS: more follows the answer, until the ticket is cancelled
                      */

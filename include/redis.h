@@ -67,6 +67,12 @@ bool redis_writes(struct slice name);
 void redis_pages_of(struct slice body, void (*tell)(void *context, const uint8_t *name),
                     void *context);
 bool redis_is_paged(struct slice body); /* there are some */
+/* redis_page_row is the name of the row that a page of a key lies in. redis_page_of_row finds the
+ * page's name in such a one; NULL: it is another row. */
+#define REDIS_PAGE_ROW_MAX (KEY_SIZE_MAX + 3u + REDIS_PAGE_NAME)
+struct slice redis_page_row(struct slice key, const uint8_t *name,
+                            uint8_t room[REDIS_PAGE_ROW_MAX]);
+const uint8_t *redis_page_of_row(struct slice row);
 /* redis_whole makes such bytes into some that have no pages. OK; COLD as above; TOO_LARGE: they
  * would be more than `most`. */
 enum status redis_whole(const struct redis_edit *edit, struct slice *body, size_t most) MUST_USE;

@@ -45,6 +45,7 @@ static void pick_address(const char *all, unsigned try, char one[300])
 int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
                       struct cli_reply *reply)
 {
+    static unsigned first; /* the address that answered last */
     struct cli_request asked = *request;
     struct cli one = *cli;
     long pause = PAUSE_MS;
@@ -54,8 +55,8 @@ int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
     one.addresses = address;
     if (one.timeout_ms < PAGE_TIMEOUT_MS + 5000)
         one.timeout_ms = PAGE_TIMEOUT_MS + 5000;
-    for (unsigned try = 0;; try++) {
-        pick_address(cli->addresses, try, address);
+    for (unsigned try = 0;; try++, first++) {
+        pick_address(cli->addresses, first, address);
         asked.is_quiet = try + 1 < TRIES;
         code = cli_ask(&one, &asked, reply);
         if (try + 1 == TRIES || !is_transient(code, reply->status))
@@ -166,12 +167,14 @@ static int backup_rows(const struct cli *cli, struct archive *archive)
     char next[CLI_NEXT_MAX] = "", note[80];
     double started = cli_now_s();
     bool is_last = false;
+    struct cli_large large;
     struct cli_bar bar;
     int code = CLI_DONE;
 
     if (backup_few(cli, archive, &code))
         return code;
     cli_bar_begin(&bar, "backup", 1);
+    cli_large_open(&large, cli, archive);
     while (code == CLI_DONE && !is_last) {
         struct cli_request request = {.method = "POST"};
         char path[CLI_URL_MAX];
@@ -181,20 +184,20 @@ static int backup_rows(const struct cli *cli, struct archive *archive)
         backup_path(cli, next, path);
         request.path = path;
         code = cli_ask_patiently(cli, &request, &reply);
-        if (code == CLI_DONE && reply.body.size > 0 &&
-            !archive_put(archive, ARCHIVE_ROWS, slice_of(reply.body.data, reply.body.size)))
-            code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
         if (code == CLI_DONE && sscanf(reply.partitions, "%lu/%lu", &done, &bar.total) != 2)
             code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
                             "the answer is no page of a backup");
         if (code == CLI_DONE && reply.next[0] && strcmp(reply.next, next) == 0)
             code = cli_fail(CLI_FAILURE, NULL, "the backup does not get on behind %s", next);
         is_last = !reply.next[0];
+        if (code == CLI_DONE)
+            code = cli_large_put(&large, slice_of(reply.body.data, reply.body.size), is_last);
         snprintf(next, sizeof(next), "%s", reply.next);
         bar.note = cli_backup_note(&archive->totals, started, note);
         cli_bar_show(&bar, done, code == CLI_DONE && is_last);
         cli_reply_close(&reply);
     }
+    cli_large_close(&large);
     return code;
 }
 

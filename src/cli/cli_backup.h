@@ -14,6 +14,23 @@ const char *cli_backup_note(const struct archive_totals *totals, double started_
 /* cli_backup_few reads all rows of the namespace that is asked for into `rows`, if it has few keys;
  * false: they have to be looked for everywhere. */
 bool cli_backup_few(const struct cli *cli, struct buffer *rows);
+
+/* Rows on their way into an archive (cli_backup_large.c). */
+struct cli_large {
+    const struct cli *cli;
+    struct archive *archive;
+    struct buffer rows; /* of the next block */
+    struct buffer held; /* the row of a large value */
+    json_t *pages;      /* an object: those of it that are in the archive */
+    bool is_short;      /* one that it names is gone */
+    int code;
+};
+void cli_large_open(struct cli_large *large, const struct cli *cli, struct archive *archive);
+/* cli_large_put writes the next rows of a backup, each large value with all its pages. An exit
+ * code; told already. */
+int cli_large_put(struct cli_large *large, struct slice rows, bool is_last);
+void cli_large_close(struct cli_large *large);
+
 /* cli_archive_verify reads a whole archive; what is wrong is told. `header` and `names`, an object
  * that gets the namespaces inside as its members, may be NULL. */
 int cli_archive_verify(const char *path, struct archive_totals *totals, json_t **header,

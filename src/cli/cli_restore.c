@@ -135,7 +135,8 @@ static void restore_tell(const struct cli *cli, const struct restored *done)
                 unchanged);
     if (unchanged > 0 && !cli->options[OPTION_REPLACE])
         fputs("hint: what was deleted or overwritten since the backup stays so; "
-              "restore --replace brings it back, but in strong namespaces\n",
+              "restore --replace brings it back. Strong namespaces refuse that: delete the keys, "
+              "wait until `gossamer status` shows no tombstones, and restore again\n",
               stderr);
 }
 

@@ -52,6 +52,20 @@ static bool edge_backup_partition(struct edge_call *call)
     return call->op->is_onward || text.size > 0;
 }
 
+/* One row alone, by its name: a key, and perhaps a path behind a zero byte. */
+static bool edge_backup_row(struct edge_call *call)
+{
+    struct op *op = call->op;
+    size_t key;
+
+    if (!edge_query_get(call, "row", &op->key))
+        return true;
+    key = op->key.size > 0 ? strnlen((const char *)op->key.data, op->key.size) : 0;
+    op->is_on = op->is_onward && op->after.size == 0 && op->ns.size > 0;
+    op->is_onward = false;
+    return op->is_on && key > 0 && key <= KEY_SIZE_MAX && op->key.size <= ROW_NAME_SIZE_MAX;
+}
+
 enum edge_verdict edge_backup_page(struct edge_call *call)
 {
     struct slice ns;
@@ -64,6 +78,8 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "partition is a number");
     if (!edge_backup_after(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "after is not what a page gave");
+    if (!edge_backup_row(call))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "row is the name of a row of ns");
     call->op->kind = call->slot->kind = OP_SCAN;
     return VERDICT_OP;
 }

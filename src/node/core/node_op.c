@@ -79,8 +79,8 @@ bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 
 bool node_op_is_edit(const struct op *op)
 {
-    return op->kind == OP_UPDATE &&
-           (op->type == TYPE_EDIT || op->type == TYPE_TABLE || op->type == TYPE_TXN);
+    return op->kind == OP_UPDATE && (op->type == TYPE_EDIT || op->type == TYPE_TABLE ||
+                                     op->type == TYPE_TXN || op->type == TYPE_SAVED);
 }
 
 uint64_t node_expiry(const struct node *node, const struct op *op)

@@ -114,6 +114,7 @@ struct node {
     struct effects *fx;
     struct node_unproved unproved;
     uint64_t boot_counter, actor, epoch;
+    instant woke; /* after it last stood still; 0: it never did */
     bool is_recovering, is_read_only, is_reopening, is_trailing,
         is_cut;      /* last two: node_trail.c */
     bool is_lacking; /* of some partitions, or all: node_lack.c */

@@ -153,6 +153,7 @@ struct node_task {
             uint32_t group_number; /* of that group */
             uint64_t watch;        /* number of a read for watchers; 0: for a client */
             uint64_t txn;          /* number of a transaction (node_txn.c); 0: in none */
+            uint64_t restores;     /* the TASK_ROW whose value it brings back; 0: none */
             uint32_t txn_part;     /* which one this is the part of */
             uint32_t page; /* TASK_RECORD: place + 1 of the page that it is about; 0: none */
             link_id guest; /* uses of an invite are counted for it; 0: none */

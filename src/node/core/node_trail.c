@@ -43,8 +43,10 @@ void node_trail_all(struct node *node)
 
 void node_trail_step(struct node *node, uint64_t since_us)
 {
-    if (since_us > STILL_US && node->phase == NODE_OPEN)
-        node_trail_all(node);
+    if (since_us <= STILL_US || node->phase != NODE_OPEN)
+        return;
+    node->woke = node->now + since_us;
+    node_trail_all(node);
 }
 
 void node_trail_end(struct node *node, struct node_peer *peer, instant compared)

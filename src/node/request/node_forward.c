@@ -158,7 +158,10 @@ void node_forward(struct node *node, struct node_task *task, const struct place_
 {
     uint64_t ids[SET_MAX];
     uint8_t count = node_forward_owners(node, task, owners, ids);
-    enum quorum_why why = task->away.tries == 0 ? QUORUM_FIRST : QUORUM_RETRY;
+    /* Who stands still does none of the work: to ask the next makes no more of it. */
+    bool is_first = task->away.tries == 0 ||
+                    (task->away.tries == 1 && node_peer_is_silent(node, task->away.tried[0]));
+    enum quorum_why why = is_first ? QUORUM_FIRST : QUORUM_RETRY;
 
     if (count > 0 && !node_may_ask(node, why, !node_op_is_write(&task->op)))
         count = 0;

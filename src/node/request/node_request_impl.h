@@ -234,6 +234,9 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
                        struct result *result);
 
 /* node_restore.c */
+/* The round about a row is over, and so is the task that asked for it. */
+void node_restore_changed(struct node *node, struct node_task *change,
+                          const struct node_outcome *outcome);
 void node_restore_begin(struct node *node, struct node_task *task);
 bool node_rows_located(struct node *node, struct node_task *task);
 void node_rows_begin(struct node *node, struct node_task *task);

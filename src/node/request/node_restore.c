@@ -7,16 +7,50 @@
  *      |---- TASK_ROW r1 --quorum_put--> owners        at most RESTORE_ROWS_MAX at once
  *      |---- TASK_ROW r2 ...
  *      '---- all durable: OK; else why the first one that failed did, when the others have ended
- */
+ *
+ * Owners may refuse the version of a key with one order as too old. Then a round decides, as about
+ * any change of the key (strong/node_strong_edit.c). */
 #include "rows.h"
 #include "node_request_impl.h"
 #include "move/node_move.h"
+#include "redis.h"
+#include "table.h"
 #include "txn.h"
+
+#define PAGES_REPLACE 1u /* the number of every restore, for pages */
 
 /* What transactions keep of their own is merged, also where the rows of users are replaced. */
 static uint64_t restore_replaces(const struct node_task *task, const struct row *row)
 {
     return txn_is_record(row->ns) ? 0 : task->op.replace;
+}
+
+/* A page of a large value is needed if that comes back, however long ago it was deleted here. */
+static bool restore_is_page(struct node *node, const struct row *row)
+{
+    struct crdt_object *page = &node->object_b;
+
+    return redis_page_of_row(row->name) && crdt_object_decode(row->object, page) == STATUS_OK &&
+           crdt_object_live_count(page) == 1;
+}
+
+/* Makes the page of the archive (object_b) one of now, or scrubbing might take it for left behind
+ * before its value has come. Its name stands for its bytes: one that is there (object_a) stays. */
+static enum status restore_page(struct node *node)
+{
+    struct crdt_object *page = &node->object_b;
+    struct crdt_value value;
+    uint16_t at;
+
+    if (crdt_object_live_count(&node->object_a) > 0 || !crdt_object_winner(page, &at))
+        return STATUS_OK;
+    value = page->values[at];
+    value.stamp =
+        crdt_clock_next(&node->clock, node->wall_ms, crdt_object_stamp_max(&node->object_a));
+    crdt_object_clear(page);
+    return crdt_object_write(page, NULL, PAGES_REPLACE, value.stamp, &value) == STATUS_OK
+               ? node_replace(node, PAGES_REPLACE)
+               : STATUS_BAD;
 }
 
 /* Looks at every row. Stamps of other times move the clock as any peer's do, and no further. */
@@ -76,7 +110,7 @@ static void restore_fill(struct node *node, struct node_task *task)
 
         if (row_read(&in, &row) != STATUS_OK)
             ensure_unreachable(); /* it was read before */
-        op.replace = restore_replaces(task, &row);
+        op.replace = restore_is_page(node, &row) ? PAGES_REPLACE : restore_replaces(task, &row);
         op.ns = row.ns;
         op.key = row.name;
         child = node_replica_task(node, TASK_ROW, &op, row.object);
@@ -186,7 +220,8 @@ static enum status restore_supersede(struct node *node, struct node_task *child,
         status = crdt_object_decode(blob_slice(child->object), &node->object_b);
     if (status == STATUS_OK) {
         crdt_order_release(&node->object_b); /* it may have been saved in a strong namespace */
-        status = node_replace(node, child->op.replace);
+        status = redis_page_of_row(child->op.key) ? restore_page(node)
+                                                  : node_replace(node, child->op.replace);
     }
     if (status != STATUS_OK)
         return status;
@@ -276,6 +311,61 @@ void node_rows_begin(struct node *node, struct node_task *task)
         node_restore_begin(node, task);
 }
 
+/* Asks for a round about a value whose version was refused. False: it is passed over. So is what
+ * transactions keep, and a lock: who held it then does not come back. */
+static bool restore_again(struct node *node, struct node_task *child)
+{
+    struct crdt_object *saved = &node->object_b;
+    const struct crdt_value *value = saved->values;
+    SCRATCH struct crdt_order order;
+    struct node_task *change;
+    struct op op;
+
+    if (child->row.is_carried || txn_is_record(child->op.ns) ||
+        crdt_object_decode(blob_slice(child->object), saved) != STATUS_OK)
+        return false;
+    crdt_order_open(saved, &order);
+    if (crdt_object_is_dead(saved, node_wall_ms(node)) ||
+        (value->kind == CRDT_TABLE && table_is_lock(value->body)))
+        return false;
+    op = (struct op){.kind = OP_UPDATE,
+                     .type = TYPE_SAVED,
+                     .ns = child->op.ns,
+                     .key = child->op.key,
+                     .etags = {order.revision, value->kind},
+                     .etag_count = 2,
+                     .fence = order.fence,
+                     .ends_ms = value->expires,
+                     .meta = value->meta,
+                     .body = value->body};
+    change = node_task_new(node, TASK_CLIENT);
+    if (!change || !node_task_keep(change, &op)) {
+        if (change)
+            node_task_end(node, change);
+        node_task_pause(node, child);
+        return true;
+    }
+    change->restores = child->id;
+    change->deadline = child->deadline;
+    heap_set(&node->timers, &change->timer.in_timers, change->deadline);
+    node_task_hash(node, change);
+    node_task_begin(node, change);
+    return true;
+}
+
+void node_restore_changed(struct node *node, struct node_task *change,
+                          const struct node_outcome *outcome)
+{
+    struct node_task *child = node_task_find(node, change->restores);
+    bool is_fenced = outcome->status == STATUS_PRECONDITION; /* by somebody who came later */
+
+    node_task_end(node, change);
+    if (!child)
+        return;
+    child->row.is_known = !outcome->is_created;
+    node_restore_ended(node, child, is_fenced ? STATUS_OK : outcome->status);
+}
+
 void node_restore_done(struct node *node, struct node_task *child, const struct quorum_output *done)
 {
     enum status status = done->status;
@@ -290,12 +380,12 @@ void node_restore_done(struct node *node, struct node_task *child, const struct 
     } else if (status == STATUS_OK && is_read) {
         node_task_number(node, child);
         restore_row(node, child);
-    } else {
-        /* Of a key with one order the cluster knows a later version, or that it was deleted. */
-        bool is_passed = status == STATUS_CONFLICT && restore_is_ordered(node, child);
-
-        child->row.is_known = done->is_known || is_passed;
-        node_restore_ended(node, child, is_passed ? STATUS_OK : status);
+    } else if (status != STATUS_CONFLICT || !restore_is_ordered(node, child)) {
+        child->row.is_known = done->is_known;
+        node_restore_ended(node, child, status);
+    } else if (!restore_again(node, child)) {
+        child->row.is_known = true;
+        node_restore_ended(node, child, STATUS_OK);
     }
 }
 

@@ -16,7 +16,8 @@ static struct slice scan_behind(struct slice row_key, uint8_t *room)
     return out.is_full ? SLICE_NONE : writer_done(&out);
 }
 
-/* The rows of a collection: behind the key, a zero byte; up to the key and a one. */
+/* The rows of a collection: behind the key, a zero byte; up to the key and a one. Or the one row
+ * of that name. */
 static bool scan_collection(struct node *node, const struct node_task *task,
                             struct quorum_request *request)
 {
@@ -29,6 +30,11 @@ static bool scan_collection(struct node *node, const struct node_task *task,
     until[key.size] = 1;
     request->until = slice_of(until, key.size + 1);
     request->from = scan_behind(key, room);
+    if (task->op.is_on) {
+        request->until = request->from;
+        request->from = key;
+        return true;
+    }
     write_slice(&after, slice_of(until, key.size - task->op.key.size));
     write_slice(&after, task->op.after);
     write_u8(&after, 0);

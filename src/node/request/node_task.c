@@ -17,6 +17,7 @@
 #include "service/node_service.h"
 #include "channel/node_channel.h"
 
+#define WAKE_US INSTANT_S(1)    /* until a peer that stood still has its links again */
 #define GRACE_US INSTANT_MS(50) /* quorum ends an operation itself; this is behind it */
 
 /* Tells whether a task runs an operation here, for whomever. */
@@ -290,13 +291,17 @@ static void reply_silent(const struct node_task *task, struct node_outcome *outc
     }
 }
 
-/* Ends a task that works for others of this peer: a watcher, a guest, a transaction, a group.
- * False: it works for none of them. */
+/* Ends a task that works for others of this peer: a watcher, a restore, a guest, a transaction, a
+ * group. False: it works for none of them. */
 static bool finish_inside(struct node *node, struct node_task *task,
                           const struct node_outcome *outcome)
 {
     if (task->watch) {
         node_watch_heard(node, task, outcome);
+        return true;
+    }
+    if (task->restores) {
+        node_restore_changed(node, task, outcome);
         return true;
     }
     if (task->guest) {
@@ -323,11 +328,36 @@ static bool finish_inside(struct node *node, struct node_task *task,
     return false;
 }
 
+/* This peer stood still: time ran out, and links broke, through no fault of the owners. Clients of
+ * Redis name no time and take an error for the end, so what they asked of a key with one order
+ * begins again. A change keeps its name: if it was made, it gets its first answer. */
+static bool finish_woke(struct node *node, struct node_task *task,
+                        const struct node_outcome *outcome)
+{
+    if (node->woke == 0 || node->now >= node->woke + WAKE_US || task->kind != TASK_CLIENT ||
+        !task->op.is_brief || task->is_cancelled || task->txn || task->group || task->leads ||
+        (outcome->status != STATUS_DEADLINE && outcome->status != STATUS_UNREACHABLE) ||
+        (task->op.kind != OP_GET && task->op.once.stamp == 0) ||
+        !node_space_is_strong(node, task->op.ns, task->op.key))
+        return false;
+    list_remove(&task->in_load);
+    quorum_cancel(node->quorum, task->id);
+    node_away_failed(node, task);
+    task->coord.is_sent |= outcome->outcome == OUTCOME_UNKNOWN;
+    task->coord.is_read_done = false;
+    task->away.tries = task->away.declines = 0;
+    task->deadline = node->now + 2 * WAKE_US;
+    node_task_pause(node, task);
+    return true;
+}
+
 void node_work_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome)
 {
     struct node_outcome kept = *outcome;
 
     ensure(node_task_runs(task));
+    if (finish_woke(node, task, outcome))
+        return;
     /* It began when nobody could be asked for the time, and others have come meanwhile. */
     if (task->kind == TASK_CLIENT && outcome->status == STATUS_OK &&
         (task->op.kind == OP_GET || task->op.kind == OP_LIST) && node->now < task->deadline &&

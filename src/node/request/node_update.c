@@ -64,6 +64,8 @@ bool node_update_is_sound(const struct op *op)
         return true;
     if (op->type == TYPE_TXN)
         return !store_name_is_element(op->key) && update_is_asked(op->body);
+    if (op->type == TYPE_SAVED)
+        return !store_name_is_element(op->key);
     if (op->type == TYPE_EDIT)
         return !store_name_is_element(op->key) && redis_steps_are_sound(op->body);
     if (op->type == CRDT_TABLE)

@@ -72,3 +72,45 @@ bool node_strong_edited(struct node_task *task, const struct crdt_once *known)
         node_strong_answer(task, known->answers, known->revision);
     return known->answers.size > 0 || (task->object && task->coord.dot.stamp == known->revision);
 }
+
+/* --- a value of an archive (request/node_restore.c). Owners refuse its old version when they have
+ * promised a later ballot, and for a row that is not there they must assume so whenever any row of
+ * the partition was collected. A round sees whether this very key has something newer. */
+
+#define SAVED "restored" /* the answer; the revision in the archive follows */
+#define SAVED_SIZE (sizeof(SAVED) - 1)
+
+/* How new the value is: one that was restored no newer than in its archive. */
+static uint64_t saved_revision(const struct crdt_order *order)
+{
+    for (unsigned i = 0; i < order->count; i++) {
+        struct slice answers = order->done[i].answers;
+
+        if (order->done[i].revision == order->revision && answers.size == SAVED_SIZE + 8 &&
+            slice_has_prefix(answers, slice_text(SAVED)))
+            return bytes_load_u64(answers.data + SAVED_SIZE);
+    }
+    return order->revision;
+}
+
+enum status node_strong_saved(struct node_task *task, struct crdt_object *object,
+                              const struct crdt_order *order)
+{
+    const struct op *op = &task->op;
+    struct crdt_value value = {.kind = (uint8_t)op->etags[1],
+                               .expires = op->ends_ms,
+                               .meta = op->meta,
+                               .body = op->body,
+                               .body_size = (uint32_t)op->body.size};
+    uint8_t answer[SAVED_SIZE + 8] = SAVED;
+    enum status status = STATUS_NOT_MODIFIED;
+
+    if (value.expires > CRDT_EXPIRES_MAX || !crdt_value_is_sound(&value, false))
+        return STATUS_BAD;
+    if (saved_revision(order) < op->etags[0])
+        status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, task->coord.next.stamp, &value);
+    task->coord.is_created = status == STATUS_OK;
+    bytes_store_u64(answer + SAVED_SIZE, op->etags[0]);
+    node_strong_answer(task, slice_of(answer, sizeof(answer)), task->coord.next.stamp);
+    return status;
+}

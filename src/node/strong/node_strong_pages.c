@@ -19,9 +19,6 @@
 #include "node_strong_impl.h"
 #include "redis.h"
 
-#define PAGE_MARK "\0\0P"
-#define PAGE_MARK_SIZE 3u
-#define PAGE_ROW_MAX (KEY_SIZE_MAX + PAGE_MARK_SIZE + REDIS_PAGE_NAME)
 #define PAGES_INSIDE 32768u         /* bytes of boxes in a value itself */
 #define PAGES_OPEN 32u              /* in work at once, for one key: a share of the tasks */
 #define PAGES_GOING 16u             /* deletes in work at once */
@@ -142,16 +139,6 @@ static void kept_close(struct node *node)
 
 /* --- for the commands */
 
-static struct slice page_row(struct slice key, const uint8_t *name, uint8_t room[PAGE_ROW_MAX])
-{
-    struct writer out = writer_over(room, PAGE_ROW_MAX);
-
-    write_slice(&out, key);
-    write_bytes(&out, PAGE_MARK, PAGE_MARK_SIZE);
-    write_bytes(&out, name, REDIS_PAGE_NAME);
-    return writer_done(&out);
-}
-
 /* The bytes in the row of a page. */
 static bool page_open(struct slice bytes, struct slice *body)
 {
@@ -179,14 +166,14 @@ struct blob *node_pages_here(struct node *node, uint64_t hash_prefix, struct sli
                              struct slice key, const uint8_t *name)
 {
     const struct strong_page *kept = kept_slot(node, name);
-    uint8_t row[PAGE_ROW_MAX], room[STORE_KEY_SIZE_MAX];
+    uint8_t row[REDIS_PAGE_ROW_MAX], room[STORE_KEY_SIZE_MAX];
     struct slice object, bytes;
     struct blob *page = NULL;
 
     if (kept->bytes && memcmp(kept->name, name, REDIS_PAGE_NAME) == 0)
         return blob_take(kept->bytes);
-    if (node_row_get(node, store_key_obj(hash_prefix, ns, page_row(key, name, row), room), true,
-                     &object) == STATUS_OK &&
+    if (node_row_get(node, store_key_obj(hash_prefix, ns, redis_page_row(key, name, row), room),
+                     true, &object) == STATUS_OK &&
         page_open(object, &bytes) && (page = blob_copy(bytes)))
         kept_put(node, name, page);
     return page;
@@ -359,8 +346,8 @@ static void going_run(struct node *node)
 static void going_add(struct node *node, const struct node_task *round, const uint8_t *name)
 {
     struct buffer *names = &going_of(node)->names;
-    uint8_t row[PAGE_ROW_MAX];
-    struct slice key = page_row(round->op.key, name, row);
+    uint8_t row[REDIS_PAGE_ROW_MAX];
+    struct slice key = redis_page_row(round->op.key, name, row);
     size_t size = 11 + round->op.ns.size + key.size;
     struct writer out = writer_over(buffer_reserve(names, size), size);
 
@@ -385,13 +372,10 @@ void node_pages_scrubbed(struct node *node, struct slice row_key, const struct c
 
     if (object->value_count != 1 || object->values[0].kind != CRDT_VALUE ||
         node_wall_ms(node) < crdt_stamp_ms(object->values[0].stamp) + PAGE_YOUNG_MS ||
-        store_key_split(row_key, &prefix, &op.ns, &row) != STATUS_OK)
+        store_key_split(row_key, &prefix, &op.ns, &row) != STATUS_OK || !redis_page_of_row(row))
         return;
     op.key = store_name_key(row);
-    op.body = slice_of(row.data + op.key.size, row.size - op.key.size);
-    if (op.body.size != PAGE_MARK_SIZE + REDIS_PAGE_NAME ||
-        memcmp(op.body.data, PAGE_MARK, PAGE_MARK_SIZE) != 0)
-        return;
+    op.body = slice_of(redis_page_of_row(row), REDIS_PAGE_NAME);
     place_owners(node->place, place_partition(node->place, prefix), &owners);
     if (owners.count > 0 && owners.peers[0].id8 == node->self)
         (void)page_task(node, &op, prefix, 0, PAGE_LOOKS);
@@ -402,7 +386,7 @@ static void pages_looked(struct node *node, struct node_task *child,
                          const struct node_outcome *outcome)
 {
     SCRATCH struct crdt_object object;
-    const uint8_t *name = child->op.body.data + PAGE_MARK_SIZE;
+    const uint8_t *name = child->op.body.data;
     struct page_names names;
 
     if ((outcome->status == STATUS_OK || outcome->status == STATUS_MISSING) &&
@@ -419,13 +403,13 @@ static void pages_looked(struct node *node, struct node_task *child,
 
 static bool page_ask(struct node *node, struct node_task *round, struct strong_page *page)
 {
-    uint8_t row[PAGE_ROW_MAX];
+    uint8_t row[REDIS_PAGE_ROW_MAX];
     struct op op = {.kind = page->state == PAGE_WANTED ? OP_GET : OP_PUT,
                     .consistency = CONSISTENCY_QUORUM,
                     .sloppy = SLOPPY_NO,
                     .ttl_ms = CRDT_EXPIRES_MAX, /* as long as the value names it */
                     .ns = round->op.ns,
-                    .key = page_row(round->op.key, page->name, row),
+                    .key = redis_page_row(round->op.key, page->name, row),
                     .is_brief = true};
 
     if (op.kind == OP_PUT)

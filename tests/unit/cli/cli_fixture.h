@@ -105,26 +105,28 @@ static inline void stub_kv(int fd, const char *method, const char *path, const c
 
 static unsigned stub_lists; /* of namespaces */
 
+#define FIRST_PAGE "Gossamer-Partitions: 3/8\r\nGossamer-Next: b1.AAAA\r\n"
+static void (*stub_large)(int fd, const char *path); /* answers for the namespace "large" */
 /* Two pages of one row each; some namespaces do not go well. */
 static inline void stub_backup(int fd, const char *path)
 {
     static const char rows[2][15] = {"\1n\0\1a\0\0\0\1o", "\1m\0\1b\0\0\0\1o"};
     static unsigned later;
-    bool is_second = strstr(path, "after=b1.") != NULL;
 
     if (strstr(path, "ns=nn")) /* nothing is there */
         stub_reply(fd, "200 OK", "Gossamer-Partitions: 8/8\r\n", NULL, 0);
+    else if (strstr(path, "ns=large"))
+        stub_large(fd, path);
     else if (strstr(path, "ns=locked"))
         stub_json(fd, "401 Refused", "{\"title\":\"No token\",\"status\":401}");
     else if (strstr(path, "ns=later") && later++ == 0)
         stub_json(fd, "503 Failed", "{\"title\":\"Too few owners\",\"status\":503}");
     else if (strstr(path, "ns=garbage"))
         stub_reply(fd, "200 OK", "Gossamer-Partitions: 8/8\r\n", "garbage", 7);
-    else if (is_second && !strstr(path, "ns=circle"))
+    else if (strstr(path, "after=b1.") && !strstr(path, "ns=circle"))
         stub_reply(fd, "200 OK", "Gossamer-Partitions: 8/8\r\n", rows[1], 10);
     else
-        stub_reply(fd, "200 OK", "Gossamer-Partitions: 3/8\r\nGossamer-Next: b1.AAAA\r\n", rows[0],
-                   10);
+        stub_reply(fd, "200 OK", FIRST_PAGE, rows[0], 10);
 }
 
 /* The value of a typed key is the body of its newest update. */
@@ -360,7 +362,6 @@ static inline bool stub_services(int fd, const char *method, const char *path, c
 
     if (stub_locks(fd, method, path))
         return true;
-
     stub_is_split |= strstr(path, "wait=1500ms") != NULL;
     if (strcmp(path, "/v1/services/app/e") == 0) { /* two peers have it */
         stub_json(fd, "409 Conflict",

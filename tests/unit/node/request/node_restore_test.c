@@ -1,5 +1,6 @@
 /* node_restore_test.c: everything is read out of one cluster and merged into another, of another
  * size and with another hash seed. */
+#include "gc_net.h"
 #include "strong/table_net.h"
 #include "txn.h"
 
@@ -296,24 +297,66 @@ TEST(test_a_restored_lock_ends)
  * given back, and nothing is left of it. */
 TEST(test_a_lock_that_is_held_is_not_restored)
 {
+    const struct table_act lock[] = {{.verb = TABLE_GRANT, .flags = TABLE_MADE, .ttl_ms = 5000},
+                                     {.verb = TABLE_PUT, .flags = TABLE_MADE}};
+    const struct table_act holders = {.verb = TABLE_GET,
+                                      .range = {slice_text("0"), slice_text("1")}};
     struct net *net = strong_net(3);
 
-    (void)table_lease(net, 0, TABLE_GRANT, 5000);
-    assert_int_equal(table_put(net, 1, "a", "x", 9).status, STATUS_OK);
+    assert_int_equal(table_do_all(net, 1, lock, 2, 0).status, STATUS_OK);
+    assert_int_equal(table_do(net, 2, &holders, 0).result.total, 1);
     take(net, 0, LOCKS, 0);
     net_run(net, 7000);
-    assert_int_equal(table_get(net, 2, "a").result.total, 0);
+    assert_int_equal(table_do(net, 2, &holders, 0).result.total, 0);
     for (unsigned i = 0; i < 2; i++) {
         assert_int_equal(restore(net, i, archive_size)->status, STATUS_OK);
         assert_int_equal(net->reply.rows_known, 1);
-        assert_int_equal(table_get(net, 2, "a").result.total, 0);
-        net_run(net, 60000); /* the row is collected meanwhile */
+        assert_int_equal(table_do(net, 2, &holders, 0).result.total, 0);
+        for (unsigned k = 0; k < 3; k++)
+            gc_on(net, k);
+        net_run(net, 20000); /* the row is collected meanwhile */
     }
     assert_int_equal(table_put(net, 1, "b", "x", 0).status, STATUS_OK);
     assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
-    assert_int_equal(table_get(net, 2, "a").result.total, 0);
+    assert_int_equal(table_do(net, 2, &holders, 0).result.total, 0);
     assert_int_equal(table_get(net, 2, "b").result.total, 1);
     net_delete(net);
+}
+
+/* Its partition remembers that something was deleted, but not what. */
+TEST(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected)
+{
+    for (unsigned peer = 0; peer < 5; peer += 2) {
+        struct net *net = strong_net(5);
+        struct op op = strong_op(OP_PUT, "saved"), first = {.kind = OP_RESTORE};
+        uint8_t older[1000];
+        uint64_t expires, deleted;
+
+        op.ttl_ms = 3600000;
+        assert_int_equal(strong_do(net, 0, OP_PUT, "older")->status, STATUS_OK);
+        take(net, 0, LOCKS, 0);
+        first.body = slice_of(memcpy(older, archive, archive_size), archive_size);
+        expires = net_do(net, 0, &op)->expires_ms;
+        take(net, 0, LOCKS, 0);
+        deleted = strong_do(net, 1, OP_DELETE, NULL)->revision;
+        assert_int_equal(restore(net, peer, archive_size)->rows_known, 1);
+        assert_int_equal(strong_do(net, 2, OP_GET, NULL)->status, STATUS_MISSING);
+        for (unsigned i = 0; i < 5; i++)
+            gc_on(net, i);
+        net_run(net, 20000);
+        assert_int_equal(net_do(net, peer, &first)->rows_known, 0); /* and then a later archive */
+        for (unsigned again = 0; again < 2; again++) {
+            assert_int_equal(restore(net, peer, archive_size)->status, STATUS_OK);
+            assert_int_equal(net->reply.rows_known, again);
+            assert_string_equal(strong_do(net, 3, OP_GET, NULL)->bodies[0], "saved");
+            assert_int_equal(net->reply.expires_ms, expires);
+            assert_true(net->reply.revision > deleted);
+        }
+        assert_int_equal(strong_do(net, 0, OP_PUT, "newer")->status, STATUS_OK);
+        assert_int_equal(restore(net, peer, archive_size)->rows_known, 1);
+        assert_string_equal(strong_do(net, 3, OP_GET, NULL)->bodies[0], "newer");
+        net_delete(net);
+    }
 }
 
 /* Users do not know of that namespace. */
@@ -343,6 +386,7 @@ int main(void)
         cmocka_unit_test(test_a_value_leaves_its_order_behind),
         cmocka_unit_test(test_a_restored_lock_ends),
         cmocka_unit_test(test_a_lock_that_is_held_is_not_restored),
+        cmocka_unit_test(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected),
         cmocka_unit_test(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing),
     };
 

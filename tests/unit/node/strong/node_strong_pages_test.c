@@ -1,4 +1,5 @@
 /* node_strong_pages_test.c: a list that is too long for its row. */
+#include "gc_net.h"
 #include "redis.h"
 #include "repair/node_repair.h"
 #include "strong_net.h"
@@ -215,6 +216,32 @@ TEST(test_a_backup_has_them)
     net_delete(net);
 }
 
+/* Their deletion is known still, and they were made hours ago: they stay all the same. */
+TEST(test_they_come_back_before_their_value)
+{
+    struct net *net = filled(3);
+    size_t whole = keep_rows(net, true);
+    struct op op = {.kind = OP_RESTORE, .body = slice_of(archive, whole)};
+    unsigned live = pages(net, 0).live;
+
+    assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        net->wall_ahead_ms[i] = 7200000u;
+    net_run(net, 10000);
+    assert_int_equal(pages(net, 0).live, 0);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        net->peers[i].node->config.scrub_period_s = 1;
+        node_scrub_start(net->peers[i].node);
+        gc_on(net, i);
+    }
+    net_run(net, 20000);
+    assert_int_equal(pages(net, 0).live, live);
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    is_whole(net);
+    net_delete(net);
+}
+
 /* Their value was never written: after a while scrubbing finds them. */
 TEST(test_those_that_nobody_names_go)
 {
@@ -262,6 +289,7 @@ int main(void)
         cmocka_unit_test(test_who_deletes_the_key_deletes_them),
         cmocka_unit_test(test_a_reader_gets_all),
         cmocka_unit_test(test_a_backup_has_them),
+        cmocka_unit_test(test_they_come_back_before_their_value),
         cmocka_unit_test(test_those_that_nobody_names_go),
         cmocka_unit_test(test_those_that_are_named_stay),
     };

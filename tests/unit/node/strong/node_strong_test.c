@@ -191,6 +191,30 @@ TEST(test_an_owner_that_stands_still_costs_one_turn)
     }
 }
 
+/* A client of Redis counts, and its peer stands still at some moment of that. */
+TEST(test_a_peer_that_stood_still_finishes_what_it_began)
+{
+    static const uint8_t one[8] = {0, 0, 0, 0, 0, 0, 0, 1};
+
+    for (unsigned turn = 0; turn < 5 * 6; turn++) {
+        struct net *net = strong_net(5);
+        struct op op = strong_op(OP_UPDATE, NULL);
+        unsigned peer = turn % 5;
+        ticket asked;
+
+        op.type = TYPE_COUNTER;
+        op.body = slice_of(one, 8);
+        op.is_brief = op.shows = true;
+        asked = net_ask(net, peer, &op);
+        net_run(net, turn / 5);
+        net->peers[peer].sleeps_until = net->now + INSTANT_S(12);
+        net_run(net, 15000);
+        assert_true(net->answered[asked % NET_ANSWERS] != 0);
+        assert_int_equal(net_do(net, 0, &op)->number, 2);
+        net_delete(net);
+    }
+}
+
 /* Who wrote a key last goes on without asking, also when it wrote many others since. */
 TEST(test_changes_of_many_keys_cost_what_writes_cost)
 {
@@ -317,6 +341,7 @@ int main(void)
         cmocka_unit_test(test_a_majority_goes_on),
         cmocka_unit_test(test_an_owner_that_stands_still_is_passed_over_soon),
         cmocka_unit_test(test_an_owner_that_stands_still_costs_one_turn),
+        cmocka_unit_test(test_a_peer_that_stood_still_finishes_what_it_began),
         cmocka_unit_test(test_rounds_are_counted),
         cmocka_unit_test(test_changes_of_many_keys_cost_what_writes_cost),
         cmocka_unit_test(test_a_key_outlives_its_order),

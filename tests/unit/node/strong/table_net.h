@@ -13,9 +13,10 @@ struct table_told {
     struct table_entry entry;   /* its first entry */
 };
 
-/* Sends one act through a peer. `once` 0: a request of its own. */
-NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struct table_act *act,
-                                     uint64_t once)
+/* Sends acts through a peer. `once` 0: a request of its own. */
+NET_MAYBE struct table_told table_do_all(struct net *net, unsigned peer,
+                                         const struct table_act *acts, unsigned count,
+                                         uint64_t once)
 {
     struct op op = strong_op(OP_UPDATE, NULL);
     struct table_told told = {0};
@@ -24,7 +25,8 @@ NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struc
 
     table_ask_begin(&ask, room, sizeof(room));
     table_ask_then(&ask);
-    table_ask_act(&ask, act);
+    for (unsigned i = 0; i < count; i++)
+        table_ask_act(&ask, &acts[i]);
     table_ask_else(&ask);
     op.type = TYPE_TABLE;
     op.body = table_ask_end(&ask);
@@ -40,6 +42,12 @@ NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struc
         told.result.count > 0)
         assert_true(table_reply_entry(&told.reply, &told.entry));
     return told;
+}
+
+NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struct table_act *act,
+                                     uint64_t once)
+{
+    return table_do_all(net, peer, act, 1, once);
 }
 
 NET_MAYBE struct table_told table_put(struct net *net, unsigned peer, const char *name,
