@@ -20,7 +20,10 @@ enum edit_kind {
     EDIT_SCRIPT = 8, /* the script `text`; ELSE if it is about more than this key */
     EDIT_FORGET = 9, /* what was changed up to here is not: only the answers were wanted */
     EDIT_CLOCK = 10, /* from here on it is `number` wall ms, by which lots are drawn too */
-    EDIT_KINDS = 11,
+    /* A condition: the command before it replied `text`; with NX: anything but an error. Else what
+       was changed up to here is not. */
+    EDIT_IF_SAID = 11,
+    EDIT_KINDS = 12,
 };
 
 #define EDIT_FLAGS_AT 2 /* byte of a step that has these: */

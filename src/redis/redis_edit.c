@@ -130,6 +130,17 @@ static void edit_forget(struct edit_work *work, const struct edit_step *step)
     work->value = work->before;
 }
 
+static void edit_if_said(struct edit_work *work, const struct edit_step *step)
+{
+    struct slice said = slice_of(work->reply.data, work->reply.size);
+
+    if (step->flags & EDIT_NX ? !slice_has_prefix(said, slice_text("-"))
+                              : slice_equal(said, step->text))
+        return;
+    edit_forget(work, step);
+    work->answer.kind = ANSWER_STOP;
+}
+
 static const struct {
     void (*make)(struct edit_work *work, const struct edit_step *step);
     bool is_silent; /* unless it stops */
@@ -139,6 +150,7 @@ static const struct {
     [EDIT_IF_THERE] = {edit_if_there, true}, [EDIT_IF_REVISION] = {edit_if_revision, true},
     [EDIT_CALL] = {edit_call, false},        [EDIT_SCRIPT] = {edit_script, false},
     [EDIT_FORGET] = {edit_forget, true},     [EDIT_CLOCK] = {edit_clock, true},
+    [EDIT_IF_SAID] = {edit_if_said, true},
 };
 
 /* --- the value */
@@ -194,7 +206,8 @@ static void edit_steps(struct edit_work *work, struct slice steps, struct buffer
     while (reader_left(&in) > 0 && work->status == STATUS_OK && work->answer.kind < ANSWER_STOP) {
         struct edit_step step = edit_take(&in);
 
-        work->reply.size = 0;
+        if (step.kind != EDIT_IF_SAID)
+            work->reply.size = 0;
         work->answer = (struct edit_answer){.kind = ANSWER_NOTHING};
         EDITS[step.kind].make(work, &step);
         if (((!(step.flags & EDIT_QUIET) && !EDITS[step.kind].is_silent) ||

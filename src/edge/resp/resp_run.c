@@ -244,9 +244,12 @@ static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run
     if (run->is_too_large || (changes == 0 && run->key_count < 2) ||
         (run->is_ours && script_reply(run->stack[0]).data[0] == '-'))
         return RESP_DONE;
-    for (uint32_t i = 0; i < run->key_count && is_good; i++)
-        is_good = run->key_count == 1 ? resp_run_put_key(run, &run->keys[i], text)
-                                      : resp_run_put_part(call, run, &run->keys[i], text);
+    if (resp_run_is_move(call, run))
+        is_good = resp_run_put_move(call, run, text);
+    else
+        for (uint32_t i = 0; i < run->key_count && is_good; i++)
+            is_good = run->key_count == 1 ? resp_run_put_key(run, &run->keys[i], text)
+                                          : resp_run_put_part(call, run, &run->keys[i], text);
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
     call->op->key = run->key_count == 1 ? blob_slice(run->keys[0].name) : SLICE_NONE;

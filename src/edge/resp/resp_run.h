@@ -96,6 +96,11 @@ enum run_next resp_run_next(struct resp_call *call, struct resp_run *run, run_re
 /* resp_run_settle notes that none of them runs again: all are made, or get this error. */
 void resp_run_settle(const struct resp_call *call, const struct resp_run *run, struct slice error);
 
+/* resp_run_is_move tells whether an element goes from one list to another. resp_run_put_move writes
+ * the parts of that: they hold as long as the same element comes out, and can go in. */
+bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run);
+bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struct buffer *text);
+
 /* --- resp_wait.c */
 /* resp_wait_read notes how long a command waits; false: call->fault. resp_wait_ask makes an op that
  * is answered when one of the keys has changed. */

@@ -3,7 +3,8 @@
  * have their turn. */
 #include "resp_run.h"
 
-#define SOON_MAX 32u /* keys at once */
+#define SOON_MAX 32u         /* keys at once */
+#define MOVED_MAX (2u << 20) /* bytes of an element that a transaction has room for twice */
 
 static bool run_put_step(struct buffer *text, struct edit_step step)
 {
@@ -59,6 +60,41 @@ bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
     is_good = resp_run_put_key(run, key, &steps) &&
               run_put_part(call, blob_slice(key->name), slice_of(steps.data, steps.size), text);
     buffer_close(&steps);
+    return is_good;
+}
+
+bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run)
+{
+    const char *name = call->command->name;
+
+    return (strstr(name, "lmove") || strstr(name, "poplpush")) && run->key_count == 2 &&
+           run->keys[0].changes == 1 && run->keys[1].changes == 1 &&
+           script_reply(run->stack[0]).size <= MOVED_MAX;
+}
+
+/* Whoever fills the list changes it all the time, and the one it goes to has several who empty it:
+ * a test of their revisions would hardly ever hold. */
+bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struct buffer *text)
+{
+    const struct edit_step tests[] = {{.kind = EDIT_IF_SAID, .text = script_reply(run->stack[0])},
+                                      {.kind = EDIT_IF_SAID, .flags = EDIT_NX}};
+    bool is_good = true;
+
+    for (unsigned i = 0; i < 2 && is_good; i++) {
+        struct run_key key = run->keys[i];
+        size_t size = EDIT_STEP_SIZE + tests[i].text.size;
+        struct buffer steps;
+        struct writer out;
+
+        key.is_seen = false;
+        buffer_init(&steps, VALUE_SIZE_MAX);
+        is_good = resp_run_put_key(run, &key, &steps) && buffer_reserve(&steps, size);
+        out = writer_over(is_good ? steps.data + steps.size : NULL, is_good ? size : 0);
+        edit_put(&out, &tests[i]);
+        is_good = is_good && run_put_part(call, blob_slice(key.name),
+                                          slice_of(steps.data, steps.size + size), text);
+        buffer_close(&steps);
+    }
     return is_good;
 }
 

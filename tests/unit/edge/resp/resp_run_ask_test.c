@@ -78,6 +78,47 @@ TEST(test_lots_are_drawn_by_the_owner)
     owner_close(owner);
 }
 
+static void other_does(struct owner *owner, const char *name, const char *key, const char *item)
+{
+    const struct slice args[] = {slice_text(name), slice_text(key), slice_text(item)};
+    struct buffer steps;
+
+    buffer_init(&steps, 1000);
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, args, 3));
+    (void)owner_edit(owner, owner_object(owner, args[1]), slice_of(steps.data, steps.size));
+    buffer_close(&steps);
+}
+
+/* The peer has no draft of a long list, and somebody else is faster each time, or once. */
+TEST(test_an_element_moves_while_its_lists_change)
+{
+    static const char *const cases[][5] = {
+        {"lpush", "a", "$1\r\n1\r\n", "LINDEX b 0", "$1\r\n1\r\n"},
+        {"rpush", "b", "$1\r\n1\r\n", "LINDEX b 0", "$1\r\n1\r\n"},
+        {"rpop", "a", "$1\r\n2\r\n", "LRANGE b 0 -1", "*1\r\n$1\r\n2\r\n"},
+        {"set", "b", "-WRONGTYPE", "LLEN a", ":2\r\n"}};
+    const struct result no_draft = {.status = STATUS_TOO_LARGE, .outcome = OUTCOME_NOT_STORED};
+
+    for (unsigned i = 0; i < 4; i++) {
+        struct owner *owner = owner_open();
+        struct client *client = &owner->client;
+        unsigned commits = 0;
+
+        (void)owner_ask(owner, "LPUSH a 1 2");
+        assert_true(redis_ask(client, "LMOVE a b RIGHT LEFT"));
+        edge_conn_reply(client->conn, client->slot, owner->now, &no_draft);
+        assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+        do
+            if (client->op.is_many && !client->op.wait_ms && (commits++ == 0 || i < 2))
+                other_does(owner, cases[i][0], cases[i][1], "1");
+        while (owner_answer(owner));
+        assert_memory_equal(client_take(client), cases[i][2], strlen(cases[i][2]));
+        assert_int_equal(commits, 1 + (i == 2));
+        owner_says(owner, cases[i][3], cases[i][4]);
+        owner_close(owner);
+    }
+}
+
 TEST(test_a_refusal_looks_at_few_keys)
 {
     struct owner *owner = owner_open();
@@ -98,6 +139,7 @@ int main(void)
         cmocka_unit_test(test_keys_of_one_command_are_named_at_once),
         cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
         cmocka_unit_test(test_lots_are_drawn_by_the_owner),
+        cmocka_unit_test(test_an_element_moves_while_its_lists_change),
         cmocka_unit_test(test_a_refusal_looks_at_few_keys),
     };
 
