@@ -298,8 +298,7 @@ TEST(test_commands_as_lines)
     int fd = redis_connect(ports[0]);
 
     redis_send(fd, lines, sizeof lines - 1);
-    assert_string_equal(redis_read(fd, NULL), "+OK\r\n");
-    assert_string_equal(redis_read(fd, NULL), "$3\r\na b\r\n");
+    assert_string_equal(redis_read(fd, "a b\r\n"), "+OK\r\n$3\r\n");
     close(fd);
 }
 
