@@ -522,6 +522,21 @@ void node_txn_expired(struct node *node, struct node_task *task)
 
 /* --- ending what others began */
 
+#define HELPS_MAX 1024u /* at one moment; the others are met again */
+
+/* A peer that alone owns key and record needs no time for either. If the key stays taken, its round
+ * would ask for help again and again within one step. */
+static bool txn_may_help(struct node *node)
+{
+    struct node_txns *txns = node_txns(node);
+
+    if (!txns)
+        return false;
+    txns->helps = txns->helped_at == node->now ? txns->helps + 1 : 0;
+    txns->helped_at = node->now;
+    return txns->helps < HELPS_MAX;
+}
+
 void node_txn_help(struct node *node, const struct dot *name, struct slice ns, struct slice key)
 {
     const struct edit_step step = {.kind = EDIT_GET}; /* the key's part is not known yet */
@@ -531,7 +546,7 @@ void node_txn_help(struct node *node, const struct dot *name, struct slice ns, s
     enum status why;
     struct node_txn *txn;
 
-    if (node_txn_is_ending(node, name, &part))
+    if (node_txn_is_ending(node, name, &part) || !txn_may_help(node))
         return;
     edit_put(&out, &step);
     part.then = writer_done(&out);

@@ -150,6 +150,8 @@ struct node_txns {
     struct txn_drafts *drafts;         /* owned; NULL: no script came */
     const struct txn_scripts *scripts; /* the same */
     struct node_txn *all[TXNS_MAX];
+    instant helped_at; /* when those of others were last taken up, */
+    uint32_t helps;    /* and how many at that moment */
 };
 
 /* --- node_txn.c */
