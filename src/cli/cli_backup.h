@@ -9,6 +9,9 @@
  * cannot be done now; tells problems. Both kinds of pages may be asked for twice. */
 int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
                       struct cli_reply *reply);
+/* cli_rows_append packs one more row; false: there is no room. */
+struct row;
+bool cli_rows_append(struct buffer *rows, const struct row *row);
 /* cli_backup_note writes rows, bytes and rate behind a progress bar. */
 const char *cli_backup_note(const struct archive_totals *totals, double started_s, char room[80]);
 /* cli_backup_few reads all rows of the namespace that is asked for into `rows`, if it has few keys;

@@ -49,16 +49,20 @@ static bool large_is_beside(const struct cli_large *large, const struct row *row
            slice_has_prefix(row->name, held.name) && row->name.data[held.name.size] == 0;
 }
 
-static void large_append(struct cli_large *large, struct buffer *rows, const struct row *row)
+bool cli_rows_append(struct buffer *rows, const struct row *row)
 {
-    struct writer out = writer_over(buffer_reserve(rows, row_size(row)), row_size(row));
+    uint8_t *room = buffer_reserve(rows, row_size(row));
+    struct writer out = writer_over(room, room ? row_size(row) : 0);
 
-    if (!out.data) {
-        large->code = cli_fail(CLI_FAILURE, NULL, "out of memory");
-        return;
-    }
     row_write(&out, row);
     rows->size += out.size;
+    return room != NULL;
+}
+
+static void large_append(struct cli_large *large, struct buffer *rows, const struct row *row)
+{
+    if (!cli_rows_append(rows, row))
+        large->code = cli_fail(CLI_FAILURE, NULL, "out of memory");
 }
 
 static void large_flush(struct cli_large *large)

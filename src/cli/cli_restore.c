@@ -55,19 +55,9 @@ static struct slice restore_choose(struct slice rows, struct slice ns, struct bu
     if (ns.size == 0)
         return rows;
     buffer_clear(room, SIZE_MAX);
-    while (row_read(&in, &row) == STATUS_OK) {
-        struct writer out;
-        uint8_t *place;
-
-        if (!slice_equal(row.ns, ns))
-            continue;
-        place = buffer_reserve(room, row_size(&row));
-        if (!place)
+    while (row_read(&in, &row) == STATUS_OK)
+        if (slice_equal(row.ns, ns) && !cli_rows_append(room, &row))
             break; /* as large as a block: cannot be */
-        out = writer_over(place, row_size(&row));
-        row_write(&out, &row);
-        room->size += out.size;
-    }
     return slice_of(room->data, room->size);
 }
 

@@ -8,11 +8,13 @@
 
 static bool run_put_step(struct buffer *text, struct edit_step step)
 {
-    uint8_t head[EDIT_STEP_SIZE];
-    struct writer out = writer_over(head, sizeof head);
+    size_t size = EDIT_STEP_SIZE + step.text.size;
+    uint8_t *room = buffer_reserve(text, size);
+    struct writer out = writer_over(room, room ? size : 0);
 
     edit_put(&out, &step);
-    return buffer_append(text, head, sizeof head);
+    text->size += out.size;
+    return room != NULL;
 }
 
 /* What a key has been through, in front of what comes. */
@@ -82,17 +84,12 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 
     for (unsigned i = 0; i < 2 && is_good; i++) {
         struct run_key key = run->keys[i];
-        size_t size = EDIT_STEP_SIZE + tests[i].text.size;
         struct buffer steps;
-        struct writer out;
 
         key.is_seen = false;
         buffer_init(&steps, VALUE_SIZE_MAX);
-        is_good = resp_run_put_key(run, &key, &steps) && buffer_reserve(&steps, size);
-        out = writer_over(is_good ? steps.data + steps.size : NULL, is_good ? size : 0);
-        edit_put(&out, &tests[i]);
-        is_good = is_good && run_put_part(call, blob_slice(key.name),
-                                          slice_of(steps.data, steps.size + size), text);
+        is_good = resp_run_put_key(run, &key, &steps) && run_put_step(&steps, tests[i]) &&
+                  run_put_part(call, blob_slice(key.name), slice_of(steps.data, steps.size), text);
         buffer_close(&steps);
     }
     return is_good;

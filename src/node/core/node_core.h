@@ -358,6 +358,8 @@ void node_place_differs(struct node *node, uint64_t id8);
 void node_task_number(struct node *node, struct node_task *task);
 /* A piece of work; NULL: no room for one more. */
 struct node_task *node_task_new(struct node *node, enum node_task_kind kind);
+/* An operation that this peer asks for as a client would, ready to begin; NULL: the same. */
+struct node_task *node_own_task(struct node *node, const struct op *op, instant deadline);
 /* Takes a task to another step, and looks whether its kind can be in it as it is. */
 void node_task_go(struct node_task *task, enum node_task_step step);
 /* The task of a request number; NULL: it has ended. */

@@ -5,17 +5,24 @@
 
 #define ASK_US INSTANT_S(1) /* between two questions to the same peers */
 
-struct node_peer *node_peer(struct node *node, uint64_t id8)
+static struct node_peer *peer_find(struct node *node, uint64_t id8)
 {
-    struct slice key = slice_of(&id8, sizeof(id8));
     struct node_peer **near = &node->near[id8 % NODE_NEAR], *peer = *near;
 
     if (peer && peer->id8 == id8)
         return peer;
-    peer = map_get(&node->peer_by_id, key);
+    peer = map_get(&node->peer_by_id, slice_of(&id8, sizeof(id8)));
     ensure(!peer || peer->id8 == id8);
     if (peer)
         *near = peer;
+    return peer;
+}
+
+struct node_peer *node_peer(struct node *node, uint64_t id8)
+{
+    struct slice key = slice_of(&id8, sizeof(id8));
+    struct node_peer *peer = peer_find(node, id8);
+
     if (peer || id8 == 0)
         return peer;
     peer = pool_take(&node->peers);
@@ -32,7 +39,7 @@ struct node_peer *node_peer(struct node *node, uint64_t id8)
 
 void node_peer_heard(struct node *node, uint64_t id8)
 {
-    struct node_peer *peer = map_get(&node->peer_by_id, slice_of(&id8, sizeof(id8)));
+    struct node_peer *peer = peer_find(node, id8);
 
     if (peer)
         peer->heard_at = node->now;

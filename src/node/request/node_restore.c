@@ -338,17 +338,12 @@ static bool restore_again(struct node *node, struct node_task *child)
                      .ends_ms = value->expires,
                      .meta = value->meta,
                      .body = value->body};
-    change = node_task_new(node, TASK_CLIENT);
-    if (!change || !node_task_keep(change, &op)) {
-        if (change)
-            node_task_end(node, change);
+    change = node_own_task(node, &op, child->deadline);
+    if (!change) {
         node_task_pause(node, child);
         return true;
     }
     change->restores = child->id;
-    change->deadline = child->deadline;
-    heap_set(&node->timers, &change->timer.in_timers, change->deadline);
-    node_task_hash(node, change);
     node_task_begin(node, change);
     return true;
 }

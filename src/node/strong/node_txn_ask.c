@@ -136,7 +136,8 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
 {
     bool is_record = ask->step == TXN_COMMIT || ask->step == TXN_ABORT;
     const struct txn_part *part = &txn->keys[place].part;
-    struct node_task *child = node_task_new(node, TASK_CLIENT);
+    bool is_clients = txn->client && (txn->phase == PHASE_TAKE || txn->phase == PHASE_BACK);
+    struct node_task *child;
     struct writer out = effects_writer(node->fx, TXN_ASK_SIZE + ask->then.size + ask->other.size);
     char name[TXN_RECORD_NAME];
     struct op op = {.kind = OP_UPDATE,
@@ -148,18 +149,11 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
 
     txn_ask_put(&out, ask);
     op.body = writer_done(&out);
-    if (!child || !node_task_keep(child, &op)) {
-        if (child)
-            node_task_end(node, child);
+    child = node_own_task(node, &op, is_clients ? txn->client->deadline : node->now + END_US);
+    if (!child)
         return false;
-    }
     child->txn = txn->number;
     child->txn_part = place;
-    child->deadline = txn->client && (txn->phase == PHASE_TAKE || txn->phase == PHASE_BACK)
-                          ? txn->client->deadline
-                          : node->now + END_US;
-    heap_set(&node->timers, &child->timer.in_timers, child->deadline);
-    node_task_hash(node, child);
     txn->open++;
     node_task_begin(node, child);
     return true;
@@ -177,22 +171,16 @@ struct slice node_txn_rest(struct node *node, const struct node_txn *txn)
 
 void node_txn_forget(struct node *node, const struct node_txn *txn)
 {
-    struct node_task *task = node_task_new(node, TASK_CLIENT);
     char name[TXN_RECORD_NAME];
     struct op op = {.kind = OP_DELETE,
                     .is_brief = true,
                     .ns = slice_text(TXN_SPACE),
                     .key = txn_record(&txn->name, name)};
+    struct node_task *task = node_own_task(node, &op, node->now + END_US);
 
-    if (!task || !node_task_keep(task, &op)) {
-        if (task)
-            node_task_end(node, task);
+    if (!task)
         return; /* its owners see to it */
-    }
     task->is_cancelled = true;
-    task->deadline = node->now + END_US;
-    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
-    node_task_hash(node, task);
     node_task_begin(node, task);
 }
 
