@@ -323,6 +323,29 @@ TEST(test_a_lock_that_is_held_is_not_restored)
     net_delete(net);
 }
 
+/* The same of any entry with a lease, as long as its table has a row. */
+TEST(test_an_entry_whose_lease_has_ended_is_not_restored)
+{
+    struct net *net = strong_net(3);
+
+    (void)table_lease(net, 0, TABLE_GRANT, 5000);
+    assert_int_equal(table_put(net, 1, "a", "x", 9).status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    net_run(net, 7000);
+    assert_int_equal(table_get(net, 2, "a").result.total, 0);
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(restore(net, i, archive_size)->status, STATUS_OK);
+        assert_int_equal(net->reply.rows_known, 1);
+        assert_int_equal(table_get(net, 2, "a").result.total, 0);
+        net_run(net, 60000);
+    }
+    assert_int_equal(table_put(net, 1, "b", "x", 0).status, STATUS_OK);
+    assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
+    assert_int_equal(table_get(net, 2, "a").result.total, 0);
+    assert_int_equal(table_get(net, 2, "b").result.total, 1);
+    net_delete(net);
+}
+
 /* Its partition remembers that something was deleted, but not what. */
 TEST(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected)
 {
@@ -386,6 +409,7 @@ int main(void)
         cmocka_unit_test(test_a_value_leaves_its_order_behind),
         cmocka_unit_test(test_a_restored_lock_ends),
         cmocka_unit_test(test_a_lock_that_is_held_is_not_restored),
+        cmocka_unit_test(test_an_entry_whose_lease_has_ended_is_not_restored),
         cmocka_unit_test(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected),
         cmocka_unit_test(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing),
     };
