@@ -58,7 +58,7 @@ static void txn_put_sides(struct node *node, struct node_txn *txn, struct txn_ke
     ask->then = key->part.then;
     ask->other = key->part.other;
     key->is_asked = true;
-    if (txn->use != USE_SCRIPTS || txn->phase == PHASE_DO || key->is_sure)
+    if (txn->use != USE_SCRIPTS || txn->phase == PHASE_DO)
         return;
     ask->then = node->txns->scripts->test(node, txn, (uint32_t)(key - txn->keys));
     if (ask->then.size == 0)
@@ -130,7 +130,7 @@ static void txn_taken(struct node *node, struct node_txn *txn, struct txn_key *k
 /* A key behind the one that is waited for. */
 static void txn_let(struct node_txn *txn, struct txn_key *key, enum status status)
 {
-    key->is_had = key->is_sure = false;
+    key->is_had = false;
     key->is_asked = status != STATUS_OK;
     txn->is_lost |= status != STATUS_OK; /* it may still be let go, at any time */
 }
@@ -307,7 +307,7 @@ static void txn_start(struct node *node, struct node_txn *txn)
     txn->wall_ms = node_wall_ms(node);
     txn->is_met = txn->is_lost = false;
     for (uint32_t i = 0; i < txn->count; i++) {
-        txn->keys[i].is_asked = txn->keys[i].is_had = txn->keys[i].is_sure = false;
+        txn->keys[i].is_asked = txn->keys[i].is_had = false;
         blob_drop(&txn->keys[i].answer); /* of a look: it may be old when the key is taken */
     }
     txn->is_then = true;

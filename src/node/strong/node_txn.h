@@ -31,7 +31,6 @@ struct txn_key {
     uint32_t place;     /* of the part in the request */
     bool is_asked;      /* it may be had */
     bool is_had;        /* and is; then `holds` and `why` are what it told */
-    bool is_sure;       /* USE_SCRIPTS: nobody else can have changed what they know of it */
     bool holds;         /* its tests */
     enum status why[2]; /* a side cannot be done, `then` last */
     uint32_t sizes[2];  /* of its answer, in the same order */
@@ -74,12 +73,14 @@ struct txn_draft {
     size_t ns_size;
     struct blob *owned, *sent, *now; /* encoded objects; NULL: nothing is known */
     uint64_t revision;               /* of `owned`; DRAFT_UNSURE: its owners know */
-    uint64_t turn;                   /* changes with `now`, and never comes back */
-    uint64_t txn;                    /* number of the transaction that is at it; 0: none is */
-    uint32_t pins;                   /* scripts that are over, and not told yet */
-    uint32_t walk;                   /* the last one that came by */
-    bool is_loading, is_large;       /* its owners are being asked; or have to be each time */
-    bool is_guess; /* `owned` is this peer's copy, and no quorum has shown it yet */
+    uint64_t owned_turn, sent_turn;  /* local versions of the three: a number names one value */
+    uint64_t turn;
+    uint64_t expected;         /* scratch for node_script_is_serial */
+    uint64_t txn;              /* number of the transaction that is at it; 0: none is */
+    uint32_t pins;             /* scripts that are over, and not told yet */
+    uint32_t walk;             /* the last one that came by */
+    bool is_loading, is_large; /* its owners are being asked; or have to be each time */
+    bool is_guess;             /* `owned` is this peer's copy, and no quorum has shown it yet */
     instant read;
     struct blob *past, *tried; /* steps of a script that runs, and what `now` becomes by them */
     struct script_part *parts; /* node_script_chain */
@@ -113,6 +114,7 @@ struct txn_script {
     struct script_part {
         struct txn_draft *draft;
         struct slice steps;       /* empty: it was only read */
+        uint64_t read, wrote;     /* versions of the working copy before and after the script */
         struct script_part *next; /* node_script_chain */
     } parts[];
 };
@@ -240,6 +242,13 @@ struct txn_script *node_script_first(struct list *scripts);
  * with. They last for this step. */
 struct txn_draft **node_script_drafts(struct node *node, const struct node_txn *txn,
                                       const struct list *scripts, uint32_t *count);
+/* Checks that running the scripts in list order, starting from the values that the owners will
+ * validate, gives each script exactly the versions that it read and ends at the current working
+ * copies. No transaction is built from scripts that fail this check. */
+bool node_script_is_serial(const struct list *scripts, struct txn_draft **drafts, uint32_t count);
+/* Makes all scripts in the list run again, and reverts the working copies to the owners' values. */
+void node_script_reject(struct node *node, struct list *scripts, struct txn_draft **drafts,
+                        uint32_t count);
 /* Gives each of these drafts its `parts`: what the scripts have done to it, in their order. */
 void node_script_chain(const struct list *scripts, struct txn_draft **drafts, uint32_t count);
 /* A request of what scripts have done to each key; empty: there was no memory. */

@@ -111,6 +111,38 @@ struct txn_draft **node_script_drafts(struct node *node, const struct node_txn *
     return all;
 }
 
+bool node_script_is_serial(const struct list *scripts, struct txn_draft **drafts, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++)
+        drafts[i]->expected = drafts[i]->owned_turn;
+    list_for_each (scripts, link) {
+        const struct txn_script *script = list_entry(link, struct txn_script, in_list);
+
+        for (uint32_t i = 0; i < script->count; i++) {
+            const struct script_part *part = &script->parts[i];
+
+            if (part->read != part->draft->expected)
+                return false;
+            part->draft->expected = part->wrote;
+        }
+    }
+    for (uint32_t i = 0; i < count; i++)
+        if (drafts[i]->expected != drafts[i]->turn)
+            return false;
+    return true;
+}
+
+void node_script_reject(struct node *node, struct list *scripts, struct txn_draft **drafts,
+                        uint32_t count)
+{
+    struct txn_script *script;
+
+    for (uint32_t i = 0; i < count; i++)
+        node_draft_drop(node, drafts[i]);
+    while ((script = node_script_first(scripts)))
+        node_script_told(node, script, false);
+}
+
 void node_script_chain(const struct list *scripts, struct txn_draft **drafts, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
@@ -217,8 +249,13 @@ static void script_send(struct node *node, struct list *scripts, enum txn_use us
     uint32_t count;
     struct txn_draft **all = node_script_drafts(node, NULL, scripts, &count);
     enum status why;
-    struct node_txn *txn = node_txn_new(node, node_script_request(node, scripts, all, count), &why);
+    struct node_txn *txn;
 
+    if (!node_script_is_serial(scripts, all, count)) {
+        node_script_reject(node, scripts, all, count);
+        return;
+    }
+    txn = node_txn_new(node, node_script_request(node, scripts, all, count), &why);
     if (!txn) {
         node_script_tell(node, scripts, why, OUTCOME_NOT_STORED);
         for (uint32_t i = 0; i < count; i++)

@@ -81,6 +81,7 @@ static void draft_set(struct txn_drafts *drafts, struct txn_draft *draft, struct
         blob_drop(&was[i]);
     drafts->size += draft_size(draft);
     draft_turn(drafts, draft);
+    draft->owned_turn = draft->sent_turn = draft->turn;
 }
 
 static bool draft_is_used(const struct txn_draft *draft)
@@ -514,6 +515,7 @@ void node_draft_send(struct txn_draft *draft, uint64_t txn)
 {
     blob_drop(&draft->sent);
     draft->sent = blob_take(draft->now);
+    draft->sent_turn = draft->turn;
     draft->txn = txn;
 }
 
@@ -523,13 +525,14 @@ void node_draft_made(struct txn_draft *draft, uint64_t revision)
         draft->revision = revision;
     blob_drop(&draft->owned);
     draft->owned = blob_take(draft->sent);
+    draft->owned_turn = draft->sent_turn;
     draft->is_guess = false;
 }
 
 void node_draft_renew(struct node *node, struct txn_draft *draft)
 {
     struct txn_part part = node_draft_part(draft);
-    uint64_t turn = draft->turn;
+    uint64_t turn = draft->turn, owned_turn = draft->owned_turn;
     struct txn_copy copy;
     struct buffer answers;
     struct blob *now;
@@ -553,21 +556,23 @@ void node_draft_renew(struct node *node, struct txn_draft *draft)
         return;
     draft_set(node->txns->drafts, draft, copy.value);
     node_draft_write(node, draft, now);
-    draft->turn = turn; /* it holds what it held */
+    draft->turn = turn; /* only the layout has changed, not the contents */
+    draft->owned_turn = draft->sent_turn = owned_turn;
     blob_drop(&now);
 }
 
 void node_draft_back(struct node *node, struct txn_draft *draft)
 {
     node_draft_write(node, draft, draft->sent);
+    draft->turn = draft->sent_turn;
 }
 
 void node_draft_drop(struct node *node, struct txn_draft *draft)
 {
-    struct blob *owned = blob_take(draft->owned);
-
-    draft_set(node->txns->drafts, draft, owned);
-    blob_drop(&owned);
+    blob_drop(&draft->sent);
+    draft->sent = blob_take(draft->owned);
+    draft->sent_turn = draft->owned_turn;
+    node_draft_back(node, draft);
 }
 
 void node_draft_lose(struct node *node, struct txn_draft *draft)

@@ -116,54 +116,64 @@ static struct node_txn *script_widen(struct node *node, struct node_txn *txn, st
     wide->above = txn->above;
     wide->wall_ms = txn->wall_ms;
     list_take_all(&wide->scripts, &txn->scripts);
-    for (uint32_t i = 0; i < wide->count; i++) {
-        struct txn_key *key = &wide->keys[i];
-
-        key->is_asked = node_txn_draft(node, wide, i)->walk == walk;
-        key->is_sure = key->holds = key->is_asked;
-        key->is_had = key->is_asked && !node->quotas;
-    }
+    for (uint32_t i = 0; i < wide->count; i++)
+        wide->keys[i].is_asked = node_txn_draft(node, wide, i)->walk == walk;
     node_txn_free(node, txn);
     return wide;
 }
 
-/* All have run that were waited for, or their time is up. */
+/* Every key that the scripts used is requested again, although most are locked already: the owners
+ * validate the working copy and check that the new changes can be applied. */
+static void script_relock(struct node *node, struct node_txn *txn)
+{
+    uint32_t walk = ++node->txns->drafts->walks;
+
+    list_for_each (&txn->scripts, link) {
+        const struct txn_script *script = list_entry(link, struct txn_script, in_list);
+
+        for (uint32_t i = 0; i < script->count; i++)
+            script->parts[i].draft->walk = walk;
+    }
+    for (uint32_t i = 0; i < txn->count; i++) {
+        struct txn_draft *draft = node_txn_draft(node, txn, i);
+
+        txn->keys[i].is_had = txn->keys[i].holds = draft->walk != walk;
+        txn->keys[i].why[1] = STATUS_OK;
+        node_draft_send(draft, txn->number);
+    }
+    txn->is_then = true;
+    node_txn_go(node, txn, list_is_empty(&txn->scripts) ? PHASE_LET : PHASE_TAKE);
+}
+
+/* Builds the new request from the scripts that have run again. Returns the transaction that
+ * continues, which replaces `txn` if the scripts use more keys; NULL: they cannot be committed. */
+static struct node_txn *script_rebuild(struct node *node, struct node_txn *txn,
+                                       struct txn_draft **all, uint32_t count)
+{
+    struct slice request;
+
+    if (!node_script_is_serial(&txn->scripts, all, count))
+        return NULL;
+    request = node_script_request(node, &txn->scripts, all, count);
+    if (count > txn->count)
+        return script_widen(node, txn, request);
+    return node_txn_refill(txn, request) ? txn : NULL;
+}
+
 void node_script_resume(struct node *node, struct node_txn *txn)
 {
     uint32_t count;
     struct txn_draft **all = node_script_drafts(node, txn, &txn->scripts, &count);
-    struct slice request = node_script_request(node, &txn->scripts, all, count);
-    bool writes = false;
+    struct node_txn *next;
 
     node_script_calm(node, &txn->alarm);
-    list_for_each (&txn->scripts, link)
-        writes |= list_entry(link, struct txn_script, in_list)->writes;
-    for (uint32_t i = 0; i < txn->count; i++) { /* owners look once more whether there is room */
-        txn->keys[i].is_had = !node->quotas;
-        txn->keys[i].is_sure = txn->keys[i].holds = true;
-        txn->keys[i].why[1] = STATUS_OK;
-    }
-    if (count > txn->count) {
-        uint32_t had = txn->count;
-        struct node_txn *wide = script_widen(node, txn, request); /* in its place */
-
-        for (uint32_t i = had; !wide && i < count; i++) {
+    next = script_rebuild(node, txn, all, count);
+    if (!next) {
+        for (uint32_t i = txn->count; i < count; i++)
             all[i]->txn = 0;
-            node_draft_back(node, all[i]);
-        }
-        if (!wide)
-            txn->status = STATUS_OVERLOAD;
-        txn = wide ? wide : txn;
-    } else if (!writes) {
-        node_script_tell(node, &txn->scripts, STATUS_OK, OUTCOME_NONE);
-    } else if (!node_txn_refill(txn, request)) {
-        txn->status = STATUS_OVERLOAD;
+        node_script_reject(node, &txn->scripts, all, count);
     }
-    for (uint32_t i = 0; i < txn->count; i++)
-        node_draft_send(node_txn_draft(node, txn, i), txn->number);
-    txn->is_then = true;
-    node_txn_go(node, txn,
-                list_is_empty(&txn->scripts) || txn->status != STATUS_OK ? PHASE_LET : PHASE_TAKE);
+    script_relock(node, next ? next : txn);
 }
 
 /* Large values that a transaction has changed have other pages now. */

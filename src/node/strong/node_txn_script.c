@@ -225,8 +225,12 @@ static enum status script_apply(struct node *node, struct txn_script *script)
         }
     }
     for (uint32_t i = 0; i < script->count; i++) {
+        struct script_part *part = &script->parts[i];
+
+        part->read = part->draft->turn;
         if (status == STATUS_OK && made[i])
-            node_draft_write(node, script->parts[i].draft, made[i]);
+            node_draft_write(node, part->draft, made[i]);
+        part->wrote = part->draft->turn;
         blob_drop(&made[i]);
     }
     return status;
@@ -305,11 +309,9 @@ static void script_end(struct node *node, struct node_task *task)
         node_script_fail(node, task, STATUS_OVERLOAD, OUTCOME_NOT_STORED);
         return;
     }
-    holder = script_holder(node, script, &is_free);
-    if (holder && !is_free) { /* it has to wait for others, too */
+    /* A script that cannot join a transaction is queued behind all that hold its keys. */
+    while ((holder = script_holder(node, script, &is_free)) && !is_free)
         node_script_resume(node, holder);
-        holder = NULL;
-    }
     others = holder ? &holder->scripts : &drafts->queue;
     holds = script_holds(script);
     has_room = holds && script_has_room(node, holder, others, script);
