@@ -53,8 +53,9 @@ struct script_input {
 
 struct script;
 
-/* script_new reads the text, which runs nothing of it. One that is no Lua ends at the first
- * script_go, with the error that Redis gives. NULL: no memory. */
+/* script_new compiles the text and runs none of it. If the text is invalid, script_reply returns
+ * Redis' error at once and the first script_go ends; otherwise the reply is empty. NULL: no memory.
+ */
 struct script *script_new(const struct script_input *input, const struct script_bounds *bounds);
 /* script_go lets it run until it wants something or ends. `reply`: SLICE_NONE at first, then the
  * whole reply to its last command as RESP2 or RESP3; the bytes are not needed afterwards. Once it

@@ -78,6 +78,8 @@ void script_live(struct script *script)
     bool is_sound = script_open(script);
 
     script->input = NULL;
+    if (!is_sound)
+        script->reply = slice_of(script->said.data, script->said.size);
     script_wait(script, SCRIPT_CALLS);
     if (is_sound)
         life_run(script);

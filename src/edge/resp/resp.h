@@ -154,6 +154,13 @@ bool resp_show(struct edge_conn *conn, struct slice text);
 bool resp_may(struct resp_call *call);
 /* resp_may_also tells whether it may do something that wants another scope; false: call->fault. */
 bool resp_may_also(struct resp_call *call, enum edge_scope scope);
+/* resp_may_for_all is resp_may_also for something that is shared by all clients, which a token with
+ * a prefix may not use. */
+bool resp_may_for_all(struct resp_call *call, enum edge_scope scope);
+/* resp_may_in_script tells whether a client's script may call a command, which needs the same
+ * rights as outside a script. call->command is NULL if it is not in the table. False: call->fault.
+ */
+bool resp_may_in_script(struct resp_call *call);
 /* resp_may_hear tells whether a client that listens still may. */
 bool resp_may_hear(const struct edge_conn *conn);
 /* resp_reaches tells whether its token is for the keys of call->op; false: call->fault. */

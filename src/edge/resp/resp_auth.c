@@ -1,5 +1,7 @@
-/* resp_auth.c: what a Redis client may do. It shows its token once, with AUTH or HELLO; whether
- * that still counts is asked before every command, so a revoked one ends at once. */
+/* resp_auth.c: access control for Redis clients. A client sends its token once, with AUTH or HELLO.
+ * The token is looked up again for every command and every op, so revocation takes effect at once.
+ * Access is denied by default: without a token a client may use only the commands listed here. */
+#include "redis.h"
 #include "resp.h"
 #include "txn.h"
 
@@ -54,9 +56,69 @@ bool resp_may_hear(const struct edge_conn *conn)
     return edge_auth_permits(SCOPE_READ, resp_scopes(conn, &token), &conn->edge->fault);
 }
 
+/* Commands that need no token: those that authenticate or end a connection, and those that health
+ * checks and Sentinel clients send without a password. A NULL subcommand stands for all. */
+static bool auth_is_public(const struct resp_call *call)
+{
+    static const struct {
+        const char *command, *subcommand;
+    } rows[] = {{"auth", NULL},        {"hello", NULL},      {"quit", NULL},
+                {"reset", NULL},       {"ping", NULL},       {"role", NULL},
+                {"sentinel", NULL},    {"client", "id"},     {"client", "getname"},
+                {"client", "setname"}, {"client", "setinfo"}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (strcmp(call->command->name, rows[i].command) == 0 &&
+            (!rows[i].subcommand || resp_is_word(call->args[1], rows[i].subcommand)))
+            return true;
+    return false;
+}
+
+bool resp_may_for_all(struct resp_call *call, enum edge_scope scope)
+{
+    const struct token *token;
+
+    if (!edge_auth_permits(scope, resp_scopes(call->conn, &token), call->fault))
+        return false;
+    if (!token || token->prefix_size == 0)
+        return true;
+    (void)resp_fault(call, PROBLEM_FORBIDDEN,
+                     "this token is for some keys only, and the command is not limited to them");
+    return false;
+}
+
 bool resp_may(struct resp_call *call)
 {
-    return resp_may_also(call, call->command->scope);
+    const struct resp_command *command = call->command;
+    const struct token *token;
+    unsigned scopes = resp_scopes(call->conn, &token);
+
+    if (scopes == TOKEN_ALL)
+        return true;
+    if (scopes == 0)
+        return auth_is_public(call) || resp_may_also(call, SCOPE_READ);
+    if (command->render == resp_published)
+        return resp_may_for_all(call, SCOPE_WRITE);
+    if (command->render == resp_script) /* both EVALSHA and EVALSHA_RO need loaded scripts */
+        return resp_is_word(call->args[1], "flush")
+                   ? resp_may_for_all(call, SCOPE_WRITE)
+                   : (scopes & TOKEN_WRITE) || resp_may_also(call, SCOPE_READ);
+    if (command->render == resp_client && resp_is_word(call->args[1], "tracking") &&
+        !(call->count == 3 && resp_is_word(call->args[2], "off")))
+        return resp_may_for_all(call, SCOPE_READ);
+    if (command->render == resp_config && resp_is_word(call->args[1], "set") &&
+        !resp_may_for_all(call, SCOPE_WRITE))
+        return false;
+    return edge_auth_permits(command->scope, scopes, call->fault);
+}
+
+bool resp_may_in_script(struct resp_call *call)
+{
+    if (!call->command) /* perhaps one of the internal commands of programs.lua */
+        return resp_may_also(call, redis_writes(call->args[0]) ? SCOPE_WRITE : SCOPE_READ);
+    if (call->count < 2) /* resp_may relies on a subcommand, where the command has some */
+        return resp_may_also(call, call->command->scope);
+    return resp_may(call);
 }
 
 /* Tells whether a token is for all keys of a transaction. */
@@ -85,7 +147,8 @@ bool resp_reaches(struct resp_call *call)
 
     if (!call->resp->token)
         return true; /* what its rights come from names no keys */
-    (void)resp_scopes(call->conn, &token);
+    if (resp_scopes(call->conn, &token) == 0 && call->command->render != resp_reset)
+        return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
     if (auth_is_channel(op) && token && token->prefix_size > 0) {
         (void)resp_fault(call, PROBLEM_FORBIDDEN,
                          "this token is for some keys only, and channels are for all");

@@ -143,6 +143,11 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     here.args = args;
     here.count = count;
     here.command = call->conn->edge->find_command(args[0]);
+    input.is_read_only = script_is_read_only(top);
+    if (!run->are_ours[run->depth - 1] && !resp_may_in_script(&here)) {
+        *reply = run_fault(call, run, NULL);
+        return RESP_DONE;
+    }
     if (run->depth == 1 && call->command->render == resp_exec && here.command &&
         here.command->build == resp_eval) {
         if (resp_script_input(&here, &input) && run_push(call, run, &input))

@@ -52,25 +52,19 @@ void resp_scripts_close(struct edge *edge)
     edge->texts = NULL;
 }
 
-/* A text that is no Lua is not learnt. That shows before it runs, and little of it does. */
+/* Compiles a text without running it, and caches it if it is valid. */
 static enum resp_verdict script_load(struct resp_call *call)
 {
-    static const struct script_bounds bounds = {1000, RESP_SCRIPT_MEMORY};
+    static const struct script_bounds bounds = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
     const struct script_input input = {.text = call->args[2]};
     struct script *script = script_new(&input, &bounds);
-    struct slice reply;
-    bool is_lua = true;
 
     if (!script)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    if (script_go(script, SLICE_NONE) == SCRIPT_DONE) {
-        reply = script_reply(script);
-        is_lua = !slice_has_prefix(reply, slice_text("-ERR Error compiling script"));
-    }
-    if (is_lua)
+    if (script_reply(script).size == 0)
         resp_put_text(call->out, script_learn(call->conn->edge, call->args[2])->sha);
     else
-        edge_put(call->out, reply.data, reply.size);
+        edge_put_slice(call->out, script_reply(script));
     script_delete(script);
     return RESP_DONE;
 }
@@ -159,7 +153,9 @@ RESP_BUILD(resp_eval)
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
                           "scripts need a namespace with conflict=strong");
-    call->slot->resp.is_run = input.key_count != 1 || input.is_read_only;
+    /* The owner of a key does not know the client's token, so it cannot refuse to read. */
+    call->slot->resp.is_run =
+        input.key_count != 1 || input.is_read_only || !resp_may_also(call, SCOPE_READ);
     if (call->slot->resp.is_run)
         return resp_run(call);
     if (!resp_key(call, call->args[3]))

@@ -55,6 +55,16 @@ TEST(test_names_of_scripts)
     owner_close(owner);
 }
 
+/* Running this text would end with a reply that looks like a syntax error. */
+TEST(test_loading_a_script_does_not_run_it)
+{
+    struct owner *owner = owner_open();
+
+    assert_memory_equal(owner_ask(owner, "SCRIPT LOAD return~{err='ERR~Error~compiling~script'}"),
+                        "$40\r\n", 5);
+    owner_close(owner);
+}
+
 TEST(test_what_is_refused)
 {
     static const struct {
@@ -134,6 +144,7 @@ int main(void)
         cmocka_unit_test(test_a_script_about_one_key_is_one_op),
         cmocka_unit_test(test_a_value_outlives_its_script),
         cmocka_unit_test(test_names_of_scripts),
+        cmocka_unit_test(test_loading_a_script_does_not_run_it),
         cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_nothing_passes_a_script_that_reaches_for_other_keys),
         cmocka_unit_test(test_a_script_about_one_key_names_more_in_a_command),
