@@ -50,6 +50,7 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
     case TIMER_PERSIST:
         node_keys_tick(node);
         node_persist(node);
+        node_sequence_save(node);
         break;
     case TIMER_SYNC:
         node_sync_tick(node);

@@ -5,9 +5,9 @@
  *                  +---> SCANNING -----+   no founding: are there rows all the same?
  *
  * Rows of `sys` as they are read: clock, founding (twice), founding/parted (node_cell.c),
- * gc/<partition>, hlc, incarnation, member/<id>, owed, place/<id>, seeds, service/<home><id>,
- * space/<name>, sums/<page>. Datagrams are answered from READING on; client work and replica work
- * wait for OPEN.
+ * gc/<partition>, hlc, incarnation, member/<id>, owed, place/<id>, seeds, sequence,
+ * service/<home><id>, space/<name>, sums/<page>. Datagrams are answered from READING on; client
+ * work and replica work wait for OPEN.
  */
 #include "node_room.h"
 #include "quota/node_quota.h"
@@ -67,6 +67,7 @@ static void boot_finish(struct node *node)
     node_trail_all(node);
     if (node->is_founded && place_find(node->place, node->self))
         node_place_start(node);
+    node_sequence_booted(node);
     node_lack_follow(node);
     node_persist(node); /* our incarnation above all: it is being announced */
     node_join_start(node);
@@ -183,6 +184,8 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         node_join_keep(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_OWED))) {
         node_owed_row(node, body);
+    } else if (slice_equal(row->key, slice_text(NODE_SYS_SEQUENCE))) {
+        node_sequence_row(node, body);
     } else if (slice_equal(row->key, slice_text("clock")) && body.size == 8) {
         node->clocks.kept_ms = (int64_t)bytes_load_u64(body.data);
     } else if (slice_has_prefix(row->key, slice_text("gc/"))) {

@@ -35,6 +35,7 @@ void node_stored(struct node *node, const struct event *event)
         node->is_read_only = true;
     if (status == STATUS_OK && done.promised > node->promised_synced)
         node->promised_synced = done.promised;
+    node_sequence_stored(node, done.ticket, status);
     node_full_learn(node, &done, status);
     if (status == STATUS_NO_SPACE)
         status = node_write_refused(node, &done);
@@ -75,6 +76,7 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
     node_gc_touch(node, write->partition, row_key);
     node_gc_note(node, write->partition, object);
     node_leases_seen(node, row_key, object);
+    node_sequence_commit(node);
 }
 
 void node_row_stored(struct node *node, struct node_write *done, struct slice row_key,

@@ -96,6 +96,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_handoff_taken(node, peer, &message->hand_taken);
     else if (message->kind == MESSAGE_HAND_ASK || message->kind == MESSAGE_HAND_NONE)
         node_owed_message(node, peer, message);
+    else if (message->kind == MESSAGE_SEQUENCE)
+        node_sequence_message(node, peer, &message->sequence);
     else if (message->kind == MESSAGE_FORGET_ASK)
         node_forget_asked(node, peer, &message->forget_ask);
     else if (message->kind == MESSAGE_FORGET_ACK)

@@ -183,6 +183,7 @@ struct node_whole {
     struct node_handoffs handoffs;
     struct node_misplaced misplaced;
     struct node_owed owed;
+    struct node_sequence sequence;
     struct node_take takes[SYNC_ROUNDS_MAX];
     struct node_batch batches[NODE_BATCHES_MAX];
     struct node_forget forget;
@@ -218,6 +219,7 @@ static struct node *rooms_new(void)
     node->handoffs = &whole->handoffs;
     node->misplaced = &whole->misplaced;
     node->owed = &whole->owed;
+    node->sequence = &whole->sequence;
     node->takes = whole->takes;
     node->batches = whole->batches;
     node->forget = &whole->forget;

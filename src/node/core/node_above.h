@@ -66,6 +66,7 @@ struct node_above {
     void (*peer_lost)(struct node *node, uint64_t id8, bool was_ready); /* the way to it */
     void (*message)(struct node *node, struct node_link *link, const struct frame *frame,
                     const struct message *message);
+    void (*linked)(struct node *node, struct node_link *link); /* a link is established */
     /* A link to a seed is ready, or has ended. */
     void (*seed_linked)(struct node *node, struct node_link *link);
     void (*seed_failed)(struct node *node, enum status reason);

@@ -183,6 +183,7 @@ static enum status link_ready(struct node *node, struct node_link *link)
     }
     heap_set(&node->timers, &link->timer.in_timers, node->now + LINK_IDLE_US);
     node_trace(node, TRACE_LINK_OPENED, link->id, id8, 0);
+    node->above->linked(node, link); /* ahead of the queued requests */
     node_send_queued(node, link);
     (void)node_send_open(node, link); /* at once, for what it tells of our clock */
     node_clock_reached(node);

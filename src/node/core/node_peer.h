@@ -51,6 +51,8 @@ struct node_peer {
     instant trail_at;        /* rows are to be compared since: node_trail.c; 0: they were */
     uint32_t differed;       /* partitions that differed in it, before they were pulled */
     uint64_t boot_counter;
+    uint64_t sequence;         /* the highest commit sequence that it announced (node_sequence.c) */
+    uint64_t sequence_seen;    /* ours, as it reported before our store was read */
     uint64_t said[SAID_COUNT]; /* number of the last question it said yes to: node_all_said */
     uint64_t key_stamp, key_by, key_round; /* the ring on its disk, as it said in that round */
     uint32_t forget_round[2];              /* the last questions of ours it said yes to */

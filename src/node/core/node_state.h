@@ -41,6 +41,7 @@
 #define NODE_SYS_OWED "owed"            /* node_owed.c */
 #define NODE_SYS_PROMISED "promised"    /* node_strong_absent.c */
 #define NODE_SYS_SEEDS "seeds"          /* node_join_keep */
+#define NODE_SYS_SEQUENCE "sequence"    /* node_sequence.c; read after the members */
 #define NODE_SYS_MEMBER "member/"       /* names of rows of `sys` begin with it */
 #define NODE_SYS_PLACE "place/"
 #define NODE_SYS_SPACE "space/"
@@ -210,6 +211,7 @@ struct node {
     struct node_handoffs *handoffs;    /* what we hold and do not own */
     struct node_misplaced *misplaced;
     struct node_owed *owed;
+    struct node_sequence *sequence;
     struct node_take *takes;
     struct node_batch *batches;
     struct node_forget *forget;

@@ -59,6 +59,22 @@ struct node_owed {
     instant ask_at; /* not before */
 };
 
+/* This peer's commit sequence (node_sequence.c). */
+#define SEQUENCE_GAPS_MAX 32u /* starts after which a rollback is still detected */
+struct node_sequence {
+    uint64_t last, saved, announced; /* the latest assigned, sent to the store, and sent to peers */
+    uint64_t ticket;                 /* of the write in flight; 0: none */
+    instant next_at;                 /* the sequence does not advance earlier */
+    bool has_commits;                /* rows were written since it last advanced */
+    bool has_advanced;               /* since this process started */
+    bool is_dirty;                   /* the stored row is out of date */
+    bool is_rolled_back;             /* a rollback was detected and the recovery has not finished */
+    uint8_t gap_count;
+    struct {
+        uint64_t from, to; /* both exclusive */
+    } gaps[SEQUENCE_GAPS_MAX];
+};
+
 /* A question under way; who said yes is in node_peer.forget_round. */
 enum { FORGET_MAY, FORGET_DONE }; /* FORGET_ASK.kind */
 struct node_forget_ask {

@@ -59,6 +59,7 @@ static void lack_end(struct node *node)
         return;
     }
     node_owed_begin(node);
+    node_sequence_recovered(node);
     node->is_recovering = node->is_torn = false;
     node_trace(node, TRACE_RECOVERED, 0, 0, 0);
 }

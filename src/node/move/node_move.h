@@ -117,6 +117,23 @@ bool node_owed_is_settled(struct node *node);
 /* A peer asks what may be missing there, or says that it has nothing of ours. */
 void node_owed_message(struct node *node, uint64_t peer, const struct message *message);
 
+/* --- node_sequence.c */
+
+/* Reads the stored commit sequences at a start. */
+void node_sequence_row(struct node *node, struct slice body);
+/* All of `sys` is read: catches up on the links that were established meanwhile. */
+void node_sequence_booted(struct node *node);
+/* A row was queued for the store. */
+void node_sequence_commit(struct node *node);
+/* Advances the sequence if that is due, and stores what has changed. */
+void node_sequence_save(struct node *node);
+/* A write has finished. If it held the sequence, announces that to the linked peers. */
+void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status status);
+/* A link is established: sends the peer the last sequence that it announced. */
+void node_sequence_linked(struct node *node, struct node_link *link);
+/* A peer announces its sequence, or returns ours. */
+void node_sequence_message(struct node *node, uint64_t id8, const struct message_sequence *message);
+
 /* --- node_place.c */
 
 /* News of the placement list. */

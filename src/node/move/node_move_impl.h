@@ -50,6 +50,9 @@ void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is
 void node_owed_begin(struct node *node);
 void node_owed_write(struct node *node);
 
+/* node_sequence.c */
+void node_sequence_recovered(struct node *node);
+
 /* node_place.c */
 void node_place_begin(struct node *node);
 void node_place_relive(struct node *node);

@@ -1,0 +1,202 @@
+/* node_sequence.c: detects that this peer's disk was rolled back to a snapshot of the running peer,
+ * which the boot counter does not show (docs/design/storage.md#rollbacks).
+ *
+ * The commit sequence is an HLC timestamp that a peer stores together with its writes and announces
+ * once it is durable. Other peers store what was announced and send it back on every new link. A
+ * gap lies between the last sequence found on disk at a start and the first one written after it.
+ * No sequence in a gap was announced by the disk that we have now, so a peer that remembers one
+ * proves a rollback, however many restarts ago it happened.
+ *
+ * Only a cluster with strong namespaces does this: anti-entropy repairs all other rows.
+ *
+ *   row:  rolled back u8 | sequence u64 | n u8 | n x (from u64 | to u64) | (id8 | sequence u64)...
+ */
+#include "node_move_impl.h"
+
+#define SEQUENCE_PERIOD_US INSTANT_MS(100) /* shortest time between two sequences */
+
+static void sequence_encode(struct node *node, struct writer *out)
+{
+    const struct node_sequence *own = node->sequence;
+
+    write_u8(out, own->is_rolled_back);
+    write_u64(out, own->last);
+    write_u8(out, own->gap_count);
+    for (unsigned i = 0; i < own->gap_count; i++) {
+        write_u64(out, own->gaps[i].from);
+        write_u64(out, own->gaps[i].to);
+    }
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        const struct node_peer *peer = node_peer(node, id_prefix(&swim_at(node->swim, i)->id));
+
+        if (peer && peer->sequence) {
+            write_u64(out, peer->id8);
+            write_u64(out, peer->sequence);
+        }
+    }
+}
+
+void node_sequence_row(struct node *node, struct slice body)
+{
+    struct node_sequence *own = node->sequence;
+    struct reader in = reader_over(body);
+    uint8_t count;
+
+    own->is_rolled_back = read_u8(&in) != 0;
+    own->last = read_u64(&in);
+    count = read_u8(&in);
+    for (own->gap_count = 0; own->gap_count < count && own->gap_count < SEQUENCE_GAPS_MAX;) {
+        own->gaps[own->gap_count].from = read_u64(&in);
+        own->gaps[own->gap_count++].to = read_u64(&in);
+    }
+    while (reader_left(&in) >= 16) {
+        uint64_t id8 = read_u64(&in), sequence = read_u64(&in);
+        struct node_peer *peer = swim_find(node->swim, id8) ? node_peer(node, id8) : NULL;
+
+        if (peer && sequence > peer->sequence)
+            peer->sequence = sequence;
+    }
+    if (own->is_rolled_back)
+        node_lack_all(node); /* the recovery was interrupted */
+}
+
+static void sequence_advance(struct node *node)
+{
+    struct node_sequence *own = node->sequence;
+    uint64_t from = own->last, stamp = node_stamp(node);
+
+    own->last = stamp > from ? stamp : from + 1;
+    own->next_at = node->now + SEQUENCE_PERIOD_US;
+    own->has_commits = false;
+    own->is_dirty = true;
+    if (own->has_advanced)
+        return;
+    own->has_advanced = true;
+    if (own->gap_count == SEQUENCE_GAPS_MAX)
+        memmove(own->gaps, own->gaps + 1, --own->gap_count * sizeof(own->gaps[0]));
+    own->gaps[own->gap_count].from = from;
+    own->gaps[own->gap_count++].to = own->last;
+}
+
+void node_sequence_save(struct node *node)
+{
+    struct node_sequence *own = node->sequence;
+    struct store_row *row;
+    struct node_write *write;
+    struct writer out;
+
+    if (own->ticket || node->is_read_only || node->phase != NODE_OPEN)
+        return;
+    if (own->has_commits && node->now >= own->next_at)
+        sequence_advance(node);
+    if (!own->is_dirty)
+        return;
+    out = effects_writer(node->fx, 10 + sizeof(own->gaps) + 16 * (size_t)swim_count(node->swim));
+    sequence_encode(node, &out);
+    row = effects_alloc(node->fx, sizeof(*row));
+    node_persist_row(node, row, slice_text(NODE_SYS_SEQUENCE), writer_done(&out));
+    write = node_write_start(node, row, 1);
+    if (!write)
+        return; /* the next commit or tick tries again */
+    own->ticket = write->ticket;
+    own->saved = own->last;
+    own->is_dirty = false;
+}
+
+void node_sequence_commit(struct node *node)
+{
+    if (!node_has_strong(node))
+        return;
+    node->sequence->has_commits = true;
+    node_sequence_save(node);
+}
+
+void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status status)
+{
+    struct node_sequence *own = node->sequence;
+    struct message message = {.kind = MESSAGE_SEQUENCE, .sequence = {.own = own->saved}};
+
+    if (write_ticket != own->ticket)
+        return;
+    own->ticket = 0;
+    own->is_dirty |= status != STATUS_OK;
+    if (status != STATUS_OK || own->announced == own->saved)
+        return;
+    own->announced = own->saved;
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        const struct node_peer *peer = node_peer(node, id_prefix(&swim_at(node->swim, i)->id));
+
+        if (peer && peer->link && peer->link->state == LINK_READY)
+            (void)node_send_plain(node, peer->id8, &message);
+    }
+}
+
+/* Starts a recovery if another peer remembers a sequence that this disk has not written. */
+static void sequence_check(struct node *node, uint64_t seen)
+{
+    struct node_sequence *own = node->sequence;
+    bool is_lost = seen > own->last;
+
+    for (unsigned i = 0; i < own->gap_count; i++)
+        is_lost |= seen > own->gaps[i].from && seen < own->gaps[i].to;
+    if (!is_lost)
+        return;
+    if (seen > own->last)
+        own->last = seen;
+    own->is_rolled_back = own->is_dirty = true;
+    node_outdated(node, 0);
+    node_move_wake(node);
+    node_sequence_save(node);
+}
+
+void node_sequence_recovered(struct node *node)
+{
+    struct node_sequence *own = node->sequence;
+
+    if (!node_has_strong(node) && !own->is_rolled_back)
+        return;
+    sequence_advance(node);
+    own->gap_count = 0; /* the other owners have supplied whatever was lost in them */
+    own->is_rolled_back = false;
+    node_sequence_save(node);
+}
+
+void node_sequence_linked(struct node *node, struct node_link *link)
+{
+    const struct node_peer *peer = node_peer(node, link->peer);
+    struct message message = {.kind = MESSAGE_SEQUENCE};
+
+    if (!peer || !peer->sequence)
+        return;
+    message.sequence.seen = peer->sequence;
+    (void)node_send_link(node, link, &(struct frame){.priority = 0}, &message);
+}
+
+void node_sequence_booted(struct node *node)
+{
+    for (struct list *at = node->peer_list.next; at != &node->peer_list; at = at->next) {
+        struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
+
+        sequence_check(node, peer->sequence_seen);
+        if (peer->link && peer->link->state == LINK_READY)
+            node_sequence_linked(node, peer->link);
+    }
+}
+
+void node_sequence_message(struct node *node, uint64_t id8, const struct message_sequence *message)
+{
+    struct node_peer *peer = node_peer(node, id8);
+
+    if (!peer)
+        return;
+    if (!node->is_booted) { /* our own row has not been read yet */
+        if (message->seen)
+            peer->sequence_seen = message->seen;
+        return;
+    }
+    sequence_check(node, message->seen);
+    if (message->own > peer->sequence) {
+        peer->sequence = message->own;
+        node->sequence->is_dirty = true;
+    }
+}
