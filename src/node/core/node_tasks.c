@@ -33,23 +33,26 @@ bool node_task_runs(const struct node_task *task)
 
 #define STEP(step) (1u << (step))
 #define STEPS_ROW (STEP(STEP_START) | STEP(STEP_LOAD)) /* looks at a row of ours */
+/* Any operation on a strong key, even a read, may have to wait for a Paxos round. So may any copy
+ * that is merged into one. */
 #define STEPS_COORD                                                                                \
     (STEPS_ROW | STEP(STEP_READ) | STEP(STEP_WRITE) | STEP(STEP_COMMIT) | STEP(STEP_LOCATE) |      \
-     STEP(STEP_PAUSE))
+     STEP(STEP_PAUSE) | STEP(STEP_ROUND))
+#define STEPS_MERGE (STEPS_ROW | STEP(STEP_WRITE) | STEP(STEP_ROUND))
 
 /* The steps in which a kind of work can be. */
 static const uint16_t task_steps[] = {
     [TASK_CLIENT] = UINT16_MAX,
-    [TASK_OP] = STEPS_COORD | STEP(STEP_IDEMPOTENCY) | STEP(STEP_LIST) | STEP(STEP_ROUND),
+    [TASK_OP] = STEPS_COORD | STEP(STEP_IDEMPOTENCY) | STEP(STEP_LIST),
     [TASK_RECORD] = STEPS_COORD,
     [TASK_ROUND] =
         STEPS_ROW | STEP(STEP_READ) | STEP(STEP_WRITE) | STEP(STEP_COMMIT) | STEP(STEP_PAUSE),
     [TASK_PROMISE] = STEPS_ROW | STEP(STEP_WRITE),
     [TASK_PUT] = STEPS_ROW | STEP(STEP_WRITE),
-    [TASK_MERGE] = STEPS_ROW | STEP(STEP_WRITE) | STEP(STEP_ROUND),
-    [TASK_REPAIR] = STEPS_ROW | STEP(STEP_WRITE),
+    [TASK_MERGE] = STEPS_MERGE,
+    [TASK_REPAIR] = STEPS_MERGE,
     [TASK_SETTLE] = STEPS_ROW | STEP(STEP_WRITE),
-    [TASK_QUARANTINE] = STEPS_ROW | STEP(STEP_READ) | STEP(STEP_WRITE) | STEP(STEP_ROUND),
+    [TASK_QUARANTINE] = STEPS_MERGE | STEP(STEP_READ),
     [TASK_GET] = STEPS_ROW,
     [TASK_GIVE] = STEPS_ROW,
     [TASK_HINT] = STEPS_ROW,

@@ -200,8 +200,10 @@ static void vote_changed(struct node *node, const struct node_task *task)
 {
     struct node_task *round = node->strong ? node_strong_round(node, task) : NULL;
 
-    if (round && round->round.phase == ROUND_BARRED && list_is_empty(&round->round.barred))
-        node_task_pause_for(node, round, CHANGED_US);
+    if (!round || round->round.phase != ROUND_BARRED || !list_is_empty(&round->round.barred))
+        return;
+    round->deadline = node->now + 2 * CHANGED_US; /* the old one has passed if this peer stalled */
+    node_task_pause_for(node, round, CHANGED_US);
 }
 
 /* --- which of these a task is */

@@ -280,6 +280,24 @@ TEST(test_those_that_are_named_stay)
     net_delete(net);
 }
 
+/* A read needs a Paxos round while a change has not reached all replicas, or when the value has
+ * expired. The scrubber's read is no exception. */
+TEST(test_the_scrubber_reads_a_list_that_needs_a_round)
+{
+    struct net *net = filled(3);
+
+    assert_memory_equal(list_do(net, 0, "expire", "60", ""), ":1", 2);
+    for (unsigned i = 0; i < 3; i++) {
+        net->wall_ahead_ms[i] = 7200000u;
+        net->peers[i].node->config.scrub_period_s = 1;
+        node_scrub_start(net->peers[i].node);
+    }
+    net_run(net, 10000);
+    for (unsigned peer = 0; peer < 3; peer++)
+        assert_int_equal(pages(net, peer).live, 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -292,6 +310,7 @@ int main(void)
         cmocka_unit_test(test_they_come_back_before_their_value),
         cmocka_unit_test(test_those_that_nobody_names_go),
         cmocka_unit_test(test_those_that_are_named_stay),
+        cmocka_unit_test(test_the_scrubber_reads_a_list_that_needs_a_round),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
