@@ -121,7 +121,7 @@ void edge_ui_reply(struct edge_answer *answer, const struct result *result)
     (void)ui_file(answer->slot->wanted, &file);
     if (answer->slot->is_known)
         coding = edge_coding_held(answer->slot, ui_etag(&file), coding);
-    edge_answer_head(answer, answer->slot->is_known ? 304 : 200);
+    edge_answer_head_unsandboxed(answer, answer->slot->is_known ? 304 : 200);
     edge_answer_route(answer, NULL);
     EDGE_PUT(out, "Cache-Control: no-cache\r\nETag: ");
     edge_put_etag(out, ui_etag(&file), edge_coding_name(coding));

@@ -13,6 +13,8 @@
 void edge_answer_begin(struct edge_answer *answer, struct buffer *buffer, size_t size);
 /* edge_answer_head writes the status line and the fields every reply has. */
 void edge_answer_head(struct edge_answer *answer, unsigned status);
+/* edge_answer_head_unsandboxed omits the sandbox policy: only for the files of the web UI. */
+void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status);
 /* edge_answer_route writes Gossamer-Route, and of a timed request Server-Timing; NULL or no hops:
  * only this peer. */
 void edge_answer_route(struct edge_answer *answer, const struct result *result);

@@ -67,7 +67,7 @@ void edge_answer_begin(struct edge_answer *answer, struct buffer *buffer, size_t
     edge_out_begin(&answer->out, buffer, size + HEAD_ROOM);
 }
 
-void edge_answer_head(struct edge_answer *answer, unsigned status)
+void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status)
 {
     struct edge_out *out = &answer->out;
 
@@ -86,6 +86,14 @@ void edge_answer_head(struct edge_answer *answer, unsigned status)
     EDGE_PUT(out, "Gossamer-Trace-Id: ");
     edge_put_hex(out, answer->slot->trace.bytes, sizeof answer->slot->trace.bytes);
     EDGE_PUT(out, "\r\n");
+}
+
+/* A stored value may be HTML or SVG. The sandbox keeps a browser from running its scripts, and
+ * gives it an origin of its own. Every reply has the policy, so that no route can forget it. */
+void edge_answer_head(struct edge_answer *answer, unsigned status)
+{
+    edge_answer_head_unsandboxed(answer, status);
+    EDGE_PUT(&answer->out, "Content-Security-Policy: sandbox\r\n");
 }
 
 static void edge_put_roles(struct edge_out *out, unsigned roles)

@@ -425,6 +425,40 @@ TEST(test_H5_every_route_of_every_listener_with_every_token)
     tokens_delete(tokens);
 }
 
+TEST(test_H5_stored_html_is_served_in_a_sandbox)
+{
+    static const struct {
+        bool is_consul;
+        const char *line, *fields, *status;
+    } ROWS[] = {{false, "GET /v1/kv/app/k", "", "HTTP/1.1 200"},
+                {false, "GET /v1/kv/app/k", "Range: bytes=1-3\r\n", "HTTP/1.1 206"},
+                {false, "GET /v1/kv/app/k?siblings=all", "", "HTTP/1.1 300"},
+                {false, "PUT /v1/kv/app/k?return=body", "Content-Length: 0\r\n", "HTTP/1.1 200"},
+                {true, "GET /v1/kv/k?raw", "", "HTTP/1.1 200"}};
+    const struct result_value value = {.type = TYPE_VALUE,
+                                       .body = slice_text("<script></script>"),
+                                       .meta = slice_of("\1\0\11text/html", 12)};
+    const struct result_value values[] = {value, value};
+
+    for (size_t i = 0; i < COUNT_OF(ROWS); i++) {
+        struct client client;
+        const char *reply;
+
+        client_open(&client, NULL);
+        if (ROWS[i].is_consul)
+            edge_conn_speak_consul(client.conn);
+        assert_true(client_ask(&client, ROWS[i].line, ROWS[i].fields));
+        client_reply(&client, &(struct result){.kind = client.op.kind,
+                                               .types = 1u << TYPE_VALUE,
+                                               .value_count = 2,
+                                               .values = values});
+        reply = client_take(&client);
+        assert_has(reply, ROWS[i].status);
+        assert_has(reply, "\r\nContent-Security-Policy: sandbox\r\n");
+        client_close(&client);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -432,6 +466,7 @@ int main(void)
         cmocka_unit_test(test_H5_a_token_that_ends_inside_MULTI_commits_nothing),
         cmocka_unit_test(test_H5_a_script_stops_when_its_token_ends),
         cmocka_unit_test(test_H5_every_route_of_every_listener_with_every_token),
+        cmocka_unit_test(test_H5_stored_html_is_served_in_a_sandbox),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -31,6 +31,7 @@ TEST(test_files_with_their_fields)
         assert_has(reply, "\r\nContent-Security-Policy: default-src 'none'; script-src 'self'; "
                           "style-src 'self'; img-src 'self' blob:; frame-ancestors 'none'; "
                           "base-uri 'none'; form-action 'none'; connect-src 'self'\r\n");
+        assert_lacks(reply, "Policy: sandbox");
         assert_has(reply, "\r\nX-Content-Type-Options: nosniff\r\n");
         assert_has(reply, "\r\nReferrer-Policy: no-referrer\r\n");
         assert_has(reply, "\r\nCache-Control: no-cache\r\n");
