@@ -114,11 +114,19 @@ struct sim_batch {
     struct sim_batch *next;
 };
 
+/* How much free space a disk has (docs/design/storage.md#commits). */
+enum sim_space_left {
+    SPACE_AMPLE,
+    SPACE_RESERVE,   /* below storage.min_free: only deletes and writes that may use the reserve */
+    SPACE_EXHAUSTED, /* below half of that: no write at all */
+};
+
 /* What survives a crash, and what may not. */
 struct sim_disk {
     struct store_memory *synced;
     struct sim_batch *first, **last;
-    bool is_failed; /* a sync failed: nothing is written before it is reopened */
+    bool is_failed;    /* a sync failed: nothing is written before it is reopened */
+    uint64_t capacity; /* bytes for keys and values; 0: unlimited */
     uint64_t boot_counter;
     uint64_t incarnation_seen; /* highest own on the disk since it was wiped: M3 */
     uint64_t incarnation_used; /* highest ever: M6 */
@@ -191,6 +199,7 @@ struct sim_plan {
     uint32_t sync_fail;                      /* per million batches */
     uint32_t disk_us;                        /* mean latency of a sync */
     uint32_t crash, pause, cut, skew, churn; /* weights of faults in the plan */
+    bool keeps_disks;                        /* a crash never wipes the disk */
     bool has_rot;                            /* sim_rot.c */
     bool is_immediate;                       /* stores may take a write within a step */
     uint32_t fault_every_ms;
@@ -288,6 +297,7 @@ struct sim {
     instant sick_until[SIM_PEERS_MAX]; /* not well, or only just */
     instant deaf_until[SIM_PEERS_MAX];
     instant now;
+    uint64_t skipped_ms; /* the sum of all sim_skip calls */
     struct heap queue;
     struct effects fx;
     struct place_cache *tables;
@@ -369,6 +379,9 @@ void sim_close(struct sim *sim);
 void sim_run(struct sim *sim, instant until);
 struct sim_event *sim_after(struct sim *sim, uint64_t delay_us, enum sim_kind kind,
                             struct slice bytes);
+/* Moves all clocks of all peers forward together, as if the whole site had been suspended. Nothing
+ * is simulated in between, and `sim->now` does not change. */
+void sim_skip(struct sim *sim, uint64_t ms);
 uint64_t sim_wall_ms(const struct sim *sim, const struct sim_node *peer);
 instant sim_mono(const struct sim *sim, const struct sim_node *peer); /* the peer's own clock */
 struct address sim_address(uint32_t node);
@@ -394,6 +407,14 @@ void sim_disk_write(struct sim *sim, struct sim_node *peer, const struct effect 
 void sim_disk_read(struct sim *sim, struct sim_node *peer, const struct effect *effect);
 void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_event *event);
 void sim_disk_loaded(struct sim *sim, struct sim_node *peer, const struct sim_event *event);
+/* Sets the capacity so that the disk is at `level`, far from the next one. */
+void sim_disk_fill(struct sim_node *peer, enum sim_space_left level);
+/* Sets the capacity so that the disk reaches its reserve when it has grown by `bytes`. */
+void sim_disk_fill_after(struct sim_node *peer, uint64_t bytes);
+enum sim_space_left sim_disk_level(const struct sim_node *peer);
+/* Visits all synced rows of a family. */
+void sim_disk_each(const struct sim_node *peer, enum store_family family, store_visit *visit,
+                   void *context);
 /* Keeps a prefix of what was not synced; true when a batch was torn. */
 bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped);
 bool sim_disk_get(const struct sim_node *peer, struct slice row_key, struct crdt_object *object);

@@ -1,8 +1,11 @@
 /* sim_disk.c: a disk that keeps what was synced and, of the rest, a random prefix. Reads see what
- * is synced; a seed decides which of them are cold. */
+ * is synced; a seed decides which of them are cold. A disk with a capacity refuses writes as
+ * host_commit.c does; deleted rows free their space at once. */
 #include <stdlib.h>
 
 #include "sim.h"
+
+#define MIN_FREE (64ull << 20) /* storage.min_free: far more than a run writes */
 
 static const struct store *disk_ports(const struct sim_disk *disk, struct store *ports)
 {
@@ -31,6 +34,38 @@ static void disk_release(void *context, struct store_pin *pin)
 
     disk_ports(&peer->disk, &memory);
     memory.release(memory.context, pin);
+}
+
+void sim_disk_fill(struct sim_node *peer, enum sim_space_left level)
+{
+    uint64_t left = level == SPACE_RESERVE ? MIN_FREE / 4 * 3 : MIN_FREE / 4;
+
+    peer->disk.capacity = level == SPACE_AMPLE ? 0 : store_memory_bytes(peer->disk.synced) + left;
+}
+
+void sim_disk_fill_after(struct sim_node *peer, uint64_t bytes)
+{
+    peer->disk.capacity = store_memory_bytes(peer->disk.synced) + bytes + MIN_FREE;
+}
+
+enum sim_space_left sim_disk_level(const struct sim_node *peer)
+{
+    uint64_t used = store_memory_bytes(peer->disk.synced), capacity = peer->disk.capacity;
+
+    if (capacity == 0 || used + MIN_FREE <= capacity)
+        return SPACE_AMPLE;
+    return used + MIN_FREE / 2 <= capacity ? SPACE_RESERVE : SPACE_EXHAUSTED;
+}
+
+/* One row that may not use the reserve decides for the whole batch. */
+static bool disk_has_space(const struct sim_node *peer, const struct sim_batch *batch)
+{
+    enum sim_space_left level = sim_disk_level(peer);
+
+    for (uint32_t i = 0; level == SPACE_RESERVE && i < batch->count; i++)
+        if (!batch->rows[i].is_delete && !batch->rows[i].may_use_reserve)
+            return false;
+    return level != SPACE_EXHAUSTED;
 }
 
 /* Looks at a batch as the checks do that know what a node may write. */
@@ -147,18 +182,22 @@ void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_ev
 {
     struct sim_batch *batch = peer->disk.first;
     struct event stored = {.kind = EVENT_STORED};
-    bool is_failed = peer->disk.is_failed ||
-                     (sim->is_faulty && prng_chance(&sim->rng, sim->plan.sync_fail, 1000000));
+    bool is_refused, is_failed;
 
     ensure(batch && batch->ticket == event->ticket);
+    is_refused = !peer->disk.is_failed && !disk_has_space(peer, batch);
+    is_failed = peer->disk.is_failed || (!is_refused && sim->is_faulty &&
+                                         prng_chance(&sim->rng, sim->plan.sync_fail, 1000000));
     peer->disk.first = batch->next;
     if (!peer->disk.first)
         peer->disk.last = &peer->disk.first;
-    if (!is_failed || (!peer->disk.is_failed && prng_chance(&sim->rng, 1, 2)))
+    if (!is_refused && (!is_failed || (!peer->disk.is_failed && prng_chance(&sim->rng, 1, 2))))
         disk_apply(&peer->disk, batch); /* a failed sync may have written all the same */
     peer->disk.is_failed = is_failed;
     stored.stored.write = batch->ticket;
-    stored.stored.status = is_failed ? STATUS_UNKNOWN_OUTCOME : STATUS_OK;
+    stored.stored.status = is_refused  ? STATUS_NO_SPACE
+                           : is_failed ? STATUS_UNKNOWN_OUTCOME
+                                       : STATUS_OK;
     free(batch->rows);
     free(batch);
     sim_step(sim, peer, &stored);
@@ -255,7 +294,8 @@ bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
     while (disk->first && !is_wiped && prng_chance(&sim->rng, 1, 2)) {
         struct sim_batch *batch = disk->first;
 
-        disk_apply(disk, batch);
+        if (disk_has_space(peer, batch))
+            disk_apply(disk, batch);
         disk->first = batch->next;
         free(batch->rows);
         free(batch);
@@ -268,10 +308,21 @@ bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
     if (is_wiped) {
         peer->wiped_at = sim->now;
         disk->incarnation_seen = 0;
+        disk->capacity = 0;
         store_memory_delete(disk->synced);
         sim_disk_open(peer);
     }
     return is_torn;
+}
+
+void sim_disk_each(const struct sim_node *peer, enum store_family family, store_visit *visit,
+                   void *context)
+{
+    struct store_range range = {.family = family, .rows_max = UINT32_MAX, .bytes_max = UINT32_MAX};
+    struct store memory;
+
+    disk_ports(&peer->disk, &memory);
+    (void)memory.scan(memory.context, &range, visit, context);
 }
 
 /* What the disk durably holds of a key. */

@@ -35,7 +35,7 @@ static void fault_crash(struct sim *sim)
                     !sim->plan.sync_fail && !sim->plan.sessions && !sim->plan.retriers &&
                     !sim->plan.has_replicas;
 
-    is_wiped = is_wiped && fault_may_wipe(sim);
+    is_wiped = is_wiped && !sim->plan.keeps_disks && fault_may_wipe(sim);
     is_wiped &= !sim->plan.has_rot; /* there the copy that counts is at the others */
     is_wiped = is_wiped && (!sim->plan.sloppy || sim_check_is_spare(sim, peer));
     if (!peer->node)

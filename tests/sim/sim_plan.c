@@ -5,12 +5,15 @@
 #include "sim_services.h"
 #include "sim_hot.h"
 #include "sim_strong.h"
+#include "sim_upkeep.h"
 #include "sim_replace.h"
 
 static const char *const plan_profiles[] = {"store", "membership", "rebalance", "routing"};
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
+    &SIM_UPKEEP,
+    &SIM_FULL,
     NULL,
 };
 

@@ -48,6 +48,15 @@ uint64_t sim_wall_ms(const struct sim *sim, const struct sim_node *peer)
     return (uint64_t)((int64_t)(SIM_WALL_BASE + sim->now / 1000u) + peer->wall_offset_ms);
 }
 
+void sim_skip(struct sim *sim, uint64_t ms)
+{
+    sim->skipped_ms += ms;
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        sim->nodes[i].base -= INSTANT_MS(ms); /* may wrap: only the distance to `now` is used */
+        sim->nodes[i].wall_offset_ms += (int64_t)ms;
+    }
+}
+
 /* --- the queue */
 
 struct sim_event *sim_after(struct sim *sim, uint64_t delay_us, enum sim_kind kind,

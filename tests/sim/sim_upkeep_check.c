@@ -1,0 +1,300 @@
+/* sim_upkeep_check.c: what the profile `upkeep` requires of a cluster. The requirements follow from
+ * the true state of peers and disks, not from what the nodes believe.
+ *
+ *   U1  reported health equals what requests get
+ *   U2  a key is available while a majority of its replicas is up and has space
+ *   U3  reads and deletes work on full disks
+ *   U4  no key stays locked while a majority of its replicas is up
+ *   U6  the chunks of an expired collection are deleted within a minute, without the scrubber
+ *   U7  after everything is deleted or expired, no row, chunk or transaction record is left */
+#include <stdio.h>
+
+#include "redis.h"
+#include "sim_upkeep.h"
+
+#define REPORT_S 20u  /* until every peer reports a change of state */
+#define COLLECT_S 60u /* until deleted rows are gone */
+#define DAY_MS (25ull * 3600 * 1000)
+
+/* Returns whether a peer counts in a quorum for an action. */
+static bool check_serves(const struct sim_node *peer, enum upkeep_action action)
+{
+    bool needs_space = action == ACTION_WRITE || action == ACTION_EXPIRE;
+
+    return peer->node && !node_is_recovering(peer->node) &&
+           sim_disk_level(peer) <= (needs_space ? SPACE_AMPLE : SPACE_RESERVE);
+}
+
+static uint32_t check_failed_peers(const struct sim *sim, enum upkeep_action action)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        count += !check_serves(&sim->nodes[i], action);
+    return count;
+}
+
+/* A transaction also needs its record, which may be stored at any peers. So it has to succeed only
+ * if no key of its namespace can lack a majority. */
+static bool check_has_majority(struct sim *sim, uint32_t key, enum upkeep_action action)
+{
+    const struct upkeep *upkeep = sim->state;
+    const struct node *node = upkeep_entry(sim)->node;
+    struct node_id owners[REPLICAS_MAX];
+    unsigned count, serving = 0;
+    char name[16];
+
+    if (KEYS_PAIRS >> key & 1)
+        return 2 * check_failed_peers(sim, action) < upkeep->replicas;
+    count = node_owners(
+        node, node_partition_of(node, upkeep_key_ns(key), upkeep_key_name(key, 0, name)), owners);
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        for (unsigned o = 0; o < count; o++)
+            serving += id_equal(&owners[o], &sim->nodes[i].identity.id) &&
+                       check_serves(&sim->nodes[i], action);
+    return 2 * serving > count;
+}
+
+static uint32_t check_available(struct sim *sim, enum upkeep_action action)
+{
+    uint32_t keys = 0;
+
+    for (uint32_t key = 0; key < UPKEEP_KEYS; key++)
+        keys |= (uint32_t)check_has_majority(sim, key, action) << key;
+    return keys & KEYS_WORKING;
+}
+
+/* Returns whether the latest version of a key at the running peers is locked. */
+static bool check_is_locked(struct sim *sim, uint32_t key, uint32_t part)
+{
+    static struct crdt_object object;
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    char name[16];
+    struct slice row_key = node_row_key(upkeep_entry(sim)->node, upkeep_key_ns(key),
+                                        upkeep_key_name(key, part, name), buffer);
+    uint64_t latest = 0;
+    bool is_locked = false;
+
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        if (!sim->nodes[i].node || !sim_disk_get(&sim->nodes[i], row_key, &object) ||
+            crdt_order_version(&object) <= latest)
+            continue;
+        latest = crdt_order_version(&object);
+        is_locked = crdt_order_is_locked(&object);
+    }
+    return is_locked;
+}
+
+/* Describes the state of all peers, as in "up, full, down". */
+static const char *check_peers(const struct sim *sim, char text[128])
+{
+    static const char *const LEVELS[] = {"up", "full", "exhausted"};
+    struct writer out = writer_over(text, 127);
+
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        const struct sim_node *peer = &sim->nodes[i];
+
+        write_slice(&out, slice_text(i > 0 ? ", " : ""));
+        write_slice(&out,
+                    slice_text(!peer->node                      ? "down"
+                               : node_is_recovering(peer->node) ? "recovering"
+                                                                : LEVELS[sim_disk_level(peer)]));
+    }
+    text[out.size] = 0;
+    return text;
+}
+
+void upkeep_require(struct sim *sim, enum upkeep_action action, uint32_t keys)
+{
+    static const char *const VERBS[] = {"read", "written", "deleted", "given an expiry"};
+    const struct upkeep *upkeep = sim->state;
+    uint32_t failed = upkeep_keys_do(sim, action, keys);
+
+    for (uint32_t key = 0; key < UPKEEP_KEYS; key++) {
+        char name[16], peers[128], what[320];
+
+        if (!(failed >> key & 1))
+            continue;
+        (void)upkeep_key_name(key, 0, name);
+        (void)snprintf(what, sizeof(what), "%s cannot be %s (%s); %u replicas, peers: %s", name,
+                       VERBS[action], status_text(upkeep->keys[key].status), upkeep->replicas,
+                       check_peers(sim, peers));
+        if (check_is_locked(sim, key, 0) || check_is_locked(sim, key, 1))
+            sim_fail(sim, "U4: locked key %s", what);
+        else if (check_has_majority(sim, key, ACTION_WRITE))
+            sim_fail(sim, "U2: %s", what);
+        else
+            sim_fail(sim, "U3: %s", what);
+    }
+}
+
+/* --- health */
+
+static void check_take_cluster(void *context, const struct result *result)
+{
+    *(struct result_cluster *)context = *result->cluster;
+}
+
+static struct result_cluster check_report(struct sim_node *peer)
+{
+    struct result_cluster cluster = {0};
+
+    (void)upkeep_call(peer, &(struct op){.kind = OP_CLUSTER}, check_take_cluster, &cluster);
+    return cluster;
+}
+
+/* A peer names the full disks, and reports no unavailable partition if none can lack a majority. */
+static void check_no_false_alarm(struct sim *sim, struct sim_node *peer)
+{
+    const struct upkeep *upkeep = sim->state;
+    uint32_t replicas =
+        upkeep->replicas < sim->plan.replicas ? upkeep->replicas : sim->plan.replicas;
+    bool is_served = 2 * check_failed_peers(sim, ACTION_READ) < replicas;
+    struct result_cluster report;
+    uint32_t full = 0;
+    char peers[128];
+
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        full += sim->nodes[i].node && sim_disk_level(&sim->nodes[i]) != SPACE_AMPLE;
+    for (uint32_t s = 0; s < REPORT_S && !sim->failure[0]; s++) {
+        report = check_report(peer);
+        if (report.full_count == full && (!is_served || report.partitions_unavailable == 0))
+            return;
+        upkeep_wait(sim, INSTANT_S(1));
+    }
+    if (!sim->failure[0])
+        sim_fail(sim, "U1: peer-%u reports %u full disks and %u unavailable partitions; peers: %s",
+                 peer->index, report.full_count, report.partitions_unavailable,
+                 check_peers(sim, peers));
+}
+
+/* If a peer reports that it is ready or that all partitions are available, even the keys that
+ * seem to lack a majority can be read. */
+static void check_no_false_comfort(struct sim *sim, struct sim_node *peer, uint32_t keys)
+{
+    uint32_t failed;
+    char name[16], peers[128];
+
+    if (check_report(peer).partitions_unavailable > 0 &&
+        upkeep_call(peer, &(struct op){.kind = OP_READY}, NULL, NULL) != STATUS_OK)
+        return;
+    failed = upkeep_keys_do(sim, ACTION_READ, keys);
+    if (!failed)
+        return;
+    (void)upkeep_key_name((uint32_t)__builtin_ctz(failed), 0, name);
+    sim_fail(sim, "U1: peer-%u reports that all keys are served, but %s cannot be read; peers: %s",
+             peer->index, name, check_peers(sim, peers));
+}
+
+void upkeep_check_service(struct sim *sim)
+{
+    struct upkeep *upkeep = sim->state;
+    uint32_t readable = check_available(sim, ACTION_READ);
+
+    upkeep_require(sim, ACTION_READ, readable);
+    check_no_false_comfort(sim, upkeep_entry(sim), KEYS_WORKING & ~readable);
+    upkeep_require(sim, ACTION_WRITE, check_available(sim, ACTION_WRITE));
+    upkeep_require(sim, ACTION_DELETE, readable & (uint32_t)prng_next(&upkeep->rng));
+    upkeep_require(sim, ACTION_READ, readable);
+    check_no_false_alarm(sim, upkeep_entry(sim));
+}
+
+/* --- leftover rows */
+
+struct check_rows {
+    struct slice key; /* only rows of this key are counted; empty: all */
+    uint32_t count, chunks;
+    uint32_t peer;  /* that is being scanned */
+    char last[160]; /* describes the last row counted */
+};
+
+static bool check_count_row(void *context, const struct store_row *row)
+{
+    static struct crdt_object object;
+    struct check_rows *rows = context;
+    struct slice ns, name, body;
+    uint64_t prefix;
+    bool is_chunk;
+
+    if (row->family != STORE_OBJ) {
+        if (rows->count++ == 0)
+            (void)snprintf(rows->last, sizeof(rows->last), "%s at peer-%u",
+                           row->family == STORE_IDX ? "an index row" : "a hint", rows->peer);
+        return true;
+    }
+    ensure(store_key_split(row->key, &prefix, &ns, &name) == STATUS_OK &&
+           store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
+           crdt_object_decode(body, &object) == STATUS_OK);
+    is_chunk = redis_page_of_row(name);
+    name = store_name_key(name);
+    if (rows->key.size > 0 && !slice_equal(name, rows->key))
+        return true;
+    rows->count++;
+    rows->chunks += is_chunk;
+    (void)snprintf(rows->last, sizeof(rows->last), "a %s %s of %.*s/%.*s at peer-%u",
+                   crdt_object_live_count(&object) > 0 ? "live" : "deleted",
+                   is_chunk ? "chunk" : "row", (int)ns.size, (const char *)ns.data, (int)name.size,
+                   (const char *)name.data, rows->peer);
+    return true;
+}
+
+static struct check_rows check_count_rows(const struct sim *sim, struct slice key)
+{
+    struct check_rows rows = {.key = key};
+
+    for (rows.peer = 0; rows.peer < sim->node_count; rows.peer++) {
+        sim_disk_each(&sim->nodes[rows.peer], STORE_OBJ, check_count_row, &rows);
+        if (key.size > 0)
+            continue;
+        sim_disk_each(&sim->nodes[rows.peer], STORE_IDX, check_count_row, &rows);
+        sim_disk_each(&sim->nodes[rows.peer], STORE_HINT, check_count_row, &rows);
+    }
+    return rows;
+}
+
+/* Waits until the rows of a key, or all rows, are gone; returns those that are left. */
+static struct check_rows check_collected(struct sim *sim, struct slice key, uint32_t seconds)
+{
+    struct check_rows rows = check_count_rows(sim, key);
+
+    for (uint32_t s = 0; s < seconds && rows.count > 0 && !sim->failure[0]; s++) {
+        upkeep_wait(sim, INSTANT_S(1));
+        rows = check_count_rows(sim, key);
+    }
+    return rows;
+}
+
+void upkeep_check_expiry(struct sim *sim)
+{
+    char name[16];
+    struct slice key = upkeep_key_name((uint32_t)__builtin_ctz(KEYS_SPARE), 0, name);
+    struct check_rows rows;
+
+    upkeep_require(sim, ACTION_WRITE, KEYS_SPARE);
+    if (check_count_rows(sim, key).chunks == 0)
+        sim_fail(sim, "U6: the list is too small to have chunks");
+    upkeep_require(sim, ACTION_EXPIRE, KEYS_SPARE);
+    rows = check_collected(sim, key, COLLECT_S);
+    if (rows.count > 0)
+        sim_fail(sim, "U6: %u rows of an expired list are left, such as %s", rows.count, rows.last);
+}
+
+/* A peer that crashes while it writes or deletes chunks leaves orphans, which the scrubber finds.
+ * It needs a full pass that begins after they are an hour old. */
+void upkeep_check_empty(struct sim *sim)
+{
+    struct upkeep *upkeep = sim->state;
+    uint32_t expiring = KEYS_WORKING & (uint32_t)prng_next(&upkeep->rng);
+    struct check_rows rows;
+
+    upkeep_require(sim, ACTION_EXPIRE, expiring);
+    upkeep_require(sim, ACTION_DELETE, KEYS_WORKING & ~expiring);
+    rows = check_collected(sim, SLICE_NONE, 15);
+    for (uint32_t day = 0; day < 3 && rows.count > 0; day++) {
+        sim_skip(sim, DAY_MS);
+        rows = check_collected(sim, SLICE_NONE, day < 2 ? 10 : COLLECT_S);
+    }
+    if (rows.count > 0)
+        sim_fail(sim, "U7: %u rows are left days after the last delete, such as %s", rows.count,
+                 rows.last);
+}
