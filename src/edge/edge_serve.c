@@ -11,6 +11,34 @@
 #include <stdlib.h>
 #include "api/edge_api.h"
 
+/* --- order */
+
+/* Returns whether a request in flight only reads a key of a namespace that is not strong. */
+static bool serve_is_weak_read(const struct edge_conn *conn, const struct edge_slot *slot)
+{
+    return slot->kind == OP_GET && !conn->site && !slot->again && slot->ns.size > 0 &&
+           !edge_is_strong(conn->edge, slot->ns);
+}
+
+/* Returns whether the next pipelined request has to wait for earlier ones. Only safe requests may
+ * run in parallel (RFC 9112 section 9.3.2), and linearizable reads must not be reordered either. */
+static bool serve_is_held(const struct edge_conn *conn)
+{
+    struct slice next = edge_conn_unread(conn);
+    bool is_safe;
+
+    if (conn->phase != PHASE_HEAD || next.size == 0 || conn->ring.open + conn->ring.again == 0)
+        return false;
+    is_safe =
+        slice_has_prefix(next, slice_text("GET ")) || slice_has_prefix(next, slice_text("HEAD "));
+    for (uint32_t i = conn->ring.head; is_safe && i != conn->ring.tail; i++) {
+        const struct edge_slot *slot = edge_ring_at(&conn->ring, i);
+
+        is_safe = slot->state == SLOT_DONE || serve_is_weak_read(conn, slot);
+    }
+    return !is_safe;
+}
+
 /* --- answers */
 
 static void serve_local(struct edge_conn *conn, uint32_t number)
@@ -38,6 +66,8 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
     bool is_traced;
 
     slot->heard = conn->now;
+    if (!conn->is_stream && serve_is_held(conn))
+        conn->since = conn->now; /* the wait was not the client's fault */
     if (slot->is_begun && conn->output.size - conn->sent > EDGE_WATCH_HIGH) {
         edge_conn_cut(conn);
         return;
@@ -104,6 +134,11 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
     if (slot->route->finish && !serve_finish_op(conn, slot, body)) {
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;
+    }
+    if (slot->is_stream && conn->is_ended) { /* a stream would never notice that the client left */
+        conn->ring.tail--;
+        edge_conn_close(conn);
+        return STEP_WAIT;
     }
     if (slot->is_batch)
         return edge_batch_begin(conn, body);
@@ -278,6 +313,8 @@ static enum edge_step serve_step_body(struct edge_conn *conn)
     return serve_complete(conn, bytes);
 }
 
+static void serve_end(struct edge_conn *conn);
+
 static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
     if (edge_since_next(&conn->ring, op, slot))
@@ -287,6 +324,8 @@ static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
                               : conn->phase == PHASE_BODY ? serve_step_body(conn)
                                                           : edge_batch_step(conn);
 
+        if (step == STEP_WAIT && conn->is_ended && conn->phase <= PHASE_BODY)
+            serve_end(conn);
         if (step == STEP_WAIT)
             return false;
         if (step == STEP_OUT) {
@@ -305,7 +344,8 @@ static bool serve_wants_read(const struct edge_conn *conn)
     /* A route that takes more than a value has said so before its body was begun. */
     if (conn->phase == PHASE_BODY && !conn->is_discarding && conn->body_left > ahead)
         ahead = conn->body_left;
-    return conn->phase != PHASE_BATCH && (conn->is_stream || edge_conn_has_room(conn)) &&
+    return conn->phase != PHASE_BATCH && !conn->is_ended &&
+           (conn->is_stream || edge_conn_has_room(conn)) &&
            conn->input.size - conn->start < EDGE_HEAD_MAX + ahead + EDGE_INPUT_SLACK;
 }
 
@@ -313,6 +353,10 @@ static bool serve_wants_read(const struct edge_conn *conn)
 
 static void serve_end(struct edge_conn *conn)
 {
+    if (serve_is_held(conn)) {
+        conn->is_ended = true; /* requests that have arrived are still answered */
+        return;
+    }
     if (conn->phase == PHASE_BATCH) {
         edge_batch_close(conn->batch);
         return;
@@ -381,7 +425,8 @@ struct edge_conn *edge_conn_new(struct edge *edge, bool is_loopback, instant now
                                               .end = serve_end,
                                               .deadline = serve_deadline,
                                               .expire = serve_expire,
-                                              .wants_read = serve_wants_read};
+                                              .wants_read = serve_wants_read,
+                                              .is_held = serve_is_held};
     struct edge_conn *conn = edge_conn_open(edge, &http, now);
 
     if (conn)

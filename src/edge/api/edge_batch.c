@@ -6,7 +6,7 @@
  *   slots   [200 {"results":[] [{...}] [,{...}] [,{...}] []}]
  *
  * So a batch of any length holds one operation parsed and a few answers. An operation waits while
- * one on the same key is out: they run in order. */
+ * one on the same key is in flight. Operations in strong namespaces run one at a time. */
 #include "edge_api_impl.h"
 #include <stdlib.h>
 
@@ -444,19 +444,23 @@ static bool batch_read(struct edge_conn *conn)
     return batch->op != NULL;
 }
 
-/* Tells whether an operation on the same key is out, or as many values as may wait to be sent. */
+/* Returns whether the next operation must wait: for an earlier one, to keep their order, or because
+ * too many values are not sent yet. */
 static bool batch_waits(const struct edge_conn *conn)
 {
     struct slice ns = batch_text(conn->batch->op, "ns"), key = batch_text(conn->batch->op, "key");
 
+    if (conn->ring.open > 0 && ns.size <= NS_SIZE_MAX && edge_is_strong(conn->edge, ns))
+        return true;
     if (slice_equal(batch_text(conn->batch->op, "op"), slice_text("get")) &&
         edge_ring_count(&conn->ring) >= BATCH_READS_MAX)
         return true;
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
         const struct edge_slot *slot = edge_ring_at(&conn->ring, i);
 
-        if (slot->part && slot->state == SLOT_OPEN && slice_equal(slot->key, key) &&
-            slice_equal(slot->ns, ns))
+        if (slot->part && slot->state == SLOT_OPEN &&
+            (edge_is_strong(conn->edge, slot->ns) ||
+             (slice_equal(slot->key, key) && slice_equal(slot->ns, ns))))
             return true;
     }
     return false;

@@ -270,10 +270,16 @@ enum edge_step edge_conn_reject(struct edge_conn *conn, enum edge_problem proble
 
 /* --- the door */
 
+bool edge_is_strong(const struct edge *edge, struct slice ns)
+{
+    return edge->config.ordered && edge->config.ordered(edge->config.context, ns);
+}
+
 /* Back-pressure: nothing new is taken while too much is unsent or unanswered. */
 bool edge_conn_has_room(const struct edge_conn *conn)
 {
     return conn->output.size - conn->sent <= EDGE_OUTPUT_HIGH && !conn->is_stream &&
+           !(conn->protocol->is_held && conn->protocol->is_held(conn)) &&
            (conn->phase == PHASE_BODY ||
             edge_ring_count(&conn->ring) < conn->edge->config.pipeline_max);
 }

@@ -22,6 +22,8 @@ struct edge_protocol {
     bool is_patient; /* clients may say nothing for as long as they like */
     /* tells whether more input is of use; more may be against it */
     bool (*wants_read)(const struct edge_conn *conn);
+    /* NULL, or returns whether the unread input has to wait for requests that are in flight */
+    bool (*is_held)(const struct edge_conn *conn);
     /* NULL, or requests in work still read the input: tells whether it may lose what is consumed,
      * for `coming` bytes more */
     bool (*lets_go)(struct edge_conn *conn, size_t coming);
@@ -38,6 +40,7 @@ struct edge_conn {
     bool wants_continue;  /* 100 is owed once earlier answers are out */
     bool is_moved;        /* the client took bytes since stall_since */
     bool is_line_skipped; /* one empty line before a request line was skipped */
+    bool is_ended;        /* HTTP: the client sends no more, but some requests have not begun */
     enum edge_phase phase;
     size_t start; /* first byte of `input` that is not consumed */
     size_t sent;  /* bytes of `output` the kernel took already */
@@ -94,7 +97,7 @@ void edge_conn_refuse(struct edge_conn *conn, uint32_t number, const struct edge
 enum edge_step edge_conn_reject(struct edge_conn *conn, enum edge_problem problem,
                                 const char *detail);
 /* edge_conn_has_room is back-pressure: nothing new is taken while too much is unsent or unanswered,
- * or behind a stream. */
+ * after a stream, or while the next request waits for earlier ones. */
 bool edge_conn_has_room(const struct edge_conn *conn);
 
 #endif

@@ -223,6 +223,8 @@ static inline uint32_t edge_ring_count(const struct edge_ring *ring)
 {
     return ring->tail - ring->head;
 }
+/* edge_is_strong returns whether the keys of a namespace are linearizable. */
+bool edge_is_strong(const struct edge *edge, struct slice ns);
 /* edge_ring_target returns where the answer of a slot goes: `output` when it is the oldest. */
 struct buffer *edge_ring_target(struct edge_ring *ring, uint32_t number, struct buffer *output);
 /* edge_ring_flush moves complete answers to `output` in order; false when it is full. */

@@ -63,7 +63,6 @@ struct edge_slow {
 struct edge_script {
     char sha[2 * SHA1_SIZE + 1]; /* in hex */
     struct blob *text;           /* NULL: free */
-    bool has_kept, has_strayed;  /* to the one key that it has named; from it */
 };
 
 struct edge {
@@ -200,13 +199,10 @@ struct edge_resp_work {
     uint32_t parts, left; /* ops it is made of; not answered yet */
     int64_t number;       /* what it counts */
     size_t size;          /* bytes its parts have written; how far its text is used */
-    uint32_t last;        /* FLUSHDB: where the last deleted name stands; SCAN: keys found;
- EVAL: which script */
+    uint32_t last;        /* FLUSHDB: where the last deleted name stands; SCAN: keys found */
     bool is_run;          /* it is made of others (resp_run.c) */
-    bool is_wide;         /* it may be about any key, whichever its op names */
     bool is_edit;         /* its owner carries it out (resp_edit.c) */
     bool is_typed;        /* which it cannot, for the key holds a type that Redis does not have */
-    uint32_t behind;      /* commands that its op carries out as well (resp_batch.c) */
     uint32_t place;       /* in the op of another command, 0: it has its own */
 };
 

@@ -61,6 +61,9 @@ struct resp {
     enum resp_multi multi;
     struct resp_queue *queue;        /* owned; NULL: nothing is queued or watched */
     struct resp_run *runs;           /* owned; commands that are made of others */
+    struct resp_group *group;        /* owned; NULL, or the commands that the op in flight runs */
+    struct resp_batch *batch;        /* owned; NULL unless those are pipelined commands */
+    uint32_t unbatched;              /* commands that run one by one, because their batch failed */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
     uint32_t due;                    /* slots with a further step to ask */
     uint64_t number;                 /* CLIENT ID */
@@ -106,9 +109,25 @@ struct resp *resp_new(struct edge_conn *conn);
 enum edge_step resp_build(struct resp_call *call);
 
 /* --- resp_batch.c */
-/* resp_batch adds to the op of a command, which was just made, the changes of the same key that
- * stand behind it in the input. */
-void resp_batch(const struct resp_call *first, const struct resp_bounds *bounds);
+/* resp_batch_open sets resp->batch and resp->group if the commands that follow `first` in the input
+ * can run with it as one op. resp_batch_close frees both. */
+void resp_batch_open(struct resp_call *first);
+void resp_batch_close(struct resp *resp);
+/* resp_batched writes the replies of all of them, or has them run one by one. */
+enum resp_verdict resp_batched(struct resp_call *call, const struct result *result);
+
+/* --- resp_group.c */
+/* resp_group_open creates resp->group for up to `capacity` commands; false: no memory.
+ * resp_group_close frees it. */
+bool resp_group_open(struct resp *resp, uint32_t capacity);
+void resp_group_close(struct resp *resp);
+/* resp_group_add copies a single-key command into the group; false: call->fault. */
+bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t count);
+/* resp_group_ask builds the op that runs all of them atomically. */
+enum resp_verdict resp_group_ask(struct resp_call *call);
+/* resp_group_replies returns their replies in the order in which they were added, valid as long as
+ * `result`; NULL: the op failed. */
+const struct slice *resp_group_replies(struct resp *resp, const struct result *result);
 
 /* --- resp_parts.c */
 /* resp_step_part begins the next part of the command that has some left. */

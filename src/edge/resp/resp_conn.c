@@ -1,8 +1,9 @@
 /* resp_conn.c: the way of a command through a connection. One that is a single op has a slot, as an
  * HTTP request has; one about many keys has several (resp_parts.c).
  *
- * Clients send commands in a batch and expect what one after the other would do. So all are begun
- * that may be: one waits while another on its key is out, unless both only read. */
+ * Pipelined commands must take effect in the order in which they were sent, across keys too. So a
+ * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
+ * commands can run as one op (resp_batch.c, resp_run_batch.c). */
 #include "ensure.h"
 #include "hash.h"
 #include "resp.h"
@@ -40,7 +41,7 @@ static void resp_again(struct resp_call *call)
 /* The owner of a key replies to all of a command. */
 static enum resp_join resp_join(const struct resp_call *call)
 {
-    return call->slot->resp.is_edit ? JOIN_ONE : call->command->join;
+    return call->slot->resp.is_edit || call->resp->batch ? JOIN_ONE : call->command->join;
 }
 
 static void resp_finish(struct resp_call *call, struct edge_answer *answer,
@@ -49,6 +50,7 @@ static void resp_finish(struct resp_call *call, struct edge_answer *answer,
     enum resp_join join = resp_join(call);
 
     resp_slow_note(call);
+    resp_batch_close(call->resp);
     if (verdict == RESP_FAULT && call->resp->multi == MULTI_MADE)
         resp_forget_all(call->resp);
     if (call->resp->runs)
@@ -75,7 +77,9 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
     call->out = &answer.out;
     if (resp_join(call) == JOIN_LIST && !call->slot->part)
         resp_put_count(call->out, 1);
-    if (verdict != RESP_FAULT)
+    if (verdict != RESP_FAULT && call->resp->batch)
+        verdict = resp_batched(call, result);
+    else if (verdict != RESP_FAULT)
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && resp_is_alone(conn))
         verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has gone");
@@ -106,26 +110,22 @@ static __attribute__((noinline)) void resp_hear(struct resp_call *call, const st
 
 static void resp_reply(struct edge_conn *conn, uint32_t number, const struct result *result)
 {
-    uint32_t behind = edge_ring_at(&conn->ring, number)->resp.behind;
+    struct resp_call call = resp_call_of(conn, number);
 
     conn->ring.open--;
-    if (conn->start == conn->input.size)
+    if (conn->start == conn->input.size || conn->resp->batch)
         conn->since = conn->now; /* idle time counts from the answer */
-    for (uint32_t i = 0; i <= behind && edge_ring_count(&conn->ring) > 0; i++) { /* 0: it was cut */
-        struct resp_call call = resp_call_of(conn, number + i);
-
-        call.slot->resp.behind = 0;
-        if (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS))
-            resp_hear(&call, result);
-        else
-            resp_render(&call, RESP_DONE, result);
-    }
+    if (!conn->resp->group &&
+        (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
+        resp_hear(&call, result);
+    else
+        resp_render(&call, RESP_DONE, result);
 }
 
 /* --- commands */
 
-/* Notes what an op is about: a key with all that is in it, or one element. All that are out at a
- * time are in one namespace (SELECT waits for them). */
+/* Records what an op touches: a whole key, or one element of it. The parts of one command run
+ * concurrently unless they touch the same. */
 static void resp_lock(struct edge_resp_work *work, const struct op *op, bool is_write)
 {
     const uint8_t *end = op->key.size ? memchr(op->key.data, 0, op->key.size) : NULL;
@@ -134,12 +134,6 @@ static void resp_lock(struct edge_resp_work *work, const struct op *op, bool is_
     work->is_write = is_write;
     work->key = size ? hash_xxh64(0, op->key.data, size) : EVERY_KEY;
     work->element = end ? hash_xxh64(0, end, op->key.size - size) : EVERY_ELEMENT;
-    if (op->kind == OP_SPACE_PUT) /* SELECT: what comes behind it is about other keys */
-        work->is_write = true;
-    if (op->kind == OP_PUBLISH) { /* who hears it may read what was written before */
-        work->is_write = false;
-        work->key = EVERY_KEY;
-    }
 }
 
 static bool resp_overlaps(const struct edge_resp_work *a, const struct edge_resp_work *b)
@@ -152,16 +146,13 @@ static bool resp_overlaps(const struct edge_resp_work *a, const struct edge_resp
            (a->element == b->element || a->element == EVERY_ELEMENT || b->element == EVERY_ELEMENT);
 }
 
-/* Tells whether an op has to wait for one that came before it. */
+/* Returns whether a part has to wait for an earlier part of its command. */
 static bool resp_waits(const struct resp_call *call)
 {
-    const struct edge_ring *ring = &call->conn->ring;
-
-    for (uint32_t i = ring->head; ring->open + call->resp->due > 0 && i != call->number; i++) {
-        const struct edge_slot *slot = edge_ring_at(ring, i);
+    for (uint32_t i = call->number - call->slot->part; i != call->number; i++) {
+        const struct edge_slot *slot = edge_ring_at(&call->conn->ring, i);
 
         if ((slot->state == SLOT_OPEN || slot->resp.is_due) &&
-            slot->resp.command->render != resp_published && /* it has been said */
             resp_overlaps(&slot->resp, &call->slot->resp))
             return true;
     }
@@ -179,6 +170,8 @@ enum edge_step resp_build(struct resp_call *call)
         .kind = OP_GET, .is_brief = true, .ns = slice_of(call->resp->ns, call->resp->ns_size)};
     if (call->slot->resp.hollow == HOLLOW_ASKED || call->slot->resp.hollow == HOLLOW_CLEARED)
         verdict = resp_hollow_build(call);
+    else if (call->resp->group)
+        verdict = resp_group_ask(call);
     else if (call->slot->resp.is_edit)
         verdict = resp_edit(call);
     else if (call->command->build)
@@ -191,7 +184,7 @@ enum edge_step resp_build(struct resp_call *call)
     }
     if (!call->slot->resp.is_begun) {
         resp_lock(&call->slot->resp, call->op, call->command->scope == SCOPE_WRITE);
-        if (call->resp->runs || call->slot->resp.is_run || call->slot->resp.is_wide)
+        if (call->resp->runs || call->slot->resp.is_run)
             call->slot->resp.key = EVERY_KEY;
         if (resp_waits(call))
             return STEP_WAIT;
@@ -211,6 +204,8 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
 
     while (!edge_ring_at(&conn->ring, number)->resp.is_due)
         number++;
+    if (number != conn->ring.head && !edge_ring_at(&conn->ring, number)->part)
+        return STEP_WAIT; /* a script that has left its batch waits for the earlier ones */
     conn->resp->due--;
     call = resp_call_of(conn, number);
     call.slot->resp.is_due = false;
@@ -219,7 +214,7 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
     call.slot->resp.place = 0;
     resp_args(&call);
     step = resp_build(&call);
-    if (step == STEP_WAIT) /* it was a part of another's op, which begins anew as well */
+    if (step == STEP_WAIT)
         resp_again(&call);
     return step;
 }
@@ -290,13 +285,16 @@ static void resp_wait_for_exec(struct resp_call *call)
     edge_conn_finish(call->conn, &answer, false);
 }
 
-/* Tells whether a command changes what those before it go by, or goes by what they found. */
-static bool resp_is_last(const struct resp_command *command)
+/* Returns whether a command (NULL: an unknown one) may begin. Only a PUBLISH need not wait, and
+ * only for another PUBLISH: messages are delivered in the order in which they were handed to the
+ * core. */
+static bool resp_may_begin(const struct edge_conn *conn, const struct resp_command *command)
 {
-    return command->render == resp_hello || command->render == resp_select ||
-           command->render == resp_auth || command->render == resp_exec ||
-           command->render == resp_discard || command->render == resp_unwatch ||
-           command->render == resp_subscribed || command->render == resp_reset;
+    const struct edge_ring *ring = &conn->ring;
+
+    return edge_ring_count(ring) == 0 ||
+           (command && command->render == resp_published &&
+            edge_ring_at(ring, ring->head)->resp.command->render == resp_published);
 }
 
 /* Begins a command whose arguments are here. */
@@ -316,11 +314,10 @@ static enum edge_step resp_begin(struct resp_call *call)
         resp_wait_for_exec(call);
         return STEP_AGAIN;
     }
-    if (resp_is_last(command) && edge_ring_count(&call->conn->ring) > 1)
-        return STEP_WAIT;
     call->slot->resp.is_edit = resp_is_edit(call);
     if (command->join != JOIN_ONE && !call->slot->resp.is_edit)
         parts = (call->count - command->first) / command->width;
+    resp_batch_open(call);
     if (parts == 1)
         return resp_build(call);
     if (!resp_keep(call)) {
@@ -392,7 +389,6 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     struct edge *edge = conn->edge;
     struct slice bytes = edge_conn_unread(conn);
     struct resp_bounds bounds = {edge->config.args_max, RESP_COMMAND_MAX, RESP_COMMAND_MAX};
-    struct resp_parser parser;
     struct resp_call call;
     enum status status;
     enum edge_step step;
@@ -411,36 +407,30 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
         resp->parser = (struct resp_parser){0};
         return STEP_AGAIN;
     }
+    if (!resp->last || !resp_is_word(edge->args[0], resp->last->name))
+        resp->last = resp_command_find(edge->args[0]);
+    if (!resp_may_begin(conn, resp->last))
+        return STEP_WAIT;
     if (!edge_ring_push(&conn->ring, &conn->number)) {
         edge_conn_cut(conn);
         return STEP_WAIT;
     }
     call = resp_call_of(conn, conn->number);
-    if (!resp->last || !resp_is_word(edge->args[0], resp->last->name))
-        resp->last = resp_command_find(edge->args[0]);
     call.command = resp->last ? resp->last : &unknown;
     call.slot->resp.command = call.command;
     call.slot->resp.at = conn->start;
     call.slot->asked = conn->now;
-    parser = resp->parser;
-    resp_args_at(&call, parser.count);
+    resp_args_at(&call, resp->parser.count);
+    conn->start += resp->parser.at;
     resp->parser = (struct resp_parser){0};
-    conn->start += parser.at;
     conn->since = conn->now;
     if (resp->track)
         resp_track_command(&call);
     step = resp_begin(&call);
-    if (resp->track && step != STEP_WAIT)
+    if (resp->track)
         resp_track_turn(resp);
-    if (step == STEP_WAIT) { /* once more, when what it waits for is answered */
-        resp->parser = parser;
-        conn->start -= parser.at;
-        conn->ring.tail--;
-    } else if (call.command != &unknown) {
+    if (call.command != &unknown)
         resp_count(edge, call.command);
-    }
-    if (step == STEP_OUT)
-        resp_batch(&call, &bounds);
     return step;
 }
 
@@ -460,6 +450,7 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
             if (resp->multi == MULTI_MADE)
                 resp_forget_all(resp);
             resp_run_close(resp);
+            resp_batch_close(resp);
             if (conn->ring.capacity > RING_KEEP || resp->is_heavy)
                 edge_ring_close(&conn->ring);
             resp->is_heavy = false;
@@ -472,7 +463,7 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
         else if (resp->parts)
             step = resp_step_part(conn);
         else if (conn->phase != PHASE_CLOSED && edge_conn_has_room(conn) &&
-                 resp->multi != MULTI_MADE)
+                 resp->multi != MULTI_MADE && !resp->batch)
             step = resp->parser.is_long ? resp_step_long(conn) : resp_step_command(conn);
         else
             return false;
@@ -503,7 +494,7 @@ static instant resp_deadline(const struct edge_conn *conn)
     uint64_t paced = (conn->input.size - conn->start) * (1000000 / EDGE_BODY_RATE_MIN);
     uint64_t least = conn->edge->config.header_timeout_us;
 
-    if (parser->count && parser->have == parser->count)
+    if (conn->resp->batch || (parser->count && parser->have == parser->count))
         return INSTANT_NEVER; /* it waits for another command */
     return instant_add(conn->since, paced > least ? paced : least);
 }
@@ -520,6 +511,7 @@ static void resp_close(struct edge_conn *conn)
 {
     resp_forget_all(conn->resp);
     resp_run_close(conn->resp);
+    resp_batch_close(conn->resp);
     resp_track_close(conn->resp);
     list_remove(&conn->resp->in_redis);
     free(conn->resp->name);

@@ -85,8 +85,6 @@ RESP_RENDER(resp_edited)
     if (result->status != STATUS_OK || result->value_count == 0)
         return resp_refused(call, result);
     in = reader_over(result->values[0].body);
-    for (uint32_t i = 0; i < call->slot->resp.place; i++)
-        (void)edit_take_answer(&in);
     answer = edit_take_answer(&in);
     edge_put(call->out, answer.text.data, answer.text.size);
     return RESP_DONE;

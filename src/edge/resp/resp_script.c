@@ -1,8 +1,6 @@
 /* resp_script.c: EVAL and its kind. A script about one key is run by its owner, as one change
  * (redis_script.c); any other, or one that asks for more than it said, here (resp_run.c).
  *
- * Commands about other keys pass a script only when it is known to keep to the one that it names.
- *
  * Clients name a script by the SHA-1 of its text. That is remembered when the text has come, so a
  * client may have to send it again to another peer: NOSCRIPT tells it to. */
 #include "blob.h"
@@ -118,7 +116,6 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
     if (!known)
         return resp_fault(call, PROBLEM_NOT_FOUND,
                           "-NOSCRIPT No matching script. Please use EVAL.") == RESP_DONE;
-    call->slot->resp.last = (uint32_t)(known - edge->scripts);
     input->text = is_named ? blob_slice(known->text) : call->args[1];
     input->is_read_only = call->command->scope == SCOPE_READ;
     input->keys = call->args + 3;
@@ -144,7 +141,6 @@ RESP_BUILD(resp_eval)
 {
     struct buffer *text = &call->slot->text;
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
-    const struct edge_script *known;
 
     if (call->slot->resp.is_run)
         return resp_run(call);
@@ -160,8 +156,6 @@ RESP_BUILD(resp_eval)
         return resp_run(call);
     if (!resp_key(call, call->args[3]))
         return RESP_FAULT;
-    known = &call->conn->edge->scripts[call->slot->resp.last];
-    call->slot->resp.is_wide = !known->has_kept || known->has_strayed;
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (!script_put(call, &input, text))
@@ -172,7 +166,6 @@ RESP_BUILD(resp_eval)
 
 RESP_RENDER(resp_evaled)
 {
-    struct edge_script *known = &call->conn->edge->scripts[call->slot->resp.last];
     struct reader in;
 
     if (call->slot->resp.is_run)
@@ -180,12 +173,8 @@ RESP_RENDER(resp_evaled)
     if (result->status == STATUS_OK && result->value_count > 0) {
         in = reader_over(result->values[0].body);
         call->slot->resp.is_run = edit_take_answer(&in).kind == ANSWER_ELSE;
-        known->has_kept |= !call->slot->resp.is_run;
-        known->has_strayed |= call->slot->resp.is_run;
-        if (call->slot->resp.is_run) {
-            call->slot->resp.is_begun = false; /* it waits for all that came before it */
+        if (call->slot->resp.is_run)
             return RESP_OP;
-        }
     }
     return resp_edited(call, result);
 }

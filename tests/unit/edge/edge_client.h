@@ -8,6 +8,7 @@
 #include "test.h"
 #include "bytes.h"
 #include "edge.h"
+#include "http/edge_http.h"
 #include "token.h"
 
 struct client {
@@ -66,13 +67,21 @@ static inline bool client_send(struct client *client, const char *text)
     return edge_conn_next(client->conn, &client->op, &client->slot);
 }
 
-/* Sends "METHOD TARGET" with a Host and further fields. */
-static inline bool client_ask(struct client *client, const char *line, const char *fields)
+/* Sends "METHOD TARGET" with a Host and further fields, after requests that may be unanswered. */
+static inline bool client_pipeline(struct client *client, const char *line, const char *fields)
 {
     char text[4096];
 
     snprintf(text, sizeof text, "%s HTTP/1.1\r\nHost: localhost\r\n%s\r\n", line, fields);
     return client_send(client, text);
+}
+
+/* The same as the only request in flight: one that the test has left unanswered is dropped. */
+static inline bool client_ask(struct client *client, const char *line, const char *fields)
+{
+    if (edge_conn_pending(client->conn) > 0 && !edge_conn_is_stream(client->conn))
+        edge_ring_close(&client->conn->ring);
+    return client_pipeline(client, line, fields);
 }
 
 static inline void client_reply(struct client *client, const struct result *result)

@@ -276,6 +276,20 @@ TEST(test_a_batch_is_traced_as_one)
     assert_lacks(client_take(&client), "Trailer");
 }
 
+TEST(test_operations_in_a_strong_namespace_run_one_at_a_time)
+{
+    assert_true(batch("{\"ops\":[{\"op\":\"delete\",\"ns\":\"app\",\"key\":\"a\"},"
+                      "{\"op\":\"delete\",\"ns\":\"strong\",\"key\":\"b\"},"
+                      "{\"op\":\"delete\",\"ns\":\"strong\",\"key\":\"c\"},"
+                      "{\"op\":\"delete\",\"ns\":\"app\",\"key\":\"d\"}]}"));
+    for (const char *key = "abcd"; *key; key++) {
+        assert_int_equal(client.op.key.data[0], *key);
+        assert_false(next());
+        done(client.slot, OP_DELETE);
+        assert_int_equal(next(), *key != 'd');
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,6 +303,8 @@ int main(void)
         ANEW(test_what_holds_for_all),
         ANEW(test_the_end_of_input_ends_no_batch),
         ANEW(test_a_batch_is_traced_as_one),
+        cmocka_unit_test_setup_teardown(test_operations_in_a_strong_namespace_run_one_at_a_time,
+                                        setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -129,17 +129,17 @@ TEST(test_earlier_answers_come_first)
     uint32_t before;
     const char *text;
 
-    assert_true(client_ask(&client, "GET /v1/self", ""));
+    assert_true(client_ask(&client, "GET /v1/kv/app/k", ""));
     before = client.slot;
-    assert_true(client_ask(&client, "GET /v1/members", ACCEPT));
+    assert_true(client_pipeline(&client, "GET /v1/members", ACCEPT));
     client_reply(&client, &whole);
     client_reply(&client, &change);
     assert_int_equal(edge_conn_output(client.conn).size, 0);
     edge_conn_reply(client.conn, before, 0,
-                    &(struct result){.kind = OP_SELF, .self = &(struct result_self){.weight = 1}});
+                    &(struct result){.kind = OP_GET, .status = STATUS_MISSING});
     text = client_take(&client);
-    assert_has(text, "\"uptime_s\"");
-    assert_true(strstr(text, "\"uptime_s\"") < strstr(text, "event: members\n"));
+    assert_has(text, "HTTP/1.1 404");
+    assert_true(strstr(text, "HTTP/1.1 404") < strstr(text, "event: members\n"));
     assert_has(text, "event: member\n");
 }
 

@@ -1,4 +1,4 @@
-/* resp_batch_test.c: changes of one key that a client sends together are one op. */
+/* resp_batch_test.c: consecutive commands of a pipeline run as one op. */
 #include "bounds.h"
 #include "resp_owner.h"
 
@@ -20,7 +20,7 @@ TEST(test_changes_of_one_key_are_one_op)
     says_all(owner, "INCR k;INCRBY k 5;incr k;EXPIRE k 9", 1, ":1\r\n:6\r\n:7\r\n:1\r\n");
     says_all(owner, "RPUSH l a b;LPUSH l c;RPUSH l d;LPOP l", 2, ":2\r\n:3\r\n:4\r\n$1\r\nc\r\n");
     says_all(owner, "INCR k;INCR m;INCR m", 2, ":8\r\n:1\r\n:2\r\n");
-    says_all(owner, "INCR k;GET k;INCR k", 3, ":9\r\n$1\r\n9\r\n:10\r\n");
+    says_all(owner, "INCR k;GET k;INCR k", 1, ":9\r\n$1\r\n9\r\n:10\r\n");
     owner_close(owner);
 }
 
@@ -68,6 +68,7 @@ TEST(test_a_counter_is_counted_in_order)
     assert_true(redis_ask_all(&client, "INCR k;INCR k;INCR k"));
     assert_true(redis_reply(&client, &counter));
     for (int i = 1; i <= 3; i++) {
+        assert_true(redis_reply(&client, &counter));
         assert_int_equal(client.op.type, TYPE_COUNTER);
         assert_false(edge_conn_next(client.conn, &op, &slot));
         assert_int_equal(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = i}),
@@ -77,31 +78,59 @@ TEST(test_a_counter_is_counted_in_order)
     client_close(&client);
 }
 
-/* The input that they came in goes while their op is out. */
-TEST(test_arguments_are_kept)
+TEST(test_commands_on_many_keys_are_one_transaction)
 {
-    const struct result counter = {
-        .kind = OP_UPDATE, .status = STATUS_TYPE, .types = 1u << TYPE_COUNTER};
-    static char set[1100] = "SET b ";
-    struct client client;
-    uint32_t slot;
+    struct owner *owner = owner_open();
 
-    memset(set + 6, 'x', 1000);
-    redis_open_strong(&client);
-    assert_true(redis_ask_all(&client, "INCR first;INCR first"));
-    slot = client.slot;
-    for (unsigned i = 0; i < 2 * EDGE_KEEP_MAX / 1000; i++)
-        if (redis_ask(&client, set))
-            (void)redis_reply(&client, &(struct result){.kind = OP_PUT, .status = STATUS_OVERLOAD});
-    assert_true(edge_ring_at(&client.conn->ring, slot + 1)->resp.count > 0); /* copied */
-    client.slot = slot;
-    assert_true(redis_reply(&client, &counter));
-    assert_slice(client.op.key, "first");
-    assert_true(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = 1}));
-    assert_slice(client.op.key, "first");
-    assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = 2}));
-    assert_memory_equal(client_take(&client), ":1\r\n:2\r\n-", 9);
-    client_close(&client);
+    says_all(owner, "SET b 1;INCR a;GET b;RPUSH b x;DEL b;GET b;INCR a;TTL c;INCR a;LPOP l", 2,
+             "+OK\r\n:1\r\n$1\r\n1\r\n"
+             "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
+             ":1\r\n$-1\r\n:2\r\n:-2\r\n:3\r\n$-1\r\n");
+    says_all(owner, "GET f;GET e;GET a;GET d;GET c;GET b", 1,
+             "$-1\r\n$-1\r\n$1\r\n3\r\n$-1\r\n$-1\r\n$-1\r\n");
+    says_all(owner, "INCR a;SET a 7 GET", 2, ":4\r\n$1\r\n4\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_refused_batch_runs_one_by_one)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask_all(&owner->client, "INCR a;INCR b;INCR c;INCR d;INCR e;INCR a"));
+    assert_int_equal(owner->client.op.type, TYPE_TXN);
+    assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_UPDATE,
+                                                             .status = STATUS_QUOTA,
+                                                             .outcome = OUTCOME_NOT_STORED}));
+    while (owner_answer(owner))
+        assert_int_equal(owner->client.op.type, TYPE_EDIT);
+    assert_int_equal(owner->ops, 6);
+    redis_hears(&owner->client, ":1\r\n:1\r\n:1\r\n:1\r\n:1\r\n:2\r\n");
+    says_all(owner, "INCR b;INCR b", 1, ":2\r\n:3\r\n");
+    owner_close(owner);
+}
+
+/* The input buffer is compacted while the op is in flight. */
+TEST(test_a_batch_survives_more_input)
+{
+    static char word[1000], echo[1100];
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
+
+    memset(word, 'x', sizeof word - 1);
+    snprintf(echo, sizeof echo, "SET b %s GET", word);
+    assert_true(redis_ask(client, echo));
+    for (unsigned i = 0; i < 2 * EDGE_KEEP_MAX / sizeof word; i++)
+        assert_false(redis_ask(client, echo));
+    assert_false(redis_ask_all(client, "INCR first;INCR first"));
+    while (!client->conn->resp->batch) {
+        assert_true(owner_answer(owner));
+        (void)client_take(client);
+    }
+    assert_false(redis_ask(client, "PING"));
+    assert_int_equal(client->conn->start, 0);
+    assert_false(owner_answer(owner));
+    redis_hears(client, ":1\r\n:2\r\n+PONG\r\n");
+    owner_close(owner);
 }
 
 int main(void)
@@ -111,7 +140,9 @@ int main(void)
         cmocka_unit_test(test_errors_stand_where_they_belong),
         cmocka_unit_test(test_each_is_told_that_all_failed),
         cmocka_unit_test(test_a_counter_is_counted_in_order),
-        cmocka_unit_test(test_arguments_are_kept),
+        cmocka_unit_test(test_commands_on_many_keys_are_one_transaction),
+        cmocka_unit_test(test_a_refused_batch_runs_one_by_one),
+        cmocka_unit_test(test_a_batch_survives_more_input),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,46 +12,6 @@ static void reply(struct client *client, uint32_t slot, const struct result *res
     edge_conn_reply(client->conn, slot, 0, result);
 }
 
-TEST(test_a_batch_is_begun_at_once_and_answered_in_order)
-{
-    struct client client;
-    uint32_t first, second;
-
-    redis_open(&client);
-    assert_true(redis_ask(&client, "GET a"));
-    first = client.slot;
-    assert_true(redis_ask(&client, "GET b"));
-    second = client.slot;
-    assert_false(redis_ask(&client, "PING"));
-    reply(&client, second, &(struct result){.kind = OP_GET, .status = STATUS_CORRUPT});
-    redis_hears(&client, "");
-    reply(&client, first, &MISSING);
-    assert_memory_equal(client_take(&client), "$-1\r\n-ERR ", 10);
-    client_close(&client);
-}
-
-/* SET a; GET a sent together must read what was written. */
-TEST(test_commands_on_one_key_wait_for_each_other)
-{
-    struct client client;
-    uint32_t set;
-
-    redis_open(&client);
-    assert_true(redis_ask(&client, "SET a 1"));
-    set = client.slot;
-    assert_false(redis_ask(&client, "GET a"));
-    assert_false(redis_ask(&client, "GET b")); /* in order, so it waits behind */
-    reply(&client, set, &(struct result){.kind = OP_PUT});
-    redis_hears(&client, "+OK\r\n");
-    assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
-    assert_slice(client.op.key, "a");
-    assert_int_equal(client.op.kind, OP_GET);
-    assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
-    assert_slice(client.op.key, "b");
-    assert_true(redis_ask(&client, "GET a")); /* two that read do not wait */
-    client_close(&client);
-}
-
 /* GETDEL reads first; what it deletes must be in the namespace it read from. */
 TEST(test_SELECT_waits_for_what_came_before)
 {
@@ -186,18 +146,40 @@ TEST(test_a_command_above_8_MiB_leaves_the_others)
     client_close(&client);
 }
 
+/* If a later command began first, WATCH could read a newer revision than the GET that follows it.
+ */
+TEST(test_a_command_begins_when_the_one_before_it_is_answered)
+{
+    static const char *const pairs[][2] = {
+        {"WATCH a", "GET a"},  {"GET a", "GET a"},     {"GET a", "GET b"},
+        {"SET a 1", "GET a"},  {"SET a 1", "SET b 1"}, {"GET a", "DEL b"},
+        {"LPOP a", "WATCH b"}, {"DBSIZE", "GET a"},    {"EVAL return 1 a", "GET b"}};
+    const struct result failed = {.status = STATUS_CORRUPT};
+
+    for (size_t i = 0; i < sizeof pairs / sizeof pairs[0]; i++) {
+        struct client client;
+
+        redis_open_strong(&client);
+        assert_true(redis_ask(&client, pairs[i][0]));
+        assert_false(redis_ask(&client, pairs[i][1]));
+        assert_int_equal(edge_conn_deadline(client.conn), INSTANT_NEVER);
+        assert_true(redis_reply(&client, &failed));
+        assert_int_equal(client_take(&client)[0], '-');
+        client_close(&client);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_long_value_leaves_the_others),
-        cmocka_unit_test(test_a_batch_is_begun_at_once_and_answered_in_order),
-        cmocka_unit_test(test_commands_on_one_key_wait_for_each_other),
         cmocka_unit_test(test_SELECT_waits_for_what_came_before),
         cmocka_unit_test(test_what_is_no_command_ends_the_connection),
         cmocka_unit_test(test_the_end_of_input_is_no_end_of_work),
         cmocka_unit_test(test_a_slow_command_ends),
         cmocka_unit_test(test_an_idle_client_stays),
         cmocka_unit_test(test_a_command_above_8_MiB_leaves_the_others),
+        cmocka_unit_test(test_a_command_begins_when_the_one_before_it_is_answered),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -37,6 +37,7 @@ TEST(test_many_keys_are_one_answer)
     reply(&client, slots[0], &DELETED);
     redis_hears(&client, "");
     reply(&client, slots[1], &NOTHING);
+    assert_false(edge_conn_next(client.conn, &client.op, &client.slot));
     redis_hears(&client, ":2\r\n+PONG\r\n");
     client_close(&client);
 }

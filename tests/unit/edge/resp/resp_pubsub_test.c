@@ -118,31 +118,6 @@ TEST(test_who_listens_to_nothing_ends_that)
     client_close(&client);
 }
 
-/* A reader that would see the message must see what was written before it; and nobody waits for
- * listeners of other peers to have heard. */
-TEST(test_publish_waits_for_writes_and_holds_nobody_up)
-{
-    struct client client;
-    uint32_t set;
-
-    redis_open(&client);
-    assert_true(redis_ask(&client, "SET a 1"));
-    set = client.slot;
-    assert_false(redis_ask(&client, "PUBLISH changed a"));
-    edge_conn_reply(client.conn, set, 0, &(struct result){.kind = OP_PUT});
-    assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
-    assert_int_equal(client.op.kind, OP_PUBLISH);
-    assert_slice(client.op.key, "changed");
-    assert_slice(client.op.body, "a");
-    set = client.slot;
-    assert_true(redis_ask(&client, "SPUBLISH changed b"));
-    assert_int_equal(client.op.listen, LISTEN_SHARD);
-    assert_true(redis_ask(&client, "SET a 2"));
-    edge_conn_reply(client.conn, set, 0, &(struct result){.kind = OP_PUBLISH, .number = 3});
-    redis_hears(&client, "+OK\r\n:3\r\n");
-    client_close(&client);
-}
-
 /* As much as Redis keeps for one, then the connection ends. */
 TEST(test_a_client_that_does_not_read_is_cut)
 {
@@ -262,6 +237,32 @@ TEST(test_RESET_makes_a_new_client)
     client_close(&client);
 }
 
+/* Listeners may read what was written before the message. Only further messages need not wait for
+ * other peers to have received it. */
+TEST(test_publish_waits_for_everything_but_another_publish)
+{
+    const struct result heard = {.kind = OP_PUBLISH, .number = 3};
+    struct client client;
+    uint32_t first;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "SET a 1"));
+    assert_false(redis_ask(&client, "PUBLISH changed a"));
+    assert_true(redis_reply(&client, &(struct result){.kind = OP_PUT}));
+    assert_int_equal(client.op.kind, OP_PUBLISH);
+    assert_slice(client.op.key, "changed");
+    assert_slice(client.op.body, "a");
+    first = client.slot;
+    assert_true(redis_ask(&client, "SPUBLISH changed b"));
+    assert_int_equal(client.op.listen, LISTEN_SHARD);
+    assert_false(redis_ask(&client, "SET a 2"));
+    edge_conn_reply(client.conn, first, 0, &heard);
+    redis_hears(&client, "+OK\r\n:3\r\n");
+    assert_true(redis_reply(&client, &heard));
+    assert_int_equal(client.op.kind, OP_PUT);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -269,12 +270,12 @@ int main(void)
         cmocka_unit_test(test_with_version_3_messages_are_pushes),
         cmocka_unit_test(test_many_names_are_many_replies),
         cmocka_unit_test(test_who_listens_to_nothing_ends_that),
-        cmocka_unit_test(test_publish_waits_for_writes_and_holds_nobody_up),
         cmocka_unit_test(test_a_client_that_does_not_read_is_cut),
         cmocka_unit_test(test_channels_want_a_token_for_all_keys),
         cmocka_unit_test(test_who_only_listens_is_let_go),
         cmocka_unit_test(test_who_listens_is_told),
         cmocka_unit_test(test_RESET_makes_a_new_client),
+        cmocka_unit_test(test_publish_waits_for_everything_but_another_publish),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

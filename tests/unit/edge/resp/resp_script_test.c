@@ -118,7 +118,7 @@ TEST(test_nothing_passes_a_script_that_reaches_for_other_keys)
     for (unsigned i = 0; i < 3; i++) {
         assert_false(is_passed(owner, "EVAL return~redis.call('set','other','first') 1 k"));
         owner_says(owner, "GET other", "$6\r\nsecond\r\n");
-        assert_int_equal(is_passed(owner, "EVAL " COUNT " 1 k"), i > 0);
+        assert_false(is_passed(owner, "EVAL " COUNT " 1 k"));
     }
     owner_close(owner);
 }

@@ -1,0 +1,170 @@
+/* resp_group.c: single-key commands that run atomically as one op. If all name the same key they
+ * are steps of one change of that key; otherwise they are a transaction (txn.h) with one part for
+ * each key. Pipelines (resp_batch.c) and commands such as MSET (resp_parts.c) use this. */
+#include <stdlib.h>
+
+#include "blob.h"
+#include "redis.h"
+#include "resp.h"
+#include "txn.h"
+
+struct group_entry {
+    struct blob *key;   /* owned; the row name */
+    struct buffer step; /* the command, as edit.h encodes it */
+    uint32_t index;     /* in the order in which the commands were added */
+};
+
+struct resp_group {
+    uint32_t count, capacity;
+    uint32_t keys;                /* distinct ones; known after resp_group_ask */
+    struct slice *replies;        /* owned; by index, pointing into the result */
+    struct group_entry entries[]; /* resp_group_ask sorts them by key, then by index */
+};
+
+bool resp_group_open(struct resp *resp, uint32_t capacity)
+{
+    resp_group_close(resp);
+    resp->group = calloc(1, sizeof *resp->group + capacity * sizeof(struct group_entry));
+    if (!resp->group)
+        return false;
+    resp->group->capacity = capacity;
+    resp->group->replies = calloc(capacity, sizeof(struct slice));
+    if (!resp->group->replies)
+        resp_group_close(resp);
+    return resp->group;
+}
+
+void resp_group_close(struct resp *resp)
+{
+    struct resp_group *group = resp->group;
+
+    if (!group)
+        return;
+    for (uint32_t i = 0; i < group->count; i++) {
+        blob_drop(&group->entries[i].key);
+        buffer_close(&group->entries[i].step);
+    }
+    free(group->replies);
+    free(group);
+    resp->group = NULL;
+}
+
+bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t count)
+{
+    struct resp_group *group = call->resp->group;
+    struct group_entry entry = {.index = group->count};
+    struct slice name;
+
+    if (!resp_key_name(call, args[redis_key_at(args[0])], &name))
+        return false;
+    entry.key = group->count < group->capacity ? blob_copy(name) : NULL;
+    buffer_init(&entry.step, VALUE_SIZE_MAX);
+    if (entry.key && redis_step_put(&entry.step, EDIT_CALL, call->resp->is_resp3, args, count)) {
+        group->entries[group->count++] = entry;
+        return true;
+    }
+    blob_drop(&entry.key);
+    (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    return false;
+}
+
+static int group_order(const void *a, const void *b)
+{
+    const struct group_entry *x = a, *y = b;
+    int order = slice_compare(blob_slice(x->key), blob_slice(y->key));
+
+    return order != 0 ? order : (x->index > y->index) - (x->index < y->index);
+}
+
+/* Returns the position after the last sorted entry that has the key of entry `first`. */
+static uint32_t group_key_end(const struct resp_group *group, uint32_t first)
+{
+    uint32_t end = first + 1;
+
+    while (end < group->count &&
+           slice_equal(blob_slice(group->entries[end].key), blob_slice(group->entries[first].key)))
+        end++;
+    return end;
+}
+
+static bool group_put_steps(const struct resp_group *group, uint32_t first, struct buffer *steps)
+{
+    bool is_good = true;
+
+    for (uint32_t i = first, end = group_key_end(group, first); i < end && is_good; i++)
+        is_good = buffer_append(steps, group->entries[i].step.data, group->entries[i].step.size);
+    return is_good;
+}
+
+static bool group_put_part(const struct resp_call *call, uint32_t first, struct buffer *text)
+{
+    const struct resp_group *group = call->resp->group;
+    struct txn_part part = {.ns = slice_of(call->resp->ns, call->resp->ns_size),
+                            .key = blob_slice(group->entries[first].key),
+                            .type = TYPE_EDIT};
+    uint8_t *at = NULL;
+    struct buffer steps;
+
+    buffer_init(&steps, VALUE_SIZE_MAX);
+    if (group_put_steps(group, first, &steps)) {
+        part.then = slice_of(steps.data, steps.size);
+        at = buffer_reserve(text, txn_part_size(&part));
+    }
+    if (at) {
+        struct writer out = writer_over(at, txn_part_size(&part));
+
+        txn_part_put(&out, &part);
+        text->size += out.size;
+    }
+    buffer_close(&steps);
+    return at;
+}
+
+enum resp_verdict resp_group_ask(struct resp_call *call)
+{
+    struct resp_group *group = call->resp->group;
+    struct buffer *text = &call->slot->text;
+    bool is_good = true;
+
+    qsort(group->entries, group->count, sizeof group->entries[0], group_order);
+    group->keys = 0;
+    for (uint32_t i = 0; i < group->count; i = group_key_end(group, i))
+        group->keys++;
+    if (group->keys > TXN_PARTS_MAX)
+        return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
+                          "' is atomic, and a transaction has at most 10,000 keys: send fewer");
+    buffer_clear(text, EDGE_KEEP_MAX);
+    text->max = VALUE_SIZE_MAX;
+    for (uint32_t i = 0; i < group->count && is_good; i = group_key_end(group, i))
+        is_good =
+            group->keys == 1 ? group_put_steps(group, i, text) : group_put_part(call, i, text);
+    if (!is_good)
+        return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
+                          "' is atomic, and a transaction has at most 8 MiB: send less");
+    resp_edit_ask(call, slice_of(text->data, text->size));
+    if (group->keys == 1) {
+        call->op->key = blob_slice(group->entries[0].key);
+    } else {
+        call->op->type = TYPE_TXN;
+        call->op->is_many = true;
+    }
+    return RESP_OP;
+}
+
+const struct slice *resp_group_replies(struct resp *resp, const struct result *result)
+{
+    struct resp_group *group = resp->group;
+    struct txn_reply reply;
+
+    if (result->status != STATUS_OK || result->value_count == 0 ||
+        (group->keys > 1 && !txn_reply_open(result->values[0].body, &reply)))
+        return NULL;
+    for (uint32_t i = 0; i < group->count;) {
+        struct reader in =
+            reader_over(group->keys > 1 ? txn_answer_take(&reply) : result->values[0].body);
+
+        for (uint32_t end = group_key_end(group, i); i < end; i++)
+            group->replies[group->entries[i].index] = edit_take_answer(&in).text;
+    }
+    return group->replies;
+}
