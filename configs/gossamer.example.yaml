@@ -119,7 +119,7 @@ proxy:
   # shows_instance: true
   # until an instance answers, and between two pieces of a body
   # timeout: 60s
-  # a GET, HEAD or OPTIONS goes to another instance when its own has answered nobody for so long; 0: it waits
+  # on routes with hedge, a GET, HEAD or OPTIONS is resent to another instance when the first has sent no response to any request for this long; 0: never
   # doubt_after: 3s
   # file that gets a line for each request, as web servers write them; one that was moved away is made anew
   # log: 

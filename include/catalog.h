@@ -102,6 +102,7 @@ struct route {
     uint64_t cache;         /* bytes of answers that each peer keeps; 0: it keeps none */
     enum route_policy policy;
     bool is_sticky; /* a cookie brings clients back to their instance */
+    bool is_hedged; /* a read that gets no response may be sent to a second instance */
 };
 
 /* route_write spells a route as the record of a registration; is_full when it does not fit. */

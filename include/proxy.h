@@ -191,6 +191,7 @@ struct proxy_way {
     struct proxy_tally *tally; /* its own; same */
     struct slice cookie_path;  /* not empty: the client shall be told a new cookie; as `service` */
     bool is_bound;             /* a cookie names the target */
+    bool is_hedged;            /* as in struct route */
 };
 
 #define PROXY_COOKIE_NAME "gossamer-instance"

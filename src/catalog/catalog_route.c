@@ -62,6 +62,8 @@ void route_write(const struct route *route, struct writer *out)
         write_field(&meta, "proxy", slice_of(&route->proxy_protocol, 1));
     if (route->is_sticky)
         write_field(&meta, "sticky", SLICE_NONE);
+    if (route->is_hedged)
+        write_field(&meta, "hedge", SLICE_NONE);
     service_write(&(struct service){.name = route->service,
                                     .address = route->host,
                                     .meta = writer_done(&meta)},
@@ -97,6 +99,8 @@ struct route route_read(const struct service *record)
             route.proxy_protocol = value.data[0];
         else if (slice_equal(name, slice_text("sticky")))
             route.is_sticky = true;
+        else if (slice_equal(name, slice_text("hedge")))
+            route.is_hedged = true;
         else if (slice_equal(name, slice_text("policy")))
             (void)route_policy_read(value, &route.policy);
     }

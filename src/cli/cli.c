@@ -79,6 +79,7 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_PROXY_PROTOCOL] = {"proxy-protocol", 0, "1|2",
                                "tell instances of TCP who the client is"},
     [OPTION_STICKY] = {"sticky", 0, NULL, "a cookie brings clients back to their instance"},
+    [OPTION_HEDGE] = {"hedge", 0, NULL, "resend a read to another instance if the first hangs"},
 };
 
 const struct cli_alias cli_aliases[] = {
@@ -222,9 +223,9 @@ static const struct cli_command commands[] = {
     {"route add", "[HOST] SERVICE",
      "send requests of a host, or * for all, or connections to a port, to a service",
      "gossamer route add shop.example shop --path /api",
-     OPTION(PATH) | OPTION(POLICY) | OPTION(KEY) | OPTION(STICKY) | OPTION(ID) | OPTION(READS) |
-         OPTION(WRITES) | OPTION(MAX_REQUESTS) | OPTION(CACHE) | OPTION(RATE) | OPTION(BURST) |
-         OPTION(TCP) | OPTION(PROXY_PROTOCOL),
+     OPTION(PATH) | OPTION(POLICY) | OPTION(KEY) | OPTION(STICKY) | OPTION(HEDGE) | OPTION(ID) |
+         OPTION(READS) | OPTION(WRITES) | OPTION(MAX_REQUESTS) | OPTION(CACHE) | OPTION(RATE) |
+         OPTION(BURST) | OPTION(TCP) | OPTION(PROXY_PROTOCOL),
      1, 2, cli_route_add},
     {"route rm", "ID", "take a route out", "gossamer route rm shop.example-api", 0, 1, 1,
      cli_route_remove},

@@ -25,6 +25,7 @@ int cli_routes(struct cli *cli)
         {"KEY", "key", false},
         {"READS", "reads", false},
         {"WRITES", "writes", false},
+        {"HEDGE", "hedge", false},
         {"PROXY", "proxy_protocol", true}}; /* from RATE on: -o wide */
     struct cli_reply reply;
     json_t *json = NULL;
@@ -155,6 +156,8 @@ static json_t *route_body(const struct cli *cli)
 
     if (body)
         (void)json_object_set_new(body, "sticky", json_boolean(cli->options[OPTION_STICKY]));
+    if (body && cli->options[OPTION_HEDGE]) /* older peers reject the field */
+        (void)json_object_set_new(body, "hedge", json_true());
     for (unsigned i = 0; body && i < sizeof(fields) / sizeof(fields[0]); i++) {
         const char *said = cli->options[fields[i].option];
         unsigned long number;
@@ -183,6 +186,8 @@ static void route_warn_lost(const json_t *before, const json_t *now)
     if (json_is_true(json_object_get(before, "sticky")) &&
         !json_is_true(json_object_get(now, "sticky")))
         fprintf(stderr, "warning: the route was sticky, and is it no longer\n");
+    if (json_object_get(before, "hedge") && !json_object_get(now, "hedge"))
+        fprintf(stderr, "warning: the route no longer hedges requests\n");
 }
 
 /* Whether `proxy.tcp_ports` of the peer that was asked, "5432" and "20000-20099", names a port. */

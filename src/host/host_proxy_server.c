@@ -221,7 +221,7 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
         }
         snprintf(client->cookie_path, sizeof client->cookie_path, "%.*s", (int)way.cookie_path.size,
                  (const char *)way.cookie_path.data);
-        client->may_move &= !way.is_bound;
+        client->may_move &= way.is_hedged && !way.is_bound;
         server->client = client;
         server->asked = host->now;
         server->is_sent = server->is_deaf = server->is_last = server->is_failing = false;

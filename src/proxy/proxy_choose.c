@@ -349,6 +349,7 @@ enum proxy_verdict proxy_choose(struct proxy *proxy, const struct proxy_ask *ask
     service = &proxy->services[found->service];
     way->service = service->name;
     way->tally = service->tally;
+    way->is_hedged = found->route.is_hedged;
     if (found->route.is_sticky)
         way->target = cookie_target(service, &found->route, ask);
     way->is_bound = way->target != NULL;

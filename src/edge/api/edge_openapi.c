@@ -98,7 +98,7 @@ static const struct {
     {"/v1/jobs/{id}", "state!:s"},
     {"/v1/routes/{id}", "service!:s host:s path:s policy:s key:s reads:s writes:s "
                         "max_requests:i rate:s burst:i cache_bytes:i tcp:i "
-                        "proxy_protocol:i sticky:b"},
+                        "proxy_protocol:i sticky:b hedge:b"},
     {"/v1/services/{name}/{id}", "port:i address:s tags:a meta:o weight:i checks:l"},
     {"/v1/namespaces/{ns}",
      "replicas:i consistency:s conflict:s ttl:s balance:s sloppy:b quota_bytes:i"},

@@ -120,7 +120,7 @@ static const char *proxy_number(const char *name, const json_t *value, struct ro
         return NULL;
     }
     return "unknown: a route has host, path, service, policy, key, reads, writes, max_requests, "
-           "rate, burst, cache_bytes, sticky, tcp, proxy_protocol";
+           "rate, burst, cache_bytes, sticky, hedge, tcp, proxy_protocol";
 }
 
 static const char *proxy_text(const char *name, struct slice text, struct route *route)
@@ -161,8 +161,8 @@ static const char *proxy_field(const char *name, const json_t *value, struct rou
     static const char *const texts[] = {"host", "rate", "policy", "service",
                                         "path", "key",  "reads",  "writes"};
 
-    if (strcmp(name, "sticky") == 0) {
-        route->is_sticky = json_is_true(value);
+    if (strcmp(name, "sticky") == 0 || strcmp(name, "hedge") == 0) {
+        *(strcmp(name, "hedge") == 0 ? &route->is_hedged : &route->is_sticky) = json_is_true(value);
         return json_is_boolean(value) ? NULL : "true or false";
     }
     for (unsigned i = 0; i < sizeof texts / sizeof texts[0]; i++)
@@ -176,13 +176,13 @@ static const char *proxy_field(const char *name, const json_t *value, struct rou
 static const char *proxy_clash(const struct route *route)
 {
     bool is_http = route->host.size > 0 || !slice_equal(route->path, slice_text("/")) ||
-                   route->rate > 0 || route->cache > 0 || route->is_sticky ||
+                   route->rate > 0 || route->cache > 0 || route->is_sticky || route->is_hedged ||
                    route->reads.size > 0 || route->policy == ROUTE_KEY;
 
     if (route->service.size == 0)
         return "a route needs a service";
     if (route->port > 0 && is_http)
-        return "a route of TCP has no host, path, key, reads, rate, cache and cookie";
+        return "a route of TCP has no host, path, key, reads, rate, cache, hedge and cookie";
     if (route->port == 0 && route->proxy_protocol > 0)
         return "proxy_protocol is for routes of TCP: X-Forwarded-For tells HTTP the client";
     return route->burst > 0 && route->rate == 0 ? "a burst needs a rate" : NULL;
@@ -283,6 +283,8 @@ static json_t *proxy_json(const struct catalog_instance *instance)
     }
     if (route.proxy_protocol > 0)
         edge_json_put(object, "proxy_protocol", json_integer(route.proxy_protocol));
+    if (route.is_hedged)
+        edge_json_put(object, "hedge", json_true());
     edge_json_put(object, "sticky", json_boolean(route.is_sticky));
     return object;
 }

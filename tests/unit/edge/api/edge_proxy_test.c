@@ -114,6 +114,7 @@ TEST(test_numbers_come_back)
     static const char *const rows[][2] = {
         {"{\"service\":\"a\",\"rate\":\"100/s\"}", "\"rate\":\"100/s\",\"burst\":100,"},
         {"{\"burst\":7,\"service\":\"a\",\"rate\":\"90/m\"}", "\"rate\":\"90/m\",\"burst\":7,"},
+        {"{\"service\":\"a\",\"hedge\":true}", "\"hedge\":true,\"sticky\":false"},
         {"{\"service\":\"a\",\"cache_bytes\":64000000}", "\"cache_bytes\":64000000,"},
         {"{\"service\":\"a\",\"tcp\":5432,\"proxy_protocol\":2}",
          "\"tcp\":5432,\"service\":\"a\",\"policy\":\"least_conn\",\"proxy_protocol\":2,"}};

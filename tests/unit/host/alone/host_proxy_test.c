@@ -49,6 +49,7 @@ TEST(test_a_read_leaves_who_answers_nobody)
 {
     int clients[3], servers[3], other;
 
+    proxy_route_all((struct route){.is_hedged = true});
     for (unsigned i = 0; i < 3; i++) {
         clients[i] = world_connect(&proxy_at, SOCK_STREAM);
         proxy_send(clients[i], i == 2 ? POST : GET);
@@ -78,6 +79,7 @@ TEST(test_a_request_is_moved_once)
 {
     int client = world_connect(&proxy_at, SOCK_STREAM), servers[2];
 
+    proxy_route_all((struct route){.is_hedged = true});
     proxy_send(client, GET);
     for (unsigned i = 0; i < 2; i++) {
         servers[i] = proxy_accept(instances[i]);
@@ -187,9 +189,26 @@ TEST(test_the_peer_itself_is_no_instance)
     assert_false(host_proxy_is_self(world.proxy, &other));
 }
 
+TEST(test_a_slow_request_is_sent_once_by_default)
+{
+    int client = world_connect(&proxy_at, SOCK_STREAM), server;
+
+    proxy_send(client, GET);
+    server = proxy_accept(instances[0]);
+    (void)proxy_read(server, "\r\n\r\n");
+    look_after(INSTANT_S(30));
+    assert_int_equal(world.metrics.values[METRIC_PROXY_RETRIES], 0);
+    proxy_send(server, OK);
+    assert_non_null(strstr(proxy_read(client, "ok"), "X-Served-By: one"));
+    close(server);
+    close(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        proxy_test(test_a_slow_request_is_sent_once_by_default),
+
         proxy_test(test_connections_grow_old),
         proxy_test(test_an_instance_that_is_silent),
         proxy_test(test_a_read_leaves_who_answers_nobody),

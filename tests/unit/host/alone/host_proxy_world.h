@@ -51,17 +51,22 @@ static void proxy_register(const char *id, const struct address *at, uint8_t fla
     proxy_register_at(id, "127.0.0.1", at, flags);
 }
 
-static void proxy_lead(uint16_t max)
+/* Routes all requests to "web", with the options that are set in `route`. */
+static void proxy_route_all(struct route route)
 {
     uint8_t record[128];
     struct writer out = writer_over(record, sizeof record);
 
-    route_write(&(struct route){.service = slice_text("web"),
-                                .path = slice_text("/"),
-                                .policy = ROUTE_ROUND_ROBIN,
-                                .max = max},
-                &out);
+    route.service = slice_text("web");
+    route.path = slice_text("/");
+    route.policy = ROUTE_ROUND_ROBIN;
+    route_write(&route, &out);
     proxy_tell(ROUTE_HOME, "all", &out, 0);
+}
+
+static void proxy_lead(uint16_t max)
+{
+    proxy_route_all((struct route){.max = max});
 }
 
 FIXTURE(proxy_open_world)
