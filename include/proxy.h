@@ -364,7 +364,7 @@ struct proxy_try {
     bool is_sent;   /* a byte of it may have reached the instance */
     bool is_idempotent;
     bool is_whole;    /* every byte that left is still here */
-    bool is_answered; /* the client has seen the beginning of an answer */
+    bool is_answered; /* the instance has begun to respond */
 };
 
 /* Repeats are a fifth of all requests, or a service in trouble gets more of them than it had. */

@@ -22,6 +22,8 @@ void host_proxy_server_free(struct host_proxy_server *server, enum proxy_outcome
     struct host_proxy *proxy = server->proxy;
 
     if (server->client) {
+        if (!server->client->is_answered) /* part of a response header: the next must not join it */
+            host_proxy_room_drop(&proxy->rooms, &server->client->down.unread);
         server->client->server = NULL;
         proxy_ended(server->target, outcome, proxy->host->now);
         host_proxy_free_place(proxy);
@@ -238,7 +240,8 @@ static struct proxy_try server_try(const struct host_proxy_server *server)
                               .is_sent = server->is_sent,
                               .is_idempotent = client->is_idempotent,
                               .is_whole = client->up.is_kept,
-                              .is_answered = client->is_answered};
+                              .is_answered =
+                                  client->is_answered || host_proxy_unread(&client->down).size > 0};
 }
 
 static void ask_again(struct host_proxy_client *client, struct proxy_head *head)

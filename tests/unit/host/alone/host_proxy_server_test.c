@@ -146,9 +146,30 @@ TEST(test_a_peer_that_has_just_started_denies_no_route)
     close(client);
 }
 
+TEST(test_a_truncated_response_header_is_neither_retried_nor_kept)
+{
+    int client = world_connect(&proxy_at, SOCK_STREAM), server;
+
+    proxy_send(client, GET);
+    server = proxy_accept(instances[0]);
+    (void)proxy_read(server, "\r\n\r\n");
+    proxy_send(server, "HTTP/1.1 410 Gone\r\nX-Cut: ");
+    close(server);
+    assert_non_null(strstr(proxy_read(client, "without an answer"), "HTTP/1.1 502 "));
+    proxy_send(client, GET);
+    server = proxy_accept(instances[1]);
+    (void)proxy_read(server, "\r\n\r\n");
+    proxy_send(server, OK);
+    assert_null(strstr(proxy_read(client, "ok"), "X-Cut"));
+    close(server);
+    close(client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        proxy_test(test_a_truncated_response_header_is_neither_retried_nor_kept),
+
         proxy_test(test_a_connection_is_used_again),
         proxy_test(test_a_peer_that_has_just_started_denies_no_route),
         proxy_test(test_who_refuses_is_passed_over),
