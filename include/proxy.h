@@ -76,6 +76,9 @@ enum status proxy_answer_read(struct proxy_head *head, struct slice bytes) MUST_
 struct slice proxy_field_find(const struct proxy_head *head, struct slice name);
 /* proxy_field_drop takes the fields of a name out. */
 void proxy_field_drop(struct proxy_head *head, const char *name);
+/* proxy_authenticates_connection returns whether a request uses NTLM or Negotiate (RFC 4559). A
+ * server applies such a login to all later requests on the same connection. */
+bool proxy_authenticates_connection(const struct proxy_head *head);
 /* proxy_is_safe tells whether a request changes nothing (RFC 9110 section 9.2.1). */
 bool proxy_is_safe(const struct proxy_head *head);
 /* proxy_is_idempotent tells whether a request may be sent twice (RFC 9110 section 9.2.2). */
@@ -175,6 +178,8 @@ struct proxy_ask {
     bool is_tls, is_trusted;            /* as in struct proxy_client */
     uint16_t port;                      /* where a client of TCP connected; 0: it speaks HTTP */
     const struct proxy_target *last[2]; /* that were tried in vain; NULL: none */
+    const struct proxy_target *pinned;  /* the client has a private connection there; or NULL */
+    bool is_authenticated;              /* its connection is logged in: as if it sent credentials */
     instant now;
 };
 
@@ -190,7 +195,7 @@ struct proxy_way {
     struct slice service;      /* its name, also of PROXY_NO_INSTANCE; until the catalog changes */
     struct proxy_tally *tally; /* its own; same */
     struct slice cookie_path;  /* not empty: the client shall be told a new cookie; as `service` */
-    bool is_bound;             /* a cookie names the target */
+    bool is_bound;             /* a cookie or a private connection chose the target */
     bool is_hedged;            /* as in struct route */
 };
 

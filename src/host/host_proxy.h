@@ -111,6 +111,8 @@ struct host_proxy_client {
     struct host_proxy_timed timed;
     struct host_proxy *proxy;
     struct host_proxy_server *server; /* NULL: none has the request */
+    struct host_proxy_server *pinned; /* owned: its private connection while idle; or NULL */
+    bool is_authenticated;            /* it has sent a login that applies to a connection */
     struct host_proxy_pipe up, down;
     struct proxy_client who;
     struct address from;
@@ -156,6 +158,7 @@ struct host_proxy_server {
     struct host_proxy *proxy;
     struct proxy_target *target;
     struct host_proxy_client *client; /* NULL: it waits */
+    struct host_proxy_client *owner;  /* the only client that may use it; NULL: any may */
     struct list in_idle;              /* or in the list of those that wait for a name */
     instant asked;
     int error;                   /* of connecting */

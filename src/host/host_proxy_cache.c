@@ -39,6 +39,7 @@ enum proxy_cached host_proxy_cache_enter(struct host_proxy_client *client, struc
                             .client = client->who.address,
                             .is_tls = client->who.is_tls,
                             .is_trusted = client->who.is_trusted,
+                            .is_authenticated = client->is_authenticated,
                             .now = proxy->host->now};
     enum proxy_cached cached = proxy_cache_enter(proxy->table, &ask, &client->visit);
 

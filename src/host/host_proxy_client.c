@@ -184,6 +184,7 @@ static bool client_next(struct host_proxy_client *client)
         return true;
     }
     client->who.is_trusted = host_proxy_trusts(client);
+    client->is_authenticated |= proxy_authenticates_connection(&head);
     if (!client->visit.page) /* else it has waited, and counts already */
         client->later_s = client_is_early(client, &head);
     cached = client->later_s > 0 ? PROXY_CACHE_ASK : host_proxy_cache_enter(client, &head);
@@ -505,6 +506,8 @@ void host_proxy_client_free(struct host_proxy_client *client)
         host_proxy_reset(client->server->end.fd);
     if (client->server)
         host_proxy_server_free(client->server, PROXY_LEFT);
+    if (client->pinned)
+        host_proxy_server_free(client->pinned, PROXY_LEFT);
     host_proxy_queue(client, NULL);
     host_proxy_log_end(client);
     host_proxy_cache_leave(client, client->is_answered && client->down.body.is_done);

@@ -28,6 +28,8 @@ void host_proxy_server_free(struct host_proxy_server *server, enum proxy_outcome
         proxy_ended(server->target, outcome, proxy->host->now);
         host_proxy_free_place(proxy);
     }
+    if (server->owner && server->owner->pinned == server)
+        server->owner->pinned = NULL;
     server->target->connections--;
     metric_set(&proxy->host->metrics, METRIC_PROXY_INSTANCES, --proxy->server_count);
     list_remove(&server->in_idle);
@@ -137,6 +139,32 @@ static struct host_proxy_server *server_idle(struct host_proxy *proxy, struct pr
     return NULL;
 }
 
+/* An idle connection that this client may use, its private one if possible; NULL: there is none. */
+static struct host_proxy_server *server_reuse(struct host_proxy_client *client,
+                                              struct proxy_target *target)
+{
+    if (client->pinned && client->pinned->target == target) {
+        list_push_front(&target->idle, &client->pinned->in_idle); /* taken again at once */
+        client->pinned = NULL;
+    }
+    return server_idle(client->proxy, target, !client->is_idempotent);
+}
+
+/* Keeps a connection for the next request: in the pool, or for its owner until that disconnects. */
+static void server_keep(struct host_proxy_server *server)
+{
+    struct host_proxy_client *owner = server->owner;
+
+    if (owner && owner->pinned)
+        host_proxy_server_free(owner->pinned, PROXY_LEFT);
+    if (owner)
+        owner->pinned = server;
+    else
+        list_push_front(&server->target->idle, &server->in_idle);
+    host_proxy_wait(server->proxy, &server->timed, owner ? PROXY_WAITS : PROXY_WAIT_USE);
+    host_proxy_watch(server->proxy, &server->io, EV_READ);
+}
+
 /* --- requests */
 
 static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verdict,
@@ -200,6 +228,7 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
         const char *why = NULL;
 
         memcpy(ask.last, client->last, sizeof ask.last);
+        ask.pinned = client->pinned ? client->pinned->target : NULL;
         verdict = proxy_choose(proxy->table, &ask, &way);
         if (verdict == PROXY_BUSY) {
             if (!client->queue)
@@ -212,7 +241,7 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
             ask_refuse(client, verdict, head, &way);
             return;
         }
-        server = client->port ? NULL : server_idle(proxy, way.target, !client->is_idempotent);
+        server = client->port ? NULL : server_reuse(client, way.target);
         if (!server)
             server = server_new(proxy, way.target, &why);
         proxy_begun(way.target);
@@ -223,7 +252,9 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
         }
         snprintf(client->cookie_path, sizeof client->cookie_path, "%.*s", (int)way.cookie_path.size,
                  (const char *)way.cookie_path.data);
-        client->may_move &= way.is_hedged && !way.is_bound;
+        if (client->is_authenticated && proxy_authenticates_connection(head))
+            server->owner = client;
+        client->may_move &= way.is_hedged && !way.is_bound && !server->owner;
         server->client = client;
         server->asked = host->now;
         server->is_sent = server->is_deaf = server->is_last = server->is_failing = false;
@@ -322,9 +353,7 @@ void host_proxy_server_done(struct host_proxy_server *server)
     server->is_used = true;
     proxy_ended(server->target, outcome, proxy->host->now);
     host_proxy_free_place(proxy);
-    list_push_front(&server->target->idle, &server->in_idle);
-    host_proxy_wait(proxy, &server->timed, PROXY_WAIT_USE);
-    host_proxy_watch(proxy, &server->io, EV_READ);
+    server_keep(server);
 }
 
 /* --- events */

@@ -282,8 +282,10 @@ static bool cookie_names(const struct proxy_head *head, const struct proxy_targe
     return false;
 }
 
-static struct proxy_target *cookie_target(const struct proxy_service *service,
-                                          const struct route *route, const struct proxy_ask *ask)
+/* The instance that the client should stay with, if it may get the request: the one that its
+ * private connection leads to, else the one that its cookie names. */
+static struct proxy_target *bound_target(const struct proxy_service *service,
+                                         const struct route *route, const struct proxy_ask *ask)
 {
     struct choice choice = {.service = service,
                             .ask = ask,
@@ -291,7 +293,10 @@ static struct proxy_target *cookie_target(const struct proxy_service *service,
                             .max = route->max,
                             .is_calm = true};
 
-    if (!proxy_field_find(ask->head, slice_text("cookie")).data)
+    for (uint32_t i = 0; ask->pinned && i < service->count; i++)
+        if (service->targets[i] == ask->pinned && is_candidate(&choice, ask->pinned))
+            return service->targets[i];
+    if (!route->is_sticky || !proxy_field_find(ask->head, slice_text("cookie")).data)
         return NULL;
     for (uint32_t i = 0; i < service->count; i++)
         if (is_candidate(&choice, service->targets[i]) &&
@@ -350,8 +355,7 @@ enum proxy_verdict proxy_choose(struct proxy *proxy, const struct proxy_ask *ask
     way->service = service->name;
     way->tally = service->tally;
     way->is_hedged = found->route.is_hedged;
-    if (found->route.is_sticky)
-        way->target = cookie_target(service, &found->route, ask);
+    way->target = bound_target(service, &found->route, ask);
     way->is_bound = way->target != NULL;
     if (way->target)
         return PROXY_FOUND;

@@ -348,6 +348,24 @@ struct slice proxy_field_find(const struct proxy_head *head, struct slice name)
     return SLICE_NONE;
 }
 
+bool proxy_authenticates_connection(const struct proxy_head *head)
+{
+    static const char *const schemes[] = {"ntlm", "negotiate", "kerberos", "nego2"};
+
+    for (unsigned i = 0; i < head->count; i++) {
+        const struct proxy_field *field = &head->fields[i];
+
+        if (!proxy_is_word(field->name, "authorization") &&
+            !proxy_is_word(field->name, "proxy-authorization"))
+            continue;
+        for (unsigned k = 0; k < sizeof(schemes) / sizeof(schemes[0]); k++)
+            if (field->value.size >= strlen(schemes[k]) &&
+                proxy_is_word(slice_of(field->value.data, strlen(schemes[k])), schemes[k]))
+                return true;
+    }
+    return false;
+}
+
 bool proxy_is_safe(const struct proxy_head *head)
 {
     return slice_equal(head->method, slice_text("GET")) ||

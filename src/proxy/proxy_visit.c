@@ -167,7 +167,8 @@ static enum proxy_cached visit_begin(struct proxy_visit *visit, const struct pro
 {
     struct proxy_control wish = proxy_control_of(ask->head);
 
-    visit->shown = proxy_shown_by(ask->head);
+    visit->shown =
+        (uint8_t)(proxy_shown_by(ask->head) | (ask->is_authenticated ? SHOWN_PASSWORD : 0));
     visit_find(visit, ask);
     if (visit->copy) {
         visit->is_known = copy_is_known(visit->copy, ask);

@@ -165,9 +165,37 @@ TEST(test_a_truncated_response_header_is_neither_retried_nor_kept)
     close(client);
 }
 
+TEST(test_an_authenticated_connection_serves_only_its_client)
+{
+    int alice = world_connect(&proxy_at, SOCK_STREAM), bob = world_connect(&proxy_at, SOCK_STREAM);
+    int pinned, one, two;
+
+    proxy_route_all((struct route){.cache = 1 << 20});
+    proxy_send(alice, "GET /a HTTP/1.1\r\nHost: a\r\nAuthorization: negotiate YQ==\r\n\r\n");
+    pinned = proxy_accept(instances[0]);
+    (void)proxy_read(pinned, "\r\n\r\n");
+    proxy_send(pinned, OK);
+    (void)proxy_read(alice, "ok");
+    proxy_send(alice, GET); /* round robin would choose the other instance */
+    (void)proxy_read(pinned, "\r\n\r\n");
+    proxy_send(pinned,
+               "HTTP/1.1 200 OK\r\nCache-Control: max-age=60\r\nContent-Length: 2\r\n\r\nok");
+    (void)proxy_read(alice, "ok");
+    two = serve(bob, instances[1], -1); /* neither from the cache nor on the private connection */
+    one = serve(bob, instances[0], -1);
+    close(alice);
+    assert_string_equal(proxy_read(pinned, "GET"), "");
+    close(pinned);
+    close(one);
+    close(two);
+    close(bob);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        proxy_test(test_an_authenticated_connection_serves_only_its_client),
+
         proxy_test(test_a_truncated_response_header_is_neither_retried_nor_kept),
 
         proxy_test(test_a_connection_is_used_again),
