@@ -109,6 +109,12 @@ struct route {
 void route_write(const struct route *route, struct writer *out);
 /* route_read takes that of an instance of ROUTE_HOME apart. What is not known is not there. */
 struct route route_read(const struct service *record);
+/* route_path_normalize writes the form in which paths are compared: without query and
+ * ";parameters", percent-decoded, with "\" as "/", and without empty, "." and ".." segments. It
+ * is never longer than `target`. With `keeps_parents`, a ".." does not remove the segment before
+ * it. Returns true if the path is ambiguous: servers disagree about what one of its ".." removes.
+ */
+bool route_path_normalize(struct slice target, bool keeps_parents, struct writer *out);
 /* route_policy_text names a policy; route_policy_read finds it: false, there is none. */
 const char *route_policy_text(enum route_policy policy);
 bool route_policy_read(struct slice text, enum route_policy *policy);

@@ -1,10 +1,8 @@
-/* proxy_choose.c: which route a request takes, and which instance gets it.
+/* proxy_choose.c: which instance gets a request.
  *
  * Of those that may, the policy leaves the cheapest, and these have their turn one after the other,
  * each as often as its weight says. Who has just come gets little for a while: its caches are cold.
  * Who fails is left out for a while, unless so many fail that it says more about us than them. */
-#include <strings.h>
-
 #include "field.h"
 #include "hash.h"
 #include "proxy_private.h"
@@ -18,55 +16,6 @@
 #define PEAK_US INSTANT_S(5)  /* a slow answer counts for so long, whatever comes behind it */
 #define PACE_US INSTANT_S(10) /* over which requests a second are counted */
 #define PACE 65536u           /* one request */
-
-/* --- routes */
-
-static bool host_matches(struct slice pattern, struct slice host)
-{
-    size_t size = pattern.size;
-
-    if (size == 0)
-        return true;
-    if (pattern.data[0] == '*') { /* "*.example": ".example" and something before it */
-        size--;
-        return host.size > size &&
-               strncasecmp((const char *)pattern.data + 1,
-                           (const char *)host.data + host.size - size, size) == 0;
-    }
-    return size == host.size &&
-           strncasecmp((const char *)pattern.data, (const char *)host.data, size) == 0;
-}
-
-/* "/api" is the beginning of "/api", "/api/x" and "/api?x", not of "/apis". */
-static bool path_matches(struct slice prefix, struct slice target)
-{
-    uint8_t next = '/';
-
-    if (prefix.size == 0 || slice_equal(prefix, slice_text("/")))
-        return true;
-    if (!slice_has_prefix(target, prefix))
-        return false;
-    if (target.size > prefix.size)
-        next = target.data[prefix.size];
-    return prefix.data[prefix.size - 1] == '/' || next == '/' || next == '?';
-}
-
-const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head)
-{
-    struct slice host = head->host;
-
-    if (head->routed == proxy->changed)
-        return head->route;
-    head->routed = proxy->changed;
-    head->route = NULL;
-    if (host.size > 1 && host.data[host.size - 1] == '.')
-        host.size--;
-    for (uint32_t i = 0; i < proxy->route_count && !head->route; i++)
-        if (host_matches(proxy->routes[i].route.host, host) &&
-            path_matches(proxy->routes[i].route.path, head->target))
-            head->route = &proxy->routes[i];
-    return head->route;
-}
 
 /* --- instances */
 
@@ -220,12 +169,21 @@ static struct proxy_target *choice_make(const struct choice *choice)
 
 static uint64_t choice_key(const struct route *route, const struct proxy_ask *ask)
 {
+    const struct proxy_head *head = ask->head;
+    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
+    struct writer url = writer_over(buffer, sizeof(buffer));
     struct slice key = ask->client;
 
-    if (route->policy == ROUTE_KEY && route->key.size > 0)
-        key = proxy_field_find(ask->head, route->key);
-    else if (route->policy == ROUTE_KEY)
-        key = ask->head->target;
+    if (route->policy == ROUTE_KEY && route->key.size > 0) {
+        key = proxy_field_find(head, route->key);
+        for (unsigned i = 0; !key.data && i < head->count; i++)
+            if (proxy_is_same_name(head->fields[i].name, route->key))
+                key = head->fields[i].value;
+    } else if (route->policy == ROUTE_KEY) {
+        (void)route_path_normalize(head->target, false, &url);
+        write_slice(&url, proxy_query(head));
+        key = writer_done(&url);
+    }
     return hash_xxh64(0, key.data, key.size);
 }
 

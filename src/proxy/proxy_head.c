@@ -15,6 +15,39 @@ bool proxy_is_word(struct slice text, const char *word)
     return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
 }
 
+static uint8_t name_fold(uint8_t byte)
+{
+    uint8_t lower = byte | 0x20;
+
+    if (lower >= 'a' && lower <= 'z')
+        return lower;
+    return byte >= '0' && byte <= '9' ? byte : '-';
+}
+
+bool proxy_is_same_name(struct slice a, struct slice b)
+{
+    for (size_t i = 0; a.size == b.size && i < a.size; i++)
+        if (name_fold(a.data[i]) != name_fold(b.data[i]))
+            return false;
+    return a.size == b.size;
+}
+
+bool proxy_is_hop_by_hop(const struct proxy_head *head, struct slice name)
+{
+    for (unsigned i = 0; i < head->named_count; i++)
+        if (head->named[i].size == name.size &&
+            strncasecmp((const char *)head->named[i].data, (const char *)name.data, name.size) == 0)
+            return true;
+    return false;
+}
+
+struct slice proxy_host_trim(struct slice host)
+{
+    while (host.size > 1 && host.data[host.size - 1] == '.')
+        host.size--;
+    return host;
+}
+
 static enum status head_refuse(struct proxy_head *head, unsigned refusal, const char *fault)
 {
     head->refusal = refusal;
@@ -24,6 +57,7 @@ static enum status head_refuse(struct proxy_head *head, unsigned refusal, const 
 
 /* --- fields */
 
+/* A name such as "X_Forwarded_For" is dropped: many servers would read it as the known field. */
 static enum proxy_known field_known(struct slice name)
 {
     static const struct {
@@ -39,6 +73,9 @@ static enum proxy_known field_known(struct slice name)
         {"x-forwarded-proto", PROXY_FORWARDED},
         {"x-forwarded-host", PROXY_FORWARDED},
         {"x-forwarded-port", PROXY_FORWARDED},
+        {"x-forwarded-ssl", PROXY_FORWARDED}, /* Rack and Gunicorn read these three as -Proto */
+        {"x-forwarded-scheme", PROXY_FORWARDED},
+        {"x-forwarded-protocol", PROXY_FORWARDED},
         {"x-real-ip", PROXY_FORWARDED},
         {"forwarded", PROXY_FORWARDED},
         {"upgrade", PROXY_UPGRADE},
@@ -50,13 +87,15 @@ static enum proxy_known field_known(struct slice name)
     };
     /* lengths of these names */
     static const uint32_t sizes = 1u << 2 | 1u << 3 | 1u << 4 | 1u << 6 | 1u << 7 | 1u << 9 |
-                                  1u << 10 | 1u << 14 | 1u << 15 | 1u << 16 | 1u << 17;
+                                  1u << 10 | 1u << 14 | 1u << 15 | 1u << 16 | 1u << 17 | 1u << 18 |
+                                  1u << 20;
 
-    if (name.size > 17 || !(sizes >> name.size & 1))
+    if (name.size > 20 || !(sizes >> name.size & 1))
         return PROXY_OTHER;
     for (unsigned i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
-        if ((name.data[0] | 0x20) == rows[i].name[0] && proxy_is_word(name, rows[i].name))
-            return rows[i].known;
+        if ((name.data[0] | 0x20) == rows[i].name[0] &&
+            proxy_is_same_name(name, slice_text(rows[i].name)))
+            return proxy_is_word(name, rows[i].name) ? rows[i].known : PROXY_HOP;
     return PROXY_OTHER;
 }
 
@@ -256,7 +295,9 @@ static enum status target_read(struct proxy_head *head)
     if (!head->authority.data)
         return head->is_http10 ? STATUS_OK : head_refuse(head, 400, "Host is missing");
     for (size_t i = 0; i < head->authority.size; i++)
-        if (head->authority.data[i] <= ' ' || strchr(",/@?#\\", head->authority.data[i]))
+        if (head->authority.data[i] <= ' ' || head->authority.data[i] >= 0x7f ||
+            strchr(head->authority.data[0] == '[' ? ",/@?#\\" : ",/@?#\\%",
+                   head->authority.data[i]))
             return head_refuse(head, 400, "Host is no host");
     head->host = host_of(head->authority);
     return STATUS_OK;
@@ -356,7 +397,7 @@ bool proxy_authenticates_connection(const struct proxy_head *head)
         const struct proxy_field *field = &head->fields[i];
 
         if (!proxy_is_word(field->name, "authorization") &&
-            !proxy_is_word(field->name, "proxy-authorization"))
+            !proxy_is_same_name(field->name, slice_text("proxy-authorization")))
             continue;
         for (unsigned k = 0; k < sizeof(schemes) / sizeof(schemes[0]); k++)
             if (field->value.size >= strlen(schemes[k]) &&

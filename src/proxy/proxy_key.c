@@ -39,7 +39,27 @@ struct slice proxy_value(const struct proxy_head *head, const char *name)
     return proxy_field_find(head, slice_text(name));
 }
 
+struct slice proxy_query(const struct proxy_head *head)
+{
+    struct slice target = head->target;
+    const uint8_t *mark = target.size > 0 ? memchr(target.data, '?', target.size) : NULL;
+
+    return mark ? slice_of(mark, target.size - (size_t)(mark - target.data)) : SLICE_NONE;
+}
+
 /* --- what is asked for */
+
+/* All values of a field, separated by line feeds. */
+static void values_write(const struct proxy_head *head, const char *name, struct writer *out)
+{
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < head->count; i++)
+        if (proxy_is_word(head->fields[i].name, name)) {
+            proxy_put_text(out, count++ > 0 ? "\n" : "");
+            write_slice(out, head->fields[i].value);
+        }
+}
 
 /* https | shop.example | /path, and what a trusted proxy says of these. */
 void proxy_key_write(const struct proxy_ask *ask, struct writer *key)
@@ -58,25 +78,33 @@ void proxy_key_write(const struct proxy_ask *ask, struct writer *key)
     write_slice(key, ask->head->target);
     for (unsigned i = 0; ask->is_trusted && i < sizeof(said) / sizeof(said[0]); i++) {
         write_u8(key, 0);
-        write_slice(key, proxy_value(ask->head, said[i]));
+        values_write(ask->head, said[i], key);
     }
 }
 
 /* What the fields that an answer depends on say in a request (section 4.1): each line of a field is
- * an item of its list, and one that is not there differs from one that says nothing. */
+ * an item of its list, and one that is not there differs from one that says nothing. Only some
+ * instances read "Accept_Language" as the field, so that spelling is a variant of its own. A field
+ * that is not forwarded counts as absent. */
 void proxy_way_write(const struct proxy_head *request, struct slice names, struct writer *out)
 {
     while (names.size > 0) {
         const uint8_t *end = memchr(names.data, '\n', names.size);
         struct slice name = slice_of(names.data, (size_t)(end - names.data));
 
-        for (unsigned i = 0; i < request->count; i++)
-            if (request->fields[i].name.size == name.size &&
-                strncasecmp((const char *)request->fields[i].name.data, (const char *)name.data,
-                            name.size) == 0) {
-                write_u8(out, ',');
-                write_slice(out, request->fields[i].value);
+        for (unsigned i = 0; i < request->count; i++) {
+            const struct proxy_field *field = &request->fields[i];
+
+            if (!proxy_is_same_name(field->name, name) || proxy_is_hop_by_hop(request, field->name))
+                continue;
+            if (strncasecmp((const char *)field->name.data, (const char *)name.data, name.size) !=
+                0) {
+                write_u8(out, '\r');
+                write_slice(out, field->name);
             }
+            write_u8(out, ',');
+            write_slice(out, field->value);
+        }
         write_u8(out, '\n');
         names = slice_of(end + 1, names.size - name.size - 1);
     }

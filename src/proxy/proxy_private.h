@@ -17,6 +17,7 @@ struct proxy_service {
 
 struct proxy_route {
     struct route route;
+    struct blob *path;         /* owned: route.path, normalized */
     uint64_t name;             /* catalog_name */
     uint32_t service;          /* index */
     struct proxy_cache *cache; /* NULL: none */
@@ -52,6 +53,14 @@ struct proxy {
 struct slice proxy_trim(struct slice text);
 /* Whether a text is a word, whatever its case. */
 bool proxy_is_word(struct slice text, const char *word);
+
+/* Whether two header names are the same to CGI, WSGI, Rack and PHP, which ignore case and turn
+ * punctuation into "_". */
+bool proxy_is_same_name(struct slice a, struct slice b);
+/* Whether the Connection header lists a field, which is then not forwarded. */
+bool proxy_is_hop_by_hop(const struct proxy_head *head, struct slice name);
+/* A host name without trailing dots. */
+struct slice proxy_host_trim(struct slice host);
 
 /* --- proxy_terms.c */
 
@@ -106,6 +115,8 @@ void proxy_put_number(struct writer *out, uint64_t number);
 /* "Name: value" with its end; the name has its colon and space. */
 void proxy_put_field(struct writer *out, const char *name, struct slice value);
 bool proxy_is_method(const struct proxy_head *head, const char *method);
+/* The query of a request with its "?"; empty: there is none. */
+struct slice proxy_query(const struct proxy_head *head);
 /* The first field of a name. */
 struct slice proxy_value(const struct proxy_head *head, const char *name);
 void proxy_key_write(const struct proxy_ask *ask, struct writer *key);
@@ -209,13 +220,24 @@ void proxy_copy_used(struct proxy_copy *copy);
 
 /* --- proxy_table.c */
 
+/* Negative if `a` is more specific than `b`, positive if it is less so, else 0. */
+int proxy_route_rank(const struct proxy_route *a, const struct proxy_route *b);
 /* Reads the catalog again if it has changed. False: no memory, and the table is empty. */
 bool proxy_refresh(struct proxy *proxy, instant now);
 
-/* --- proxy_choose.c */
+/* --- proxy_match.c */
 
 /* The route of a request, which the head remembers; NULL: there is none. */
 const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy_head *head);
+/* Calls `visit` for the route of a request, and for every other rate-limited route to the same
+ * service whose path an instance might read the request as. Returns false as soon as `visit` does.
+ */
+bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
+                        bool (*visit)(const struct proxy_route *route, void *context),
+                        void *context);
+
+/* --- proxy_choose.c */
+
 /* The instance that a request gets, by the policy of its route; NULL: there is none. */
 struct proxy_target *proxy_pick(struct proxy *proxy, const struct proxy_service *service,
                                 const struct route *route, const struct proxy_ask *ask);

@@ -15,14 +15,22 @@
 #define LATE_US INSTANT_MS(500) /* so old is what others say, at most */
 #define TELLS 16u /* times a client is told of in the second in which it uses up its rate */
 
+/* Proxies write the client with or without a port, and IPv4 also as "::ffff:192.0.2.1". */
 static uint64_t client_name(const struct proxy_route *route, const struct proxy_ask *ask)
 {
+    static const uint8_t mapped[12] = {[10] = 0xff, [11] = 0xff};
     struct slice text = proxy_asker(ask);
-    struct address address;
+    struct address address, bare = {.family = 4};
+    char buffer[ADDRESS_TEXT_MAX];
 
-    if (text.size > 0 && memchr(text.data, ':', text.size) && address_parse_host(text, &address))
+    if (text.size == 0 || !memchr(text.data, ':', text.size) ||
+        (!address_parse_host(text, &address) && !address_parse(text, &address)))
+        return hash_xxh64(route->name, text.data, text.size);
+    if (address.family == 6 && memcmp(address.ip, mapped, sizeof(mapped)) != 0)
         return hash_xxh64(route->name, address.ip, 8);
-    return hash_xxh64(route->name, text.data, text.size);
+    memcpy(bare.ip, address.ip + (address.family == 6 ? sizeof(mapped) : 0), 4);
+    (void)address_format(&bare, buffer);
+    return hash_xxh64(route->name, buffer, strlen(buffer) - strlen(":0"));
 }
 
 /* Whether one request more is below `most`; else until when it is not. */
@@ -34,17 +42,24 @@ static bool level_has_room(uint64_t level, uint64_t most, uint32_t rate, uint32_
     return false;
 }
 
-bool proxy_rate_admits(struct proxy *proxy, const struct proxy_ask *ask, uint32_t *seconds)
+struct rate_request {
+    struct proxy *proxy;
+    const struct proxy_ask *ask;
+    uint32_t *seconds;
+};
+
+/* Counts a request against the rate of one route. False: the rate is exceeded. */
+static bool rate_charge(const struct proxy_route *route, void *context)
 {
-    const struct proxy_route *route;
+    const struct rate_request *request = context;
+    struct proxy *proxy = request->proxy;
+    const struct proxy_ask *ask = request->ask;
+    uint32_t *seconds = request->seconds;
     struct bucket *bucket;
     uint64_t level, most;
     instant own;
 
-    if (!proxy_refresh(proxy, ask->now) || !proxy->buckets)
-        return true;
-    route = proxy_route_of(proxy, ask->head);
-    if (!route || route->route.rate == 0)
+    if (route->route.rate == 0)
         return true;
     bucket = bucket_of(proxy->buckets, client_name(route, ask), route->route.rate, ask->now);
     level = bucket_level(bucket, ask->now);
@@ -60,6 +75,14 @@ bool proxy_rate_admits(struct proxy *proxy, const struct proxy_ask *ask, uint32_
     if (bucket->news++ == 0)
         proxy->spent[proxy->spent_count++] = bucket;
     return true;
+}
+
+bool proxy_rate_admits(struct proxy *proxy, const struct proxy_ask *ask, uint32_t *seconds)
+{
+    struct rate_request request = {proxy, ask, seconds};
+
+    return !proxy_refresh(proxy, ask->now) || !proxy->buckets ||
+           proxy_routes_visit(proxy, ask->head, rate_charge, &request);
 }
 
 unsigned proxy_rate_tell(struct proxy *proxy, struct spent rows[PROXY_SPENT_MAX])

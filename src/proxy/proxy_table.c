@@ -91,6 +91,8 @@ static void table_clear(struct proxy *proxy)
 
     for (uint32_t i = 0; i < proxy->service_count; i++)
         free(proxy->services[i].targets);
+    for (uint32_t i = 0; i < proxy->route_count; i++)
+        blob_drop(&proxy->routes[i].path);
     free(proxy->services);
     free(proxy->routes);
     proxy->services = NULL;
@@ -144,10 +146,9 @@ static bool service_fill(struct proxy *proxy, struct proxy_service *service, ins
     return service->targets != NULL;
 }
 
-static int route_compare(const void *a, const void *b)
+int proxy_route_rank(const struct proxy_route *a, const struct proxy_route *b)
 {
-    const struct route *one = &((const struct proxy_route *)a)->route;
-    const struct route *other = &((const struct proxy_route *)b)->route;
+    const struct route *one = &a->route, *other = &b->route;
     bool is_wild = one->host.size > 0 && one->host.data[0] == '*';
     bool other_is_wild = other->host.size > 0 && other->host.data[0] == '*';
 
@@ -157,9 +158,31 @@ static int route_compare(const void *a, const void *b)
         return is_wild ? 1 : -1;
     if (is_wild && one->host.size != other->host.size)
         return one->host.size < other->host.size ? 1 : -1;
-    if (one->path.size != other->path.size)
-        return one->path.size < other->path.size ? 1 : -1;
+    if (blob_slice(a->path).size != blob_slice(b->path).size)
+        return blob_slice(a->path).size < blob_slice(b->path).size ? 1 : -1;
     return 0;
+}
+
+/* Two routes can have the same normalized path; every peer must then prefer the same one. */
+static int route_compare(const void *a, const void *b)
+{
+    const struct proxy_route *one = a, *other = b;
+    int rank = proxy_route_rank(one, other);
+
+    if (rank != 0)
+        return rank;
+    if (one->route.path.size != other->route.path.size)
+        return one->route.path.size < other->route.path.size ? -1 : 1;
+    return (one->name > other->name) - (one->name < other->name);
+}
+
+static struct blob *path_normalized(struct slice path)
+{
+    uint8_t buffer[SERVICE_ROUTE_MAX];
+    struct writer out = writer_over(buffer, sizeof(buffer));
+
+    (void)route_path_normalize(path, false, &out);
+    return blob_copy(slice_of(out.data, out.size));
 }
 
 static bool table_make(struct proxy *proxy, instant now)
@@ -186,11 +209,15 @@ static bool table_make(struct proxy *proxy, instant now)
             cache = proxy_cache_of(proxy, instance, route.cache);
         if (route.rate > 0 && !proxy->buckets)
             proxy->buckets = calloc(BUCKETS, sizeof(*proxy->buckets));
+        route.host = proxy_host_trim(route.host);
         proxy->routes[proxy->route_count++] =
             (struct proxy_route){.route = route,
+                                 .path = path_normalized(route.path),
                                  .name = catalog_name(instance->home, instance->id),
                                  .service = proxy->service_count - 1,
                                  .cache = cache};
+        if (!proxy->routes[i].path)
+            return false;
     }
     qsort(proxy->routes, count, sizeof(*proxy->routes), route_compare);
     return true;

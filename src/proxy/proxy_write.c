@@ -3,7 +3,7 @@
  * what a proxy says that we were told to believe. */
 #include <strings.h>
 
-#include "proxy.h"
+#include "proxy_private.h"
 
 static void write_words(struct writer *out, const char *text)
 {
@@ -26,20 +26,6 @@ static void write_number(struct writer *out, uint64_t number)
         digits[--at] = (char)('0' + number % 10);
     while ((number /= 10) > 0);
     write_bytes(out, digits + at, sizeof(digits) - at);
-}
-
-static bool is_same_name(struct slice a, struct slice b)
-{
-    return a.size == b.size && strncasecmp((const char *)a.data, (const char *)b.data, a.size) == 0;
-}
-
-/* Whether Connection names a field. */
-static bool is_named(const struct proxy_head *head, struct slice name)
-{
-    for (unsigned i = 0; i < head->named_count; i++)
-        if (is_same_name(head->named[i], name))
-            return true;
-    return false;
 }
 
 /* How the body ends, in words. */
@@ -86,7 +72,7 @@ static bool request_passes(const struct proxy_head *head, const struct proxy_fie
     case PROXY_OTHER:
     case PROXY_COOKIE:
     case PROXY_VIA:
-        return !is_named(head, field->name);
+        return !proxy_is_hop_by_hop(head, field->name);
     case PROXY_FORWARDED:
         return is_trusted;
     case PROXY_EXPECT:
@@ -165,7 +151,7 @@ static bool answer_passes(const struct proxy_head *head, const struct proxy_fiel
     case PROXY_EXPECT:
     case PROXY_COOKIE:
     case PROXY_VIA:
-        return !is_named(head, field->name);
+        return !proxy_is_hop_by_hop(head, field->name);
     }
     return false;
 }

@@ -188,6 +188,17 @@ static const char *proxy_clash(const struct route *route)
     return route->burst > 0 && route->rate == 0 ? "a burst needs a rate" : NULL;
 }
 
+static bool proxy_is_same_path(struct slice a, struct slice b)
+{
+    uint8_t buffers[2][ROUTE_TEXT_MAX];
+    struct writer one = writer_over(buffers[0], ROUTE_TEXT_MAX);
+    struct writer other = writer_over(buffers[1], ROUTE_TEXT_MAX);
+
+    (void)route_path_normalize(a, false, &one);
+    (void)route_path_normalize(b, false, &other);
+    return slice_equal(slice_of(one.data, one.size), slice_of(other.data, other.size));
+}
+
 /* Another route of the same requests; NULL: there is none. */
 static const struct catalog_instance *proxy_other(const struct edge_call *call,
                                                   const struct route *route)
@@ -199,7 +210,7 @@ static const struct catalog_instance *proxy_other(const struct edge_call *call,
         struct route known = route_read(&instance->service);
 
         if (!slice_equal(instance->id, call->op->key) && slice_equal(known.host, route->host) &&
-            slice_equal(known.path, route->path))
+            proxy_is_same_path(known.path, route->path))
             return instance;
     }
     return NULL;

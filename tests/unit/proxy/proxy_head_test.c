@@ -66,6 +66,8 @@ TEST(test_what_smuggles_is_refused)
         "GET / HTTP/1.1\r\nHost: a\r\nHost: b\r\n\r\n",
         "GET / HTTP/1.1\r\nHost: a b\r\n\r\n",
         "GET / HTTP/1.1\r\n\r\n",
+        "GET / HTTP/1.1\r\nHost: %61\r\n\r\n",
+        "GET / HTTP/1.1\r\nHost: \357\275\201\r\n\r\n",
         "GET a HTTP/1.1\r\nHost: a\r\n\r\n",
         "GET / x HTTP/1.1\r\nHost: a\r\n\r\n",
         "GET /\r\n\r\n",

@@ -39,9 +39,24 @@ TEST(test_urls)
     assert_false(slice_equal(one, key_of("/", "Host: a\r\nX-Forwarded-Proto: http\r\n", false)));
 }
 
+TEST(test_a_variant_is_keyed_by_what_the_instance_may_see)
+{
+    static const char vary[] = MAX_AGE "Vary: Accept-Language\r\n";
+
+    fetch("GET /a", "Accept_Language: de\r\n", vary, "either");
+    assert_string_equal(cached("GET /a", ""), "");
+    assert_string_equal(cached("GET /a", "Accept-Language: de\r\n"), "");
+    fetch("GET /b", "Accept-Language: de\r\nConnection: Accept-Language\r\n", vary, "default");
+    assert_string_equal(cached("GET /b", "Accept-Language: de\r\n"), "");
+    assert_false(slice_equal(
+        key_of("/", "Host: a\r\nX-Forwarded-Host: a\r\n", false),
+        key_of("/", "Host: a\r\nX-Forwarded-Host: a\r\nX-Forwarded-Host: b\r\n", false)));
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {ANEW(test_fields_that_vary_are_the_same), ANEW(test_urls)};
+    const struct CMUnitTest tests[] = {ANEW(test_a_variant_is_keyed_by_what_the_instance_may_see),
+                                       ANEW(test_fields_that_vary_are_the_same), ANEW(test_urls)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -86,6 +86,9 @@ TEST(test_who_the_client_is)
     assert_int_equal(early(0, "10.0.0.9", "X-Forwarded-For: 10.0.0.1\r\n", 0), 1);
     assert_int_equal(early(0, "10.0.0.9", "X-Forwarded-For: 1.1.1.1\r\n", 0), 0);
     assert_int_equal(early(0, "10.0.0.1", "", 0), 1);
+    assert_int_equal(early(0, "10.0.0.9", "X-Forwarded-For: 10.0.0.1:5678\r\n", 0), 1);
+    assert_int_equal(early(0, "10.0.0.9", "X-Forwarded-For: ::ffff:10.0.0.1\r\n", 0), 1);
+    assert_int_equal(early(0, "10.0.0.9", "X-Forwarded-For: [2001:db8::3]:5678\r\n", 0), 1);
 }
 
 /* What the peers tell each other each quarter of a second. */

@@ -105,9 +105,28 @@ TEST(test_an_answer_names_its_instance)
                         "HTTP/1.1 100 Continue\r\n\r\n");
 }
 
+TEST(test_other_spellings_of_controlled_headers_are_removed)
+{
+    for (unsigned is_trusted = 0; is_trusted < 2; is_trusted++)
+        assert_string_equal(request("GET / HTTP/1.1\r\nHost: a\r\nX_Forwarded_For: 1.1.1.1\r\n"
+                                    "x-forwarded_proto: https\r\nX.Real.IP: 1.1.1.1\r\n"
+                                    "Content_Length: 5\r\nTransfer_Encoding: chunked\r\n"
+                                    "Api_Key: k\r\n\r\n",
+                                    is_trusted),
+                            "GET / HTTP/1.1\r\nHost: a\r\nApi_Key: k\r\n"
+                            "X-Forwarded-For: 10.0.0.9\r\nX-Forwarded-Proto: http\r\n"
+                            "X-Forwarded-Host: a\r\nVia: 1.1 gossamer\r\n\r\n");
+    assert_null(strstr(request("GET / HTTP/1.1\r\nHost: a\r\nX-Forwarded-Ssl: https\r\n"
+                               "X-Forwarded-Scheme: https\r\nX-Forwarded-Protocol: https\r\n\r\n",
+                               false),
+                       "https"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_other_spellings_of_controlled_headers_are_removed),
+
         cmocka_unit_test(test_what_is_for_one_connection_ends_here),
         cmocka_unit_test(test_a_trusted_proxy_is_believed),
         cmocka_unit_test(test_a_field_that_frames_cannot_be_taken_out),
