@@ -105,6 +105,10 @@ struct route {
     bool is_hedged; /* a read that gets no response may be sent to a second instance */
 };
 
+/* Cache invalidations name a slot, the hash of a URL modulo this number, and invalidate every URL
+ * in it. The number is part of the protocol between peers. */
+#define ROUTE_CACHE_SLOTS 4096u
+
 /* route_write spells a route as the record of a registration; is_full when it does not fit. */
 void route_write(const struct route *route, struct writer *out);
 /* route_read takes that of an instance of ROUTE_HOME apart. What is not known is not there. */

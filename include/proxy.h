@@ -329,8 +329,8 @@ uint64_t proxy_cached_bytes(const struct proxy *proxy);
  * make the next. */
 bool proxy_rate_admits(struct proxy *proxy, const struct proxy_ask *ask, uint32_t *seconds);
 /* proxy_rate_tell fills what other peers have to know, and returns how many rows that are;
- * proxy_rate_hear takes what they know. A row without a rate names a page of the cache that a
- * request has changed. */
+ * proxy_rate_hear takes what they know. A row without a rate invalidates a slot of the cache. If
+ * `rows` was filled completely, call proxy_rate_tell again for the rest. */
 unsigned proxy_rate_tell(struct proxy *proxy, struct spent rows[PROXY_SPENT_MAX]);
 void proxy_rate_hear(struct proxy *proxy, const struct spent *row, instant now);
 

@@ -90,15 +90,21 @@ void host_proxy_free_place(struct host_proxy *proxy)
         ev_feed_event(proxy->host->loop, &proxy->next, EV_CUSTOM);
 }
 
-/* Tells the other peers what clients with a limit have asked for here. */
+/* Passes rate counts and cache invalidations to the node. The last event is not full, and may be
+ * empty: it makes the node send the invalidations that other peers have not acknowledged. */
 static void proxy_tell_spent(struct host_proxy *proxy)
 {
     struct spent rows[PROXY_SPENT_MAX];
-    struct event event = {.kind = EVENT_SPENT,
-                          .spent = {rows, proxy_rate_tell(proxy->table, rows)}};
+    struct event event;
 
-    if (event.spent.count > 0)
-        host_step(proxy->host, &event);
+    do {
+        event = (struct event){.kind = EVENT_SPENT,
+                               .spent = {rows, proxy_rate_tell(proxy->table, rows)}};
+        for (unsigned i = 0; i < event.spent.count; i++)
+            proxy->has_invalidated |= rows[i].rate == 0;
+        if (event.spent.count > 0 || proxy->has_invalidated)
+            host_step(proxy->host, &event);
+    } while (event.spent.count == PROXY_SPENT_MAX);
 }
 
 void host_proxy_spent(struct host *host, const struct spent *row)
@@ -151,7 +157,7 @@ static void proxy_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
     for (unsigned i = 0; i < HOST_STREAMS_MAX; i++)
         if (proxy->streams[i].port > 0 && proxy->streams[i].io.fd >= 0)
             ev_io_start(loop, &proxy->streams[i].io);
-    if (proxy->count == 0 && proxy->server_count == 0)
+    if (proxy->count == 0 && proxy->server_count == 0 && !proxy->has_invalidated)
         ev_timer_stop(loop, watcher);
 }
 
@@ -349,6 +355,8 @@ bool host_proxy_leave(struct host_proxy *proxy)
     if (proxy->h2)
         host_h2_leave(proxy->h2);
     proxy->is_leaving = true;
+    if (proxy->host->is_stopping && !proxy->host->is_ending)
+        proxy_tell_spent(proxy);
     proxy->patience[PROXY_WAIT_NEXT] = LEAVING_US;
     return proxy->count == 0;
 }

@@ -205,6 +205,7 @@ struct host_proxy {
     struct list waits[PROXY_WAITS];
     uint64_t patience[PROXY_WAITS]; /* us */
     bool is_leaving;
+    bool has_invalidated; /* `look` keeps running, so that the node can resend invalidations */
 };
 
 /* host_proxy_wait has a connection wait from now on; PROXY_WAITS: for nothing. */

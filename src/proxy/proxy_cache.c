@@ -67,7 +67,7 @@ void proxy_copy_used(struct proxy_copy *copy)
 
 /* --- pages */
 
-struct proxy_page *proxy_page_hold(struct proxy_cache *cache, struct slice key)
+struct proxy_page *proxy_page_hold(struct proxy_cache *cache, struct slice key, uint64_t url_hash)
 {
     struct proxy_page *page = map_get(&cache->pages, key);
 
@@ -79,7 +79,8 @@ struct proxy_page *proxy_page_hold(struct proxy_cache *cache, struct slice key)
         list_init(&page->copies);
         list_init(&page->waiting);
         page->key = blob_copy(key);
-        page->name = hash_xxh64(cache->route, key.data, key.size);
+        page->slots[0] = url_hash % ROUTE_CACHE_SLOTS;
+        page->slots[1] = hash_xxh64(cache->route, key.data, key.size) % ROUTE_CACHE_SLOTS;
         if (!page->key || map_put(&cache->pages, key, page) != STATUS_OK) {
             blob_drop(&page->key);
             free(page);
@@ -111,21 +112,30 @@ void proxy_page_drop(struct proxy_page *page)
     cache_end(cache);
 }
 
-void proxy_page_empty(struct proxy_page *page)
+static void page_forget_copies(struct proxy_page *page)
 {
-    page->changes++;
     list_for_each_safe (&page->copies, link)
         proxy_copy_forget(list_entry(link, struct proxy_copy, in_copies));
 }
 
+void proxy_page_empty(struct proxy_page *page)
+{
+    page->changes++;
+    page_forget_copies(page);
+}
+
 void proxy_page_heed(struct proxy_page *page)
 {
-    instant changed = page->cache->proxy->changes[page->name % CHANGES];
+    const uint64_t *counts = page->cache->proxy->invalidations;
+    uint64_t count = counts[page->slots[0]] + counts[page->slots[1]];
 
-    if (changed == page->heeded ||
-        page->is_asked) /* who waits gets the answer that is on its way */
+    if (count == page->heeded)
         return;
-    page->heeded = changed;
+    if (page->is_asked) { /* that request must still wake its waiters, and they come here again */
+        page_forget_copies(page);
+        return;
+    }
+    page->heeded = count;
     proxy_page_empty(page);
 }
 
@@ -133,11 +143,11 @@ void proxy_page_tell(const struct proxy_page *page)
 {
     struct proxy *proxy = page->cache->proxy;
 
-    for (unsigned i = 0; i < proxy->change_count; i++)
-        if (proxy->changed_pages[i] == page->name)
-            return;
-    if (proxy->change_count < PROXY_CHANGES_MAX)
-        proxy->changed_pages[proxy->change_count++] = page->name;
+    for (unsigned i = 0; i < 2; i++) {
+        proxy->invalidations[page->slots[i]]++;
+        proxy->unsent_count += !proxy->is_unsent[page->slots[i]];
+        proxy->is_unsent[page->slots[i]] = true;
+    }
 }
 
 /* --- caches */

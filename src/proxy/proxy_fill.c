@@ -125,6 +125,7 @@ bool proxy_cache_answer(struct proxy_visit *visit, const struct proxy_head *head
         proxy_page_tell(visit->page);
         proxy_page_wake(visit->page, woken); /* what is asked for now may be old */
     }
+    visit->is_change = false;
     if (visit->copy && ((visit->asked && head->status == 304) ||
                         copy_hides_error(visit->copy, head->status, when->now))) {
         visit->is_told = true;

@@ -4,6 +4,8 @@
 #include <stdio.h>
 #include <strings.h>
 
+#include "field.h"
+#include "hash.h"
 #include "proxy_private.h"
 
 /* --- words */
@@ -80,6 +82,34 @@ void proxy_key_write(const struct proxy_ask *ask, struct writer *key)
         write_u8(key, 0);
         values_write(ask->head, said[i], key);
     }
+}
+
+/* Responses are stored under the exact URL: an instance that does not normalize would otherwise
+ * let "/x/../a" store its 404 for "/a". Invalidation may safely cover too much, so it ignores the
+ * scheme, the port, case, escapes and a trailing slash. */
+uint64_t proxy_url_hash(const struct proxy_head *head, uint64_t seed)
+{
+    SCRATCH uint8_t buffer[PROXY_HEAD_MAX];
+    struct writer url = writer_over(buffer, sizeof(buffer));
+    struct slice query = proxy_query(head);
+
+    write_slice(&url, proxy_host_trim(head->host));
+    (void)route_path_normalize(head->target, false, &url);
+    url.size -= url.size > 0 && buffer[url.size - 1] == '/';
+    for (size_t i = 0; query.size > 1 && i < query.size; i++) {
+        uint64_t byte = query.data[i], number;
+
+        if (byte == '%' && query.size - i > 2 &&
+            field_hex(slice_of(query.data + i + 1, 2), &number) == 2) {
+            byte = number;
+            i += 2;
+        }
+        write_u8(&url, byte == '+' ? ' ' : (uint8_t)byte);
+    }
+    for (size_t i = 0; i < url.size; i++)
+        if (buffer[i] >= 'A' && buffer[i] <= 'Z')
+            buffer[i] |= 0x20;
+    return hash_xxh64(seed, buffer, url.size);
 }
 
 /* What the fields that an answer depends on say in a request (section 4.1): each line of a field is

@@ -23,9 +23,6 @@ struct proxy_route {
     struct proxy_cache *cache; /* NULL: none */
 };
 
-#define CHANGES 4096u /* two pages of one place are emptied together */
-#define PROXY_CHANGES_MAX 256u
-
 struct proxy {
     const struct catalog *catalog;
     uint64_t changed;               /* the change of the catalog that the table shows */
@@ -39,9 +36,9 @@ struct proxy {
     struct bucket *buckets; /* owned: of clients; NULL: no route has had a rate yet */
     struct bucket *spent[PROXY_SPENT_MAX]; /* those with news */
     unsigned spent_count;
-    uint64_t changed_pages[PROXY_CHANGES_MAX]; /* names that other peers are to hear of */
-    unsigned change_count;
-    instant changes[CHANGES]; /* by name: of pages that requests at other peers have changed */
+    uint64_t invalidations[ROUTE_CACHE_SLOTS]; /* counts by slot, from this peer and from others */
+    bool is_unsent[ROUTE_CACHE_SLOTS];         /* other peers must still invalidate this slot */
+    unsigned unsent_count;
     struct proxy_tally tallies[PROXY_TALLIES + 1]; /* the last is for those that are too many */
     unsigned tally_count;
     uint64_t draws; /* of ROUTE_RANDOM */
@@ -120,6 +117,8 @@ struct slice proxy_query(const struct proxy_head *head);
 /* The first field of a name. */
 struct slice proxy_value(const struct proxy_head *head, const char *name);
 void proxy_key_write(const struct proxy_ask *ask, struct writer *key);
+/* A hash that is the same for all spellings of a URL that an instance might treat as one. */
+uint64_t proxy_url_hash(const struct proxy_head *head, uint64_t seed);
 /* The names in Vary, a line each, and what these fields say in a request. */
 void proxy_vary_write(const struct proxy_head *answer, struct writer *out);
 void proxy_way_write(const struct proxy_head *request, struct slice names, struct writer *out);
@@ -166,8 +165,9 @@ struct proxy_page {
     bool is_asked;       /* one does */
     bool is_begun;       /* same: an answer that may be kept has begun */
     uint32_t changes;    /* by requests that may change what is behind the URL */
-    uint64_t name;       /* all peers call it so */
-    instant heeded;      /* the last change at another peer for which it was emptied */
+    uint16_t slots[2];   /* invalidation slots: of proxy_url_hash, and of the exact key, which is
+                            the only one that older peers use */
+    uint64_t heeded;     /* the sum of their invalidation counts when it was last emptied */
     struct blob *key;    /* owned */
 };
 
@@ -194,10 +194,10 @@ struct proxy_cache *proxy_cache_of(struct proxy *proxy, const struct catalog_ins
 /* proxy_caches_sweep lets go of those that no route has any more. */
 void proxy_caches_sweep(struct proxy *proxy);
 /* proxy_page_hold returns the page of a URL, which proxy_page_drop gives back. NULL: no memory. */
-struct proxy_page *proxy_page_hold(struct proxy_cache *cache, struct slice key);
+struct proxy_page *proxy_page_hold(struct proxy_cache *cache, struct slice key, uint64_t url_hash);
 void proxy_page_drop(struct proxy_page *page);
-/* proxy_page_heed empties a page if a request at another peer has changed it, and proxy_page_tell
- * has them heed a change here. */
+/* proxy_page_heed empties a cache entry if one of its slots was invalidated. proxy_page_tell
+ * invalidates its slots, here and at the other peers. */
 void proxy_page_heed(struct proxy_page *page);
 void proxy_page_tell(const struct proxy_page *page);
 /* proxy_page_empty forgets what a page has, and what is on its way there. */

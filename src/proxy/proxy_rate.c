@@ -104,8 +104,12 @@ unsigned proxy_rate_tell(struct proxy *proxy, struct spent rows[PROXY_SPENT_MAX]
         bucket->news = 0;
     }
     proxy->spent_count = kept;
-    while (proxy->change_count > 0 && count < PROXY_SPENT_MAX)
-        rows[count++] = (struct spent){.name = proxy->changed_pages[--proxy->change_count]};
+    for (unsigned slot = 0; proxy->unsent_count > 0 && count < PROXY_SPENT_MAX; slot++)
+        if (proxy->is_unsent[slot]) {
+            proxy->is_unsent[slot] = false;
+            proxy->unsent_count--;
+            rows[count++] = (struct spent){.name = slot};
+        }
     return count;
 }
 
@@ -114,7 +118,7 @@ void proxy_rate_hear(struct proxy *proxy, const struct spent *row, instant now)
     struct bucket *bucket;
 
     if (row->rate == 0)
-        proxy->changes[row->name % CHANGES] = now;
+        proxy->invalidations[row->name % ROUTE_CACHE_SLOTS]++;
     if (!proxy->buckets || row->rate == 0)
         return;
     bucket = bucket_of(proxy->buckets, row->name, row->rate, now);

@@ -207,7 +207,8 @@ enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask 
     proxy_key_write(ask, &key);
     if (!route || !route->cache || key.is_full)
         return PROXY_CACHE_ASK;
-    visit->page = proxy_page_hold(route->cache, writer_done(&key));
+    visit->page =
+        proxy_page_hold(route->cache, writer_done(&key), proxy_url_hash(ask->head, route->name));
     if (!visit->page)
         return PROXY_CACHE_ASK;
     proxy_page_heed(visit->page);
@@ -289,6 +290,8 @@ void proxy_cache_leave(struct proxy_visit *visit, bool is_whole, struct list *wo
 {
     if (!visit->page)
         return;
+    if (visit->is_change) /* no response came, but the instance may have applied it */
+        proxy_page_tell(visit->page);
     if (visit->fill && visit->fill->is_spoilt)
         proxy_page_mark(visit->page, visit->fill->since);
     else if (visit->fill && is_whole)

@@ -56,8 +56,10 @@ struct node_peer {
     uint64_t said[SAID_COUNT]; /* number of the last question it said yes to: node_all_said */
     uint64_t key_stamp, key_by, key_round; /* the ring on its disk, as it said in that round */
     uint32_t forget_round[2];              /* the last questions of ours it said yes to */
-    struct node_link *link;                /* the one we send on; READY, or on its way */
-    instant cut_at;                        /* when a dial was last met by silence; 0: never */
+    uint64_t cache_sent, cache_acked;      /* versions of cache invalidations: node_spent.c */
+    instant cache_resend_at;
+    struct node_link *link;      /* the one we send on; READY, or on its way */
+    instant cut_at;              /* when a dial was last met by silence; 0: never */
     instant heard_at, missed_at; /* its last word; the last turn it let pass without any */
     uint64_t relay_key;          /* node_relay.c: the relay that was tried last */
     bool knows_us;               /* as we are on the placement list: node_farewell.c */

@@ -198,7 +198,7 @@ struct node {
     uint64_t taken;             /* bytes of rows merged from other owners since the start */
     /* what the folders above keep */
     struct node_quotas *quotas; /* owned; NULL: no namespace has a quota */
-    struct bucket *spent;       /* owned: of clients of the proxy; NULL: nobody told of one */
+    struct node_spent *spent;   /* owned: proxy rates and invalidations; NULL: none so far */
     struct node_watches *watches;
     struct node_hints *hints; /* owned: what owners lack; NULL until founded, or not wanted */
     struct node_gc *gc;       /* owned: rounds of confirmation; NULL until founded */

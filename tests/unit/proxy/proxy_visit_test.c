@@ -239,7 +239,7 @@ TEST(test_a_change_at_another_peer_counts)
     assert_int_equal(proxy_rate_tell(proxy, rows), 0);
     for (unsigned i = 0; i < 2; i++)
         fetch("POST /a", "", "", "");
-    assert_int_equal(proxy_rate_tell(proxy, rows), 1);
+    assert_int_equal(proxy_rate_tell(proxy, rows), 2); /* the URL's two slots, once each */
     assert_int_equal(proxy_rate_tell(proxy, rows + 1), 0);
     fetch("GET /a", "", MAX_AGE, "old"); /* from here on this is another peer */
     assert_string_equal(cached("GET /a", ""), "old");
@@ -250,16 +250,94 @@ TEST(test_a_change_at_another_peer_counts)
     assert_string_equal(cached("GET /a", ""), "new");
 }
 
+/* Passes the invalidations of `proxy` to another peer. */
+static void deliver(struct proxy *to)
+{
+    struct spent rows[PROXY_SPENT_MAX];
+
+    for (unsigned count; (count = proxy_rate_tell(proxy, rows)) > 0;)
+        for (unsigned i = 0; i < count; i++)
+            proxy_rate_hear(to, &rows[i], now);
+}
+
+TEST(test_no_invalidation_is_lost_in_a_burst)
+{
+    struct proxy *reader = proxy, *writer = proxy_new(catalog, (const uint8_t[HASH_SEED_SIZE]){2});
+    char line[32];
+
+    for (unsigned i = 0; i < 5000; i += 100) {
+        (void)snprintf(line, sizeof line, "GET /%u", i);
+        fetch(line, "", MAX_AGE, "old");
+    }
+    assert_string_equal(cached("GET /4900", ""), "old");
+    proxy = writer;
+    for (unsigned i = 0; i < 5000; i++) {
+        (void)snprintf(line, sizeof line, "PUT /%u", i);
+        fetch(line, "", "", "");
+    }
+    deliver(reader);
+    proxy = reader;
+    for (unsigned i = 0; i < 5000; i += 100) {
+        (void)snprintf(line, sizeof line, "GET /%u", i);
+        assert_string_equal(cached(line, ""), "");
+    }
+    proxy_delete(writer);
+}
+
+TEST(test_a_change_invalidates_every_spelling_of_its_url)
+{
+    static const char *const lines[] = {"PUT //a?q=b", "PUT /x/../%61?q=%62", "PUT /A/?q=b",
+                                        "PUT http://A.:8080/a?q=b"};
+
+    for (unsigned i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        fetch("GET /a?q=b", "", MAX_AGE, "old");
+        assert_string_equal(cached("GET /x/../a?q=b", ""), ""); /* stored under the exact URL */
+        fetch("PUT /a?q=c", "", "", "");
+        assert_string_equal(cached("GET /a?q=b", ""), "old");
+        fetch(lines[i], "", "", "");
+        assert_string_equal(cached("GET /a?q=b", ""), "");
+    }
+}
+
+TEST(test_an_invalidation_applies_while_another_variant_is_fetched)
+{
+    struct proxy_visit slow = {0};
+
+    fetch("GET /a", "X: 1\r\n", MAX_AGE "Vary: X\r\n", "old");
+    assert_int_equal(enter(&slow, "GET /a", "X: 2\r\n"), PROXY_CACHE_ASK);
+    fetch("PUT //a", "", "", "");
+    assert_string_equal(cached("GET /a", "X: 1\r\n"), "");
+    assert_false(answer(&slow, "200 OK", MAX_AGE "Vary: X\r\n"));
+    proxy_cache_take(&slow, (const uint8_t *)"old", 3);
+    proxy_cache_leave(&slow, true, NULL);
+    assert_string_equal(cached("GET /a", "X: 2\r\n"), "");
+}
+
+TEST(test_a_change_without_a_response_invalidates)
+{
+    struct proxy_visit visit = {0};
+
+    fetch("GET /a", "", MAX_AGE, "old");
+    assert_int_equal(enter(&visit, "PUT /a", ""), PROXY_CACHE_ASK);
+    proxy_cache_leave(&visit, false, NULL);
+    assert_string_equal(cached("GET /a", ""), "");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {ANEW(test_an_answer_is_told_again),
-                                       ANEW(test_a_change_at_another_peer_counts),
-                                       ANEW(test_what_a_client_wants),
-                                       ANEW(test_the_same_is_asked_for_once),
-                                       ANEW(test_nobody_waits_for_what_is_not_kept),
-                                       ANEW(test_who_says_who_he_is_waits_for_nobody),
-                                       ANEW(test_who_says_who_he_is_takes_nothing_away),
-                                       ANEW(test_nobody_sees_the_page_of_another)};
+    const struct CMUnitTest tests[] = {
+        ANEW(test_no_invalidation_is_lost_in_a_burst),
+        ANEW(test_a_change_invalidates_every_spelling_of_its_url),
+        ANEW(test_an_invalidation_applies_while_another_variant_is_fetched),
+        ANEW(test_a_change_without_a_response_invalidates),
+        ANEW(test_an_answer_is_told_again),
+        ANEW(test_a_change_at_another_peer_counts),
+        ANEW(test_what_a_client_wants),
+        ANEW(test_the_same_is_asked_for_once),
+        ANEW(test_nobody_waits_for_what_is_not_kept),
+        ANEW(test_who_says_who_he_is_waits_for_nobody),
+        ANEW(test_who_says_who_he_is_takes_nothing_away),
+        ANEW(test_nobody_sees_the_page_of_another)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

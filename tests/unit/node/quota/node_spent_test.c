@@ -54,9 +54,40 @@ TEST(test_a_page_that_changed_is_told_to_all)
     net_delete(net);
 }
 
+/* Runs the network, with the empty event that the driver sends four times a second. */
+static void run_with_driver(struct net *net, unsigned ms)
+{
+    for (unsigned i = 0; i < ms; i += 250) {
+        net_step(net, &net->peers[0], &(struct event){.kind = EVENT_SPENT});
+        net_run(net, 250);
+    }
+}
+
+TEST(test_invalidations_are_resent_until_acknowledged)
+{
+    struct net *net = net_formed(2, 2);
+    struct spent rows[512];
+
+    net->spent_count = 0;
+    net->cut[0][1] = net->cut[1][0] = true;
+    for (unsigned batch = 0; batch < 3; batch++) {
+        for (unsigned i = 0; i < 512; i++)
+            rows[i] = (struct spent){.name = batch * 512 + i};
+        net_step(net, &net->peers[0], &(struct event){.kind = EVENT_SPENT, .spent = {rows, 512}});
+    }
+    run_with_driver(net, 20000);
+    assert_int_equal(net->spent_count, 0);
+    net->cut[0][1] = net->cut[1][0] = false;
+    run_with_driver(net, 60000);
+    assert_int_equal(net->spent_count, 3 * 512);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_invalidations_are_resent_until_acknowledged),
+
         cmocka_unit_test(test_what_is_spent_is_added_up),
         cmocka_unit_test(test_a_peer_alone_answers_itself),
         cmocka_unit_test(test_a_page_that_changed_is_told_to_all),
