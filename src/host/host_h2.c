@@ -9,11 +9,12 @@
 #include "host_h2_impl.h"
 #include "host_proxy.h"
 
-#define LOOK_S .25             /* between two looks at who waits */
-#define LINGER_US INSTANT_S(1) /* a client that was told all may still send */
-#define LOOKS_MAX 128u         /* clients looked at to find one that is idle */
-#define CONN_WINDOW (16 << 20) /* bytes a client may send on all streams before we read them */
-#define OUT_MAX (128u << 10)   /* bytes: a full buffer and one frame more */
+#define LOOK_S .25              /* between two looks at who waits */
+#define LINGER_US INSTANT_S(1)  /* a client that was told all may still send */
+#define STALLED_US INSTANT_S(1) /* a connection stalled this long gives way to new clients */
+#define LOOKS_MAX 128u          /* clients looked at to find one that is idle */
+#define CONN_WINDOW (16 << 20)  /* bytes a client may send on all streams before we read them */
+#define OUT_MAX (128u << 10)    /* bytes: a full buffer and one frame more */
 
 static const char preface[] = "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"; /* RFC 9113 section 3.4 */
 
@@ -67,6 +68,36 @@ static void conn_look_told(struct h2_conn *conn)
     }
 }
 
+/* Resets the streams whose response has not moved for http.write_timeout because the client
+ * withholds its window. Streams that only wait their turn in the connection's window are spared. */
+static void conn_look_blocked(struct h2_conn *conn)
+{
+    const struct host *host = conn->h2->host;
+    uint64_t timeout = INSTANT_MS(host_config_number(host->config, SETTING_HTTP_WRITE_TIMEOUT));
+
+    list_for_each (&conn->lanes, at) {
+        struct h2_lane *lane = list_entry(at, struct h2_lane, in_lanes);
+
+        if (!h2_lane_is_blocked(lane))
+            lane->since = host->now;
+        else if (nghttp2_session_get_stream_remote_window_size(conn->session, lane->id) > 0 &&
+                 conn->data_at > lane->since)
+            lane->since = conn->data_at;
+        if (!lane->is_reset && instant_is_due(instant_add(lane->since, timeout), host->now)) {
+            h2_lane_reset(lane, NGHTTP2_CANCEL);
+            h2_conn_soon(conn);
+        }
+    }
+}
+
+static bool conn_is_head_late(const struct h2_conn *conn)
+{
+    const struct host *host = conn->h2->host;
+    uint64_t timeout = INSTANT_MS(host_config_number(host->config, SETTING_HTTP_HEADER_TIMEOUT));
+
+    return conn->head_id != 0 && instant_is_due(instant_add(conn->head_at, timeout), host->now);
+}
+
 static void conn_look(struct h2_conn *conn)
 {
     const struct host *host = conn->h2->host;
@@ -83,7 +114,10 @@ static void conn_look(struct h2_conn *conn)
         h2_lane_free(lane);
     }
     conn_look_told(conn);
-    if (conn->is_lingering || is_stuck) {
+    conn_look_blocked(conn);
+    if (!conn->is_lingering && conn_is_head_late(conn)) {
+        h2_conn_free(conn);
+    } else if (conn->is_lingering || is_stuck) {
         if (instant_is_due(instant_add(conn->since, is_stuck ? patience : LINGER_US), now))
             h2_conn_free(conn);
     } else if (!conn->is_last &&
@@ -171,6 +205,61 @@ void host_h2_take(struct host_h2 *h2, const struct host_h2_client *client, struc
         conn_leave(conn);
 }
 
+/* Since when a connection has had a response that the client does not take; or INSTANT_NEVER. */
+static instant conn_stalled_since(const struct h2_conn *conn)
+{
+    instant since = conn->out.size > 0 ? conn->since : INSTANT_NEVER;
+
+    list_for_each (&conn->lanes, at) {
+        const struct h2_lane *lane = list_entry(at, struct h2_lane, in_lanes);
+
+        if (lane->since < since && h2_lane_is_blocked(lane))
+            since = lane->since;
+    }
+    return since;
+}
+
+/* Closes the client connection that has been stalled longest, except `spared`. False: none is. */
+static bool h2_close_stalled(struct host_h2 *h2, const struct h2_conn *spared)
+{
+    struct h2_conn *worst = NULL;
+    instant oldest = INSTANT_NEVER;
+
+    list_for_each (&h2->conns, at) {
+        struct h2_conn *conn = list_entry(at, struct h2_conn, in_conns);
+        instant since = conn == spared || conn->is_call ? INSTANT_NEVER : conn_stalled_since(conn);
+
+        if (since < oldest) {
+            oldest = since;
+            worst = conn;
+        }
+    }
+    if (!worst || !instant_is_due(instant_add(oldest, STALLED_US), h2->host->now))
+        return false;
+    h2_conn_free(worst);
+    return true;
+}
+
+bool h2_lanes_reclaim(struct h2_conn *needy)
+{
+    struct host_h2 *h2 = needy->h2;
+
+    if (h2->host->now < h2->reclaim_at)
+        return false;
+    list_for_each (&h2->conns, at) {
+        struct h2_conn *conn = list_entry(at, struct h2_conn, in_conns);
+
+        if (!list_is_empty(&conn->idle)) {
+            h2_lane_free(list_entry(conn->idle.prev, struct h2_lane, in_lanes));
+            return true;
+        }
+    }
+    if (h2_close_stalled(h2, needy))
+        return true;
+    h2->reclaim_at = instant_add(h2->host->now, INSTANT_MS(50));
+    return false;
+}
+
 bool host_h2_yield(struct host_h2 *h2)
 {
     unsigned looks = 0;
@@ -185,7 +274,7 @@ bool host_h2_yield(struct host_h2 *h2)
         if (++looks == LOOKS_MAX)
             break;
     }
-    return false;
+    return h2_close_stalled(h2, NULL);
 }
 
 void host_h2_leave(struct host_h2 *h2)

@@ -46,7 +46,8 @@ void host_h2_take(struct host_h2 *h2, const struct host_h2_client *client, struc
 /* host_h2_call takes over a connection to a server that speaks HTTP/2 in clear, and returns a
  * socket at which it speaks HTTP/1.1; who closes that ends the connection. -1: no memory. */
 int host_h2_call(struct host_h2 *h2, int fd);
-/* host_h2_yield ends the connection that has had no request for longest; false: there is none. */
+/* host_h2_yield closes the connection that has been idle longest, or else stalled longest. False:
+ * there is none. */
 bool host_h2_yield(struct host_h2 *h2);
 /* host_h2_leave tells all clients to come no more; they are let go when their answers are with
  * them. */

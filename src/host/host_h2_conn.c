@@ -24,7 +24,8 @@ static int h2_on_begin_headers(nghttp2_session *session, const nghttp2_frame *fr
     struct h2_conn *conn = context;
 
     (void)session;
-    (void)frame;
+    conn->head_id = frame->hd.stream_id;
+    conn->head_at = conn->h2->host->now;
     h2_fields_clear(&conn->fields);
     return 0;
 }
@@ -49,6 +50,7 @@ static int h2_on_frame(nghttp2_session *session, const nghttp2_frame *frame, voi
     bool is_head = frame->hd.type == NGHTTP2_HEADERS;
     struct h2_lane *lane = lane_of(session, frame->hd.stream_id);
 
+    conn->head_id = 0; /* no frame can come inside a header block */
     if (is_head && conn->is_call)
         h2_call_head(conn, lane, is_end);
     else if (is_head && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
@@ -100,6 +102,8 @@ static int h2_on_close(nghttp2_session *session, int32_t id, uint32_t error, voi
     struct h2_conn *conn = context;
     struct h2_lane *lane = lane_of(session, id);
 
+    if (id == conn->head_id)
+        conn->head_id = 0;
     if (lane && conn->is_call)
         h2_call_done(lane, error == NGHTTP2_NO_ERROR);
     else if (lane)

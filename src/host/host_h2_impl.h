@@ -25,7 +25,8 @@ struct host_h2 {
     nghttp2_option *option;
     struct list conns; /* the one that was idle first comes first */
     unsigned lane_count;
-    size_t held; /* bytes */
+    size_t held;        /* bytes */
+    instant reclaim_at; /* a search for lanes to reclaim failed, and is not repeated before this */
     int files_max;
     bool is_leaving;
     ev_timer look; /* while there are connections */
@@ -44,6 +45,9 @@ struct h2_conn {
     struct buffer out;
     size_t sent;      /* bytes of it */
     instant since;    /* it has had no stream, or has moved no byte */
+    instant data_at;  /* when response data was last sent on any stream */
+    int32_t head_id;  /* the stream whose header block is incomplete; 0: none */
+    instant head_at;  /* when that block began */
     instant leave_at; /* when it is told the last stream we serve; 0: it was not told to leave */
     bool is_last;     /* no stream comes after those there are */
     bool is_call;     /* we are the client, and it has one lane */
@@ -57,7 +61,7 @@ struct h2_lane {
     ev_io io;
     struct h2_conn *conn;
     struct list in_lanes;
-    instant since; /* it is idle */
+    instant since; /* it has been idle, or its response has been blocked by flow control */
     int32_t id;    /* of the stream; 0: none */
     /* the request: */
     struct buffer up;
@@ -98,6 +102,11 @@ void h2_conn_on_next(struct ev_loop *loop, ev_timer *watcher, int events);
  */
 struct h2_conn *h2_conn_new(struct host_h2 *h2, const struct host_h2_client *client);
 
+/* h2_lanes_reclaim frees at least one stream's resources at the cost of a connection other than
+ * `needy`: an idle lane, else the connection that has been stalled longest. False: there is none.
+ */
+bool h2_lanes_reclaim(struct h2_conn *needy);
+
 /* --- host_h2_call.c */
 
 /* h2_call_head passes on the head of an answer, or its trailers. */
@@ -113,6 +122,8 @@ void h2_call_done(struct h2_lane *lane, bool is_whole);
 struct h2_lane *h2_lane_new(struct h2_conn *conn, int *other);
 /* h2_lane_unread returns what came from the other end and was not taken. */
 struct slice h2_lane_unread(const struct h2_lane *lane);
+/* h2_lane_is_blocked returns whether a response waits for the client's flow-control window. */
+bool h2_lane_is_blocked(const struct h2_lane *lane);
 /* h2_lane_push writes what is to go there. */
 void h2_lane_push(struct h2_lane *lane);
 /* h2_lane_fields lists the fields of a head that go on, behind `count` others. */

@@ -20,6 +20,17 @@ struct slice h2_lane_unread(const struct h2_lane *lane)
     return slice_of(lane->down.data + lane->taken, lane->down.size - lane->taken);
 }
 
+bool h2_lane_is_blocked(const struct h2_lane *lane)
+{
+    nghttp2_session *session = lane->conn->session;
+    bool has_output = h2_lane_unread(lane).size > 0 || lane->is_ended ||
+                      (lane->body.framing == PROXY_SIZED && lane->body.left == 0);
+
+    return lane->is_answered && !lane->is_done && has_output &&
+           (nghttp2_session_get_stream_remote_window_size(session, lane->id) <= 0 ||
+            nghttp2_session_get_remote_window_size(session) <= 0);
+}
+
 static void lane_watch(struct h2_lane *lane)
 {
     struct ev_loop *loop = lane->conn->h2->host->loop;
@@ -180,6 +191,7 @@ static ssize_t h2_on_wanted(nghttp2_session *session, int32_t id, uint8_t *into,
         memcpy(into + size, piece.data, piece.size);
         size += piece.size;
     }
+    lane->since = lane->conn->data_at = lane->conn->h2->host->now;
     lane_watch(lane);
     if (kind == H2_MALFORMED)
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
@@ -354,6 +366,8 @@ static struct h2_lane *lane_take(struct h2_conn *conn)
         h2_lane_free(lane);
     }
     made = h2_lane_new(conn, &other);
+    if (!made && h2_lanes_reclaim(conn))
+        made = h2_lane_new(conn, &other);
     if (made)
         home->serve(home->context, other, &conn->client);
     return made;
@@ -375,6 +389,7 @@ void h2_lane_ask(struct h2_conn *conn, int32_t id, bool is_whole)
     }
     lane->id = id;
     lane->told = 0;
+    lane->since = conn->h2->host->now;
     lane->is_asked = is_whole;
     lane->is_last = lane->is_ended = false;
     lane->is_answered = lane->is_done = lane->is_reset = status == STATUS_TOO_LARGE;

@@ -451,9 +451,68 @@ TEST(test_who_asks_nothing_gives_way)
     assert_int_equal(left_count, 1);
 }
 
+static void window_set(uint32_t size)
+{
+    const nghttp2_settings_entry entry = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, size};
+
+    assert_int_equal(nghttp2_submit_settings(session, NGHTTP2_FLAG_NONE, &entry, 1), 0);
+    move();
+}
+
+TEST(test_a_stream_that_withholds_its_window_times_out)
+{
+    int32_t stalled, quiet;
+
+    window_set(0);
+    stalled = ask("/value", NULL);
+    quiet = ask("/watch", NULL);
+    move();
+    say(0, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    say(1, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n");
+    move();
+    pass(INSTANT_S(29));
+    assert_false(answers[stalled].is_closed);
+    assert_int_equal(nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, NULL), 0); /* no progress */
+    move();
+    pass(INSTANT_S(2));
+    assert_int_equal(answers[stalled].error, NGHTTP2_CANCEL);
+    assert_int_equal(h2->lane_count, 1);
+    assert_false(answers[quiet].is_closed); /* it has nothing to send */
+}
+
+TEST(test_a_stalled_connection_gives_way)
+{
+    window_set(0);
+    (void)ask("/", NULL);
+    move();
+    say(0, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    move();
+    assert_false(host_h2_yield(h2));
+    pass(INSTANT_S(2));
+    assert_true(h2_lanes_reclaim(&(struct h2_conn){.h2 = h2}));
+    assert_int_equal(h2->lane_count, 0);
+}
+
+TEST(test_an_incomplete_header_block_times_out)
+{
+    static const uint8_t frame[] = {0, 0, 1, NGHTTP2_HEADERS, 0, 0, 0, 0, 1, 0x82};
+
+    move();
+    assert_int_equal(send(client, frame, sizeof frame, MSG_NOSIGNAL), sizeof frame);
+    move();
+    pass(INSTANT_S(9));
+    assert_false(is_gone);
+    pass(INSTANT_S(2));
+    assert_true(is_gone);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        ANEW(test_a_stream_that_withholds_its_window_times_out),
+        ANEW(test_a_stalled_connection_gives_way),
+        ANEW(test_an_incomplete_header_block_times_out),
+
         cmocka_unit_test(test_the_first_bytes_tell),
         ANEW(test_each_stream_has_its_lane),
         ANEW(test_a_slow_stream_stops_only_itself),
