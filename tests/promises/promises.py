@@ -158,7 +158,7 @@ def keyed(text: str) -> Iterator[tuple[str, str, str]]:
     comment = ""
     for line in text.splitlines():
         depth = (len(line) - len(line.lstrip())) // 2
-        if found := re.fullmatch(r" *(?:# )?((?!true|false)[a-z_]+):( .*)?", line):
+        if found := re.fullmatch(r" *(?:# (?=\S+ ?\S*$))?((?!true|false)[a-z_]+):( .*)?", line):
             if found[2] is None:
                 groups = [*groups[:depth], found[1]]
             else:
