@@ -8,11 +8,15 @@ queue: workers at all peers move jobs from one list to one of their own and do t
 done, and none twice but those that a worker had in hand when its connection broke.
 """
 
+import itertools
 import os
 import subprocess
 import sys
 import threading
 import time
+from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
+from contextlib import contextmanager
 
 from programs import ROOT, cluster
 from resp import Connection, Failure, Status
@@ -22,6 +26,7 @@ JOBS = int(os.environ.get("JOBS", "100000"))
 WORKERS = int(os.environ.get("WORKERS", "12"))
 AHEAD = 2000  # jobs that wait, at most
 KILL_S = 10
+DOWN_S = 1
 
 
 class Client:
@@ -46,14 +51,27 @@ class Client:
             return Failure(b"BROKEN " + str(error).encode())
 
 
-def kill_peers(over: threading.Event) -> None:
-    number = 0
-    while not over.wait(KILL_S):
-        peer = str(number % 3 + 1)
-        subprocess.run([f"{ROOT}/cluster-scripts/kill", peer], check=True, capture_output=True)
-        time.sleep(1)
-        subprocess.run([f"{ROOT}/cluster-scripts/restart", peer], check=True, capture_output=True)
-        number += 1
+@contextmanager
+def killing(victims: list[int]) -> Iterator[None]:
+    """Kills and restarts these peers in turn, one every KILL_S seconds, while the block runs."""
+    over = threading.Event()
+
+    def kill_peers() -> None:
+        for peer in itertools.cycle(victims):
+            if over.wait(KILL_S - DOWN_S):
+                return
+            for script, seconds in (("kill", DOWN_S), ("restart", 0)):
+                subprocess.run([f"{ROOT}/cluster-scripts/{script}", str(peer)], check=True,
+                               capture_output=True)
+                time.sleep(seconds)
+
+    with ThreadPoolExecutor(1) as pool:
+        killer = pool.submit(kill_peers)
+        try:
+            yield
+        finally:
+            over.set()
+            killer.result()
 
 
 def take_locks(
@@ -177,15 +195,8 @@ def queue(peers: list[str]) -> bool:
 
 def main() -> int:
     parts = {"locks": locks, "queue": queue}
-    with cluster() as peers:
-        over = threading.Event()
-        killer = threading.Thread(daemon=True, target=kill_peers, args=(over,))
-        killer.start()
-        try:
-            good = [parts[name](peers) for name in sys.argv[1:] or parts]
-        finally:
-            over.set()
-            killer.join()
+    with cluster() as peers, killing([1, 2, 3]):
+        good = [parts[name](peers) for name in sys.argv[1:] or parts]
     return 0 if all(good) else 1
 
 

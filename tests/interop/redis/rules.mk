@@ -42,8 +42,10 @@ interop-redis: all $(REDIS_NEEDS) ## programs that sit on Redis, at redis-server
 	@BUILD=$(BUILD) $(REDIS_HERE)/programs.py $(ONLY)
 
 .PHONY: interop-redis-faults
-interop-redis-faults: all ## locks and a queue of Redis clients while peers are killed; TRIES, JOBS, WORKERS
+interop-redis-faults: all $(REDIS_ROOM)/python/done $(REDIS_ROOM)/node/done ## locks and job queues while peers are killed; TRIES, JOBS, WORKERS, QUEUE_JOBS
+	@.ci/deps ruby-sidekiq
 	@BUILD=$(BUILD) $(REDIS_HERE)/faults.py
+	@BUILD=$(BUILD) $(REDIS_HERE)/queues.py
 
 interop-redis-py: all $(REDIS_ROOM)/python/done ## redis-py's own tests at a peer; PEER=127.0.0.1:19001: at that one
 	@.ci/deps redis-tools

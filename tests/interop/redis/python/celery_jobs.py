@@ -1,0 +1,34 @@
+"""Celery as a producer or a worker for queues.py. A worker prints the number of each job.
+Usage: celery_jobs.py produce PORT COUNT, or celery_jobs.py work PORT"""
+
+import os
+import sys
+import time
+
+import celery
+from kombu.exceptions import OperationalError
+
+app = celery.Celery("jobs", broker=f"redis://127.0.0.1:{sys.argv[2]}/0")
+app.conf.update(
+    task_acks_late=True,
+    broker_connection_max_retries=None,
+    broker_transport_options={"visibility_timeout": 30},
+)
+
+
+@app.task(name="job")
+def job(number):
+    os.write(1, b"%d\n" % number)
+
+
+if sys.argv[1] == "work":
+    app.worker_main(["--quiet", "worker", "--pool=solo", "--without-mingle", "--without-gossip"])
+else:
+    sent = 0
+    while sent < int(sys.argv[3]):
+        try:
+            job.delay(sent)
+            sent += 1
+        except OperationalError as error:
+            print(error, file=sys.stderr)
+            time.sleep(0.1)
