@@ -282,7 +282,8 @@ struct route_hop {
 
 struct result_value {
     uint64_t etag;        /* hash of the dot: changes with every write of the value */
-    uint64_t modified_ms; /* wall clock of the write, information only */
+    uint64_t modified_ms; /* wall clock of the write; with a revision only a lower bound of it */
+    uint64_t revision;    /* of a strong key; otherwise 0 */
     uint64_t expires_ms;  /* wall clock at which it turns into a tombstone, 0: never */
     bool is_tombstone;
     uint8_t type;  /* enum value_type */

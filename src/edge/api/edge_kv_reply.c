@@ -312,9 +312,9 @@ static void edge_kv_missing(struct edge_answer *answer, const struct result *res
 static enum status edge_kv_condition(const struct edge_slot *slot, enum status status,
                                      const struct result_value *value)
 {
-    if (status == STATUS_PRECONDITION || edge_since_fails(slot, value->modified_ms))
+    if (status == STATUS_PRECONDITION || edge_since_fails(slot, value))
         return STATUS_PRECONDITION;
-    return edge_since_is_known(slot, value->modified_ms) ? STATUS_NOT_MODIFIED : status;
+    return edge_since_is_known(slot, value) ? STATUS_NOT_MODIFIED : status;
 }
 
 void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)

@@ -182,8 +182,8 @@ void edge_spare_locks(struct op *op);
 void edge_since_parse(struct edge_call *call);
 /* edge_since_fails: If-Unmodified-Since does not hold for a value of this age. edge_since_is_known:
  * If-Modified-Since says that the client has it. */
-bool edge_since_fails(const struct edge_slot *slot, uint64_t modified_ms);
-bool edge_since_is_known(const struct edge_slot *slot, uint64_t modified_ms);
+bool edge_since_fails(const struct edge_slot *slot, const struct result_value *value);
+bool edge_since_is_known(const struct edge_slot *slot, const struct result_value *value);
 /* edge_since_ask keeps a write with such a condition and makes `op` the question that goes before
  * it; any other op stays. False: no memory. */
 bool edge_since_ask(struct edge_slot *slot, struct op *op);
@@ -233,6 +233,8 @@ bool edge_ring_flush(struct edge_ring *ring, struct buffer *output);
 void edge_ring_close(struct edge_ring *ring);
 
 /* --- edge_member.c */
+/* edge_consul_ns returns the namespace of Consul's keys; empty until the peer can know it. */
+struct slice edge_consul_ns(const struct edge *edge);
 /* edge_member_tag returns what a member says in the tag `name`, "etcd="; empty: nothing. */
 struct slice edge_member_tag(const struct result_member *member, const char *name);
 /* edge_member_listens tells where clients reach the listener that a member names there, and its

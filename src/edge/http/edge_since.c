@@ -33,14 +33,16 @@ void edge_since_parse(struct edge_call *call)
         call->slot->modified = since_read(call, EDGE_FIELD_IF_MODIFIED_SINCE);
 }
 
-bool edge_since_fails(const struct edge_slot *slot, uint64_t modified_ms)
+/* The date of a strong key is that of its Paxos ballot, which many writes share. So such a key may
+ * have been modified since any date. */
+bool edge_since_fails(const struct edge_slot *slot, const struct result_value *value)
 {
-    return slot->unmodified && modified_ms / 1000 >= slot->unmodified;
+    return slot->unmodified && (value->revision || value->modified_ms / 1000 >= slot->unmodified);
 }
 
-bool edge_since_is_known(const struct edge_slot *slot, uint64_t modified_ms)
+bool edge_since_is_known(const struct edge_slot *slot, const struct result_value *value)
 {
-    return modified_ms / 1000 < slot->modified;
+    return !value->revision && value->modified_ms / 1000 < slot->modified;
 }
 
 bool edge_since_ask(struct edge_slot *slot, struct op *op)
@@ -73,7 +75,7 @@ static void since_condition(const struct edge_slot *slot, const struct result *r
         op->condition |= CONDITION_ABSENT;
     } else if (result->value_count == 0 || (result->types & ~(1u << TYPE_VALUE))) {
         return; /* of such a key no date is told */
-    } else if (edge_since_fails(slot, result->values[0].modified_ms)) {
+    } else if (edge_since_fails(slot, result->values)) {
         op->condition = CONDITION_MATCH;
         op->etag_count = 0;
     } else if (op->etag_count == 0) {

@@ -43,6 +43,7 @@ void node_value_show(const struct crdt_value *value, struct result_value *shown)
 {
     *shown = (struct result_value){.etag = crdt_etag(value->actor, value->stamp),
                                    .modified_ms = crdt_stamp_ms(value->stamp),
+                                   .revision = value->actor == CRDT_SHOWN_ACTOR ? value->stamp : 0,
                                    .expires_ms = value->expires,
                                    .is_tombstone = value->kind == CRDT_TOMBSTONE,
                                    .type = (uint8_t)value->kind,
@@ -78,8 +79,8 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
         node_value_show(&object->values[order[i]], &values[i]);
     result->values = values;
     result->value_count = count;
-    if (count > 0 && object->values[order[0]].actor == CRDT_SHOWN_ACTOR)
-        result->revision = object->values[order[0]].stamp;
+    if (count > 0 && values[0].revision)
+        result->revision = values[0].revision;
     if (count == 0 || values[0].is_tombstone)
         result->status = STATUS_MISSING;
     else

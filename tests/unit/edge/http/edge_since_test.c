@@ -106,9 +106,29 @@ TEST(test_other_writes_do_not_ask)
     client_close(&client);
 }
 
+TEST(test_the_date_of_a_strong_key_proves_nothing)
+{
+    struct result_value strong = value;
+    const struct result found = {
+        .kind = OP_GET, .types = 1u << TYPE_VALUE, .value_count = 1, .values = &strong};
+    struct client client;
+
+    strong.revision = 7;
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "GET /v1/kv/a/k", "If-Modified-Since: " AT "\r\n"));
+    client_reply(&client, &found);
+    assert_has(client_take(&client), "HTTP/1.1 200 ");
+    put(&client, AT, &found);
+    assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
+    assert_int_equal(client.op.condition, CONDITION_MATCH);
+    assert_int_equal(client.op.etag_count, 0);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_date_of_a_strong_key_proves_nothing),
         cmocka_unit_test(test_a_write_asks_first),
         cmocka_unit_test(test_a_question_without_an_answer),
         cmocka_unit_test(test_the_client_goes_away),
