@@ -39,6 +39,7 @@ struct table_lease {
     uint64_t id;
     uint64_t renewed; /* revision of the last renewal */
     uint32_t ttl_ms;
+    uint32_t elapsed_ms; /* since the last renewal; not stored: the owner fills it in */
 };
 
 struct table_event {
@@ -110,6 +111,7 @@ enum table_verb {
     TABLE_RENEW,  /* a lease */
     TABLE_REVOKE, /* a lease ends, and its entries go; `number` not 0: unless it was renewed since
                      that revision */
+    TABLE_REMAINING, /* returns the time that a lease has left */
 };
 #define TABLE_OLD 1u         /* PUT, DELETE: the entries as they were are wanted */
 #define TABLE_KEEP_VALUE 2u  /* PUT: only the lease changes */
@@ -188,7 +190,7 @@ struct table_reply {
 struct table_result {
     enum table_verb verb;
     bool is_missing; /* RENEW, REVOKE: there is no such lease */
-    uint32_t ttl_ms; /* GRANT, RENEW */
+    uint32_t ttl_ms; /* GRANT, RENEW, REMAINING */
     uint64_t lease;  /* same */
     uint32_t total;  /* GET, DELETE: entries in the range */
     uint32_t count;  /* of them in the result */

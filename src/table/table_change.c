@@ -219,6 +219,16 @@ static void act_revoke(struct change *change, const struct table_act *act)
             act_remove(change, i);
 }
 
+static void act_remaining(struct change *change, const struct table_act *act)
+{
+    const struct table_lease *lease = table_lease_find(change->table, act->lease);
+    struct table_result result = {.verb = act->verb, .lease = act->lease, .is_missing = !lease};
+
+    if (lease && lease->elapsed_ms < lease->ttl_ms)
+        result.ttl_ms = lease->ttl_ms - lease->elapsed_ms;
+    tell_result(change, &result);
+}
+
 /* Names what an act is about after the revision. */
 static void act_make(const struct change *change, struct table_act *act)
 {
@@ -228,8 +238,13 @@ static void act_make(const struct change *change, struct table_act *act)
 }
 
 static void (*const ACTS[])(struct change *, const struct table_act *) = {
-    [TABLE_GET] = act_get,     [TABLE_PUT] = act_put,     [TABLE_DELETE] = act_delete,
-    [TABLE_GRANT] = act_lease, [TABLE_RENEW] = act_lease, [TABLE_REVOKE] = act_revoke,
+    [TABLE_GET] = act_get,
+    [TABLE_PUT] = act_put,
+    [TABLE_DELETE] = act_delete,
+    [TABLE_GRANT] = act_lease,
+    [TABLE_RENEW] = act_lease,
+    [TABLE_REVOKE] = act_revoke,
+    [TABLE_REMAINING] = act_remaining,
 };
 
 /* --- a request */

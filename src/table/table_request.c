@@ -145,7 +145,7 @@ struct table_act table_act_read(struct reader *in)
     act.lease = read_u64(in);
     act.number = read_u64(in);
     act.value = range_read(in, &act.range);
-    in->is_bad |= act.verb > TABLE_REVOKE ||
+    in->is_bad |= act.verb > TABLE_REMAINING ||
                   (act.flags & TABLE_MADE ? act.verb != TABLE_PUT && act.verb != TABLE_GRANT
                                           : act_lacks_name(&act));
     in->is_bad |=

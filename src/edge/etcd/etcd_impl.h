@@ -184,6 +184,7 @@ enum edge_verdict etcd_grant(struct edge_call *call, struct slice body);
 enum edge_verdict etcd_renew(struct edge_call *call, struct slice body);
 enum edge_verdict etcd_revoke(struct edge_call *call, struct slice body);
 enum edge_verdict etcd_lease(struct edge_call *call, struct slice body);
+enum edge_verdict etcd_remaining(struct edge_call *call, struct slice body);
 void etcd_grant_reply(struct edge_answer *answer, const struct result *result);
 void etcd_renew_reply(struct edge_answer *answer, const struct result *result);
 void etcd_revoke_reply(struct edge_answer *answer, const struct result *result);

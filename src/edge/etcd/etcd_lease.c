@@ -144,6 +144,37 @@ enum edge_verdict etcd_lease(struct edge_call *call, struct slice body)
     return lease_begin(call, body) ? etcd_ask_read(call) : VERDICT_FAULT;
 }
 
+/* The owner has returned the remaining time. The table is read next, for the lease's keys. */
+static bool remaining_next(struct edge_slot *slot, const struct result *result)
+{
+    struct etcd_ask *ask = etcd_ask_of(slot);
+    struct table_reply reply;
+    struct table_result remaining;
+
+    if (result->status != STATUS_OK || result->value_count == 0 ||
+        !table_reply_open(result->values[0].body, &reply) ||
+        !table_reply_result(&reply, &remaining))
+        return false;
+    ask->ttl_s = remaining.ttl_ms / 1000;
+    ask->next = NULL;
+    ask->op = (struct op){.kind = OP_GET,
+                          .timeout_ms = ask->op.timeout_ms,
+                          .is_fresh = true,
+                          .ns = ask->op.ns,
+                          .key = ask->op.key};
+    return edge_slot_again(slot, &ask->op);
+}
+
+enum edge_verdict etcd_remaining(struct edge_call *call, struct slice body)
+{
+    struct etcd_ask *ask = lease_begin(call, body);
+
+    if (!ask)
+        return VERDICT_FAULT;
+    ask->next = remaining_next;
+    return etcd_ask_act(call, &(struct table_act){.verb = TABLE_REMAINING, .lease = ask->lease});
+}
+
 void etcd_lease_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct etcd_ask *ask = etcd_ask_of(answer->slot);
@@ -157,7 +188,7 @@ void etcd_lease_reply(struct edge_answer *answer, const struct result *result)
     body = etcd_document(answer->edge, result->revision);
     etcd_id(body, "ID", ask->lease);
     edge_json_put(body, "TTL",
-                  lease ? json_sprintf("%u", lease->ttl_ms / 1000) : json_string("-1"));
+                  lease ? json_sprintf("%u", (unsigned)ask->ttl_s) : json_string("-1"));
     if (lease)
         etcd_number(body, "grantedTTL", lease->ttl_ms / 1000);
     keys = json_array();

@@ -26,8 +26,8 @@ static const struct edge_route routes[] = {
     POST("lease/keepalive", SCOPE_WRITE, etcd_renew, etcd_renew_reply),
     POST("lease/revoke", SCOPE_WRITE, etcd_revoke, etcd_revoke_reply),
     POST("kv/lease/revoke", SCOPE_WRITE, etcd_revoke, etcd_revoke_reply),
-    POST("lease/timetolive", SCOPE_READ, etcd_lease, etcd_lease_reply),
-    POST("kv/lease/timetolive", SCOPE_READ, etcd_lease, etcd_lease_reply),
+    POST("lease/timetolive", SCOPE_READ, etcd_remaining, etcd_lease_reply),
+    POST("kv/lease/timetolive", SCOPE_READ, etcd_remaining, etcd_lease_reply),
     POST("lease/leases", SCOPE_READ, etcd_lease, etcd_leases_reply),
     POST("kv/lease/leases", SCOPE_READ, etcd_lease, etcd_leases_reply),
     /* Clients ask for these two before they have a token. */

@@ -28,6 +28,9 @@ void node_pages_scrubbed(struct node *node, struct slice row_key, const struct c
 
 /* A row is written here, or was read after a start: notes the leases in it. */
 void node_leases_seen(struct node *node, struct slice row_key, const struct crdt_object *object);
+/* Fills in how long ago this owner saw each lease of a task's table renewed. */
+struct table;
+void node_leases_elapsed(struct node *node, const struct node_task *task, struct table *table);
 /* Sets the bits of partitions with tables that have leases. */
 void node_leases_mark(struct node *node, uint8_t *partitions);
 /* Ends those that were not renewed in time. */

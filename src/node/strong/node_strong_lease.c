@@ -175,6 +175,24 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
     lease_wake(node);
 }
 
+void node_leases_elapsed(struct node *node, const struct node_task *task, struct table *table)
+{
+    SCRATCH uint8_t key[STORE_KEY_SIZE_MAX];
+    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, key);
+    const struct lease_table *seen = node->leases ? map_get(&node->leases->tables, row_key) : NULL;
+
+    for (uint32_t i = 0; seen && i < seen->count; i++) {
+        const struct lease_seen *known = &seen->leases[i];
+        struct table_lease *lease = i < table->lease_count && table->leases[i].id == known->id
+                                        ? &table->leases[i]
+                                        : table_lease_find(table, known->id);
+
+        if (lease && lease->renewed == known->renewed)
+            lease->elapsed_ms =
+                (uint32_t)instant_min((node->now - known->since) / INSTANT_MS(1), lease->ttl_ms);
+    }
+}
+
 void node_leases_mark(struct node *node, uint8_t *partitions)
 {
     const struct map_entry *at = NULL;

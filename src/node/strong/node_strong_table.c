@@ -61,6 +61,7 @@ enum status node_strong_table(struct node *node, struct node_task *task, struct 
     table.latest = crdt_object_stamp_max(object);
     if (!types) /* of what there was before only the end is known, or (1) not even that */
         table.floor = table.latest > 1 ? table.latest : revision - 1;
+    node_leases_elapsed(node, task, &table);
     events = table.event_count;
     reply = effects_writer(node->fx, table_reply_room(&table, task->op.body));
     is_changed = table_change(&table, task->op.body, revision, &reply);

@@ -33,6 +33,7 @@ TEST(test_a_lease_and_its_key)
     (void)snprintf(body, sizeof body, "{\"ID\":%s,\"keys\":true}", id);
     json = etcd_json(&etcd, "/v3/kv/lease/timetolive", body);
     assert_etcd(json, "grantedTTL", "30");
+    assert_etcd(json, "TTL", "30");
     assert_etcd(json, "keys.0", "YQ==");
     json_decref(json);
     json = etcd_json(&etcd, "/v3/lease/leases", "{}");

@@ -261,9 +261,25 @@ TEST(test_a_damaged_table_is_mended)
     check_end(net, 1);
 }
 
+TEST(test_every_peer_reports_the_time_that_is_left)
+{
+    struct net *net = strong_net(3);
+
+    (void)table_lease(net, 0, TABLE_GRANT, 9000);
+    net_run(net, 4000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_in_range(table_lease(net, i, TABLE_REMAINING, 0).result.ttl_ms, 4800, 5000);
+    (void)table_lease(net, 1, TABLE_RENEW, 0);
+    assert_in_range(table_lease(net, 2, TABLE_REMAINING, 0).result.ttl_ms, 8800, 9000);
+    net_run(net, 10000);
+    assert_true(table_lease(net, 2, TABLE_REMAINING, 0).result.is_missing);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_every_peer_reports_the_time_that_is_left),
         cmocka_unit_test(test_a_lease_ends_when_nobody_renews_it),
         cmocka_unit_test(test_who_renews_keeps_it),
         cmocka_unit_test(test_a_lease_ends_while_an_owner_is_dead),
