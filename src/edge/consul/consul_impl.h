@@ -9,6 +9,7 @@
 
 #define CONSUL_TAGS_MAX 8u /* ?tag= of one request */
 /* Low bits of the index of a key, that are no time: jq and JavaScript keep 53 bits of a number. */
+#define CONSUL_EXTRA "consul-fields" /* a key of service metadata: see consul_register.c */
 #define CONSUL_INDEX_BITS 12u
 #define CONSUL_INDEX_MASK ((1u << CONSUL_INDEX_BITS) - 1)
 
@@ -32,7 +33,7 @@ struct consul_ask {
     struct slice near, filter, separator, reason, note, format, datacenter, node_meta, lock;
     struct slice tags[CONSUL_TAGS_MAX];
     unsigned tag_count;
-    bool is_passing, is_enabled, is_recursive, is_raw, is_keys, is_stale;
+    bool is_passing, is_enabled, is_recursive, is_raw, is_keys, is_stale, replaces_checks;
     bool has_enable, has_cas; /* given at all */
     uint64_t index, cas, flags;
     uint32_t wait_ms;

@@ -41,6 +41,7 @@ static const struct {
     PARAM("acquire", TEXT, lock),
     PARAM("release", TEXT, lock),
     PARAM("stale", FLAG, is_stale),
+    PARAM("replace-existing-checks", FLAG, replaces_checks),
 #undef PARAM
 };
 #define PARAM_COUNT (sizeof params / sizeof params[0])

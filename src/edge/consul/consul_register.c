@@ -1,5 +1,7 @@
 /* consul_register.c: PUT /v1/agent/service/register: a service with its checks, as registrator,
  * Spring, Nomad and people send it. It becomes a record of the catalog (service_write). */
+#include <stdlib.h>
+
 #include "consul_impl.h"
 
 #include "hash.h"
@@ -57,6 +59,50 @@ static bool register_tags(struct edge_call *call, const json_t *json, struct wri
     return true;
 }
 
+static void register_pair(const char *name, struct slice value, struct writer *out)
+{
+    write_u8(out, (uint8_t)strlen(name));
+    write_bytes(out, name, strlen(name));
+    write_u16(out, (uint16_t)value.size);
+    write_slice(out, value);
+}
+
+/* Fields that the catalog does not use but Consul's clients read back are stored as one JSON object
+ * under the metadata key CONSUL_EXTRA, if any of them differs from its default. */
+static bool register_extra(struct edge_call *call, const json_t *json, struct writer *out)
+{
+    json_t *tagged = consul_field(json, "TaggedAddresses"), *extra, *value;
+    const char *name;
+    uint16_t warning = 1;
+    char *text;
+
+    if (!register_number(call, consul_field(json, "Weights"), "Warning", &warning))
+        return false;
+    if (tagged && !json_is_object(tagged))
+        return register_fail(call, "TaggedAddresses", " is not an object");
+    extra = json_object();
+    if (warning != 1)
+        edge_json_put(extra, "Warning", json_integer(warning));
+    if (json_is_true(consul_field(json, "EnableTagOverride")))
+        edge_json_put(extra, "EnableTagOverride", json_true());
+    if (json_object_size(tagged) > 0)
+        edge_json_put(extra, "TaggedAddresses", json_object());
+    json_object_foreach(tagged, name, value)
+    {
+        const char *address = json_string_value(consul_field(value, "Address"));
+
+        edge_json_put(json_object_get(extra, "TaggedAddresses"), name,
+                      json_pack("{s:s,s:I}", "Address", address ? address : "", "Port",
+                                json_integer_value(consul_field(value, "Port"))));
+    }
+    text = json_object_size(extra) > 0 ? json_dumps(extra, JSON_COMPACT) : NULL;
+    if (text)
+        register_pair(CONSUL_EXTRA, slice_text(text), out);
+    free(text);
+    json_decref(extra);
+    return true;
+}
+
 static bool register_meta(struct edge_call *call, const json_t *json, struct writer *out)
 {
     json_t *meta = consul_field(json, "Meta"), *value;
@@ -69,10 +115,44 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
         if (!json_is_string(value) || strlen(name) > UINT8_MAX ||
             json_string_length(value) > UINT16_MAX)
             return register_fail(call, "Meta", " has names of at most 255 bytes, and texts");
-        write_u8(out, (uint8_t)strlen(name));
-        write_bytes(out, name, strlen(name));
-        write_u16(out, (uint16_t)json_string_length(value));
-        write_bytes(out, json_string_value(value), json_string_length(value));
+        if (strcmp(name, CONSUL_EXTRA) == 0)
+            return register_fail(call, "the Meta key " CONSUL_EXTRA, " is reserved");
+        register_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
+    }
+    return register_extra(call, json, out);
+}
+
+static bool register_has_check(struct slice checks, struct slice id)
+{
+    struct reader in = reader_over(checks);
+    struct service_check check;
+
+    while (service_check_next(&in, &check))
+        if (slice_equal(check.id, id))
+            return true;
+    return false;
+}
+
+/* Without ?replace-existing-checks, a registration keeps the earlier checks that it does not name.
+ */
+static bool register_keep_checks(struct edge_call *call, struct consul_definitions *all)
+{
+    const struct edge_config *config = &call->edge->config;
+    const struct catalog_instance *old =
+        config->catalog ? catalog_find(config->catalog, config->id8, all->id) : NULL;
+    struct service_check check;
+    struct reader in;
+
+    if (!old || old->flags & SERVICE_GONE || consul_ask_of(call->slot)->replaces_checks)
+        return true;
+    in = reader_over(old->service.checks);
+    while (service_check_next(&in, &check)) {
+        if (register_has_check(slice_of(all->out.data, all->out.size), check.id))
+            continue;
+        if (++all->count > SERVICE_CHECKS_MAX)
+            return register_fail(call, "a service has at most 16 checks",
+                                 "; ?replace-existing-checks removes the earlier ones");
+        service_check_write(&check, &all->out);
     }
     return true;
 }
@@ -99,7 +179,7 @@ static bool register_checks(struct edge_call *call, const json_t *json,
         if (!consul_definition_is_empty(check) && !consul_definition(call, check, all))
             return false;
     }
-    return true;
+    return register_keep_checks(call, all);
 }
 
 /* Service, addresses, numbers: everything but the lists. */

@@ -73,14 +73,24 @@ json_t *consul_node(const struct edge *edge, uint64_t id8)
 
 /* --- instances */
 
-/* Consul has a second weight, for instances that warn. */
-static json_t *row_weights(const struct service *service)
+/* Adds the metadata and the fields stored in it (consul_register.c), under these four names. */
+static void row_meta(const struct service *service, const char *const names[4], json_t *row)
 {
-    json_t *weights = json_object();
+    json_t *meta = edge_json_pairs(service->meta);
+    const char *text = json_string_value(json_object_get(meta, CONSUL_EXTRA));
+    json_t *extra = text ? json_loads(text, 0, NULL) : NULL;
+    json_t *tagged = json_object_get(extra, "TaggedAddresses");
+    json_t *warning = json_object_get(extra, "Warning");
 
-    edge_json_put(weights, "Passing", json_integer(service->weight));
-    edge_json_put(weights, "Warning", json_integer(service->weight > 0));
-    return weights;
+    (void)json_object_del(meta, CONSUL_EXTRA);
+    edge_json_put(row, names[0], meta);
+    edge_json_put(row, names[1], tagged ? json_incref(tagged) : json_object());
+    edge_json_put(row, names[2],
+                  json_pack("{s:i,s:I}", "Passing", service->weight, "Warning",
+                            warning ? json_integer_value(warning) : service->weight > 0));
+    edge_json_put(row, names[3],
+                  json_boolean(json_is_true(json_object_get(extra, "EnableTagOverride"))));
+    json_decref(extra);
 }
 
 static void row_indexes(const struct catalog_instance *instance, json_t *row)
@@ -91,6 +101,7 @@ static void row_indexes(const struct catalog_instance *instance, json_t *row)
 
 json_t *consul_service(const struct edge *edge, const struct catalog_instance *instance)
 {
+    static const char *const names[] = {"Meta", "TaggedAddresses", "Weights", "EnableTagOverride"};
     const struct service *service = &instance->service;
     json_t *row = json_object();
 
@@ -99,10 +110,7 @@ json_t *consul_service(const struct edge *edge, const struct catalog_instance *i
     edge_json_put(row, "Tags", edge_json_tags(service->tags));
     edge_json_put(row, "Address", edge_json_text(service->address));
     edge_json_put(row, "Port", json_integer(service->port));
-    edge_json_put(row, "Meta", edge_json_pairs(service->meta));
-    edge_json_put(row, "TaggedAddresses", json_object());
-    edge_json_put(row, "Weights", row_weights(service));
-    edge_json_put(row, "EnableTagOverride", json_false());
+    row_meta(service, names, row);
     edge_json_put(row, "Datacenter", json_string(edge->config.datacenter));
     row_indexes(instance, row);
     return row;
@@ -110,6 +118,8 @@ json_t *consul_service(const struct edge *edge, const struct catalog_instance *i
 
 json_t *consul_flat(const struct edge *edge, const struct catalog_instance *instance)
 {
+    static const char *const names[] = {"ServiceMeta", "ServiceTaggedAddresses", "ServiceWeights",
+                                        "ServiceEnableTagOverride"};
     const struct service *service = &instance->service;
     json_t *row = json_object();
 
@@ -121,10 +131,7 @@ json_t *consul_flat(const struct edge *edge, const struct catalog_instance *inst
     edge_json_put(row, "ServiceTags", edge_json_tags(service->tags));
     edge_json_put(row, "ServiceAddress", edge_json_text(service->address));
     edge_json_put(row, "ServicePort", json_integer(service->port));
-    edge_json_put(row, "ServiceMeta", edge_json_pairs(service->meta));
-    edge_json_put(row, "ServiceTaggedAddresses", json_object());
-    edge_json_put(row, "ServiceWeights", row_weights(service));
-    edge_json_put(row, "ServiceEnableTagOverride", json_false());
+    row_meta(service, names, row);
     row_indexes(instance, row);
     return row;
 }
