@@ -151,8 +151,8 @@ services:
 consul:
   # where software for Consul's HTTP API connects, for example 127.0.0.1:8500; limits, timeouts, tokens and TLS are those of http
   # listen: []
-  # namespace of its keys
-  # namespace: default
+  # namespace of its keys; by default consul-kv if that is strong, as in a cluster founded with consul.listen, otherwise default
+  # namespace: 
   # name of the datacenter it is told
   # datacenter: dc1
 

@@ -24,6 +24,7 @@ struct node_config {
     enum profile profile;
     uint8_t replicas;               /* used when this peer founds the cluster */
     struct space_settings defaults; /* same: what namespace `_default` sets; no bits: nothing */
+    const char *strong_ns;          /* same, borrowed: a namespace to make strong; NULL: none */
     uint8_t partition_bits;         /* same */
     uint32_t cell_max;              /* peers from which a cell splits; 0: never */
     const char *seeds;              /* borrowed: comma separated host[:port], "" for none */
@@ -92,6 +93,8 @@ const struct metrics *node_metrics(struct node *node);
 
 /* node_is_ordered tells whether the keys of a namespace have one order. */
 bool node_is_ordered(const struct node *node, struct slice ns);
+/* node_is_joined returns whether the node knows its cluster's peers and namespaces. */
+bool node_is_joined(const struct node *node);
 /* node_tokens returns the API tokens the node knows, for whoever lets clients in; the list lives as
  * long as the node and changes in its steps. */
 const struct tokens *node_tokens(const struct node *node);

@@ -19,8 +19,6 @@ static void edge_config_complete(struct edge_config *config)
         config->resp_ns = "default";
     if (!config->etcd_ns)
         config->etcd_ns = "etcd";
-    if (!config->consul_ns)
-        config->consul_ns = "default";
     if (!config->datacenter)
         config->datacenter = "dc1";
     if (!config->version)

@@ -339,6 +339,27 @@ static struct space_settings host_defaults(const struct host *host)
     return defaults;
 }
 
+static bool host_has_consul(const struct host *host)
+{
+    return host->config->values[SETTING_CONSUL_LISTEN].count > 0;
+}
+
+/* The configured namespace of Consul's keys; NULL: the cluster decides. */
+static const char *host_consul_ns(const struct host *host)
+{
+    return host_config_is_set(host->config, SETTING_CONSUL_NAMESPACE)
+               ? host_config_text(host->config, SETTING_CONSUL_NAMESPACE)
+               : NULL;
+}
+
+/* A new cluster makes the namespace of Consul's keys strong, unless all clients share that. */
+static const char *host_strong_ns(const struct host *host)
+{
+    const char *ns = host_consul_ns(host) ? host_consul_ns(host) : EDGE_CONSUL_NS;
+
+    return host_has_consul(host) && strcmp(ns, "default") != 0 ? ns : NULL;
+}
+
 /* What may change while the node runs: settings without SETTING_RESTART. */
 static void host_setup_changing(const struct host *host, struct node_config *node)
 {
@@ -421,6 +442,7 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
         .profile = (enum profile)host_number(host, SETTING_MESH_PROFILE),
         .replicas = (uint8_t)host_number(host, SETTING_DEFAULTS_REPLICAS),
         .defaults = host_defaults(host),
+        .strong_ns = host_strong_ns(host),
         .partition_bits = host_log2(host_number(host, SETTING_CLUSTER_PARTITIONS)),
         .seeds = host->seeds,
         .members_max = MEMBERS_MAX,
@@ -462,6 +484,13 @@ static bool host_is_ordered(void *context, struct slice ns)
     const struct host *host = context;
 
     return node_is_ordered(host->node, ns);
+}
+
+static bool host_is_joined(void *context)
+{
+    const struct host *host = context;
+
+    return node_is_joined(host->node);
 }
 
 static bool host_is_awaited(void *context, struct slice ns)
@@ -509,7 +538,9 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .resp_master_count = host->config->values[SETTING_RESP_MASTERS].count,
         .resp_ns = host_config_text(host->config, SETTING_RESP_NAMESPACE),
         .etcd_ns = host_config_text(host->config, SETTING_ETCD_NAMESPACE),
-        .consul_ns = host_config_text(host->config, SETTING_CONSUL_NAMESPACE),
+        .consul_ns = host_consul_ns(host),
+        .has_consul = host_has_consul(host),
+        .joined = host_is_joined,
         .datacenter = host_config_text(host->config, SETTING_CONSUL_DATACENTER),
         .write_timeout_us = INSTANT_MS(host_number(host, SETTING_HTTP_WRITE_TIMEOUT)),
         .metrics = {&host->edge_metrics, &host->node_metrics, &host->metrics},

@@ -45,6 +45,8 @@ void node_join_later(struct node *node)
 
 static void join_found(struct node *node)
 {
+    static const struct space_settings strong = {.set = SPACE_CONFLICT,
+                                                 .conflict = CONFLICT_STRONG};
     struct founding_record record = {.stamp = node_stamp(node),
                                      .partition_bits = node->config.partition_bits,
                                      .replicas = node->config.replicas};
@@ -59,6 +61,9 @@ static void join_found(struct node *node)
     if (node->config.defaults.set)
         (void)(node_space_write(node, slice_text("_default"), &node->config.defaults, false) ==
                STATUS_OK); /* the first record: there is room */
+    if (node->config.strong_ns)
+        (void)(node_space_write(node, slice_text(node->config.strong_ns), &strong, false) ==
+               STATUS_OK);
 }
 
 /* Every seed of this round has answered or failed. */

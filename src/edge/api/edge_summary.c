@@ -93,7 +93,28 @@ static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
               "free space there: within 10 s new values are taken again");
 }
 
-static json_t *edge_summary_warnings(const struct result_cluster *c)
+/* Consul's compare-and-set needs a strong namespace, which older clusters do not have. */
+static void edge_warn_consul(json_t *warnings, const struct edge *edge)
+{
+    const struct edge_config *config = &edge->config;
+    struct slice ns = edge_consul_ns(edge);
+    char text[NS_SIZE_MAX + 120], next[NS_SIZE_MAX + 240];
+
+    if (!config->has_consul || ns.size == 0 || config->ordered(config->context, ns))
+        return;
+    (void)snprintf(text, sizeof text,
+                   "Consul's keys are in the namespace %.*s, which is not strong: several clients "
+                   "can win the same compare-and-set",
+                   (int)ns.size, (const char *)ns.data);
+    (void)snprintf(next, sizeof next,
+                   "stop the programs that use Consul's keys, run gossamer namespaces convert "
+                   "%.*s " EDGE_CONSUL_NS "%s and start them again",
+                   (int)ns.size, (const char *)ns.data,
+                   config->consul_ns ? ", restart the peers without consul.namespace," : "");
+    edge_warn(warnings, true, "consul-not-strong", text, next);
+}
+
+static json_t *edge_summary_warnings(const struct edge *edge, const struct result_cluster *c)
 {
     bool is_parted = edge_summary_is_parted(c);
     json_t *warnings = json_array();
@@ -128,6 +149,7 @@ static json_t *edge_summary_warnings(const struct result_cluster *c)
               "a peer uses a cluster key that is not ours",
               "copy the same cluster.key to all peers");
     edge_warn_clock(warnings, c);
+    edge_warn_consul(warnings, edge);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
               "DELETE /v1/self/block");
     edge_warn(warnings, c->is_read_only, "read-only", "the store takes no writes",
@@ -336,7 +358,7 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "forgetting", edge_summary_forget(c));
     edge_json_put(body, "away", edge_summary_away(c));
     edge_json_put(body, "scrub", edge_summary_scrub(c));
-    edge_json_put(body, "warnings", edge_summary_warnings(c));
+    edge_json_put(body, "warnings", edge_summary_warnings(answer->edge, c));
     edge_json_reply(answer, 200, result, body);
 }
 

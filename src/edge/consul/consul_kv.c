@@ -1,5 +1,6 @@
-/* consul_kv.c: /v1/kv over one namespace. An index of Consul is made of the time of a write and a
- * part of its entity tag: it rises, and two writes in one millisecond differ.
+/* consul_kv.c: /v1/kv over one namespace. In a strong namespace, a key's index is the millisecond
+ * of its ballot and the number of the version in that ballot: it rises with every write and fits a
+ * double. Elsewhere it is the time of the write and a part of its entity tag.
  *
  *   GET ?index=N    read --> it is N --> wait for another etag --> read, answer
  *                       '--> it is not: answer
@@ -13,7 +14,9 @@
 
 uint64_t consul_kv_index(const struct result_value *value)
 {
-    return value->modified_ms << CONSUL_INDEX_BITS | (value->etag & CONSUL_INDEX_MASK);
+    uint64_t low = value->revision ? value->revision : value->etag;
+
+    return value->modified_ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
 }
 
 bool consul_kv_again(struct edge_slot *slot, const struct op *op)
@@ -68,7 +71,7 @@ static bool kv_read_again(struct edge_slot *slot, const struct result *result)
 static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
 {
     struct consul_ask *ask = consul_ask_read(call);
-    struct slice key = SLICE_NONE;
+    struct slice key = SLICE_NONE, ns = edge_consul_ns(call->edge);
 
     if (!ask || (call->parts[0].size > 0 && !edge_path_key(call, call->parts[0], &key)))
         return NULL;
@@ -76,8 +79,11 @@ static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing key name");
         return NULL;
     }
-    ask->keys.read =
-        (struct op){.kind = kind, .ns = slice_text(call->edge->config.consul_ns), .key = key};
+    if (ns.size == 0) {
+        (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
+        return NULL;
+    }
+    ask->keys.read = (struct op){.kind = kind, .ns = ns, .key = key};
     call->slot->kind = kind;
     return ask;
 }

@@ -124,7 +124,7 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
     ask->keys.read = (struct op){.kind = OP_LIST,
                                  .limit = LIST_LIMIT_DEFAULT,
                                  .shows = !ask->is_keys,
-                                 .ns = slice_text(call->edge->config.consul_ns),
+                                 .ns = ask->keys.read.ns,
                                  .prefix = prefix};
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;

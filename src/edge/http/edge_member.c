@@ -52,3 +52,14 @@ bool edge_member_listens(const struct result_member *member, const struct result
     at->port = named.port;
     return true;
 }
+
+struct slice edge_consul_ns(const struct edge *edge)
+{
+    const struct edge_config *config = &edge->config;
+
+    if (config->consul_ns)
+        return slice_text(config->consul_ns);
+    if (config->ordered && config->ordered(config->context, slice_text(EDGE_CONSUL_NS)))
+        return slice_text(EDGE_CONSUL_NS);
+    return !config->joined || config->joined(config->context) ? slice_text("default") : SLICE_NONE;
+}

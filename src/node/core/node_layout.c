@@ -43,6 +43,11 @@ bool node_all_have(const struct node *node, uint32_t feature)
     return true;
 }
 
+bool node_is_joined(const struct node *node)
+{
+    return node->is_booted && node->is_founded && !node->is_place_due;
+}
+
 bool node_is_ready(const struct node *node)
 {
     unsigned state = node_place_state(node);

@@ -566,6 +566,14 @@ static bool round_still_holds(struct node *node, const struct node_task *round,
            crdt_order_version(latest) == round->round.version;
 }
 
+/* Two proposers can choose ballots in the same millisecond. The later one then takes a new ballot,
+ * so that the millisecond and the count alone order a key's versions: Consul's indexes use them. */
+static bool round_is_tied(struct node *node, const struct node_task *round, struct slice latest)
+{
+    return crdt_object_decode(latest, &node->object_a) == STATUS_OK &&
+           crdt_stamp_ms(crdt_order_version(&node->object_a)) == crdt_stamp_ms(round->round.ballot);
+}
+
 void node_strong_done(struct node *node, struct node_task *round, const struct quorum_output *done)
 {
     uint64_t row;
@@ -577,6 +585,8 @@ void node_strong_done(struct node *node, struct node_task *round, const struct q
         round_retry(node, round, done->status == STATUS_OK ? STATUS_DEADLINE : done->status);
     } else if (round->round.phase == ROUND_CHECK && !round_still_holds(node, round, done)) {
         held->row = 0;
+        round_retry(node, round, STATUS_CONFLICT);
+    } else if (round->round.phase == ROUND_READ && round_is_tied(node, round, done->object)) {
         round_retry(node, round, STATUS_CONFLICT);
     } else if (round->round.phase == ROUND_READ) {
         round->gc = done->gc;

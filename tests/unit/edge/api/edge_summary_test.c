@@ -1,5 +1,6 @@
 /* edge_summary_test.c: the sentence and its warnings; /readyz. */
 #include "edge_client.h"
+#include "http/edge_state.h"
 
 static struct client client;
 
@@ -128,9 +129,33 @@ TEST(test_ready)
     client_close(&client);
 }
 
+static bool is_strong;
+
+static bool ordered(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return is_strong;
+}
+
+TEST(test_consul_keys_that_are_not_strong_are_a_warning)
+{
+    struct result_cluster cluster = {.alive = 3, .active = 3, .replicas = 3, .is_founded = true};
+    struct result result = {.kind = OP_CLUSTER, .cluster = &cluster};
+
+    client_open(&client, NULL);
+    client.edge->config.has_consul = true;
+    client.edge->config.ordered = ordered;
+    assert_has(ask("GET /v1/cluster", &result), "gossamer namespaces convert default consul-kv");
+    is_strong = true;
+    assert_has(ask("GET /v1/cluster", &result), "\"warnings\":[]");
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_consul_keys_that_are_not_strong_are_a_warning),
         cmocka_unit_test(test_summary),
         cmocka_unit_test(test_a_cut_is_told_as_one),
         cmocka_unit_test(test_ready),

@@ -1,5 +1,6 @@
 /* consul_kv_test.c: keys with indexes of Consul: read, waited for, written on a condition. */
 #include "consul_client.h"
+#include "http/edge_state.h"
 
 static struct consul consul;
 
@@ -123,11 +124,61 @@ TEST(test_writing)
     assert_has(client_take(&consul.client), "Missing key name");
 }
 
+/* Versions under one ballot share a millisecond, and their entity tags may end alike. */
+TEST(test_indexes_of_strong_keys_count_versions)
+{
+    struct result_value value = consul_value("2", 1);
+    char line[128];
+
+    value.revision = CLIENT_WALL_MS << 16 | 0x5002;
+    for (unsigned count = 1; count <= 2; count++) {
+        (void)snprintf(line, sizeof line, "PUT /v1/kv/a?cas=%llu",
+                       (unsigned long long)CLIENT_WALL_MS << 12 | count);
+        assert_true(consul_send(&consul, line, "3"));
+        assert_int_equal(found(&value), count == 2);
+        if (count == 1)
+            assert_has(client_take(&consul.client), "false");
+    }
+    assert_int_equal(consul.client.op.kind, OP_PUT);
+}
+
+static bool is_joined, is_strong;
+
+static bool joined(void *context)
+{
+    (void)context;
+    return is_joined;
+}
+
+static bool ordered(void *context, struct slice ns)
+{
+    (void)context;
+    return is_strong && slice_equal(ns, slice_text("consul-kv"));
+}
+
+TEST(test_the_cluster_decides_the_namespace)
+{
+    struct edge_config *config = &consul.client.edge->config;
+
+    config->consul_ns = NULL;
+    config->joined = joined;
+    config->ordered = ordered;
+    assert_false(client_ask(&consul.client, "GET /v1/kv/a", ""));
+    assert_has(client_take(&consul.client), "HTTP/1.1 503 ");
+    is_joined = true;
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a", ""));
+    assert_slice(consul.client.op.ns, "default");
+    assert_false(found(NULL));
+    is_strong = true;
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse", ""));
+    assert_slice(consul.client.op.ns, "consul-kv");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_key),
-                                       cmocka_unit_test(test_a_held_key),
-                                       cmocka_unit_test(test_writing)};
+    const struct CMUnitTest tests[] = {ANEW(test_the_cluster_decides_the_namespace),
+                                       ANEW(test_indexes_of_strong_keys_count_versions),
+                                       ANEW(test_a_key), ANEW(test_a_held_key), ANEW(test_writing)};
 
-    return cmocka_run_group_tests(tests, setup, teardown);
+    return cmocka_run_group_tests(tests, NULL, NULL);
 }
