@@ -87,7 +87,7 @@ struct self_record {
 #define FEATURE_MESH 16u     /* answers MESH */
 #define FEATURE_CHANNELS 32u /* passes on what is published */
 #define SELF_LEFT 1u         /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u         /* its disk takes no new values: for people, nothing goes by it */
+#define SELF_FULL 2u         /* its disk takes no new values */
 
 enum place_state {
     PLACE_JOINING = 1,

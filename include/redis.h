@@ -67,6 +67,8 @@ bool redis_writes(struct slice name);
 void redis_pages_of(struct slice body, void (*tell)(void *context, const uint8_t *name),
                     void *context);
 bool redis_is_paged(struct slice body); /* there are some */
+/* redis_weight returns the bytes of all entries of a CRDT_REDIS value, including those in pages. */
+uint64_t redis_weight(struct slice body);
 /* redis_page_row is the name of the row that a page of a key lies in. redis_page_of_row finds the
  * page's name in such a one; NULL: it is another row. */
 #define REDIS_PAGE_ROW_MAX (KEY_SIZE_MAX + 3u + REDIS_PAGE_NAME)

@@ -31,6 +31,8 @@ struct store_row {
     enum store_family family;
     bool is_delete;
     bool may_use_reserve; /* a tombstone, a repair: written though the disk is nearly full */
+    bool adds_data;       /* with may_use_reserve: it must leave space for later deletes */
+    uint32_t replaced;    /* bytes of the row that this one replaces or deletes; 0: unknown */
     struct slice key;
     struct slice value; /* record: header and body; empty when deleted */
     struct blob *blob;  /* borrowed; the value, for an engine that keeps it; NULL: it copies */

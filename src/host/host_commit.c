@@ -19,7 +19,7 @@ struct host_commit_request {
     enum status status;
     uint32_t count; /* rows */
     size_t size;    /* bytes of keys and values */
-    bool has_put;   /* a row that may not use the reserve */
+    uint64_t floor; /* bytes that must stay free after it is written */
     /* Bytes that lie in no blob follow in the same allocation. */
     struct store_row rows[];
 };
@@ -86,16 +86,16 @@ static void host_commit_append(struct host_commit *commit, uint32_t at,
 static uint32_t host_commit_collect(struct host_commit *commit, uint32_t count)
 {
     uint64_t room = host_commit_free_bytes(commit);
-    uint64_t min_free = commit->config.min_free;
     uint32_t rows = 0;
 
     for (uint32_t i = 0; i < count; i++) {
         struct host_commit_request *request = commit->batch[i];
-        bool has_room = room >= (request->has_put ? min_free : min_free / 2);
+        bool has_room = room >= request->size && room - request->size >= request->floor;
 
         request->status = has_room ? STATUS_OK : STATUS_NO_SPACE;
         if (!has_room)
             continue;
+        room -= request->size;
         host_commit_append(commit, rows, request);
         rows += request->count;
     }
@@ -216,12 +216,23 @@ static size_t host_commit_size(const struct store_row *row)
 /* Keeps a row until it is written: a value that is a blob stays where it is. */
 static void host_commit_keep(struct store_row *kept, const struct store_row *row, uint8_t **at)
 {
-    *kept = (struct store_row){.family = row->family, .is_delete = row->is_delete};
+    *kept = (struct store_row){
+        .family = row->family, .is_delete = row->is_delete, .replaced = row->replaced};
     kept->key = host_commit_copy(at, row->key);
     if (row->is_delete)
         return;
     kept->blob = blob_take(row->blob);
     kept->value = row->blob ? row->value : host_commit_copy(at, row->value);
+}
+
+/* Returns the free space below which a row is refused (docs/design/storage.md#full-disks). */
+static uint64_t host_commit_floor(const struct host_commit *commit, const struct store_row *row)
+{
+    uint64_t min_free = commit->config.min_free;
+
+    if (!row->is_delete && !row->may_use_reserve)
+        return min_free;
+    return row->adds_data ? min_free / 2 : min_free / 8 * 3;
 }
 
 void host_commit_write(struct host_commit *commit, uint64_t write, const struct store_row *rows,
@@ -241,8 +252,10 @@ void host_commit_write(struct host_commit *commit, uint64_t write, const struct 
         .write = write, .status = STATUS_UNKNOWN_OUTCOME, .count = count, .size = size};
     at = (uint8_t *)(request->rows + count);
     for (uint32_t i = 0; i < count; i++) {
+        uint64_t floor = host_commit_floor(commit, &rows[i]);
+
         host_commit_keep(&request->rows[i], &rows[i], &at);
-        request->has_put = request->has_put || !(rows[i].is_delete || rows[i].may_use_reserve);
+        request->floor = floor > request->floor ? floor : request->floor;
     }
     host_worker_add(&commit->worker, &request->job);
 }

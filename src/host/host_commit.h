@@ -9,7 +9,7 @@
 struct host_commit_config {
     struct store store;    /* only apply is called, only by the thread */
     const char *directory; /* borrowed: its file system must have room; NULL: not looked at */
-    uint64_t min_free;     /* bytes; below it puts are refused, below half of it deletes too */
+    uint64_t min_free;     /* bytes; below it puts are refused, further below deletes too */
     uint32_t ops_max;      /* requests per batch */
     uint32_t bytes_max;    /* keys and values per batch; a larger request goes alone */
     host_wake *wake;

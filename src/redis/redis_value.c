@@ -197,6 +197,25 @@ void redis_pages_of(struct slice body, void (*tell)(void *context, const uint8_t
     }
 }
 
+uint64_t redis_weight(struct slice body)
+{
+    struct reader in = reader_over(body);
+    uint8_t type = read_u8(&in);
+    uint64_t weight = 0;
+
+    if (type >= REDIS_TYPES || VALUE_SEQS[type] == 0)
+        return body.size;
+    for (uint32_t i = 0; i < VALUE_SEQS[type]; i++) {
+        struct reader seq = reader_over(read_slice(&in, read_u32(&in)));
+
+        for (uint32_t boxes = read_u32(&seq); boxes > 0 && !seq.is_bad; boxes--) {
+            (void)read_u32(&seq); /* entries */
+            weight += read_u32(&seq);
+        }
+    }
+    return weight;
+}
+
 static void value_has_page(void *context, const uint8_t *name)
 {
     (void)name;

@@ -56,17 +56,31 @@ void node_write_rows(struct node *node, const struct store_row *rows, uint32_t c
         node->is_dirty = true; /* again at the next tick */
 }
 
-/* Deletes make room in the end, and repairs hold what was promised: they may use what is kept free
- * when new values may not (docs/design/storage.md#commits). Else a full cluster could not be
- * emptied. */
-static bool write_is_relief(const struct node_task *task, const struct crdt_object *object)
+static bool write_is_promise(const struct node_task *task)
 {
+    return task->kind == TASK_PROMISE ||
+           (task->kind == TASK_ROUND && task->round.phase == ROUND_PROMISE);
+}
+
+/* Decides how much of the disk's reserve a row may use (docs/design/storage.md#full-disks). Deletes
+ * and what they depend on get the most, or a full cluster could not be emptied. */
+static void write_reserve(const struct node_task *task, const struct crdt_object *object,
+                          struct store_row *row)
+{
+    bool is_repair =
+        task->kind == TASK_MERGE || task->kind == TASK_REPAIR || task->kind == TASK_QUARANTINE;
     bool has_value = false;
 
     for (unsigned i = 0; i < object->value_count; i++)
         has_value |= object->values[i].kind != CRDT_TOMBSTONE;
-    return !has_value || task->kind == TASK_MERGE || task->kind == TASK_REPAIR ||
-           task->kind == TASK_QUARANTINE;
+    if (!has_value || write_is_promise(task)) {
+        row->may_use_reserve = true;
+        return;
+    }
+    row->may_use_reserve = is_repair || task->may_use_reserve;
+    /* A new version of a strong key may differ from the old one by its metadata. */
+    row->adds_data = is_repair || row->replaced == 0 ||
+                     row->key.size + row->value.size > row->replaced + META_SIZE_MAX;
 }
 
 /* Notes what the commit of `object` will change. write->before is the fingerprint of what the row
@@ -105,8 +119,7 @@ static bool write_is_indexed(const struct node_task *task, const struct crdt_obj
 static bool write_is_quiet(const struct node_task *task, const struct crdt_object *object,
                            bool is_queued)
 {
-    if (task->kind == TASK_PROMISE ||
-        (task->kind == TASK_ROUND && task->round.phase == ROUND_PROMISE))
+    if (write_is_promise(task))
         return true;
     return !is_queued && (task->kind == TASK_ROUND || task->kind == TASK_PUT) &&
            crdt_order_is_closed(object) && crdt_order_revision(object) == task->old.revision;
@@ -118,20 +131,23 @@ struct write_rows {
     uint8_t index[STORE_INDEX_SIZE];
 };
 
-/* Fills in the rows of such a write. `gone`: see crdt_object_gone. */
-static void write_rows(const struct node_write *write, struct slice row_key, uint64_t gone,
-                       bool is_relief, struct write_rows *out)
+/* Fills in the rows of such a write. */
+static void write_rows(const struct node_write *write, const struct node_task *task,
+                       struct slice row_key, const struct crdt_object *object,
+                       struct write_rows *out)
 {
     struct store_row *rows = out->rows;
 
     rows[0] = (struct store_row){.family = STORE_OBJ,
-                                 .may_use_reserve = is_relief,
+                                 .replaced = (uint32_t)write->had_bytes,
                                  .key = row_key,
                                  .value = blob_slice(write->record),
                                  .blob = write->record};
-    rows[1] = (struct store_row){
-        .family = STORE_IDX, .may_use_reserve = is_relief, .key = store_key_listed(row_key)};
-    rows[1].value = store_index_value(rows[1].key, gone, out->index);
+    write_reserve(task, object, &rows[0]);
+    rows[1] = (struct store_row){.family = STORE_IDX,
+                                 .may_use_reserve = rows[0].may_use_reserve,
+                                 .key = store_key_listed(row_key)};
+    rows[1].value = store_index_value(rows[1].key, crdt_object_gone(object), out->index);
 }
 
 enum status node_write_object(struct node *node, struct node_task *task, struct slice bytes,
@@ -170,7 +186,7 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
     row_key = blob_slice(write->row_key);
     write_note(node, write, task, row_key, object);
     effects_hold_blob(node->fx, blob_take(write->row_key));
-    write_rows(write, row_key, crdt_object_gone(object), write_is_relief(task, object), out);
+    write_rows(write, task, row_key, object, out);
     return STATUS_OK;
 }
 
@@ -192,7 +208,7 @@ enum status node_write_now(struct node *node, const struct node_task *task, stru
         ensure_unreachable();
     store_record_seal(STORE_OBJ, row_key, write.record);
     write_note(node, &write, task, row_key, object);
-    write_rows(&write, row_key, crdt_object_gone(object), write_is_relief(task, object), &rows);
+    write_rows(&write, task, row_key, object, &rows);
     status = store->apply(store->context, rows.rows, count);
     if (status != STATUS_OK) {
         blob_drop(&write.record);

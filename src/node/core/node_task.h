@@ -78,10 +78,11 @@ struct task_coord {
     enum status verdict;   /* and what became of it, once a quorum has it */
     uint64_t given, given_in; /* version from which who asked goes on itself, and the layout */
     bool is_created;
-    bool is_quiet;        /* a change that clients see nothing of: leases of a table were renewed */
-    instant parked;       /* until when it waits for news; 0: it does not */
-    bool takes;           /* and will take it: the next one waits on */
-    uint64_t wall_ms;     /* when it is, for a part of a transaction; 0: now */
+    bool is_quiet;    /* a change that clients see nothing of: leases of a table were renewed */
+    instant parked;   /* until when it waits for news; 0: it does not */
+    bool adds_data;   /* the change of a strong key needs free disk space (node_strong_space.c) */
+    bool takes;       /* and will take it: the next one waits on */
+    uint64_t wall_ms; /* when it is, for a part of a transaction; 0: now */
     bool is_head_checked; /* OP_UPDATE of an element: its collection is there */
     uint16_t path_size;   /* bytes of path cut off op.key while the head is looked at */
 };
@@ -111,6 +112,9 @@ struct task_round {
     uint64_t above;             /* the next ballot is */
     uint64_t layout;            /* in which it holds */
     struct strong_pages *pages; /* of a large value: node_strong_pages.c; NULL: none */
+    bool is_full;               /* replicas refused the last attempt for lack of space */
+    bool is_unpromised;         /* this peer could not store its own promise of `ballot` */
+    bool is_read_only;          /* this attempt has no ballot and refuses every change */
     uint8_t tries;
     uint8_t changes; /* tasks that are in the version whose pages are being written */
 };
@@ -138,8 +142,9 @@ struct node_task {
     uint64_t hash_prefix; /* of its row key */
     uint32_t gc;          /* number of the partition when `object` was read */
     instant started, deadline;
-    uint8_t pauses;  /* because layouts differed */
-    uint8_t locates; /* STEP_LOCATE: lookups that ended */
+    uint8_t pauses;       /* because layouts differed */
+    uint8_t locates;      /* STEP_LOCATE: lookups that ended */
+    bool may_use_reserve; /* replicas store what it writes although their disks are nearly full */
     struct task_old old;
     union {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */

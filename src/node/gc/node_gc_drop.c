@@ -19,7 +19,8 @@ void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync
     record = store_record_write(STORE_SYS, key, writer_done(&out));
     ensure(record);
     effects_hold_blob(node->fx, record);
-    *row = (struct store_row){.family = STORE_SYS, .key = key, .value = blob_slice(record)};
+    *row = (struct store_row){
+        .family = STORE_SYS, .may_use_reserve = true, .key = key, .value = blob_slice(record)};
 }
 
 void node_gc_boot_row(struct node *node, struct slice key, struct slice body)
@@ -141,7 +142,8 @@ static void drop_more(struct node *node, struct gc_round *round)
         if (!drop_is_due(node, round, round->end))
             continue;
         item->is_going = true;
-        drop_row(node, write, node_gc_item_key(round, item), &rows[count++]);
+        drop_row(node, write, node_gc_item_key(round, item), &rows[count]);
+        rows[count++].replaced = item->bytes;
         count += drop_index_row(node, node_gc_item_key(round, item), &rows[count]);
         dropped++;
     }

@@ -30,8 +30,10 @@ static enum status drop_row(struct node *node, const struct store_row *row,
         return STATUS_READ_ONLY;
     if (store_key_split(row->key, &prefix, &ns, &key) != STATUS_OK)
         return STATUS_CORRUPT;
-    rows[0] = (struct store_row){
-        .family = STORE_OBJ, .is_delete = true, .key = effects_copy(node->fx, row->key)};
+    rows[0] = (struct store_row){.family = STORE_OBJ,
+                                 .is_delete = true,
+                                 .replaced = (uint32_t)(row->key.size + row->value.size),
+                                 .key = effects_copy(node->fx, row->key)};
     rows[1] = (struct store_row){
         .family = STORE_IDX, .is_delete = true, .key = store_key_listed(rows[0].key)};
     write = node_write_start(node, rows, store_name_is_element(key) ? 1 : 2);

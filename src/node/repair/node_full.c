@@ -4,8 +4,8 @@
  * A full disk is told to people. Only the driver knows how much is free, and says so with each
  * write. So whenever the clock's limit is written, it is written once more the way a client's value
  * would be: refused, the disk is full; taken, it has room again. What was heard last stands in the
- * gauge gossamer_store_read_only, and in our self record for those who ask another peer: nothing a
- * node does goes by it. */
+ * gauge gossamer_store_read_only, and in our self record. Proposers of strong keys refuse new data
+ * when too many replicas report a full disk (strong/node_strong_space.c). */
 #include "node_repair_impl.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"

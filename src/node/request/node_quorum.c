@@ -4,6 +4,13 @@
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 
+static bool quorum_may_use_reserve(struct node *node, uint64_t request)
+{
+    const struct node_task *task = node_task_find(node, request);
+
+    return task && task->may_use_reserve;
+}
+
 void node_quorum_send(struct node *node, const struct quorum_output *ask)
 {
     uint8_t room[SYNC_BALLOT_SIZE_MAX];
@@ -27,6 +34,7 @@ void node_quorum_send(struct node *node, const struct quorum_output *ask)
                                                .object = ask->object,
                                                .gc = ask->gc,
                                                .ballot = node_sloppy_ballot(node, ask, room),
+                                               .reserve = quorum_may_use_reserve(node, ask->id),
                                                .trace = node_trace_of(node, ask->id)}};
     else if (ask->ballot)
         message = (struct message){.kind = MESSAGE_PREPARE,

@@ -109,6 +109,7 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     task->origin = peer;
     task->request = request;
     task->gc = put->gc;
+    task->may_use_reserve = put->reserve;
     task->is_fallback = is_fallback;
     node_task_hash(node, task);
     node_task_load(node, task);

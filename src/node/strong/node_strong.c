@@ -25,7 +25,6 @@
 #define HELD 65536u               /* keys whose last version was ours; any other costs a promise */
 #define TRY_US INSTANT_S(2)       /* of one round */
 #define PAUSE_MAX 6u              /* doublings of a pause between two tries */
-#define TRIES_MAX 3u              /* before those hear of it whose change has not left */
 #define BARRED_US INSTANT_MS(50)  /* a key that a transaction has is looked at again */
 #define PARKED_US INSTANT_MS(500) /* and one that others only wait for */
 #define BALLOT_LEFT CRDT_ONCE_MAX + 1u /* versions a ballot must have for one more round */
@@ -126,31 +125,6 @@ static void round_end(struct node *node, struct node_task *round)
     node_task_end(node, round);
 }
 
-void node_strong_release(struct node_task *round)
-{
-    while (!list_is_empty(&round->round.barred)) {
-        struct list *last = round->round.barred.prev;
-
-        list_remove(last);
-        list_push_front(&round->round.waiting, last);
-    }
-}
-
-void node_strong_unpark(struct node_task *round, bool is_all)
-{
-    bool is_taken = false;
-
-    list_for_each_safe (&round->round.parked, link) {
-        bool takes = list_entry(link, struct node_task, in_load)->coord.takes;
-
-        if (takes && is_taken && !is_all)
-            continue;
-        is_taken |= takes;
-        list_remove(link);
-        list_push_back(&round->round.waiting, link);
-    }
-}
-
 /* How long nobody's time is up. */
 static uint64_t round_parked(const struct node *node, const struct node_task *round)
 {
@@ -229,6 +203,7 @@ static void round_start(struct node *node, struct node_task *round)
     round->started = node->now;
     round->deadline = node->now + TRY_US;
     round->round.phase = ROUND_LOOK;
+    round->round.is_unpromised = round->round.is_read_only = false;
     node_task_go(round, STEP_START);
     node_task_load(node, round);
 }
@@ -254,6 +229,9 @@ static void round_retry(struct node *node, struct node_task *round, enum status 
         list_push_front(&round->round.waiting, link);
     }
     round->round.tries++;
+    if (status == STATUS_UNREACHABLE && round->round.is_unpromised)
+        status = STATUS_NO_SPACE;
+    round->round.is_full = status == STATUS_NO_SPACE;
     node_pages_rest(node, round, round->round.phase == ROUND_WRITE ? PAGES_UNKNOWN : PAGES_VOID);
     if (status == STATUS_CONFLICT)
         pause += instant_min(node_strong_contended(node, round), TRY_US);
@@ -266,6 +244,8 @@ static void round_retry(struct node *node, struct node_task *round, enum status 
             list_push_back(&failed, waiting);
         }
     }
+    if (list_is_empty(&round->round.waiting))
+        round->round.tries = 0; /* tasks that come later get attempts of their own */
     round->deadline = node->now + pause + TRY_US;
     node_task_pause_for(node, round, prng_below(&node->prng, pause) + 1);
     while ((link = list_pop_front(&failed))) {
@@ -361,6 +341,7 @@ static void round_ask(struct node *node, struct node_task *round, enum round_pha
     round_request(node, round, &request, owners);
     node_balance_order(node, round, &request, owners);
     request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
+    request.is_local_counted &= !round->round.is_unpromised;
     request.ballot = phase == ROUND_READ ? round->round.ballot : 0;
     round->round.layout = request.layout;
     round->round.phase = phase;
@@ -497,8 +478,13 @@ static void round_write(struct node *node, struct node_task *round, const struct
         round_ask(node, round, ROUND_CHECK);
         return;
     }
+    if (is_new && round->round.is_read_only) {
+        round_retry(node, round, STATUS_NO_SPACE); /* it has no ballot */
+        return;
+    }
     round->round.phase = is_new ? ROUND_PAGES : ROUND_FETCH;
     round->round.changes = round_working(round);
+    round->may_use_reserve = node_strong_may_use_reserve(round);
     way = is_new ? node_pages_store(node, round) : node_pages_fetch(node, round);
     if (way == PAGES_READY)
         round_paged(node, round);
@@ -520,6 +506,14 @@ void node_strong_look(struct node *node, struct node_task *round, enum status st
         node_gc_is_purging(node, round->hash_prefix)) {
         round_retry(node, round, STATUS_LAYOUT);
     } else if (round->round.phase == ROUND_LOOK && is_found && round_goes_on(node, round)) {
+        blob_drop(&round->object);
+        round->object = blob_copy(row);
+        round_write(node, round, &before);
+    } else if (round->round.phase == ROUND_LOOK && is_found && status != STATUS_CORRUPT &&
+               node_strong_only_reads(node, round)) {
+        round->round.is_read_only = true;
+        round->round.version = crdt_order_version(&node->object_a);
+        round->gc = node_gc_number(node, round->hash_prefix);
         blob_drop(&round->object);
         round->object = blob_copy(row);
         round_write(node, round, &before);
@@ -550,6 +544,10 @@ void node_strong_wrote(struct node *node, struct node_task *round, enum status s
             status = STATUS_RECOVERING;
         quorum_stored(node->quorum, node->now, round->id, status);
     } else if (status == STATUS_OK) {
+        round_ask(node, round, ROUND_READ);
+    } else if (status == STATUS_NO_SPACE && node_strong_has_client(round)) {
+        round->round.is_unpromised = true; /* a quorum of the other replicas is enough */
+        blob_drop(&round->object);
         round_ask(node, round, ROUND_READ);
     } else {
         round_retry(node, round, status);
@@ -603,6 +601,7 @@ void node_strong_done(struct node *node, struct node_task *round, const struct q
         }
         node_pages_rest(node, round, PAGES_CHOSEN);
         round->round.tries = 0;
+        round->round.is_full = false;
         node_strong_tell(node, round, done);
         round_start(node, round);
     }

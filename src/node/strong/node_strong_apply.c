@@ -2,7 +2,6 @@
  * wait, one after the other, and what each of them is told. An operation that is in the value
  * already is not done again: it gets its first answer, through whichever peers it came. */
 #include "node_strong_impl.h"
-#include "quota/node_quota.h"
 #include "redis.h"
 
 struct blob *node_strong_blob(const struct crdt_object *object)
@@ -38,21 +37,20 @@ static enum status apply_write(struct node *node, struct node_task *task,
                                        : node_strong_edit(node, task, object);
 }
 
-/* The same as of any write, if there is room for it; else the value stays for the next change. */
-static enum status apply_quota(struct node *node, struct node_task *task,
-                               struct crdt_object *object)
+/* Makes the change if disks and the quota have space for it. Otherwise the value is unchanged. */
+static enum status apply_admitted(struct node *node, struct node_task *task,
+                                  struct crdt_object *object)
 {
     struct crdt_object *before = &node->object_a;
     enum status status;
 
-    if (!node->quotas)
-        return apply_write(node, task, object);
     crdt_object_copy(before, object);
     task->old.size = object->value_count > 0 ? (uint32_t)crdt_object_size(object) : 0;
     status = apply_write(node, task, object);
-    if (status == STATUS_OK)
-        status = node_quota_admits(node, task, object, node_quota_data(before));
-    if (status == STATUS_QUOTA)
+    if (status != STATUS_OK)
+        return status;
+    status = node_strong_admits(node, task, before, object);
+    if (status != STATUS_OK)
         crdt_object_copy(object, before);
     return status;
 }
@@ -70,7 +68,7 @@ static enum status apply_change(struct node *node, struct node_task *task,
                    ? STATUS_MISSING
                    : STATUS_PRECONDITION;
     task->op.context = SLICE_NONE;
-    status = apply_quota(node, task, object);
+    status = apply_admitted(node, task, object);
     task->op.context = context;
     return status;
 }
@@ -196,6 +194,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     struct crdt_once once = {.revision = version};
     bool is_changed = false;
 
+    task->coord.adds_data = false;
     if (known) {
         if (known->revision == 0)
             apply_refused(task, known, order->revision);
@@ -264,6 +263,31 @@ static bool apply_first(struct node *node, struct crdt_object *object, struct cr
     }
     crdt_order_adopt(object, order, version, effects_alloc(node->fx, CRDT_UPDATE_ROOM));
     return true;
+}
+
+void node_strong_release(struct node_task *round)
+{
+    while (!list_is_empty(&round->round.barred)) {
+        struct list *last = round->round.barred.prev;
+
+        list_remove(last);
+        list_push_front(&round->round.waiting, last);
+    }
+}
+
+void node_strong_unpark(struct node_task *round, bool is_all)
+{
+    bool is_taken = false;
+
+    list_for_each_safe (&round->round.parked, link) {
+        bool takes = list_entry(link, struct node_task, in_load)->coord.takes;
+
+        if (takes && is_taken && !is_all)
+            continue;
+        is_taken |= takes;
+        list_remove(link);
+        list_push_back(&round->round.waiting, link);
+    }
 }
 
 /* The next task that no transaction holds up. The others wait until the key is let go. */
@@ -439,6 +463,8 @@ static void tell_one(struct node *node, struct node_task *task, const struct nod
         outcome = (struct node_outcome){.status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN};
     else
         outcome.outcome = OUTCOME_NOT_STORED;
+    if (outcome.status == STATUS_NO_SPACE)
+        node_strong_name_full(node, task, &outcome);
     if (outcome.status == STATUS_STALE)
         outcome.revision = task->coord.dot.stamp;
     if (outcome.status == STATUS_PRECONDITION || outcome.status == STATUS_TYPE)

@@ -109,7 +109,7 @@ enum status node_strong_saved(struct node_task *task, struct crdt_object *object
         return STATUS_BAD;
     if (saved_revision(order) < op->etags[0])
         status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, task->coord.next.stamp, &value);
-    task->coord.is_created = status == STATUS_OK;
+    task->coord.adds_data = task->coord.is_created = status == STATUS_OK;
     bytes_store_u64(answer + SAVED_SIZE, op->etags[0]);
     node_strong_answer(task, slice_of(answer, sizeof(answer)), task->coord.next.stamp);
     return status;

@@ -9,7 +9,8 @@
 #include "txn.h"
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes: with what is said of them they are a value */
-#define TXN_RECORD_NAME 32u                /* digits of the key of a transaction's record */
+#define TRIES_MAX 3u        /* retries of a round before changes that were never sent fail */
+#define TXN_RECORD_NAME 32u /* digits of the key of a transaction's record */
 
 /* node_strong.c */
 /* node_strong_begin has a task wait for a round on its key, whose ballot is above `above`. */
@@ -23,18 +24,34 @@ struct strong_writers *node_strong_writers(struct node *node);
 bool node_strong_votes(struct node *node, const struct node_task *task);
 void node_strong_look(struct node *node, struct node_task *round, enum status status,
                       struct slice row);
-/* Those that a transaction holds up are next. */
-void node_strong_release(struct node_task *round);
-/* Those that wait for news look again: all, or of those that take it only the first. */
-void node_strong_unpark(struct node_task *round, bool is_all);
 void node_strong_wrote(struct node *node, struct node_task *round, enum status status);
 /* The round that a task is in. */
 struct node_task *node_strong_round(const struct node *node, const struct node_task *task);
 
 /* node_strong_apply.c */
 struct blob *node_strong_blob(const struct crdt_object *object);
+/* Those that a transaction holds up are next. */
+void node_strong_release(struct node_task *round);
+/* Those that wait for news look again: all, or of those that take it only the first. */
+void node_strong_unpark(struct node_task *round, bool is_all);
 bool node_strong_apply(struct node *node, struct node_task *round);
 void node_strong_tell(struct node *node, struct node_task *round, const struct quorum_output *done);
+
+/* node_strong_space.c */
+/* Checks a task's change from `before` to `after` against free disk space and the quota of its
+ * namespace. OK, NO_SPACE, QUOTA. */
+enum status node_strong_admits(struct node *node, struct node_task *task,
+                               const struct crdt_object *before, const struct crdt_object *after);
+/* Returns whether the version that a round proposes may be stored on nearly full disks. */
+bool node_strong_may_use_reserve(const struct node_task *round);
+/* Returns whether a round is needed for more than to repair this peer's own copy. */
+bool node_strong_has_client(const struct node_task *round);
+/* Returns whether a round should try to answer from this peer's row without a promise, because
+ * disks refused its earlier attempts. As for any read, a quorum must then show the same version. */
+bool node_strong_only_reads(struct node *node, const struct node_task *round);
+/* Names the full replicas in the outcome of a change that was refused with NO_SPACE. */
+void node_strong_name_full(struct node *node, const struct node_task *task,
+                           struct node_outcome *outcome);
 
 /* node_strong_pages.c */
 struct redis_pages;

@@ -303,6 +303,7 @@ static bool page_task(struct node *node, const struct op *op, uint64_t hash_pref
         return false;
     }
     child->page = page;
+    child->may_use_reserve = round != 0 && node_task_find(node, round)->may_use_reserve;
     child->request = round;
     child->hash_prefix = hash_prefix;
     child->deadline = node->now + PAGES_US;

@@ -12,7 +12,6 @@
  * any operation, and so does the latest that is forgotten. */
 #include "edit.h"
 #include "node_strong_impl.h"
-#include "quota/node_quota.h"
 #include "table.h"
 
 static bool key_is_taken(const struct crdt_order *order, const struct txn_ask *ask)
@@ -123,8 +122,8 @@ static enum status key_try(struct node *node, struct node_task *task, struct crd
     crdt_object_copy(before, object);
     task->old.size = object->value_count > 0 ? (uint32_t)crdt_object_size(object) : 0;
     status = key_run(node, task, object, ask, is_then);
-    if (status == STATUS_OK && node->quotas)
-        status = node_quota_admits(node, task, object, node_quota_data(before));
+    if (status == STATUS_OK)
+        status = node_strong_admits(node, task, before, object);
     if (ask->type == TYPE_TABLE && (status == STATUS_OK || status == STATUS_NOT_MODIFIED))
         status = key_refusal(key_answer(task));
     crdt_object_copy(object, before);

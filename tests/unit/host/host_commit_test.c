@@ -216,6 +216,30 @@ TEST(test_relief_may_use_half_of_the_reserve)
     host_commit_close(commit);
 }
 
+/* Repairs stop at half of the reserve. Deletes must still work then, or nothing could free space.
+ */
+TEST(test_deletes_go_on_when_repairs_have_used_their_share)
+{
+    struct host_commit *commit;
+    struct store_row row = {.family = STORE_OBJ,
+                            .may_use_reserve = true,
+                            .key = slice_text("k"),
+                            .value = slice_text("v")};
+    struct statvfs info;
+    struct stub stub;
+
+    assert_int_equal(statvfs("/tmp", &info), 0);
+    stub_open(&stub, &commit, (uint64_t)info.f_bavail * info.f_frsize / 7 * 16);
+    stub_let(&stub, 10);
+    host_commit_write(commit, 1, &row, 1);
+    row.adds_data = true;
+    host_commit_write(commit, 2, &row, 1);
+    host_commit_flush(commit);
+    expect(&stub, commit, 1, STATUS_OK);
+    expect(&stub, commit, 2, STATUS_NO_SPACE);
+    host_commit_close(commit);
+}
+
 TEST(test_a_blob_is_held_and_not_copied)
 {
     struct blob *value = blob_copy(slice_text("v"));
@@ -261,6 +285,7 @@ int main(void)
         cmocka_unit_test(test_a_full_engine_is_no_failure),
         cmocka_unit_test(test_the_reserve_is_kept),
         cmocka_unit_test(test_relief_may_use_half_of_the_reserve),
+        cmocka_unit_test(test_deletes_go_on_when_repairs_have_used_their_share),
         cmocka_unit_test(test_a_blob_is_held_and_not_copied),
         cmocka_unit_test(test_stop_finishes_what_is_queued),
     };

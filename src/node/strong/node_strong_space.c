@@ -1,0 +1,124 @@
+/* node_strong_space.c: strong keys on full disks (docs/design/order.md#full-disks).
+ *
+ * Reading or deleting a strong key may take a Paxos round, and a round writes. So a version may use
+ * the disk's reserve unless a change in it makes the value larger. Such changes are refused before
+ * they are proposed when too few replicas have space for them. */
+#include "node_strong_impl.h"
+#include "quota/node_quota.h"
+#include "redis.h"
+#include "repair/node_repair.h"
+#include "table.h"
+
+/* The bytes of a value as clients see it: with its chunks, without the history of a table. */
+static uint64_t space_weight(const struct crdt_value *value)
+{
+    if (value->kind == CRDT_REDIS)
+        return redis_weight(value->body);
+    return value->kind == CRDT_TABLE && value->body.size > 0 ? table_weight(value->body)
+                                                             : value->body.size;
+}
+
+/* Returns whether a change stores new data. Deleting, removing elements and setting a time to live
+ * do not; replacing a value by another of the same size does. */
+static bool space_adds_data(const struct crdt_object *before, const struct crdt_object *after)
+{
+    const struct crdt_value *old = before->values, *new = after->values;
+
+    if (after->value_count == 0 || new->kind == CRDT_TOMBSTONE)
+        return false;
+    if (before->value_count == 0 || old->kind == CRDT_TOMBSTONE)
+        return true;
+    if (new->kind == CRDT_TABLE) /* leases are renewed and revoked without a change of size */
+        return space_weight(new) > space_weight(old);
+    return space_weight(new) >= space_weight(old) &&
+           !(slice_equal(new->body, old->body) && slice_equal(new->meta, old->meta));
+}
+
+static bool space_is_full(struct node *node, uint64_t id8)
+{
+    const struct swim_view *view;
+
+    if (id8 == node->self)
+        return node_full_is(node);
+    view = swim_find(node->swim, id8);
+    return view && view->rank == RANK_ALIVE && (view->record->flags & SELF_FULL);
+}
+
+/* Returns whether gossip reports so many full replicas that the others are no majority. */
+static bool space_lacks_quorum(struct node *node, const struct node_task *task)
+{
+    unsigned base = 0, target = 0, full = 0;
+    struct place_owners owners;
+
+    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    for (uint8_t i = 0; i < owners.count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+
+        if (space_is_full(node, id8)) {
+            full++;
+        } else if (id8 == node->self || node_peer_is_reachable(node, id8)) {
+            base += owners.peers[i].is_base;
+            target += owners.peers[i].is_target;
+        }
+    }
+    return full > 0 && (base < quorum_required(CONSISTENCY_QUORUM, owners.base_count) ||
+                        target < quorum_required(CONSISTENCY_QUORUM, owners.target_count));
+}
+
+enum status node_strong_admits(struct node *node, struct node_task *task,
+                               const struct crdt_object *before, const struct crdt_object *after)
+{
+    const struct task_round *round = &node_strong_round(node, task)->round;
+    bool adds_data = space_adds_data(before, after);
+    enum status status = STATUS_OK;
+
+    if (round->is_read_only || (adds_data && (round->is_full || space_lacks_quorum(node, task))))
+        return STATUS_NO_SPACE;
+    /* Removing an element of a large collection makes its root longer. That is not growth. */
+    if (node->quotas)
+        status =
+            node_quota_admits(node, task, after, adds_data ? node_quota_data(before) : UINT64_MAX);
+    task->coord.adds_data |= adds_data && status == STATUS_OK;
+    return status;
+}
+
+bool node_strong_may_use_reserve(const struct node_task *round)
+{
+    list_for_each (&round->round.working, link) {
+        const struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (node_task_runs(task) && task->coord.adds_data)
+            return false;
+    }
+    return true;
+}
+
+bool node_strong_has_client(const struct node_task *round)
+{
+    list_for_each (&round->round.waiting, link)
+        if (node_task_runs(list_entry(link, struct node_task, in_load)))
+            return true;
+    return false;
+}
+
+bool node_strong_only_reads(struct node *node, const struct node_task *round)
+{
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    struct slice row_key = store_key_obj(round->hash_prefix, round->op.ns, round->op.key, room);
+
+    return round->round.is_full && round->round.tries >= TRIES_MAX &&
+           (round->round.tries - TRIES_MAX) % 2 == 0 && node_strong_votes(node, round) &&
+           !store_pending_get(node->pending, row_key);
+}
+
+void node_strong_name_full(struct node *node, const struct node_task *task,
+                           struct node_outcome *outcome)
+{
+    struct place_owners owners;
+
+    outcome->acks = outcome->absent_count = 0;
+    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    for (uint8_t i = 0; i < owners.count; i++)
+        if (space_is_full(node, owners.peers[i].id8))
+            node_outcome_lacks(outcome, owners.peers[i].id8);
+}

@@ -1,0 +1,130 @@
+/* node_strong_space_test.c: strong keys on full disks. */
+#include "gc_net.h"
+#include "list_net.h"
+
+static void restart_all(struct net *net)
+{
+    net_run(net, 2000);
+    for (unsigned i = 0; i < net->count; i++)
+        net_kill(net, i);
+    for (unsigned i = 0; i < net->count; i++)
+        net_boot(net, i);
+    net_run(net, 20000);
+    for (unsigned i = 0; i < net->count; i++)
+        net->peers[i].node->config.pages_inside = INSIDE;
+}
+
+static void set_full(struct net *net, unsigned count, bool is_full)
+{
+    for (unsigned i = 0; i < count; i++)
+        net->peers[i].is_full = is_full;
+}
+
+static void is_refused(struct net *net, unsigned peer, const struct op *op)
+{
+    assert_int_equal(net_do(net, peer, op)->status, STATUS_NO_SPACE);
+    assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
+}
+
+/* Each peer is the full one in turn, so once it is the proposer. It stores nothing at all. */
+TEST(test_one_full_disk_of_three_stops_no_key)
+{
+    for (unsigned full = 0; full < 3; full++) {
+        struct net *net = filled(3);
+
+        restart_all(net);
+        net->peers[full].commit = STATUS_NO_SPACE;
+        for (unsigned i = 0; i < 30; i++)
+            assert_int_equal(strtoul(list_do(net, i % 3, "rpush", item(i), "") + 1, NULL, 10),
+                             ITEMS + i + 1);
+        net->peers[full].commit = STATUS_OK;
+        is_whole(net);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_list_is_read_trimmed_and_deleted_on_full_disks)
+{
+    for (unsigned peers = 1; peers <= 3; peers += 2) {
+        struct net *net = filled(peers);
+
+        restart_all(net);
+        set_full(net, peers, true);
+        is_whole(net);
+        for (unsigned i = 1; i < ITEMS; i += 2) /* this rewrites chunks */
+            assert_memory_equal(list_do(net, 0, "lrem", "0", item(i)), ":1", 2);
+        assert_memory_equal(list_do(net, 0, "expire", "600", ""), ":1", 2);
+        has_item(list_do(net, 0, "lindex", "10", ""), 20);
+        assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+        for (unsigned i = 0; i < peers; i++)
+            gc_on(net, i);
+        net_run(net, 30000);
+        for (unsigned i = 0; i < peers; i++)
+            assert_int_equal(net->peers[i].node->keys, 0);
+        net_delete(net);
+    }
+}
+
+/* The first refusal comes from the disks, later ones from what gossip says about them. */
+TEST(test_new_data_is_refused_until_there_is_space)
+{
+    struct net *net = strong_net(3);
+    struct op same_size = strong_op(OP_PUT, "b");
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);
+    set_full(net, 3, true);
+    for (unsigned i = 0; i < 6; i++) {
+        is_refused(net, i % 3, &same_size);
+        assert_string_equal(strong_do(net, i % 3, OP_GET, NULL)->bodies[0], "a");
+        net_run(net, 500);
+    }
+    set_full(net, 3, false);
+    net_run(net, 3000);
+    assert_int_equal(net_do(net, 1, &same_size)->status, STATUS_OK);
+    net_delete(net);
+}
+
+/* The one replica that has space must not carry new data into the reserve of the others. */
+TEST(test_two_full_disks_of_three_take_no_new_data)
+{
+    struct net *net = filled(3);
+
+    set_full(net, 2, true);
+    net_run(net, 10000);
+    for (unsigned peer = 0; peer < 3; peer++) {
+        struct op push = list_op("rpush", "x", "");
+
+        is_refused(net, peer, &push);
+        assert_memory_equal(list_do(net, peer, "llen", "", ""), ":100", 4);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_list_is_read_when_nothing_can_be_written)
+{
+    for (unsigned peers = 1; peers <= 3; peers += 2) {
+        struct net *net = filled(peers);
+        struct op pop;
+
+        restart_all(net);
+        for (unsigned i = 0; i < peers; i++)
+            net->peers[i].commit = STATUS_NO_SPACE;
+        pop = list_op("lpop", "", "");
+        is_refused(net, 0, &pop);
+        is_whole(net);
+        net_delete(net);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_one_full_disk_of_three_stops_no_key),
+        cmocka_unit_test(test_a_list_is_read_trimmed_and_deleted_on_full_disks),
+        cmocka_unit_test(test_new_data_is_refused_until_there_is_space),
+        cmocka_unit_test(test_two_full_disks_of_three_take_no_new_data),
+        cmocka_unit_test(test_a_list_is_read_when_nothing_can_be_written),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
