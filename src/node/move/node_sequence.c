@@ -13,7 +13,7 @@
  */
 #include "node_move_impl.h"
 
-#define SEQUENCE_PERIOD_US INSTANT_MS(100) /* shortest time between two sequences */
+#define SEQUENCE_PERIOD_US INSTANT_S(1) /* shortest time between two sequences */
 
 static void sequence_encode(struct node *node, struct writer *out)
 {
