@@ -43,9 +43,15 @@ void txn_answer_put(struct writer *out, struct slice answer);
 bool txn_reply_open(struct slice bytes, struct txn_reply *reply);
 struct slice txn_answer_take(struct txn_reply *reply);
 
-#define TXN_SPACE "_txn" /* the namespace of their records */
-/* txn_is_record tells whether the keys of a namespace are records of transactions. */
+/* Transaction records and idempotency keys are stored in `_txn`, which has the cluster's number of
+ * replicas, or in `_txn1` to `_txn7`, which have as many replicas as their names say. */
+#define TXN_SPACE "_txn"
+/* txn_is_record returns whether a namespace is one of these. */
 bool txn_is_record(struct slice ns);
+/* txn_record_space returns the one with 1 to 7 replicas, or `_txn` for 0. */
+struct slice txn_record_space(uint8_t replicas);
+/* txn_record_replicas is the inverse; it returns 0 for every other namespace. */
+uint8_t txn_record_replicas(struct slice ns);
 
 /* --- scripts over several keys, at the peer of their client (op.script). They are told what its
  * drafts of the keys say, and when they are over all that was read has to hold still. */

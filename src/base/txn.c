@@ -7,6 +7,8 @@
  *            | other */
 #include "txn.h"
 
+#include "ensure.h"
+
 #define PART_FIXED 12u /* bytes of a part beside its slices */
 
 size_t txn_part_size(const struct txn_part *part)
@@ -75,7 +77,26 @@ struct slice txn_answer_take(struct txn_reply *reply)
 
 bool txn_is_record(struct slice ns)
 {
-    return slice_equal(ns, slice_text(TXN_SPACE));
+    return slice_equal(ns, slice_text(TXN_SPACE)) || txn_record_replicas(ns) > 0;
+}
+
+struct slice txn_record_space(uint8_t replicas)
+{
+    static const char names[][sizeof(TXN_SPACE) + 1] = {TXN_SPACE,     TXN_SPACE "1", TXN_SPACE "2",
+                                                        TXN_SPACE "3", TXN_SPACE "4", TXN_SPACE "5",
+                                                        TXN_SPACE "6", TXN_SPACE "7"};
+
+    ensure(replicas < sizeof(names) / sizeof(names[0]));
+    return slice_text(names[replicas]);
+}
+
+uint8_t txn_record_replicas(struct slice ns)
+{
+    uint8_t digit = ns.size == sizeof(TXN_SPACE) ? ns.data[ns.size - 1] : 0;
+
+    return digit >= '1' && digit <= '7' && slice_has_prefix(ns, slice_text(TXN_SPACE))
+               ? (uint8_t)(digit - '0')
+               : 0;
 }
 
 void txn_ask_put(struct writer *out, const struct txn_ask *ask)

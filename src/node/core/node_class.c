@@ -2,11 +2,28 @@
  * (docs/design/namespaces.md#classes). What is known of classes is part of the layout: a quorum
  * counts peers of one opinion only. Whether everybody has followed a change: move/node_swept.c. */
 #include "node_core_impl.h"
+#include "txn.h"
+
+/* The class of transaction records with their own number of replicas. When the last namespace
+ * leaves that class its partitions have no owners, so the remaining rows move to class 0. */
+static unsigned class_of_records(const struct node *node, uint8_t replicas)
+{
+    unsigned class = place_class(node->place, replicas);
+    uint32_t first = place_class_first(node->place, class);
+
+    return class > 0 && place_partition_next(node->place, first - 1) == first &&
+                   first < place_partition_count(node->place)
+               ? class
+               : 0;
+}
 
 unsigned node_class(const struct node *node, struct slice ns)
 {
-    return node->classes == 0 ? 0
-                              : place_class(node->place, place_spaces_replicas(node->spaces, ns));
+    if (node->classes == 0)
+        return 0;
+    if (txn_record_replicas(ns) > 0)
+        return class_of_records(node, txn_record_replicas(ns));
+    return place_class(node->place, place_spaces_replicas(node->spaces, ns));
 }
 
 uint64_t node_key_prefix(const struct node *node, struct slice ns, struct slice key)

@@ -135,6 +135,7 @@ struct node {
     struct strong_absent *absent; /* owned; NULL: none was promised yet */
     uint64_t named;            /* stamp of the latest name that we gave a change with one order */
     struct list open_names;    /* tasks that have such a name, the oldest first */
+    instant older_at; /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */
     instant names_kept;        /* until then others may ask for a change under a name of ours */
     uint64_t incarnation_kept; /* persisted: a start goes above it */
     /* the cluster */

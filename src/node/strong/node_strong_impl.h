@@ -121,6 +121,18 @@ bool node_txn_waits(struct node *node, struct node_task *task, const struct crdt
 /* Tells whether a task has to wait until a transaction has let the key go. */
 bool node_txn_holds_up(const struct node_task *task, const struct crdt_order *order);
 
+/* node_txn_record.c */
+/* The HLC timestamp in the name of a transaction. */
+uint64_t node_txn_stamp(const struct dot *name);
+/* How many replicas the records of a request need; 0: as many as the cluster has by default. */
+uint8_t node_txn_replicas(const struct node *node, struct slice request);
+/* The owners of a key as the member list shows them. All is 0 for a key of another cell. */
+struct txn_owners {
+    uint8_t quorum;    /* a majority of all */
+    uint8_t reachable; /* not known to be down */
+};
+struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct slice key);
+
 /* node_txn_once.c */
 /* The request of a transaction, with one more part if it is to be made once. */
 struct slice node_txn_once(struct node *node, struct node_task *task);

@@ -224,7 +224,7 @@ void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
         for (uint32_t i = 0; i < txn->count && node->txns->scripts; i++)
             node->txns->scripts->news(node, txn->keys[i].part.ns, txn->keys[i].part.key);
         if (txn->client)
-            node_strong_answer(txn->client, SLICE_NONE, txn->name.stamp);
+            node_strong_answer(txn->client, SLICE_NONE, node_txn_stamp(&txn->name));
         txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         txn_run(node, txn);
         return;
@@ -255,11 +255,13 @@ static bool txn_reply(struct node *node, struct node_txn *txn)
     struct writer out;
 
     for (uint32_t i = 0; i < txn->count; i++) {
+        count -= node_txn_is_once(&txn->keys[i].part); /* the last places */
+        if (node_txn_is_once(&txn->keys[i].part))
+            continue;
         if (!txn->keys[i].answer)
             return false;
         answers[txn->keys[i].place] = txn->keys[i].answer;
         size += 4 + txn->keys[i].answer->size;
-        count -= node_txn_is_once(&txn->keys[i].part); /* the last place */
     }
     if (size > VALUE_SIZE_MAX) /* what is drawn by lot is longer than when it was tried */
         return false;
@@ -267,7 +269,7 @@ static bool txn_reply(struct node *node, struct node_txn *txn)
     write_u8(&out, txn->is_then);
     for (uint32_t i = 0; i < count; i++)
         txn_answer_put(&out, blob_slice(answers[i]));
-    node_strong_answer(txn->client, writer_done(&out), txn->name.stamp);
+    node_strong_answer(txn->client, writer_done(&out), node_txn_stamp(&txn->name));
     return true;
 }
 
@@ -300,10 +302,7 @@ static void txn_go(struct node_txn *txn, enum txn_phase phase)
 /* Begins, or begins anew under another name: nobody can do anything for the old one any more. */
 static void txn_start(struct node *node, struct node_txn *txn)
 {
-    uint64_t above = txn->above > node->named ? txn->above : node->named;
-
-    node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
-    txn->name = (struct dot){node->actor, node->named};
+    node_txn_name(node, txn);
     txn->wall_ms = node_wall_ms(node);
     txn->is_met = txn->is_lost = false;
     for (uint32_t i = 0; i < txn->count; i++) {
@@ -354,7 +353,7 @@ static void txn_took(struct node *node, struct node_txn *txn)
     if (is_made) {
         uint8_t reply = (uint8_t)(TXN_REPEATED | txn->was_then);
 
-        node_strong_answer(txn->client, slice_of(&reply, 1), txn->name.stamp);
+        node_strong_answer(txn->client, slice_of(&reply, 1), node_txn_stamp(&txn->name));
         txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
     } else if (txn->status != STATUS_OK) {
         txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED);

@@ -163,6 +163,15 @@ void node_txn_start(struct node *node, struct node_txn *txn);
 void node_txn_look(struct node *node, struct node_txn *txn);
 void node_txn_go(struct node *node, struct node_txn *txn, enum txn_phase phase);
 
+/* --- node_txn_record.c */
+
+/* Gives a transaction a new name, if possible one whose record has a reachable quorum. */
+void node_txn_name(struct node *node, struct node_txn *txn);
+/* Returns whether the peer with this clock actor chose the name. */
+bool node_txn_is_from(const struct dot *name, uint64_t actor);
+/* The namespace and key of a transaction's record; the key is written to `key`. */
+struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME]);
+
 /* --- node_txn_copy.c */
 
 /* What this peer has of a key. */

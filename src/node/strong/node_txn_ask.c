@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "redis.h"
-#include "field.h"
 #include "node_txn.h"
 
 #define TXNS_OWN (TXNS_MAX - 256u) /* for clients; the others end what is stuck */
@@ -120,32 +119,21 @@ struct node_txn *node_txn_find(const struct node *node, uint64_t number)
 
 /* --- asking owners */
 
-/* The key of a transaction's record. */
-static struct slice txn_record(const struct dot *name, char room[TXN_RECORD_NAME])
-{
-    uint8_t bytes[TXN_RECORD_NAME / 2];
-
-    bytes_store_u64(bytes, name->actor);
-    bytes_store_u64(bytes + 8, name->stamp);
-    field_put_hex(bytes, sizeof(bytes), room);
-    return slice_of(room, TXN_RECORD_NAME);
-}
-
 bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
                   const struct txn_ask *ask)
 {
     bool is_record = ask->step == TXN_COMMIT || ask->step == TXN_ABORT;
-    const struct txn_part *part = &txn->keys[place].part;
+    char name[TXN_RECORD_NAME];
+    struct txn_part part = is_record ? node_txn_record(&txn->name, name) : txn->keys[place].part;
     bool is_clients = txn->client && (txn->phase == PHASE_TAKE || txn->phase == PHASE_BACK);
     struct node_task *child;
     struct writer out = effects_writer(node->fx, TXN_ASK_SIZE + ask->then.size + ask->other.size);
-    char name[TXN_RECORD_NAME];
     struct op op = {.kind = OP_UPDATE,
                     .type = TYPE_TXN,
                     .shows = true,
                     .is_brief = true,
-                    .ns = is_record ? slice_text(TXN_SPACE) : part->ns,
-                    .key = is_record ? txn_record(&txn->name, name) : part->key};
+                    .ns = part.ns,
+                    .key = part.key};
 
     txn_ask_put(&out, ask);
     op.body = writer_done(&out);
@@ -172,10 +160,8 @@ struct slice node_txn_rest(struct node *node, const struct node_txn *txn)
 void node_txn_forget(struct node *node, const struct node_txn *txn)
 {
     char name[TXN_RECORD_NAME];
-    struct op op = {.kind = OP_DELETE,
-                    .is_brief = true,
-                    .ns = slice_text(TXN_SPACE),
-                    .key = txn_record(&txn->name, name)};
+    struct txn_part record = node_txn_record(&txn->name, name);
+    struct op op = {.kind = OP_DELETE, .is_brief = true, .ns = record.ns, .key = record.key};
     struct node_task *task = node_own_task(node, &op, node->now + END_US);
 
     if (!task)
@@ -255,7 +241,7 @@ void node_txn_stuck(struct node *node, const struct dot *name)
 /* How long a key is waited for. A peer that has started anew is another actor. */
 static uint64_t txn_patience(const struct node *node, const struct dot *name)
 {
-    if (name->actor == node->actor) {
+    if (node_txn_is_from(name, node->actor)) {
         for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
             if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
                 return SLOW_US;
@@ -264,7 +250,7 @@ static uint64_t txn_patience(const struct node *node, const struct dot *name)
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
-        if (view->record->actor == name->actor)
+        if (node_txn_is_from(name, view->record->actor))
             return view->rank == RANK_ALIVE ? SLOW_US : GONE_US;
     }
     return node_cell_depth(node) > 0 ? FAR_US : GONE_US;

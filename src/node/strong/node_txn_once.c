@@ -23,6 +23,25 @@ static struct edit_step once_set(bool is_then, uint8_t *room)
                               .text = slice_of(room, ONCE_SIZE)};
 }
 
+/* Returns whether a peer of an older version may have stored an idempotency key that has not
+ * expired yet. A peer that has just restarted may have been the last one to be upgraded. */
+static bool once_may_be_older(const struct node *node)
+{
+    uint64_t ttl = INSTANT_MS(ONCE_TTL_MS);
+
+    return (node->older_at != 0 && node->now - node->older_at < ttl) ||
+           (node->boot_counter > 1 && node->now - node->started < ttl);
+}
+
+/* Older peers keep all idempotency keys in `_txn`. A request whose key belongs elsewhere checks and
+ * writes it there too, unless that quorum is down and there has been no recent upgrade. */
+static bool once_needs_default(struct node *node, struct slice key)
+{
+    struct txn_owners owners = node_txn_owners(node, txn_record_space(0), key);
+
+    return owners.reachable >= owners.quorum || once_may_be_older(node);
+}
+
 struct slice node_txn_once(struct node *node, struct node_task *task)
 {
     const struct edit_step before = {.kind = EDIT_GET};
@@ -33,9 +52,11 @@ struct slice node_txn_once(struct node *node, struct node_task *task)
     char name[5 + 2 * sizeof(struct hash16)] = "once-"; /* longer than the name of a record */
     struct txn_part part = {.ns = slice_text(TXN_SPACE), .type = TYPE_EDIT};
     struct writer out;
+    uint8_t replicas;
 
     if (task->op.idempotency.size == 0)
         return request;
+    replicas = node_txn_replicas(node, request);
     node_idempotency_name(node, task);
     field_put_hex(task->op.idempotency.data, sizeof(struct hash16), name + 5);
     part.key = slice_of(name, sizeof(name));
@@ -52,9 +73,13 @@ struct slice node_txn_once(struct node *node, struct node_task *task)
         *(side == 0 ? &part.then : &part.other) = writer_done(&out);
     }
     task->op.idempotency = SLICE_NONE; /* the record of an ordinary write is not needed */
-    out = effects_writer(node->fx, request.size + txn_part_size(&part));
+    out = effects_writer(node->fx, request.size + 2 * txn_part_size(&part) + 1);
     write_slice(&out, request);
-    txn_part_put(&out, &part);
+    if (replicas == 0 || once_needs_default(node, part.key))
+        txn_part_put(&out, &part);
+    part.ns = txn_record_space(replicas);
+    if (replicas > 0)
+        txn_part_put(&out, &part);
     return writer_done(&out);
 }
 

@@ -55,10 +55,67 @@ TEST(test_the_part_tells_which_side_was_done_of_which_request)
     net_delete(net);
 }
 
+static struct op set_once(const char *key, const char *idempotency)
+{
+    static uint8_t room[128];
+    uint8_t bytes[64];
+    struct writer steps = writer_over(bytes, sizeof(bytes)), out = writer_over(room, sizeof(room));
+    struct txn_part part = {.ns = slice_text(LOCKS), .key = slice_text(key), .type = TYPE_EDIT};
+
+    edit_put(&steps, &(struct edit_step){.kind = EDIT_SET, .text = slice_text("x")});
+    part.then = writer_done(&steps);
+    txn_part_put(&out, &part);
+    return (struct op){.kind = OP_UPDATE,
+                       .type = TYPE_TXN,
+                       .is_many = true,
+                       .shows = true,
+                       .ns = part.ns,
+                       .idempotency = slice_text(idempotency),
+                       .body = writer_done(&out)};
+}
+
+/* Sends twelve requests, each with an idempotency key of its own. */
+static void send_all(struct net *net, unsigned peer, char group, bool is_repeated)
+{
+    for (char i = 0; i < 12; i++) {
+        const char key[] = {group, (char)('a' + i), 0};
+        struct op op = set_once(key, key);
+
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+        assert_int_equal(((uint8_t)net->reply.bodies[0][0] & TXN_REPEATED) != 0, is_repeated);
+    }
+}
+
+TEST(test_keys_have_as_many_replicas_as_the_data)
+{
+    struct net *net = strong_net_wide(5);
+
+    send_all(net, 0, 'a', false);
+    net_kill(net, 3);
+    net_kill(net, 4);
+    net_run(net, 20000);
+    send_all(net, 1, 'a', true);
+    send_all(net, 1, 'b', false);
+    send_all(net, 2, 'b', true);
+    net_delete(net);
+}
+
+TEST(test_keys_written_before_an_upgrade_are_found)
+{
+    struct net *net = strong_net_wide(5);
+
+    strong_shows_feature(net, 0, 4, false);
+    send_all(net, 0, 'a', false);
+    send_all(net, 1, 'a', true);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_the_part_tells_which_side_was_done_of_which_request),
+        cmocka_unit_test(test_keys_have_as_many_replicas_as_the_data),
+        cmocka_unit_test(test_keys_written_before_an_upgrade_are_found),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

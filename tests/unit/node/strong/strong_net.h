@@ -24,6 +24,32 @@ NET_MAYBE struct net *strong_net(unsigned count)
     return strong_net_of(count, 3);
 }
 
+/* Five peers with three replicas by default, and `replicas` in the strong namespace. */
+NET_MAYBE struct net *strong_net_wide(uint8_t replicas)
+{
+    struct net *net = net_formed(5, 3);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text(LOCKS),
+                    .space = {.set = SPACE_CONFLICT | SPACE_REPLICAS,
+                              .conflict = CONFLICT_STRONG,
+                              .replicas = replicas}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+    return net;
+}
+
+/* Sets whether `viewer` believes that `subject` has FEATURE_TXN_REPLICAS. */
+NET_MAYBE void strong_shows_feature(struct net *net, unsigned viewer, unsigned subject, bool has)
+{
+    const struct swim_view *view =
+        swim_find(net->peers[viewer].node->swim, net->peers[subject].node->self);
+    struct self_record *record = (struct self_record *)(uintptr_t)view->record;
+
+    record->features =
+        (record->features & ~FEATURE_TXN_REPLICAS) | (has ? FEATURE_TXN_REPLICAS : 0);
+}
+
 NET_MAYBE struct op strong_op(enum op_kind kind, const char *body)
 {
     struct op op = net_op(kind, "k", body);

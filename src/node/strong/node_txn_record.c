@@ -1,0 +1,98 @@
+/* node_txn_record.c: where the record of a transaction is stored (docs/design/transactions.md).
+ *
+ * A peer that finds a locked key knows only the transaction's name, so the name says where the
+ * record is. A plain name means the namespace `_txn`, which has the cluster's number of replicas.
+ * If the highest bit of the name's timestamp is set, the lowest three bits of its actor are a
+ * number of replicas, and the record is in `_txn1` to `_txn7`. No clock sets that bit. */
+#include "field.h"
+#include "node_txn.h"
+
+#define NAME_HAS_REPLICAS (~(uint64_t)CRDT_STAMP_MAX)
+#define NAME_REPLICAS UINT64_C(7)
+#define NAME_TRIES 16u /* to find a name whose record has a quorum */
+
+_Static_assert(REPLICAS_MAX <= NAME_REPLICAS, "a name holds a number of replicas");
+
+uint64_t node_txn_stamp(const struct dot *name)
+{
+    return name->stamp & ~NAME_HAS_REPLICAS;
+}
+
+bool node_txn_is_from(const struct dot *name, uint64_t actor)
+{
+    uint64_t ignored = name->stamp & NAME_HAS_REPLICAS ? NAME_REPLICAS : 0;
+
+    return (name->actor | ignored) == (actor | ignored);
+}
+
+struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME])
+{
+    uint8_t bytes[TXN_RECORD_NAME / 2];
+    uint64_t replicas = name->stamp & NAME_HAS_REPLICAS ? name->actor & NAME_REPLICAS : 0;
+
+    bytes_store_u64(bytes, name->actor);
+    bytes_store_u64(bytes + 8, name->stamp);
+    field_put_hex(bytes, sizeof(bytes), key);
+    return (struct txn_part){.ns = txn_record_space((uint8_t)replicas),
+                             .key = slice_of(key, TXN_RECORD_NAME)};
+}
+
+uint8_t node_txn_replicas(const struct node *node, struct slice request)
+{
+    struct reader in = reader_over(request);
+    struct txn_part part;
+    unsigned most = 0;
+
+    while (txn_part_take(&in, &part)) {
+        unsigned class = node_class(node, part.ns);
+
+        most = class > most ? class : most;
+    }
+    /* An older peer would look for the record in `_txn`, and abort a committed transaction. The
+     * versions of peers in other cells are not known. */
+    return most > node->founding.replicas && node_cell_depth(node) == 0 &&
+                   node_all_have(node, FEATURE_TXN_REPLICAS)
+               ? (uint8_t)most
+               : 0;
+}
+
+struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct slice key)
+{
+    uint64_t prefix = node_key_prefix(node, ns, key);
+    struct txn_owners count = {0};
+    struct place_owners owners;
+
+    if (!node->place || !node_key_is_in_cell(node, prefix))
+        return count;
+    place_owners(node->place, place_partition(node->place, prefix), &owners);
+    count.quorum = owners.base_count > 0 ? (uint8_t)(owners.base_count / 2 + 1) : 0;
+    for (uint8_t i = 0; i < owners.base_count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+
+        if (id8 == node->self || node_peer_is_reachable(node, id8))
+            count.reachable++;
+    }
+    return count;
+}
+
+void node_txn_name(struct node *node, struct node_txn *txn)
+{
+    uint8_t replicas = node_txn_replicas(node, blob_slice(txn->request));
+
+    for (unsigned tries = 0; tries < NAME_TRIES; tries++) {
+        uint64_t above = txn->above > node->named ? txn->above : node->named;
+        char key[TXN_RECORD_NAME];
+        struct txn_owners owners;
+        struct txn_part record;
+
+        node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
+        txn->name = (struct dot){node->actor, node->named};
+        if (replicas > 0)
+            txn->name = (struct dot){(node->actor & ~NAME_REPLICAS) | replicas,
+                                     node->named | NAME_HAS_REPLICAS};
+        record = node_txn_record(&txn->name, key);
+        owners = node_txn_owners(node, record.ns, record.key);
+        if (owners.reachable >= owners.quorum)
+            return;
+    }
+}
