@@ -12,4 +12,13 @@ void date_rfc3339(uint64_t wall_ms, char text[24]);
  * False: it is none. `now_ms` tells the century of a year with two digits. */
 bool date_read(struct slice text, uint64_t now_ms, uint64_t *wall_ms);
 
+/* The clock behind TIME of Redis. Scripts use its readings as unique, increasing ids. */
+struct date_clock {
+    uint64_t wall_us; /* the wall clock, microseconds since 1970 */
+    uint64_t last_us; /* the latest reading */
+};
+/* date_clock_next returns the wall clock, or one microsecond after the previous reading if that is
+ * later. It goes back only if the wall clock was set back by more than a second. */
+uint64_t date_clock_next(struct date_clock *clock);
+
 #endif

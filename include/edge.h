@@ -187,6 +187,8 @@ uint64_t edge_traces_count(const struct edge *edge);
 char *edge_traces_otlp(const struct edge *edge, uint64_t *from);
 /* edge_set_wall tells the wall clock in ms since 1970: Date, keys made for POST. */
 void edge_set_wall(struct edge *edge, uint64_t wall_ms);
+/* edge_set_wall_us does the same in microseconds, which TIME of Redis reports. */
+void edge_set_wall_us(struct edge *edge, uint64_t wall_us);
 
 /* edge_leave has every answer from now on say that its connection ends: the driver is stopping. */
 void edge_leave(struct edge *edge);

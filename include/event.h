@@ -47,6 +47,7 @@ struct event {
     instant now; /* monotonic, us */
     uint64_t
         wall_ms; /* wall clock; only ever advances the hybrid clock and dates things for people */
+    uint16_t wall_us; /* microseconds within that millisecond */
     union {
         struct {
             uint64_t boot_counter;

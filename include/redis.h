@@ -11,6 +11,7 @@
 
 #include "bytes.h"
 #include "crdt.h"
+#include "date.h"
 #include "edit.h"
 
 /* Where pieces of a large collection lie, which are too many to be written anew with each change:
@@ -30,6 +31,7 @@ struct redis_edit {
     struct slice steps;
     struct redis_pages *pages; /* NULL: there are none, and all lies in the value */
     uint64_t wall_ms;
+    struct date_clock *clock; /* for TIME in scripts; NULL: it reports `wall_ms` */
     uint64_t ends; /* wall ms: of a new value of which nobody says when it ends, 0: never */
     uint64_t seed; /* of what is drawn by lot */
     struct script_texts *texts; /* script.h; NULL: none */

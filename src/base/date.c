@@ -149,3 +149,12 @@ void date_rfc3339(uint64_t wall_ms, char text[24])
     text[20] = (char)('0' + date.ms / 100);
     date_two(text + 21, date.ms % 100);
 }
+
+uint64_t date_clock_next(struct date_clock *clock)
+{
+    bool is_ahead =
+        clock->last_us >= clock->wall_us && clock->last_us - clock->wall_us <= INSTANT_S(1);
+
+    clock->last_us = is_ahead ? clock->last_us + 1 : clock->wall_us;
+    return clock->last_us;
+}

@@ -81,6 +81,14 @@ void edge_leave(struct edge *edge)
 
 void edge_set_wall(struct edge *edge, uint64_t wall_ms)
 {
+    edge_set_wall_us(edge, wall_ms * 1000);
+}
+
+void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
+{
+    uint64_t wall_ms = wall_us / 1000;
+
+    edge->clock.wall_us = wall_us;
     if (edge->wall_ms / 1000 != wall_ms / 1000)
         date_http(wall_ms, edge->date);
     edge->wall_ms = wall_ms;

@@ -13,12 +13,17 @@ instant host_clock_now(void)
     return INSTANT_S(time.tv_sec) + (uint64_t)time.tv_nsec / 1000;
 }
 
-uint64_t host_clock_wall_ms(void)
+uint64_t host_clock_wall_us(void)
 {
     struct timespec time;
 
     ensure(clock_gettime(CLOCK_REALTIME, &time) == 0);
-    return (uint64_t)time.tv_sec * 1000 + (uint64_t)time.tv_nsec / 1000000;
+    return INSTANT_S(time.tv_sec) + (uint64_t)time.tv_nsec / 1000;
+}
+
+uint64_t host_clock_wall_ms(void)
+{
+    return host_clock_wall_us() / 1000;
 }
 
 uint64_t host_clock_busy_us(void)

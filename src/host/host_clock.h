@@ -8,6 +8,8 @@
 instant host_clock_now(void);
 /* host_clock_wall_ms reads the wall clock in milliseconds since 1970. */
 uint64_t host_clock_wall_ms(void);
+/* host_clock_wall_us reads it in microseconds. */
+uint64_t host_clock_wall_us(void);
 /* host_clock_busy_us is the time for which the main thread has run or waited for a core; called by
  * it. 0 where the system does not tell. */
 uint64_t host_clock_busy_us(void);

@@ -23,14 +23,18 @@
 
 void host_refresh(struct host *host)
 {
+    uint64_t wall_us = host_clock_wall_us();
+
     host->now = host_clock_now();
-    host->wall_ms = host_clock_wall_ms();
+    host->wall_ms = wall_us / 1000;
+    host->wall_us = (uint16_t)(wall_us % 1000);
 }
 
 void host_step(struct host *host, struct event *event)
 {
     event->now = host->now;
     event->wall_ms = host->wall_ms;
+    event->wall_us = host->wall_us;
     node_step(host->node, event, &host->effects);
     if (host->is_recovering != node_is_recovering(host->node))
         host_storage_settle(host->storage, host->is_recovering); /* a restart begins with it */
@@ -80,7 +84,7 @@ static void host_on_check(struct ev_loop *loop, ev_check *watcher, int events)
     (void)loop;
     (void)events;
     host_refresh(host);
-    edge_set_wall(host->edge, node_wall(host->node, host->wall_ms));
+    edge_set_wall_us(host->edge, node_wall(host->node, host->wall_ms) * 1000 + host->wall_us);
     metric_add(&host->metrics, METRIC_LOOP_TURNS, 1);
 }
 

@@ -86,6 +86,7 @@ struct host {
     instant ready_at; /* when it is told at the latest */
     instant now;      /* read once per turn and after long work */
     uint64_t wall_ms;
+    uint16_t wall_us; /* microseconds within that millisecond */
     struct effects effects;
     uint32_t performed;       /* effects performed already */
     bool is_sending;          /* peers are sent bytes that lie in there when the turn ends */

@@ -153,6 +153,7 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     node->now = event->now;
     node->fx = effects;
     node->wall_ms = node_clock_take(node, event->wall_ms);
+    node->script_clock.wall_us = node->wall_ms * 1000 + event->wall_us;
     node->unproved.address.family = 0;
     switch (event->kind) {
     case EVENT_OPENED:

@@ -13,13 +13,14 @@
 static bool script_here(struct redis_call *call)
 {
     uint8_t room[REDIS_NUMBER_ROOM];
-    uint64_t now = call->edit->wall_ms;
+    uint64_t now;
 
     if (!redis_word(call->args[0], "time"))
         return false;
+    now = call->edit->clock ? date_clock_next(call->edit->clock) : call->edit->wall_ms * 1000;
     reply_list(call, 2);
-    reply_bulk(call, redis_digits((int64_t)(now / 1000), room));
-    reply_bulk(call, redis_digits((int64_t)(now % 1000 * 1000), room));
+    reply_bulk(call, redis_digits((int64_t)(now / 1000000), room));
+    reply_bulk(call, redis_digits((int64_t)(now % 1000000), room));
     return true;
 }
 

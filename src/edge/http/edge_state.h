@@ -3,6 +3,7 @@
 #ifndef GOSSAMER_EDGE_STATE_H
 #define GOSSAMER_EDGE_STATE_H
 
+#include "date.h"
 #include "edge.h"
 #include "edge_body.h"
 #include "edge_head.h"
@@ -70,6 +71,7 @@ struct edge {
     struct prng prng;
     bool is_leaving;           /* the driver is stopping */
     uint64_t wall_ms, born_ms; /* now; when it was first told */
+    struct date_clock clock;   /* for TIME of Redis */
     char date[29];             /* of wall_ms, "Sat, 21 Nov 2026 10:00:00 GMT" */
     struct edge_head head;     /* scratch: the head being looked at */
     llhttp_t parser;           /* scratch, same */

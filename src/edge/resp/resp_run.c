@@ -51,20 +51,17 @@ static bool run_watch(const struct resp_call *call, struct resp_run *run)
     return true;
 }
 
-/* Begins, or begins anew. */
-static bool run_begin(struct resp_call *call, struct resp_run *run)
+/* Starts a pass of the script from its first line. */
+static bool run_start(struct resp_call *call, struct resp_run *run)
 {
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
     struct slice names[2];
 
-    resp_run_clear(run);
-    if (run->is_direct)
-        resp_run_let_go(call, run);
+    run->has_time = run->is_time_early = false;
     run->over = 0;
     run->said.size = run->said_size = 0;
     run->is_too_large = false;
     run->wall_ms = call->conn->edge->wall_ms;
-    run->begun = call->conn->now;
     run->is_ours = call->command->build != resp_eval && call->command->render != resp_exec;
     if (run->is_ours) {
         (void)resp_program_input(call, names, &input);
@@ -79,6 +76,17 @@ static bool run_begin(struct resp_call *call, struct resp_run *run)
             return false;
     }
     return run_push(call, run, &input);
+}
+
+/* Starts a new try, which reads all keys again. */
+static bool run_begin(struct resp_call *call, struct resp_run *run)
+{
+    resp_run_clear(run);
+    if (run->is_direct)
+        resp_run_let_go(call, run);
+    run->rewinds = 0;
+    run->begun = call->conn->now;
+    return run_start(call, run);
 }
 
 bool resp_run_takes(const struct resp_command *command)
@@ -126,6 +134,7 @@ static bool run_here(struct resp_call *here, struct resp_run *run)
     run->here.size = 0;
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX + (here->count > 1 ? here->args[1].size : 0));
     here->out = &out;
+    run->has_time |= command->render == resp_time;
     return command->render(here, NULL) == RESP_DONE && edge_out_end(&out, 0);
 }
 
@@ -302,6 +311,26 @@ static bool run_join(struct resp_call *call, struct resp_run *run)
     return !run->is_by_lot; /* drafts would draw others */
 }
 
+/* Runs the scripts that follow in the client's input, too. False: they cannot run together.
+ *
+ * A key that is first read after TIME may have been changed by a script that saw a later time. So
+ * the scripts run again on the same revisions, which are now older than any time that they get. */
+static bool run_complete(struct resp_call *call, struct resp_run *run)
+{
+    while (run->is_direct || run_join(call, run)) {
+        if (run->asked != RUN_ALL || !run->is_time_early || run->is_too_large ||
+            run->rewinds == RUN_REWINDS)
+            return true;
+        run->rewinds++;
+        resp_run_rewind(run);
+        resp_args(call);
+        if (!run_start(call, run))
+            return false;
+        run_on(call, run, SLICE_NONE);
+    }
+    return false;
+}
+
 /* What is to be asked next. */
 static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
 {
@@ -348,7 +377,7 @@ RESP_BUILD(resp_run)
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         run_on(call, run, SLICE_NONE);
     }
-    if (run->is_direct || run_join(call, run)) {
+    if (run_complete(call, run)) {
         enum resp_verdict verdict = run_ask(call, run);
 
         if (verdict != RESP_FAULT || run->joined == 0 || run->asked == RUN_SAY)
@@ -376,6 +405,7 @@ static bool run_hear(struct resp_call *call, struct resp_run *run, const struct 
     if (answer.kind == ANSWER_STOP)
         return false;
     key->revision = result->revision > 1 ? result->revision : 0;
+    run->is_time_early |= run->has_time && !key->is_seen;
     key->is_seen = true;
     if (run->is_writing && answer.text.size > 0 && answer.text.data[0] != '-') {
         if (key->kept_at != run->pushes) {

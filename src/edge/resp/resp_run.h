@@ -15,6 +15,7 @@
 #define RUN_TRIES 100u
 #define DRAFT_TRIES 16u /* then owners are asked */
 #define WATCH_TRIES 2u
+#define RUN_REWINDS 2u /* a script that names keys after the time reads new ones in every pass */
 #define RUN_ALL UINT32_MAX     /* of `asked`: the end has been reached, and the changes are out */
 #define RUN_WAIT (RUN_ALL - 1) /* nothing was there: the keys are watched */
 #define RUN_SAY (RUN_ALL - 2)  /* all is made: what it publishes is said */
@@ -35,11 +36,14 @@ struct run_key {
 struct resp_run {
     struct resp_run *next;
     uint32_t slot, tries;
-    uint8_t busy;      /* tries that ended because nobody answered in time */
-    bool is_direct;    /* owners are asked, and not drafts of this peer (txn.h) */
-    bool is_by_lot;    /* it changes a key by lot */
-    bool is_too_large; /* it is about too many keys, and changes none */
-    uint32_t named;    /* keys that a script names, behind their number */
+    uint8_t busy;       /* tries that ended because nobody answered in time */
+    bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
+    bool is_by_lot;     /* it changes a key by lot */
+    bool is_too_large;  /* it is about too many keys, and changes none */
+    bool has_time;      /* a script has called TIME in this pass */
+    bool is_time_early; /* and a key was first read after that */
+    uint8_t rewinds;    /* passes that this try has discarded for that reason */
+    uint32_t named;     /* keys that a script names, behind their number */
     uint64_t wall_ms;
     uint32_t depth;
     struct script *stack[RUN_DEPTH];
@@ -71,6 +75,9 @@ struct resp_run *resp_run_new(struct resp_call *call);
 void resp_run_let_go(const struct resp_call *call, struct resp_run *run);
 /* resp_run_clear forgets its scripts and keys. */
 void resp_run_clear(struct resp_run *run);
+/* resp_run_rewind discards its scripts and their changes, but keeps the revisions that were read.
+ */
+void resp_run_rewind(struct resp_run *run);
 /* resp_run_key is the place of a key, a new one if need be; RUN_ALL: no memory. */
 uint32_t resp_run_key(struct resp_run *run, struct slice name);
 

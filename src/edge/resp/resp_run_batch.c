@@ -28,7 +28,7 @@ static bool joined_may(const struct resp_call *first, const struct resp_run *run
 {
     return first->command->scope == SCOPE_WRITE && first->slot->resp.is_begun &&
            !first->resp->token && !first->resp->track && run->joined < JOINED_MAX &&
-           run->key_count < JOINED_KEYS &&
+           run->rewinds == 0 && run->key_count < JOINED_KEYS &&
            first->conn->ring.tail == first->number + run->joined + 1 &&
            first->conn->phase != PHASE_CLOSED && edge_conn_has_room(first->conn);
 }

@@ -5,10 +5,19 @@
 #include "hash.h"
 #include "resp_run.h"
 
-void resp_run_clear(struct resp_run *run)
+void resp_run_rewind(struct resp_run *run)
 {
     while (run->depth > 0)
         script_delete(run->stack[--run->depth]);
+    for (uint32_t i = 0; i < run->key_count; i++) {
+        run->keys[i].changes = 0;
+        run->keys[i].steps.size = 0;
+    }
+}
+
+void resp_run_clear(struct resp_run *run)
+{
+    resp_run_rewind(run);
     for (uint32_t i = 0; i < run->key_count; i++) {
         blob_drop(&run->keys[i].name);
         buffer_close(&run->keys[i].steps);

@@ -188,12 +188,12 @@ RESP_RENDER(resp_cluster)
 /* Seconds since 1970, and the microseconds of this one. */
 RESP_RENDER(resp_time)
 {
-    uint64_t wall_ms = call->conn->edge->wall_ms;
+    uint64_t wall_us = date_clock_next(&call->conn->edge->clock);
     char number[EDGE_NUMBER_TEXT];
 
     (void)result;
     resp_put_count(call->out, 2);
-    resp_put_text(call->out, edge_text_number(number, wall_ms / 1000));
-    resp_put_text(call->out, edge_text_number(number, wall_ms % 1000 * 1000));
+    resp_put_text(call->out, edge_text_number(number, wall_us / 1000000));
+    resp_put_text(call->out, edge_text_number(number, wall_us % 1000000));
     return RESP_DONE;
 }

@@ -7,6 +7,7 @@
 #include "bytes.h"
 #include "catalog.h"
 #include "crdt.h"
+#include "date.h"
 #include "ensure.h"
 #include "hash.h"
 #include "heap.h"
@@ -109,8 +110,9 @@ struct node {
     uint64_t self; /* id8 */
     enum node_phase phase;
     /* the step that is running */
-    instant now, started; /* started: when the store was first open */
-    uint64_t wall_ms;     /* by the clocks of most peers: node_clock.c */
+    instant now, started;           /* started: when the store was first open */
+    uint64_t wall_ms;               /* by the clocks of most peers: node_clock.c */
+    struct date_clock script_clock; /* the same in microseconds, for TIME in scripts */
     struct node_clock clocks;
     struct effects *fx;
     struct node_unproved unproved;
@@ -133,10 +135,10 @@ struct node {
     struct strong_going *going;   /* owned: pages that are to be deleted; NULL: none was */
     struct strong_kept *kept;     /* owned: pages that were used last; NULL: none was */
     struct strong_absent *absent; /* owned; NULL: none was promised yet */
-    uint64_t named;            /* stamp of the latest name that we gave a change with one order */
-    struct list open_names;    /* tasks that have such a name, the oldest first */
-    instant older_at; /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */
-    instant names_kept;        /* until then others may ask for a change under a name of ours */
+    uint64_t named;         /* stamp of the latest name that we gave a change with one order */
+    struct list open_names; /* tasks that have such a name, the oldest first */
+    instant older_at;   /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */
+    instant names_kept; /* until then others may ask for a change under a name of ours */
     uint64_t incarnation_kept; /* persisted: a start goes above it */
     /* the cluster */
     struct founding_record founding;

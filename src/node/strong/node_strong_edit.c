@@ -41,6 +41,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
     if (!node->texts)
         node->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     edit.texts = node->texts;
+    edit.clock = &node->script_clock;
     edit.pages = node_pages_begin(node, node_strong_round(node, task));
     buffer_init(&answers, ANSWERS_MAX);
     status = redis_edit(object, &task->coord.next, &edit, &answers);

@@ -90,11 +90,26 @@ TEST(test_every_day)
     }
 }
 
+TEST(test_clock_readings_increase)
+{
+    struct date_clock clock = {.wall_us = 5000000};
+
+    assert_int_equal(date_clock_next(&clock), 5000000);
+    assert_int_equal(date_clock_next(&clock), 5000001);
+    clock.wall_us = 4500000; /* a small step back is bridged */
+    assert_int_equal(date_clock_next(&clock), 5000002);
+    clock.wall_us = 5000100;
+    assert_int_equal(date_clock_next(&clock), 5000100);
+    clock.wall_us = 1000000; /* a wrong clock was corrected */
+    assert_int_equal(date_clock_next(&clock), 1000000);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_known_days),
         cmocka_unit_test(test_every_day),
+        cmocka_unit_test(test_clock_readings_increase),
         cmocka_unit_test(test_dates_of_clients),
     };
 

@@ -132,10 +132,53 @@ TEST(test_a_refusal_looks_at_few_keys)
     owner_close(owner);
 }
 
+/* While the script waits for its first key, another peer changes that at a later time. */
+TEST(test_time_is_read_after_all_keys)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask(&owner->client,
+                          "EVAL local~t=redis.call('TIME')[2]redis.call('RPUSH',KEYS[1],t)"
+                          "return~redis.call('INCR',KEYS[2]) 2 times count"));
+    other_does(owner, "rpush", "times", "500");
+    edge_set_wall_us(owner->client.edge, CLIENT_WALL_MS * 1000 + 600);
+    while (owner_answer(owner))
+        continue;
+    redis_hears(&owner->client, ":1\r\n");
+    owner_says(owner, "LRANGE times 0 -1", "*2\r\n$3\r\n500\r\n$3\r\n600\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_script_may_name_keys_after_the_time)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "EVAL return~redis.call('INCR',redis.call('TIME')[2]) 0", ":1\r\n");
+    owner_says(owner, "MGET 0 1 2", "*3\r\n$-1\r\n$-1\r\n$1\r\n1\r\n");
+    owner_close(owner);
+}
+
+TEST(test_pipelined_scripts_see_increasing_times)
+{
+    struct owner *owner = owner_open();
+    bool is_open = redis_ask_all(
+        &owner->client, "EVAL return~redis.call('RPUSH',KEYS[1],redis.call('TIME')[2]) 2 times b;"
+                        "EVAL return~redis.call('RPUSH',KEYS[1],redis.call('TIME')[2]) 2 times b");
+
+    while (is_open)
+        is_open = owner_answer(owner);
+    redis_hears(&owner->client, ":1\r\n:2\r\n");
+    owner_says(owner, "LRANGE times 0 -1", "*2\r\n$1\r\n2\r\n$1\r\n3\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_keys_are_named_at_once),
+        cmocka_unit_test(test_time_is_read_after_all_keys),
+        cmocka_unit_test(test_a_script_may_name_keys_after_the_time),
+        cmocka_unit_test(test_pipelined_scripts_see_increasing_times),
         cmocka_unit_test(test_keys_of_one_command_are_named_at_once),
         cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
         cmocka_unit_test(test_lots_are_drawn_by_the_owner),

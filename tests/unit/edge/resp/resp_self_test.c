@@ -48,6 +48,11 @@ TEST(test_time)
     edge_set_wall(client.edge, CLIENT_WALL_MS + 7);
     assert_false(redis_ask(&client, "TIME"));
     redis_hears(&client, "*2\r\n$10\r\n1795257600\r\n$4\r\n7000\r\n");
+    assert_false(redis_ask(&client, "TIME"));
+    redis_hears(&client, "*2\r\n$10\r\n1795257600\r\n$4\r\n7001\r\n");
+    edge_set_wall_us(client.edge, CLIENT_WALL_MS * 1000 + 7345);
+    assert_false(redis_ask(&client, "TIME"));
+    redis_hears(&client, "*2\r\n$10\r\n1795257600\r\n$4\r\n7345\r\n");
     client_close(&client);
 }
 

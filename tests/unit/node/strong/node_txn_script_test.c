@@ -108,9 +108,36 @@ TEST(test_a_script_that_goes_on_asking_keeps_its_turn)
     net_delete(net);
 }
 
+/* Scripts about one key run at its owner, many of them in the same millisecond. */
+TEST(test_scripts_at_the_owner_see_different_times)
+{
+    const struct slice args[] = {
+        slice_text(
+            "local t = redis.call('TIME') t = t[1] * 1000000 + t[2] "
+            "local last, count = string.match(redis.call('GET', KEYS[1]) or '0 0', '(%d+) (%d+)') "
+            "count = count + (t > tonumber(last) and 1 or 0) "
+            "redis.call('SET', KEYS[1], string.format('%.0f %d', t, count))"),
+        slice_text("k")};
+    struct net *net = strong_net(3);
+    struct op op = strong_op(OP_UPDATE, NULL);
+    struct buffer steps;
+
+    buffer_init(&steps, 1000);
+    assert_true(redis_step_put(&steps, EDIT_SCRIPT, false, args, 2));
+    op.type = TYPE_EDIT;
+    op.body = slice_of(steps.data, steps.size);
+    for (unsigned i = 0; i < 12; i++)
+        (void)net_ask(net, i % 3, &op);
+    net_run(net, 1000);
+    assert_string_equal(strchr(strong_do(net, 0, OP_GET, NULL)->bodies[0], ' '), " 12");
+    buffer_close(&steps);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_scripts_at_the_owner_see_different_times),
         cmocka_unit_test(test_scripts_of_one_peer_follow_each_other),
         cmocka_unit_test(test_who_was_late_is_made_at_once_then),
         cmocka_unit_test(test_a_script_begins_when_nobody_runs),
