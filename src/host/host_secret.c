@@ -61,6 +61,9 @@ static void host_remedy(const char *path, const struct stat *info, const char *u
                  "It is on a file system that is read-only (ReadWritePaths= of a unit)");
     else if (info->st_uid == geteuid())
         snprintf(text, room, "Try: chmod u+rw%s %.400s", is_directory ? "x" : "", path);
+    else if (geteuid() == 0) /* giving it to root would lock the service out */
+        snprintf(text, room, "Run gossamerd as its owner: sudo -u '#%u' gossamerd ...",
+                 (unsigned)info->st_uid);
     else if (!is_directory)
         snprintf(text, room, "Try: sudo chown %s: %.400s", us, path);
     else if (host_directory_is_used(path))

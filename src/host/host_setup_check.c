@@ -13,6 +13,7 @@
 #include "host_setup.h"
 #include "host_socket.h"
 #include "host_tls.h"
+#include "host_user.h"
 
 #define CHECKED_MAX 64u /* addresses compared with each other; no reason but a bound */
 
@@ -107,12 +108,13 @@ static int host_check_data(struct host *trial)
 {
     char *path = trial->directory.path, detail[HOST_DETAIL_SIZE];
     enum status status;
+    bool is_awaited;
 
-    if (host_config_number(trial->config, SETTING_NODE_PEERS) == 1)
-        host_setup_directory(trial->config, path);
-    else
+    host_setup_directory(trial->config, path);
+    is_awaited = host_user_awaits_directory(path);
+    if (host_config_number(trial->config, SETTING_NODE_PEERS) != 1)
         host_peers_directory(trial->config, 1, path);
-    status = host_directory_check(path, detail);
+    status = is_awaited ? STATUS_OK : host_directory_check(path, detail);
     if (status == STATUS_OK)
         return host_setup_keys(trial, host_keyring_find);
     host_log(&trial->log, LEVEL_ERROR, "storage.dir: %s", detail);

@@ -14,6 +14,7 @@
 #include "host_entropy.h"
 #include "host_identity.h"
 #include "host_setup.h"
+#include "host_user.h"
 #include "host_yaml.h"
 #include "seal.h"
 
@@ -215,15 +216,50 @@ static void host_config_agree(struct host_config *config)
                      host_config_text(config, SETTING_SERVICES_SCALE_HIGH));
 }
 
-/* Reads every source and prints what is wrong; false when something is. */
-static bool host_config_gather(struct host_config *config, const struct host_args *args,
-                               char **environment)
+static void host_config_read(struct host_config *config, const struct host_args *args,
+                             char **environment)
 {
     config->file = host_config_source(config, args->config ? args->config : FILE_DEFAULT);
     host_files_apply(config, args->config);
     host_environment_apply(config, environment);
     host_args_apply(args, config);
     host_config_agree(config);
+}
+
+/* Root can read every file and owns none of the service's secrets, so its own check would be wrong
+ * in both directions. Switches to the user of the data directory first. False: that failed. */
+static bool host_check_switch_user(struct host_config *config, const struct host_args *args,
+                                   char **environment)
+{
+    struct host_config *probe = host_config_new();
+    char directory[HOST_PATH_SIZE];
+    struct host_user user;
+
+    if (!probe)
+        return false;
+    host_config_read(probe, args, environment);
+    host_setup_directory(probe, directory);
+    if (!host_config_is_set(probe, SETTING_STORAGE_DIR)) /* the default depends on the user */
+        host_config_set(config, SETTING_STORAGE_DIR, directory, "the default");
+    host_config_delete(probe);
+    if (!host_user_of(directory, &user))
+        return true;
+    if (!user.name[0])
+        printf("checking as user %u, who owns %s\n", (unsigned)user.uid, directory);
+    else
+        printf("checking as user %s, who runs the peer in %s\n", user.name, directory);
+    (void)fflush(stdout);
+    if (host_user_become(&user))
+        return true;
+    fprintf(stderr, "error: cannot switch to that user: %s\n", strerror(errno));
+    return false;
+}
+
+/* Reads every source and prints what is wrong; false when something is. */
+static bool host_config_gather(struct host_config *config, const struct host_args *args,
+                               char **environment)
+{
+    host_config_read(config, args, environment);
     fputs(host_problems_text(&config->problems), stderr);
     return config->problems.errors == 0;
 }
@@ -267,6 +303,9 @@ int host_config_load(struct host_config *config, int argc, char **argv, char **e
         host_config_example(stdout);
     else if (args->command == HOST_COMMAND_KEYGEN)
         status = host_keygen(args->argument);
+    else if (args->command == HOST_COMMAND_CHECK && geteuid() == 0 &&
+             !host_check_switch_user(config, args, environment))
+        status = HOST_EXIT_PERMISSION;
     else if (!host_config_gather(config, args, environment))
         status = HOST_EXIT_CONFIG;
     else if (args->command == HOST_COMMAND_RUN)

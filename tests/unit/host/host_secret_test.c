@@ -111,17 +111,21 @@ TEST(test_explain_names_the_cure)
     assert_non_null(host_file_path(path, directory, "identity.key"));
     assert_int_equal(host_file_replace(directory, "identity.key", slice_text("x")), STATUS_OK);
     if (geteuid() == 0) {
-        char line[2 * HOST_PATH_SIZE];
+        char line[2 * HOST_PATH_SIZE], whole[HOST_DETAIL_SIZE];
 
         assert_int_equal(chown(directory, 4242, 4242), 0);
         assert_int_equal(chown(path, 4242, 4242), 0);
         assert_int_equal(host_explain(STATUS_PERMISSION, path, "cannot read", detail),
                          STATUS_PERMISSION);
-        (void)snprintf(line, sizeof line, "Try: sudo chown root: %s", path);
-        assert_non_null(strstr(detail, line)); /* the one file */
-        assert_int_equal(host_explain(STATUS_PERMISSION, directory, "cannot write", detail),
-                         STATUS_PERMISSION);
-        assert_non_null(strstr(detail, "sudo chown -R root: ")); /* all in there is a peer's */
+        assert_non_null(strstr(detail, "sudo -u '#4242' gossamerd"));
+        assert_null(strstr(detail, "chown")); /* root must not take it from the service */
+        assert_int_equal(chmod(directory, 0755) | seteuid(4243), 0);
+        (void)host_explain(STATUS_PERMISSION, path, "cannot read", detail);
+        (void)host_explain(STATUS_PERMISSION, directory, "cannot write", whole);
+        assert_int_equal(seteuid(0), 0);
+        (void)snprintf(line, sizeof line, "Try: sudo chown 4243: %s", path);
+        assert_non_null(strstr(detail, line));                  /* the one file */
+        assert_non_null(strstr(whole, "sudo chown -R 4243: ")); /* all in there is a peer's */
     }
     scratch_remove(directory);
     assert_int_equal(host_explain(STATUS_MISSING, "/nowhere", "cannot open", detail), STATUS_IO);
