@@ -52,7 +52,7 @@ defaults:
   # sloppy: false
 
 http:
-  # where clients connect; unix:/path for a socket; /run/gossamer/api.sock as well where it is possible
+  # where clients connect; unix:/path for a socket; /run/gossamer/api.sock is always added if its directory is writable
   # listen: ["127.0.0.1:7480"]
   # other peers of the same user may listen at the same ports of http and resp; api.sock in the data directory reaches this one; set by node.peers
   # shares_port: false

@@ -2,9 +2,11 @@
 #include "bounds.h"
 #include "cli_room.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <strings.h>
+#include <unistd.h>
 
 /* A port alone is one of this machine: the resolver would take 35001 for 0.0.136.185. */
 static bool peer_is_port(const char *host, int size)
@@ -316,11 +318,28 @@ static CURLcode http_ask(const struct cli *cli, const struct cli_request *reques
     return outcome;
 }
 
-/* What may be wrong with an address that nobody answers at. */
+/* The likely cause of a failed request, and what to do about it. */
 static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
 {
+    bool is_tls = strncmp(peer->base, "https://", 8) == 0;
+
+    if (outcome == CURLE_PEER_FAILED_VERIFICATION)
+        return "the peer is running, but its certificate is untrusted, expired or for another "
+               "name: "
+               "give its CA with --ca-file or GOSSAMER_CA, and use a name that it lists in --addr";
+    if (outcome == CURLE_SSL_CACERT_BADFILE)
+        return "--ca-file or GOSSAMER_CA must name a readable PEM file of certificates";
+    if (outcome == CURLE_SSL_CERTPROBLEM)
+        return "--cert-file or GOSSAMER_CERT must name a readable PEM file with a certificate and "
+               "its key";
     if (outcome == CURLE_SSL_CONNECT_ERROR)
         return "a peer without http.tls speaks http://, not https://";
+    if (is_tls && (outcome == CURLE_RECV_ERROR || outcome == CURLE_SEND_ERROR ||
+                   outcome == CURLE_GOT_NOTHING || outcome == CURLE_HTTP2))
+        return "the peer closed the connection: with http.tls.client_ca_file it requires a client "
+               "certificate, --cert-file or GOSSAMER_CERT";
+    if (peer->socket[0] && access(peer->socket, W_OK) != 0 && errno == EACCES)
+        return "this user may not use the socket: join the group gossamer, or use sudo";
     if (!peer->socket[0] && !strchr(strstr(peer->base, "://") + 3, ':'))
         return "no port is named: peers listen at 7480, unless http.listen says otherwise";
     return "is it running? cluster-scripts/status, or systemctl status gossamerd; "

@@ -268,7 +268,10 @@ static void host_bind_path(struct host_sockets *sockets, const char *path)
     struct host_endpoint endpoint = {0};
     int fd = -1;
 
-    if (strlen(path) < sizeof endpoint.path && sockets->http_count < HOST_BIND_MAX)
+    for (unsigned i = 0; i < sockets->http_count; i++)
+        if (strcmp(sockets->http_at[i].path, path) == 0)
+            return; /* http.listen names it */
+    if (strlen(path) < sizeof endpoint.path)
         fd = host_socket_open_path(path);
     if (fd < 0)
         return;
@@ -278,14 +281,14 @@ static void host_bind_path(struct host_sockets *sockets, const char *path)
     sockets->http_at[sockets->http_count++] = endpoint;
 }
 
-/* Sockets nobody asked for: of the machine's own peer, where the directory is ours to write in (the
- * second peer of a machine does without); and of each peer whose port others share. */
-static void host_bind_paths(struct host_sockets *sockets, const struct host_config *config)
+/* Sockets that exist whatever http.listen says: the admin socket, if its directory is writable and
+ * no other peer has it, and a private one for each peer that shares its port. */
+static void host_bind_paths(struct host_sockets *sockets, const struct host_config *config,
+                            const char *admin_path)
 {
     char directory[HOST_PATH_SIZE], path[HOST_PATH_SIZE];
 
-    if (!host_config_is_set(config, SETTING_HTTP_LISTEN))
-        host_bind_path(sockets, SOCKET_DEFAULT);
+    host_bind_path(sockets, admin_path);
     if (!host_config_number(config, SETTING_HTTP_SHARES_PORT))
         return;
     host_setup_directory(config, directory);
@@ -343,6 +346,12 @@ static void host_bind_advertise(struct host_sockets *sockets, const struct host_
 
 int host_bind(struct host_sockets *sockets, const struct host_config *config, struct host_log *log)
 {
+    return host_bind_with(sockets, config, SOCKET_DEFAULT, log);
+}
+
+int host_bind_with(struct host_sockets *sockets, const struct host_config *config,
+                   const char *admin_path, struct host_log *log)
+{
     int status;
 
     *sockets = (struct host_sockets){0};
@@ -352,7 +361,7 @@ int host_bind(struct host_sockets *sockets, const struct host_config *config, st
     if (status == HOST_EXIT_OK)
         status = host_bind_clients(sockets, config, SPEECH_HTTP, log);
     if (status == HOST_EXIT_OK)
-        host_bind_paths(sockets, config);
+        host_bind_paths(sockets, config, admin_path);
     if (status == HOST_EXIT_OK)
         status = host_bind_clients(sockets, config, SPEECH_RESP, log);
     if (status == HOST_EXIT_OK)

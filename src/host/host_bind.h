@@ -7,8 +7,8 @@
 #include "host_log.h"
 #include "message.h"
 
-#define HOST_BIND_MAX 4u                      /* listeners of one kind; no reason but a bound */
-#define HOST_CLIENTS_MAX (4u * HOST_BIND_MAX) /* for clients: one kind for each way to speak */
+#define HOST_BIND_MAX 4u /* listeners of one kind; no reason but a bound */
+#define HOST_CLIENTS_MAX (4u * HOST_BIND_MAX + 2u) /* four protocols, and two implicit sockets */
 
 /* What is spoken at a listener for clients. */
 enum host_speech { SPEECH_HTTP, SPEECH_RESP, SPEECH_CONSUL, SPEECH_ETCD };
@@ -40,6 +40,9 @@ int host_bind_check(const struct host_config *config, bool has_token, struct hos
 /* host_bind opens every socket and finds the addresses to advertise. HOST_EXIT_OK, HOST_EXIT_BIND
  * or HOST_EXIT_CONFIG with a line that says why; nothing is left open then. */
 int host_bind(struct host_sockets *sockets, const struct host_config *config, struct host_log *log);
+/* host_bind_with is host_bind with another path in place of /run/gossamer/api.sock. */
+int host_bind_with(struct host_sockets *sockets, const struct host_config *config,
+                   const char *admin_path, struct host_log *log);
 /* host_bind_close closes what nobody has taken over: set the counts to 0 when they are. */
 void host_bind_close(struct host_sockets *sockets);
 /* host_bind_has_tls tells whether a certificate is configured: then every address of http.listen,

@@ -209,10 +209,28 @@ static int tool(const char *trusted)
     return proc_wait(proc_start(argv, log), 20000);
 }
 
+/* Whether the last run of the tool printed a text. */
+static bool tool_printed(const char *text)
+{
+    char path[256], output[2048];
+    FILE *log;
+
+    (void)snprintf(path, sizeof path, "%s/tool.log", cluster.directory);
+    log = fopen(path, "r");
+    assert_non_null(log);
+    output[fread(output, 1, sizeof output - 1, log)] = 0;
+    fclose(log);
+    return strstr(output, text) != NULL;
+}
+
 TEST(test_the_tool_trusts_whom_it_is_told)
 {
     assert_int_equal(tool("first.crt"), 0);
     assert_int_equal(tool("second.crt"), 5);
+    assert_true(tool_printed("give its CA with --ca-file"));
+    assert_int_equal(tool("missing.crt"), 5);
+    assert_true(tool_printed("readable PEM file of certificates"));
+    assert_false(tool_printed("is it running?"));
 }
 
 /* Two requests in HTTP/2, since both sides can. */
@@ -291,6 +309,8 @@ TEST(test_a_certificate_is_demanded)
     line_close(&line);
     assert_int_equal(ask_once("third", "client", "GET /livez"), 200);
     assert_int_equal(ask_once("third", NULL, "GET /livez"), 0);
+    assert_int_equal(tool("third.crt"), 5);
+    assert_true(tool_printed("requires a client certificate"));
     cert_make(certs, "other");
     assert_int_equal(ask_once("third", "other", "GET /livez"), 0);
 }

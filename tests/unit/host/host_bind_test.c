@@ -1,5 +1,6 @@
 #include "test.h"
 #include "host_bind.h"
+#include "scratch.h"
 
 static const char *cert = "", *redis = "", *dns = "", *domain = "consul";
 
@@ -110,12 +111,37 @@ TEST(test_dns_has_ip_addresses_and_a_domain)
     domain = "consul";
 }
 
+TEST(test_the_admin_socket_stays_when_http_listen_is_set)
+{
+    struct host_config *config = host_config_new();
+    char scratch[SCRATCH_SIZE], named[SCRATCH_SIZE + 32];
+    const char *path = named + strlen("unix:");
+    const char *const lists[] = {"127.0.0.1:0,127.0.0.1:0,127.0.0.1:0,127.0.0.1:0", named};
+    struct host_sockets sockets;
+    struct host_log log;
+
+    scratch_make(scratch);
+    snprintf(named, sizeof named, "unix:%s/api.sock", scratch);
+    host_log_init(&log, stderr, LEVEL_ERROR, HOST_LOG_LOGFMT);
+    host_config_set(config, SETTING_MESH_LISTEN, "127.0.0.1:0", "test");
+    for (unsigned i = 0; i < 2; i++) {
+        host_config_set(config, SETTING_HTTP_LISTEN, lists[i], "test");
+        assert_int_equal(host_bind_with(&sockets, config, path, &log), HOST_EXIT_OK);
+        assert_int_equal(sockets.http_count, i == 0 ? 5 : 1);
+        assert_string_equal(sockets.http_at[sockets.http_count - 1].path, path);
+        host_bind_close(&sockets);
+    }
+    scratch_remove(scratch);
+    host_config_delete(config);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_safety),
-                                       cmocka_unit_test(test_safety_of_redis_clients),
-                                       cmocka_unit_test(test_pairs_and_failures),
-                                       cmocka_unit_test(test_dns_has_ip_addresses_and_a_domain)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_admin_socket_stays_when_http_listen_is_set),
+        cmocka_unit_test(test_safety), cmocka_unit_test(test_safety_of_redis_clients),
+        cmocka_unit_test(test_pairs_and_failures),
+        cmocka_unit_test(test_dns_has_ip_addresses_and_a_domain)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
