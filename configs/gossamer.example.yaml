@@ -26,9 +26,9 @@ mesh:
   # secret_file: 
   # all probe and suspicion times: local|lan|wan
   # profile: lan
-  # how long a new peer waits for silent seeds (no effect yet)
+  # a new peer always waits until its seeds answer (obsolete, ignored)
   # ready_timeout: 10s
-  # largest UDP packet (no effect yet)
+  # the size of UDP packets is fixed (obsolete, ignored)
   # datagram_max: 1350B
   # peers that all know each other; a cluster with more splits into cells; the same for all peers
   # cell_max: 2048
@@ -71,8 +71,8 @@ http:
     # client_ca_file: 
   # client connections at once
   # max_connections: 10000
-  # of one address; 0: no limit (no effect yet)
-  # max_per_ip: 100
+  # client connections at once from one IP address; 0: no limit
+  # max_per_ip: 0
   # until a request's head is complete
   # header_timeout: 10s
   # between requests
@@ -181,7 +181,7 @@ storage:
   # min_free: 512MiB
   # every row is read once in it
   # scrub_period: 24h
-  # true: exit 74 when the store is lost (no effect yet)
+  # a peer always exits with 74 when its store is lost (obsolete, ignored)
   # required: false
   # false: exit 65 on a corrupt store instead of refilling it from the others
   # refill: true
@@ -191,8 +191,8 @@ sync:
   # interval: 60s
   # rows taken from other owners while nothing moves
   # rate_max: 16MiB/s
-  # a peer away longer refills before it counts (no effect yet)
-  # absence_max: 7d
+  # a peer that was stopped for longer refills its data before it answers reads; not set: no limit
+  # absence_max: 
 
 rebalance:
   # rows taken from other owners while peers come, go or change their weight; 0: paused
@@ -229,7 +229,7 @@ trace:
   # otlp_url: 
 
 metrics:
-  # peers shown as labels (no effect yet)
+  # metrics never have peers as labels (obsolete, ignored)
   # peer_labels_max: 50
 # false turns unknown keys into warnings
 

@@ -10,7 +10,7 @@ enum host_exit {
     HOST_EXIT_USAGE = 2,
     HOST_EXIT_DATA = 65,       /* data directory damaged, or of another cluster */
     HOST_EXIT_BIND = 69,       /* an address cannot be listened at */
-    HOST_EXIT_LOST = 74,       /* the store is lost and storage.required is set */
+    HOST_EXIT_LOST = 74,       /* the store is lost */
     HOST_EXIT_BUSY = 75,       /* the data directory is in use */
     HOST_EXIT_PERMISSION = 77, /* not writable, or a secret that others could read */
     HOST_EXIT_CONFIG = 78,     /* configuration error, or refused for safety */

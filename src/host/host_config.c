@@ -200,8 +200,9 @@ void host_config_set(struct host_config *config, int id, const char *text, const
 
     host_config_clear(config, id, place.source);
     if (host_settings[id].flags & SETTING_INERT)
-        host_problem(&config->problems, HOST_WARNING, &place, "%s has no effect yet",
-                     host_settings[id].key);
+        host_problem(&config->problems, HOST_WARNING, &place,
+                     "%s is obsolete and has no effect: %s", host_settings[id].key,
+                     host_settings[id].help);
     if (is_flow || text[0] == '"' || text[0] == '\'')
         host_yaml_value(config, id, text, place.source);
     else if (host_value_is_list(host_settings[id].kind))
@@ -289,7 +290,7 @@ static void host_print_flags(FILE *out, unsigned flags)
     if (flags & SETTING_BORN)
         fputs(" (used when the cluster is born)", out);
     if (flags & SETTING_INERT)
-        fputs(" (no effect yet)", out);
+        fputs(" (obsolete, ignored)", out);
 }
 
 void host_config_example(FILE *out)
@@ -327,7 +328,7 @@ void host_config_dump(const struct host_config *config, FILE *out)
         const struct host_value *value = &config->values[i];
         const char *dot = strrchr(setting->key, '.');
 
-        if (value->count == 0 && !value->from)
+        if ((value->count == 0 || setting->flags & SETTING_INERT) && !value->from)
             continue;
         fprintf(out, "%*s%s: ", (int)host_print_groups(out, before, setting->key) * 2, "",
                 !dot ? setting->key : dot + 1);

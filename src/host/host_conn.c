@@ -139,6 +139,7 @@ void host_conn_free(struct host_conn *conn)
     list_remove(&conn->in_unread);
     host_conn_unclaim(conn);
     list_remove(&conn->in_conns);
+    host_origin_remove(&conn->origin);
     list_remove(&conn->in_turn);
     list_remove(&conn->waiter.in_waiting);
     edge_conn_delete(conn->edge);

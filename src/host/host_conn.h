@@ -44,6 +44,7 @@ struct host_conn {
     struct host_waiter waiter;
     struct address from; /* family 0: this machine, through a file */
     uint64_t client;     /* hash of it, or 0 */
+    struct host_origin origin;
     instant opened;
     /* Where it came in, until it is known which HTTP it speaks. */
     const struct host_http_listener *door;
@@ -83,6 +84,7 @@ struct host_http {
     uint64_t value_max; /* http.value_max */
     uint64_t claimed;   /* bytes kept for unfinished requests of all clients */
     struct list unread; /* clients whose large requests find no room yet, the first comes first */
+    struct host_origins origins; /* connections by address, without guests and streams */
     struct host_h2 *h2;
     struct host_admit admit;
     struct event asked[HOST_ASKED_MAX]; /* what is done now */

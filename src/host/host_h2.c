@@ -170,6 +170,8 @@ struct h2_conn *h2_conn_new(struct host_h2 *h2, const struct host_h2_client *cli
     }
     conn->h2 = h2;
     conn->client = *client;
+    if (h2->origins)
+        host_origin_add(h2->origins, &conn->origin, &client->from);
     conn->since = h2->host->now;
     h2_fields_open(&conn->fields);
     buffer_init(&conn->out, OUT_MAX);
@@ -308,6 +310,11 @@ struct host_h2 *host_h2_new(struct host *host, const struct host_h2_home *home)
     h2_conn_callbacks(h2->callbacks);
     nghttp2_option_set_no_auto_window_update(h2->option, 1);
     return h2;
+}
+
+void host_h2_count_in(struct host_h2 *h2, struct host_origins *origins)
+{
+    h2->origins = origins;
 }
 
 void host_h2_delete(struct host_h2 *h2)

@@ -9,6 +9,7 @@
 #ifndef GOSSAMER_HOST_H2_H
 #define GOSSAMER_HOST_H2_H
 
+#include "host_origin.h"
 #include "host_room.h"
 
 #define HOST_H2_LANES_MAX 4096u /* of all clients of one kind */
@@ -41,6 +42,8 @@ enum status host_h2_begins(struct slice bytes) MUST_USE;
 /* host_h2_new; NULL without memory. host_h2_delete ends all connections. */
 struct host_h2 *host_h2_new(struct host *host, const struct host_h2_home *home);
 void host_h2_delete(struct host_h2 *h2);
+/* host_h2_count_in has connections counted in `origins`, which must outlive `h2`. */
+void host_h2_count_in(struct host_h2 *h2, struct host_origins *origins);
 /* host_h2_take takes over a connection, and what was read from it. */
 void host_h2_take(struct host_h2 *h2, const struct host_h2_client *client, struct slice bytes);
 /* host_h2_call takes over a connection to a server that speaks HTTP/2 in clear, and returns a

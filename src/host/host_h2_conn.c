@@ -305,6 +305,7 @@ void h2_conn_free(struct h2_conn *conn)
     host_proxy_tls_delete(conn->client.ssl);
     close(conn->client.fd);
     list_remove(&conn->in_conns);
+    host_origin_remove(&conn->origin);
     h2_fields_close(&conn->fields);
     buffer_close(&conn->out);
     if (!conn->is_call)

@@ -21,6 +21,7 @@
 struct host_h2 {
     struct host *host;
     struct host_h2_home home;
+    struct host_origins *origins; /* borrowed; NULL: connections are not counted */
     nghttp2_session_callbacks *callbacks;
     nghttp2_option *option;
     struct list conns; /* the one that was idle first comes first */
@@ -38,6 +39,7 @@ struct h2_conn {
     ev_timer next; /* never started: fed when there may be something to say */
     struct host_h2 *h2;
     struct host_h2_client client;
+    struct host_origin origin;
     nghttp2_session *session;
     struct list in_conns;
     struct list lanes, idle; /* those with a stream, and those without: the last used comes first */

@@ -142,11 +142,11 @@ static bool host_http_make_place(struct host_http *http)
 }
 
 /* There is no place for this one: it gets one answer. The oldest like it gives way. */
-static void host_http_admit_guest(struct host_http *http, struct host_conn *conn)
+static void host_http_admit_guest(struct host_http *http, struct host_conn *conn, const char *why)
 {
     http->count--;
     list_push_back(&http->guests, &conn->in_guests);
-    edge_conn_crowd(conn->edge, http->crowd);
+    edge_conn_crowd(conn->edge, why);
     if (++http->guest_count > GUESTS_MAX)
         host_conn_free(list_entry(http->guests.next, struct host_conn, in_guests));
 }
@@ -155,6 +155,9 @@ static void host_http_take(struct host_http *http, int fd,
                            const struct host_http_listener *listener, const struct address *from)
 {
     static const char full[] = "-ERR max number of clients reached\r\n"; /* as Redis says it */
+    static const char greedy[] = "this address has as many connections as http.max_per_ip permits";
+    bool is_greedy = host_origin_is_full(
+        &http->origins, from, host_config_number(http->host->config, SETTING_HTTP_MAX_PER_IP));
     bool is_full;
     struct host_conn *conn;
 
@@ -162,8 +165,8 @@ static void host_http_take(struct host_http *http, int fd,
         http->count_fit = http->count;
     else if (http->count < http->count_fit / 2)
         http->count_fit = UINT32_MAX; /* perhaps others have fewer files now */
-    is_full = http->count >= http->count_max || http->count >= http->count_fit;
-    if (is_full) {
+    is_full = is_greedy || http->count >= http->count_max || http->count >= http->count_fit;
+    if (is_full && !is_greedy) { /* other clients do not give way to an address over its limit */
         host_http_tell_crowd(http);
         is_full = !host_http_make_place(http);
     }
@@ -174,7 +177,9 @@ static void host_http_take(struct host_http *http, int fd,
     }
     conn = host_conn_new(http, fd, listener, from);
     if (is_full && conn)
-        host_http_admit_guest(http, conn);
+        host_http_admit_guest(http, conn, is_greedy ? greedy : http->crowd);
+    else if (conn)
+        host_origin_add(&http->origins, &conn->origin, &conn->from);
 }
 
 static void host_http_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
@@ -382,6 +387,7 @@ struct host_http *host_http_open(struct host *host, const struct host_sockets *s
         free(http);
         return NULL;
     }
+    host_h2_count_in(http->h2, &http->origins);
     http->listener_count = sockets->http_count;
     for (unsigned i = 0; i < http->listener_count; i++) {
         http->listeners[i].is_unix = sockets->http_is_unix[i];

@@ -174,6 +174,24 @@ static bool proxy_make_place(struct host_proxy *proxy)
     return proxy->count < count || host_h2_yield(proxy->h2);
 }
 
+/* Serves a new connection, unless its address is over http.max_per_ip. A trusted proxy carries many
+ * clients, and has no limit. */
+static void proxy_admit(struct host_proxy_client *client,
+                        const struct host_proxy_listener *listener)
+{
+    struct host_proxy *proxy = client->proxy;
+    uint64_t max = host_config_number(proxy->host->config, SETTING_HTTP_MAX_PER_IP);
+
+    if (max > 0 && !host_proxy_trusts(client) &&
+        host_origin_is_full(&proxy->origins, &client->from, max)) {
+        metric_add(&proxy->host->metrics, METRIC_PROXY_LIMITED, 1);
+        host_proxy_client_free(client);
+        return;
+    }
+    host_origin_add(&proxy->origins, &client->origin, &client->from);
+    host_proxy_stream_accept(client, listener);
+}
+
 static void proxy_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
 {
     const struct host_proxy_listener *listener = (struct host_proxy_listener *)(void *)watcher;
@@ -202,7 +220,7 @@ static void proxy_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
                 host_proxy_client_new(proxy, fd, &from, listener->is_tls);
 
             if (client)
-                host_proxy_stream_accept(client, listener);
+                proxy_admit(client, listener);
         } else {
             close(fd);
         }
@@ -286,6 +304,8 @@ bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
         return false;
     home.context = proxy;
     proxy->h2 = host_h2_new(host, &home);
+    if (proxy->h2)
+        host_h2_count_in(proxy->h2, &proxy->origins);
     proxy->host = host;
     entropy.fill(entropy.context, seed, sizeof seed);
     proxy->table = proxy_new(node_catalog(host->node), seed);

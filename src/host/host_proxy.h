@@ -116,6 +116,7 @@ struct host_proxy_client {
     struct host_proxy_pipe up, down;
     struct proxy_client who;
     struct address from;
+    struct host_origin origin;
     char text[ADDRESS_TEXT_MAX]; /* from, without its port */
     /* the request: */
     bool is_asking; /* it was read, and its answer has not left */
@@ -192,7 +193,8 @@ struct host_proxy {
     uint64_t streams_at; /* the change of the catalog that they show */
     ev_timer streams_look;
     unsigned listener_count;
-    uint32_t count, count_max; /* of clients */
+    uint32_t count, count_max;   /* of clients */
+    struct host_origins origins; /* their connections by address */
     struct host_h2 *h2;
     uint32_t server_count;
     uint16_t ports[2 * HOST_CLIENTS_MAX]; /* our own */

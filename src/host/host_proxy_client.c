@@ -518,6 +518,7 @@ void host_proxy_client_free(struct host_proxy_client *client)
     host_proxy_tls_delete(client->end.ssl);
     if (client->io.fd >= 0)
         close(client->io.fd);
+    host_origin_remove(&client->origin);
     proxy->count -= !client->is_lane;
     metric_set(&proxy->host->metrics, METRIC_PROXY_CLIENTS, proxy->count);
     free(client);

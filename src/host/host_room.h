@@ -80,7 +80,7 @@ struct host {
     struct ev_loop *loop;
     ev_prepare prepare, ready; /* the second until a supervisor knows that the peer serves */
     ev_check check;
-    ev_timer timer, watchdog, look, started;
+    ev_timer timer, watchdog, look, started, alive;
     ev_async wake;
     ev_signal signals[3];
     instant ready_at; /* when it is told at the latest */

@@ -10,6 +10,7 @@
 #include "bytes.h"
 #include "field.h"
 #include "hash.h"
+#include "host_absence.h"
 #include "host_bind.h"
 #include "host_check.h"
 #include "host_cipher.h"
@@ -72,6 +73,7 @@ static int host_start_storage(struct host *host, bool *is_recovering)
     if (*is_recovering)
         host_log(&host->log, LEVEL_WARN, "the store lacks rows: %s", detail);
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
+    *is_recovering |= host_absence_is_long(host);
     return HOST_EXIT_OK;
 }
 
@@ -309,7 +311,9 @@ int host_run(struct host_config *config)
     if (exit == HOST_EXIT_OK) {
         host_signals_start(host);
         host_ready_start(host);
+        host_absence_start(host);
         host_loop_run(host);
+        host_absence_note(host);
         host_signals_stop(host);
         exit = host->exit;
         host_log(&host->log, LEVEL_INFO, "stopped");

@@ -157,7 +157,8 @@ static void host_yaml_known(struct host_yaml *yaml, int id, struct fy_node *valu
     if (yaml->is_set[id])
         host_problem(problems, HOST_ERROR, place, "%s stands here a second time", setting->key);
     else if (setting->flags & SETTING_INERT)
-        host_problem(problems, HOST_WARNING, place, "%s has no effect yet", setting->key);
+        host_problem(problems, HOST_WARNING, place, "%s is obsolete and has no effect: %s",
+                     setting->key, setting->help);
     else if (!value || fy_node_is_null(value))
         host_problem(problems, HOST_WARNING, place, "%s has no value, so this changes nothing",
                      setting->key);

@@ -73,12 +73,13 @@ TEST(test_settings)
         const struct host_setting *setting = host_setting((enum host_setting_id)i);
         char key[80], initial[80] = "";
 
+        if (setting->flags & SETTING_INERT)
+            continue;
         snprintf(key, sizeof key, "`%s`", setting->key);
         if (setting->initial[0])
             snprintf(initial, sizeof initial, "`%s`", setting->initial);
         page_row(&page, key, initial, setting_range(setting),
-                 setting->flags & SETTING_INERT ? "no effect yet"
-                 : setting->flags & SETTING_SPACE
+                 setting->flags & SETTING_SPACE
                      ? "read at the birth of the cluster; then `gossamer namespaces set _default`"
                  : setting->flags & SETTING_BORN    ? "never: the birth of the cluster fixes it"
                  : setting->flags & SETTING_RESTART ? "at a start"

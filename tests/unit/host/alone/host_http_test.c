@@ -305,9 +305,31 @@ TEST(test_no_descriptor_left)
     close(client);
 }
 
+TEST(test_an_address_has_a_limit_of_connections)
+{
+    int first = connect_http(), second, third;
+
+    host_config_set(world.config, SETTING_HTTP_MAX_PER_IP, "1", "test");
+    world_node.answer = answer_at_once;
+    second = connect_http();
+    say(second, request);
+    assert_non_null(strstr(hear(second, 1), "http.max_per_ip"));
+    say(first, request);
+    assert_non_null(strstr(hear(first, 1), "HTTP/1.1 404 "));
+    close(first);
+    for (unsigned i = 0; i < TURNS_MAX && world.http->count > 0; i++)
+        world_turn();
+    third = connect_http();
+    say(third, request);
+    assert_non_null(strstr(hear(third, 1), "HTTP/1.1 404 "));
+    close(second);
+    close(third);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {world_test(test_request_and_reply),
+    const struct CMUnitTest tests[] = {world_test(test_an_address_has_a_limit_of_connections),
+                                       world_test(test_request_and_reply),
                                        world_test(test_drain),
                                        world_test(test_a_stop_answers_who_waits),
                                        world_test(test_a_stop_ends_kept_connections),

@@ -204,9 +204,30 @@ TEST(test_a_slow_request_is_sent_once_by_default)
     close(client);
 }
 
+TEST(test_an_address_has_a_limit_of_connections)
+{
+    int first = world_connect(&proxy_at, SOCK_STREAM), second, third;
+
+    host_config_set(world.config, SETTING_HTTP_MAX_PER_IP, "1", "test");
+    proxy_send(first, "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"); /* it still counts after the handover */
+    for (unsigned i = 0; i < TURNS_MAX && recv(first, (char[1]){0}, 1, MSG_DONTWAIT) < 0; i++)
+        proxy_turn();
+    second = world_connect(&proxy_at, SOCK_STREAM);
+    assert_string_equal(proxy_read(second, "HTTP"), "");
+    host_config_set(world.config, SETTING_PROXY_TRUSTED, "127.0.0.0/8", "test");
+    third = world_connect(&proxy_at, SOCK_STREAM);
+    proxy_send(third, GET);
+    close(proxy_accept(instances[0]));
+    close(first);
+    close(second);
+    close(third);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        proxy_test(test_an_address_has_a_limit_of_connections),
+
         proxy_test(test_a_slow_request_is_sent_once_by_default),
 
         proxy_test(test_connections_grow_old),

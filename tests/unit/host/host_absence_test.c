@@ -1,0 +1,50 @@
+/* host_absence_test.c: a peer that was stopped for too long starts in recovery. */
+#include "test.h"
+
+#include "host_absence.h"
+#include "scratch.h"
+
+#define HOUR_MS UINT64_C(3600000)
+
+TEST(test_a_long_absence_counts_until_recovery_ends)
+{
+    static struct host host;
+    FILE *nowhere = fopen("/dev/null", "w");
+
+    scratch_make(host.directory.path);
+    host_log_init(&host.log, nowhere, LEVEL_ERROR, HOST_LOG_LOGFMT);
+    host.config = host_config_new();
+    host_config_set(host.config, SETTING_SYNC_ABSENCE_MAX, "2h", "test");
+    host.wall_ms = 1000 * HOUR_MS;
+    assert_false(host_absence_is_long(&host)); /* the first start */
+    host_absence_note(&host);
+    host.wall_ms -= 5 * HOUR_MS; /* the clock was set back */
+    assert_false(host_absence_is_long(&host));
+    host.wall_ms += 7 * HOUR_MS;
+    assert_false(host_absence_is_long(&host));
+    host.wall_ms++;
+    assert_true(host_absence_is_long(&host));
+    host.is_recovering = true;
+    host_absence_note(&host);
+    assert_true(host_absence_is_long(&host));
+    host.is_recovering = false;
+    host_absence_note(&host);
+    assert_false(host_absence_is_long(&host));
+    host_config_delete(host.config);
+    host.config = host_config_new(); /* not set */
+    host.wall_ms += 1000 * HOUR_MS;
+    assert_false(host_absence_is_long(&host));
+    host_config_set(host.config, SETTING_SYNC_ABSENCE_MAX, "2h", "test");
+    assert_false(host_absence_is_long(&host)); /* it ran in between, without recording that */
+    host_config_delete(host.config);
+    scratch_remove(host.directory.path);
+    fclose(nowhere);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_long_absence_counts_until_recovery_ends)};
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
