@@ -167,6 +167,12 @@ uint64_t crdt_order_locked(const struct crdt_object *object);
 /* crdt_order_revision returns what clients see of the version of such a row; 0: it never had a
  * value. */
 uint64_t crdt_order_revision(const struct crdt_object *object);
+/* The answer of an operation that restored a value: this text, then the archived revision (u64). */
+#define CRDT_RESTORED "restored"
+#define CRDT_RESTORED_SIZE (sizeof(CRDT_RESTORED) - 1)
+/* crdt_order_origin returns the revision at which a client wrote the value. For a restored value
+ * that is its revision in the archive. */
+uint64_t crdt_order_origin(const struct crdt_order *order);
 /* crdt_order_release makes an ordinary object of a row, for a namespace that has no order any more:
  * the value is of one more writer, and may have siblings. */
 void crdt_order_release(struct crdt_object *object);

@@ -125,11 +125,9 @@ enum value_type {
        the keys is not of the revision any more that it tests, or after so long. Between peers: a
        key's part in it. */
     TYPE_TXN = 13,
-    TYPE_EDIT = 14, /* OP_UPDATE of a key with one order: `body` is steps as edit.h tells */
-    TYPE_ALL = 15,  /* OP_DELETE: everything, and what is in a collection is gone already */
-    /* OP_UPDATE of a key with one order: the value of an archive, of the kind etags[1], unless the
-       key is of the revision etags[0] or a later one */
-    TYPE_SAVED = 15,
+    TYPE_EDIT = 14,  /* OP_UPDATE of a key with one order: `body` is steps as edit.h tells */
+    TYPE_ALL = 15,   /* OP_DELETE: everything, and what is in a collection is gone already */
+    TYPE_SAVED = 15, /* OP_UPDATE of a strong key: restores an archived value (node_restore.c) */
 };
 
 enum consistency {
@@ -548,7 +546,7 @@ struct result {
     struct slice next;
     uint32_t partition_count; /* OP_SCAN: of the cluster; OP_RING: of the class */
     uint32_t row_count;       /* OP_RESTORE: rows that are durable now */
-    uint32_t known_count;     /* same: of these, what changed nothing: known, or older */
+    uint32_t known_count; /* same: those left alone; `number` of them differ, `items` names them */
     uint32_t member_count;
     const struct result_member *members; /* OP_MEMBERS */
     uint64_t digest;                     /* OP_MEMBERS, OP_CLUSTER: of all records */

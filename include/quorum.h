@@ -143,7 +143,6 @@ struct quorum_output {
     uint8_t lacking;      /* PUT: other owners that certainly did not acknowledge, and will not */
     /* Owners that answered, that had to (the larger set), all. Fallbacks are only in `roles`. */
     uint8_t acks, required, total;
-    bool is_known;             /* PUT: an owner had all of the state before */
     bool is_settled;           /* GET: quorums of both sets answered exactly `object` */
     enum quorum_search search; /* GET */
     uint8_t role_count;
@@ -228,8 +227,6 @@ enum status quorum_scan(struct quorum *quorum, instant now,
  * CONFLICT), or
  * may have (everything else). */
 void quorum_stored(struct quorum *quorum, instant now, uint64_t id, enum status status);
-/* quorum_put_known: an owner that is about to acknowledge had all of the state before. */
-void quorum_put_known(struct quorum *quorum, uint64_t id);
 /* quorum_put_ack: `from` (id8) acknowledged durably or refused, read as above. */
 void quorum_put_ack(struct quorum *quorum, instant now, uint64_t id, uint64_t from,
                     enum status status);

@@ -203,25 +203,8 @@ static int backup_rows(const struct cli *cli, struct archive *archive)
 
 /* --- commands */
 
-/* Notes the namespaces of a SETTINGS block. */
-static void settings_note(json_t *names, struct slice bytes)
-{
-    json_t *list = json_loadb((const char *)bytes.data, bytes.size, 0, NULL), *space;
-    size_t at;
-
-    json_array_foreach(list, at, space)
-    {
-        const char *name = json_string_value(json_object_get(space, "namespace"));
-
-        if (name)
-            (void)json_object_set_new(names, name, json_true());
-    }
-    json_decref(list);
-}
-
-/* Reads the whole file; `header` (may be NULL) gets what it says about itself. */
 int cli_archive_verify(const char *path, struct archive_totals *totals, json_t **header,
-                       json_t *names)
+                       cli_archive_visit *visit, void *context)
 {
     struct archive *archive = calloc(1, sizeof(*archive));
     enum status status = STATUS_BAD;
@@ -235,10 +218,8 @@ int cli_archive_verify(const char *path, struct archive_totals *totals, json_t *
         while ((status = archive_next(archive, &kind, &bytes)) == STATUS_OK) {
             if (kind == ARCHIVE_HEADER && header && !*header)
                 *header = json_loadb((const char *)bytes.data, bytes.size, 0, NULL);
-            if (kind == ARCHIVE_ROWS && names)
-                cli_census_note(names, bytes);
-            if (kind == ARCHIVE_SETTINGS && names)
-                settings_note(names, bytes);
+            if (visit)
+                visit(context, kind, bytes);
         }
     if (status != STATUS_END)
         code = cli_fail(CLI_FAILURE, "take another archive; this one was not used", "%s",
@@ -254,7 +235,7 @@ static int backup_verify(const struct cli *cli)
     struct archive_totals totals = {0};
     json_t *header = NULL;
     char room[32], more[32];
-    int code = cli_archive_verify(cli->arguments[0], &totals, &header, NULL);
+    int code = cli_archive_verify(cli->arguments[0], &totals, &header, NULL, NULL);
 
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack(

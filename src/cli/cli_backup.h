@@ -33,14 +33,23 @@ void cli_large_open(struct cli_large *large, const struct cli *cli, struct archi
  * code; told already. */
 int cli_large_put(struct cli_large *large, struct slice rows, bool is_last);
 void cli_large_close(struct cli_large *large);
+/* cli_large_body returns the body of an encoded row if it is the root of a large collection, else
+ * an empty slice. */
+struct slice cli_large_body(struct slice object);
+/* cli_row_read reads one row of the cluster at a quorum. `row` points into `reply`, which the
+ * caller closes; its object is empty if there is no such row. Returns an exit code. */
+int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
+                 struct row *row);
 
-/* cli_archive_verify reads a whole archive; what is wrong is told. `header` and `names`, an object
- * that gets the namespaces inside as its members, may be NULL. */
+/* cli_archive_verify reads a whole archive and reports what is wrong with it. `header` may be NULL.
+ * So may `visit`, which is called for each block. */
+typedef void cli_archive_visit(void *context, enum archive_kind kind, struct slice bytes);
 int cli_archive_verify(const char *path, struct archive_totals *totals, json_t **header,
-                       json_t *names);
+                       cli_archive_visit *visit, void *context);
 /* cli_settings_put adds the settings of the cluster's namespaces, or of the one that is asked for,
- * to a new archive; cli_settings_set sets those of a SETTINGS block. Exit codes; told already. */
+ * to a new archive; cli_settings_set sets those of a SETTINGS block, of `ns` only unless that is
+ * NULL. Exit codes; told already. */
 int cli_settings_put(const struct cli *cli, struct archive *archive);
-int cli_settings_set(const struct cli *cli, struct slice text);
+int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, bool is_replacing);
 
 #endif

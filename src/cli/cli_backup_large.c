@@ -14,8 +14,7 @@
 
 #define TRIES 200u /* of one value; each has to read no more than was written during the last */
 
-/* What the row of a large value holds; nothing: it is another row. */
-static struct slice large_body(struct slice bytes)
+struct slice cli_large_body(struct slice bytes)
 {
     static struct crdt_object object;
 
@@ -88,23 +87,32 @@ static void large_put(struct cli_large *large, const struct row *row)
                                            json_true());
 }
 
-/* Reads one row beside the one that is held. False: it is not there, or large->code. */
-static bool large_read(struct cli_large *large, struct slice name, struct cli_reply *reply,
-                       struct row *row)
+int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
+                 struct row *row)
 {
     char path[CLI_URL_MAX];
     struct writer out = writer_over(path, sizeof(path) - 1);
     struct reader in;
+    int code;
 
     write_slice(&out, slice_text("/v1/backup?timeout=30s&ns="));
-    cli_escape(&out, large_held(large).ns, false);
+    cli_escape(&out, ns, false);
     write_slice(&out, slice_text("&row="));
     cli_escape(&out, name, false);
     path[out.size] = 0;
-    large->code =
-        cli_ask_patiently(large->cli, &(struct cli_request){.method = "POST", .path = path}, reply);
+    code = cli_ask_patiently(cli, &(struct cli_request){.method = "POST", .path = path}, reply);
     in = reader_over(slice_of(reply->body.data, reply->body.size));
-    return large->code == CLI_DONE && row_read(&in, row) == STATUS_OK;
+    if (code != CLI_DONE || row_read(&in, row) != STATUS_OK)
+        *row = (struct row){0};
+    return code;
+}
+
+/* Reads one row beside the one that is held. False: it is not there, or large->code. */
+static bool large_read(struct cli_large *large, struct slice name, struct cli_reply *reply,
+                       struct row *row)
+{
+    large->code = cli_row_read(large->cli, large_held(large).ns, name, reply, row);
+    return row->object.size > 0;
 }
 
 static void large_fetch(void *context, const uint8_t *name)
@@ -150,7 +158,7 @@ static void large_settle(struct cli_large *large)
 
     do {
         large->is_short = false;
-        redis_pages_of(large_body(large_held(large).object), large_fetch, large);
+        redis_pages_of(cli_large_body(large_held(large).object), large_fetch, large);
     } while (large->is_short && large->code == CLI_DONE && ++tries < TRIES && large_renew(large));
     row = large_held(large);
     if (large->is_short && large->code == CLI_DONE) {
@@ -161,10 +169,11 @@ static void large_settle(struct cli_large *large)
         write_u8(&out, '/');
         cli_escape(&out, row.name, true);
         name[out.size] = 0;
-        large->code = tries == TRIES ? cli_fail(CLI_FAILURE, "try again when it is written less",
-                                                "%s changes faster than it can be read", name)
-                                     : cli_fail(CLI_FAILURE, "delete the key, or restore it",
-                                                "parts of %s are missing in the cluster", name);
+        large->code = tries == TRIES
+                          ? cli_fail(CLI_FAILURE, "try again when it is written less",
+                                     "%s changes faster than it can be read", name)
+                          : cli_fail(CLI_FAILURE, "delete the key, or restore it with --replace",
+                                     "parts of %s are missing in the cluster", name);
     }
     if (large->held.size > 0)
         large_put(large, &row);
@@ -188,7 +197,7 @@ int cli_large_put(struct cli_large *large, struct slice rows, bool is_last)
     while (large->code == CLI_DONE && (status = row_read(&in, &row)) == STATUS_OK) {
         if (large->held.size > 0 && !large_is_beside(large, &row))
             large_settle(large);
-        if (large->held.size == 0 && large_body(row.object).size > 0)
+        if (large->held.size == 0 && cli_large_body(row.object).size > 0)
             large_append(large, &large->held, &row);
         else
             large_put(large, &row);

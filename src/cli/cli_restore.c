@@ -1,95 +1,340 @@
-/* cli_restore.c: the rows of an archive into a cluster, of whatever size and however placed. The
- * whole file is checked before the first row is sent. Rows are merged there, so a restore that was
- * interrupted is simply begun again, and doing it twice changes nothing. */
+/* cli_restore.c: sends the rows of an archive to a cluster of any size and placement. The whole
+ * file is verified before the first row is sent. An interrupted restore is simply started again.
+ *
+ * The chunks of a large collection get new names. Their old names may still be queued for deletion
+ * in the cluster, which would remove them from under the restored collection. */
 #include "cli_backup.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/random.h>
+#include <time.h>
 
+#include "keyname.h"
+#include "redis.h"
 #include "rows.h"
 
-/* What came of it so far. */
-struct restored {
-    struct archive_totals sent;
-    uint64_t unchanged; /* rows of which the cluster had all, or newer */
+#define REQUEST_ROWS_MAX 1000u /* an answer names that many rows that it left alone */
+#define KEPT_SHOWN 20u         /* keys printed for people; -o json has all */
+#define FULL_NAME_MAX (NS_SIZE_MAX + 1 + KEY_SIZE_MAX)
+
+struct restore {
+    const struct cli *cli;
+    bool is_replacing;
+    uint64_t number; /* random, not 0: makes new actors and chunk names */
+    /* The selection: all keys, one namespace, or one key or prefix in it. */
+    char ns[NS_SIZE_MAX + 1];
+    struct slice name; /* the key or prefix as in row names; empty: all keys */
+    bool is_prefix;
+    uint8_t name_buffer[KEY_SIZE_MAX];
+    /* What the verification found: */
+    json_t *namespaces;
+    uint64_t selected, live; /* rows; of them those with a value */
+    /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
+    json_t *large;
+    /* Progress: */
+    struct buffer request;
+    unsigned request_rows;
+    struct archive_totals done;
+    uint64_t unchanged, kept; /* rows left alone; of them those that differ from the archive */
+    json_t *kept_keys;
 };
 
-static void restore_count(struct restored *done, const struct cli_reply *reply)
-{
-    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+/* --- selecting rows */
 
-    done->unchanged += (uint64_t)json_integer_value(json_object_get(json, "unchanged"));
-    json_decref(json);
+static struct slice restore_key(struct slice name)
+{
+    return slice_of(name.data, strnlen((const char *)name.data, name.size));
 }
 
-/* Sends one page and counts its rows. */
-static int restore_send(const struct cli *cli, const char *path, struct slice rows,
-                        struct restored *done)
+static bool restore_selects(const struct restore *restore, const struct row *row)
 {
-    struct cli_request request = {
-        .method = "POST", .path = path, .body = rows, .type = "application/vnd.gossamer.rows"};
-    struct reader in = reader_over(rows);
-    struct cli_reply reply;
-    struct row row;
-    int code;
-
-    if (rows.size == 0)
-        return CLI_DONE;
-    code = cli_ask_patiently(cli, &request, &reply);
-    while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK)
-        done->sent.rows++;
-    done->sent.bytes += code == CLI_DONE ? rows.size : 0;
-    if (code == CLI_DONE)
-        restore_count(done, &reply);
-    cli_reply_close(&reply);
-    return code;
+    if (restore->ns[0] && !slice_equal(row->ns, slice_text(restore->ns)))
+        return false;
+    return restore->name.size == 0 ||
+           (restore->is_prefix ? slice_has_prefix(restore_key(row->name), restore->name)
+                               : slice_equal(restore_key(row->name), restore->name));
 }
 
-/* Keeps the rows of one namespace; all of them without one. */
-static struct slice restore_choose(struct slice rows, struct slice ns, struct buffer *room)
+/* Reads --ns, --key and --prefix. With --ns, a key or prefix is given without its namespace. */
+static int restore_select(struct restore *restore)
 {
-    struct reader in = reader_over(rows);
-    struct row row;
+    const struct cli *cli = restore->cli;
+    const char *key = cli->options[OPTION_KEY], *ns = cli->options[OPTION_NS];
+    const char *text = key ? key : cli->argument_count > 1 ? cli->arguments[1] : NULL;
+    size_t ns_size = ns ? strlen(ns) : text ? strcspn(text, "/") : 0;
+    struct slice name = SLICE_NONE;
 
-    if (ns.size == 0)
-        return rows;
-    buffer_clear(room, SIZE_MAX);
-    while (row_read(&in, &row) == STATUS_OK)
-        if (slice_equal(row.ns, ns) && !cli_rows_append(room, &row))
-            break; /* as large as a block: cannot be */
-    return slice_of(room->data, room->size);
-}
-
-/* With --replace one number for all pages: a page sent twice then makes the same of it. */
-static int restore_path(const struct cli *cli, char path[80])
-{
-    uint64_t number = 0;
-
-    snprintf(path, 80, "/v1/restore?timeout=30s");
-    if (!cli->options[OPTION_REPLACE])
-        return CLI_DONE;
-    while (number == 0)
-        if (getrandom(&number, sizeof(number), 0) != sizeof(number))
-            return cli_fail(CLI_FAILURE, NULL, "the system gives no random bytes");
-    snprintf(path, 80, "/v1/restore?timeout=30s&replace=%016llx", (unsigned long long)number);
+    restore->is_prefix = cli->options[OPTION_PREFIX] != NULL;
+    if (restore->is_prefix != (cli->argument_count > 1) || (key && restore->is_prefix))
+        return cli_fail(CLI_USAGE, "gossamer restore FILE --prefix app/img/",
+                        "give either --key NS/KEY or --prefix NS/PREFIX");
+    if (text)
+        name = slice_text(ns ? text : text + ns_size + (text[ns_size] == '/'));
+    if (((ns || text) && ns_size == 0) || ns_size > NS_SIZE_MAX || name.size > KEY_SIZE_MAX ||
+        (key && name.size == 0) ||
+        (name.size > 0 && !keyname_of(name, restore->name_buffer, &restore->name)))
+        return cli_fail(CLI_USAGE, "gossamer restore FILE --key app/greeting",
+                        "\"%s\" is not a valid %s", text ? text : ns,
+                        key    ? "NS/KEY"
+                        : text ? "NS/PREFIX"
+                               : "namespace");
+    if (ns_size > 0)
+        memcpy(restore->ns, ns ? ns : text, ns_size);
     return CLI_DONE;
 }
 
-static int restore_rows(const struct cli *cli, struct archive *archive, unsigned long total,
-                        struct restored *done)
+/* --- verifying the archive */
+
+static struct slice restore_full_name(const struct row *row, uint8_t buffer[FULL_NAME_MAX])
 {
-    struct slice ns = cli->options[OPTION_NS] ? slice_text(cli->options[OPTION_NS]) : SLICE_NONE;
+    struct writer out = writer_over(buffer, FULL_NAME_MAX);
+
+    write_slice(&out, row->ns);
+    write_u8(&out, '/');
+    write_slice(&out, restore_key(row->name));
+    return writer_done(&out);
+}
+
+static void restore_note_large(struct restore *restore, const struct row *row, json_t *state)
+{
+    uint8_t buffer[FULL_NAME_MAX];
+    struct slice name = restore_full_name(row, buffer);
+
+    (void)json_object_setn_new_nocheck(restore->large, (const char *)name.data, name.size, state);
+}
+
+static void restore_survey_settings(struct restore *restore, struct slice bytes)
+{
+    json_t *list = json_loadb((const char *)bytes.data, bytes.size, 0, NULL), *space;
+    size_t at;
+
+    json_array_foreach(list, at, space)
+    {
+        const char *name = json_string_value(json_object_get(space, "namespace"));
+
+        if (name)
+            (void)json_object_set_new(restore->namespaces, name, json_true());
+    }
+    json_decref(list);
+}
+
+static void restore_survey(void *context, enum archive_kind kind, struct slice bytes)
+{
+    static struct crdt_object object;
+    struct restore *restore = context;
+    struct reader in = reader_over(bytes);
+    struct row row;
+
+    if (kind == ARCHIVE_SETTINGS)
+        restore_survey_settings(restore, bytes);
+    if (kind != ARCHIVE_ROWS)
+        return;
+    cli_census_note(restore->namespaces, bytes);
+    while (row_read(&in, &row) == STATUS_OK) {
+        if (!restore_selects(restore, &row))
+            continue;
+        restore->selected++;
+        if (crdt_object_decode(row.object, &object) != STATUS_OK)
+            continue; /* the cluster will refuse it */
+        /* Chunks and idempotency records have a second zero byte after the key. */
+        restore->live += !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000) &&
+                         (row.name.size <= restore_key(row.name).size + 1 ||
+                          row.name.data[restore_key(row.name).size + 1] != 0);
+        if (cli_large_body(row.object).size > 0)
+            restore_note_large(restore, &row,
+                               json_integer((json_int_t)crdt_order_revision(&object)));
+    }
+}
+
+/* Refuses a selection that the archive has nothing of, and asks before anything is replaced. */
+static int restore_confirm(const struct restore *restore)
+{
+    const struct cli *cli = restore->cli;
+    char hint[CLI_HINT_MAX];
+
+    if (restore->ns[0] && !json_object_get(restore->namespaces, restore->ns))
+        return cli_fail(CLI_NOT_FOUND, cli_near_name(restore->ns, restore->namespaces, hint),
+                        "the archive has nothing of namespace \"%s\"", restore->ns);
+    if (restore->name.size > 0 && restore->live == 0)
+        return cli_fail(CLI_NOT_FOUND, "nothing was changed; try an older archive",
+                        "the archive has no key %s\"%.*s\" in namespace \"%s\"",
+                        restore->is_prefix ? "that begins with " : "", (int)restore->name.size,
+                        (const char *)restore->name.data, restore->ns);
+    if (!restore->is_replacing)
+        return CLI_DONE;
+    if (restore->ns[0] && restore->name.size == 0)
+        return cli_consent(
+            cli, "The archive's rows of \"%s\" take the place of what is there, newer or not.",
+            restore->ns);
+    return cli_consent(cli,
+                       "%llu rows of the archive take the place of what is there, newer or not.",
+                       (unsigned long long)restore->selected);
+}
+
+/* --- sending rows */
+
+/* Lists a key that was left alone. The rows of a set or map follow each other and name it once. */
+static void restore_name_kept(struct restore *restore, json_t *key)
+{
+    size_t count = json_array_size(restore->kept_keys);
+
+    if ((restore->cli->is_json || count <= KEPT_SHOWN) &&
+        (count == 0 || !json_equal(key, json_array_get(restore->kept_keys, count - 1))))
+        (void)json_array_append(restore->kept_keys, key);
+}
+
+static void restore_count(struct restore *restore, const struct cli_reply *reply)
+{
+    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL), *key;
+    size_t at;
+
+    restore->done.rows += restore->request_rows;
+    restore->done.bytes += restore->request.size;
+    restore->unchanged += (uint64_t)json_integer_value(json_object_get(json, "unchanged"));
+    restore->kept += (uint64_t)json_integer_value(json_object_get(json, "kept"));
+    json_array_foreach(json_object_get(json, "kept_keys"), at, key)
+    {
+        restore_name_kept(restore, key);
+    }
+    json_decref(json);
+}
+
+/* Sends the rows gathered so far. A repeated request has the same number, and so the same effect.
+ */
+static int restore_flush(struct restore *restore)
+{
+    char path[80] = "/v1/restore?timeout=30s";
+    struct cli_request request = {.method = "POST",
+                                  .path = path,
+                                  .body = slice_of(restore->request.data, restore->request.size),
+                                  .type = "application/vnd.gossamer.rows"};
+    struct cli_reply reply;
+    int code;
+
+    if (restore->request_rows == 0)
+        return CLI_DONE;
+    if (restore->is_replacing)
+        snprintf(path, sizeof(path), "/v1/restore?timeout=30s&replace=%016llx",
+                 (unsigned long long)restore->number);
+    code = cli_ask_patiently(restore->cli, &request, &reply);
+    if (code == CLI_DONE)
+        restore_count(restore, &reply);
+    cli_reply_close(&reply);
+    restore->request.size = restore->request_rows = 0;
+    return code;
+}
+
+/* Decides whether a large collection is sent. The owners would leave an existing one alone unless
+ * it is older than the archive, and its chunks would only take up space. */
+static int restore_decide_large(struct restore *restore, const struct row *row, uint64_t revision)
+{
+    static struct crdt_object object;
+    struct crdt_order order = {0};
+    struct cli_reply reply;
+    struct row present;
+    int code = cli_row_read(restore->cli, row->ns, restore_key(row->name), &reply, &present);
+    uint64_t origin = 0;
+
+    if (crdt_object_decode(present.object, &object) == STATUS_OK &&
+        !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000)) {
+        crdt_order_open(&object, &order);
+        origin = crdt_order_origin(&order);
+    }
+    cli_reply_close(&reply);
+    restore_note_large(restore, row, json_boolean(origin < revision));
+    if (origin > revision) {
+        char name[CLI_URL_MAX];
+        struct writer out = writer_over(name, sizeof(name));
+        json_t *key = json_stringn((const char *)row->name.data, restore_key(row->name).size);
+
+        cli_escape(&out, restore_key(row->name), true);
+        key = json_pack("{s:s%, s:o}", "namespace", (const char *)row->ns.data, row->ns.size, "key",
+                        key ? key : json_stringn(name, out.size));
+        restore->kept++;
+        restore_name_kept(restore, key);
+        json_decref(key);
+    }
+    return code;
+}
+
+/* Sets whether a chunk or the root of a large collection is sent. Orphaned chunks are not. */
+static int restore_wants_large(struct restore *restore, const struct row *row, bool *is_wanted)
+{
+    uint8_t buffer[FULL_NAME_MAX];
+    struct slice name = restore_full_name(row, buffer);
+    const json_t *state = json_object_getn(restore->large, (const char *)name.data, name.size);
+    int code = CLI_DONE;
+
+    if (json_is_integer(state) && !restore->is_replacing) {
+        code = restore_decide_large(restore, row, (uint64_t)json_integer_value(state));
+        state = json_object_getn(restore->large, (const char *)name.data, name.size);
+    }
+    *is_wanted = state && !json_is_false(state);
+    return code;
+}
+
+/* A chunk's name is an actor and a timestamp; this changes the actor. `name` is in the request. */
+static void restore_rename(void *context, const uint8_t *name)
+{
+    struct restore *restore = context;
+    uint8_t *actor = restore->request.data + (name - restore->request.data);
+
+    bytes_store_u64(actor, bytes_load_u64(actor) ^ restore->number);
+}
+
+static int restore_add(struct restore *restore, const struct row *row)
+{
+    bool is_large = redis_page_of_row(row->name) || cli_large_body(row->object).size > 0;
+    size_t start = restore->request.size;
+    bool is_wanted = true;
+    int code = is_large ? restore_wants_large(restore, row, &is_wanted) : CLI_DONE;
+    struct reader in;
+    struct row copy;
+
+    if (code != CLI_DONE)
+        return code;
+    if (!is_wanted) {
+        restore->done.rows++;
+        restore->done.bytes += row_size(row);
+        restore->unchanged++;
+        return CLI_DONE;
+    }
+    if (!cli_rows_append(&restore->request, row))
+        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    in = reader_over(slice_of(restore->request.data + start, restore->request.size - start));
+    if (is_large && row_read(&in, &copy) == STATUS_OK) {
+        if (redis_page_of_row(copy.name))
+            restore_rename(restore, redis_page_of_row(copy.name));
+        else
+            redis_pages_of(cli_large_body(copy.object), restore_rename, restore);
+    }
+    return ++restore->request_rows == REQUEST_ROWS_MAX ? restore_flush(restore) : CLI_DONE;
+}
+
+static int restore_block(struct restore *restore, struct slice rows)
+{
+    struct reader in = reader_over(rows);
+    int code = CLI_DONE;
+    struct row row;
+
+    while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK)
+        if (restore_selects(restore, &row))
+            code = restore_add(restore, &row);
+    return code == CLI_DONE ? restore_flush(restore) : code;
+}
+
+static int restore_rows(struct restore *restore, struct archive *archive, unsigned long total)
+{
     enum status status = STATUS_OK;
-    char path[80];
     double started = cli_now_s();
-    struct buffer chosen;
     struct cli_bar bar;
     int code = CLI_DONE;
     char note[80];
 
-    code = restore_path(cli, path);
-    buffer_init(&chosen, ARCHIVE_BLOCK_MAX);
+    while (restore->number == 0)
+        if (getrandom(&restore->number, sizeof(restore->number), 0) != sizeof(restore->number))
+            return cli_fail(CLI_FAILURE, NULL, "the system gives no random bytes");
     cli_bar_begin(&bar, "restore", total);
     while (code == CLI_DONE && status == STATUS_OK) {
         enum archive_kind kind;
@@ -98,71 +343,97 @@ static int restore_rows(const struct cli *cli, struct archive *archive, unsigned
         status = archive_next(archive, &kind, &rows);
         if (status == STATUS_BAD)
             code = cli_fail(CLI_FAILURE, NULL, "%s; it was whole a moment ago", archive->trouble);
+        /* Replacing some keys does not replace the settings of their namespace. */
         if (status == STATUS_OK && kind == ARCHIVE_SETTINGS)
-            code = cli_settings_set(cli, rows);
+            code = cli_settings_set(restore->cli, rows, restore->ns[0] ? restore->ns : NULL,
+                                    restore->is_replacing && restore->name.size == 0);
         if (status == STATUS_OK && kind == ARCHIVE_ROWS)
-            code = restore_send(cli, path, restore_choose(rows, ns, &chosen), done);
-        bar.note = cli_backup_note(&done->sent, started, note);
+            code = restore_block(restore, rows);
+        bar.note = cli_backup_note(&restore->done, started, note);
         cli_bar_show(&bar, archive->totals.rows, status == STATUS_END);
     }
-    buffer_close(&chosen);
     return code;
 }
 
-/* A restore that brought nothing back must not look like one that did. */
-static void restore_tell(const struct cli *cli, const struct restored *done)
+/* --- the report */
+
+static void restore_report_kept(const struct restore *restore)
 {
-    unsigned long long rows = done->sent.rows, unchanged = done->unchanged;
+    size_t count = json_array_size(restore->kept_keys);
+    char text[2][32];
+
+    for (size_t i = 0; !restore->cli->is_json && i < count && i < KEPT_SHOWN; i++) {
+        const json_t *key = json_array_get(restore->kept_keys, i);
+
+        fprintf(stderr, "left alone: %s/", cli_text(key, "namespace", text[0]));
+        cli_plain(stderr, slice_text(cli_text(key, "key", text[1])), false);
+        fputc('\n', stderr);
+    }
+    if (!restore->cli->is_json && count > KEPT_SHOWN)
+        fputs("left alone: more keys; -o json lists all\n", stderr);
+    fputs(restore->is_replacing
+              ? "hint: locks are never replaced, nor are strong keys on peers of an older version\n"
+              : "hint: restore --replace overwrites them with the archived values, except locks\n",
+          stderr);
+}
+
+static int restore_report(const struct restore *restore)
+{
+    const struct cli *cli = restore->cli;
+    unsigned long long rows = restore->done.rows, unchanged = restore->unchanged;
+    int code = CLI_DONE;
 
     if (cli->is_json)
-        printf("{\"file\":\"%s\",\"rows\":%llu,\"bytes\":%llu,\"unchanged\":%llu}\n",
-               cli->arguments[0], rows, (unsigned long long)done->sent.bytes, unchanged);
+        code = cli_put_json(json_pack(
+            "{s:o?, s:I, s:I, s:I, s:I, s:O, s:I}", "file", json_string(cli->arguments[0]), "rows",
+            (json_int_t)rows, "bytes", (json_int_t)restore->done.bytes, "written",
+            (json_int_t)(rows - unchanged), "kept", (json_int_t)restore->kept, "kept_keys",
+            restore->kept_keys, "unchanged", (json_int_t)unchanged));
     else
-        printf("restored %llu rows, %.1f MB\n", rows, (double)done->sent.bytes / 1e6);
+        printf("restored %llu rows, %.1f MB: %llu written, %llu left alone\n", rows,
+               (double)restore->done.bytes / 1e6, rows - unchanged, unchanged);
     fflush(stdout);
     if (unchanged > 0)
-        fprintf(stderr, "note: %llu of them changed nothing: the cluster has the same, or newer\n",
-                unchanged);
-    if (unchanged > 0 && !cli->options[OPTION_REPLACE])
-        fputs("hint: what was deleted or overwritten since the backup stays so; "
-              "restore --replace brings it back. Strong namespaces refuse that: delete the keys, "
-              "wait until `gossamer status` shows no tombstones, and restore again\n",
-              stderr);
+        fprintf(stderr,
+                "note: %llu of them changed nothing: %llu differ from the cluster's, which stay; "
+                "the others are identical, or were deleted or expired in the archive\n",
+                unchanged, (unsigned long long)restore->kept);
+    if (restore->kept > 0)
+        restore_report_kept(restore);
+    return code;
 }
 
 int cli_restore(struct cli *cli)
 {
     struct archive *archive = calloc(1, sizeof(*archive));
-    struct restored done = {0};
-    struct archive_totals totals;
-    const char *ns = cli->options[OPTION_NS];
-    json_t *names = ns ? json_object() : NULL;
-    char hint[CLI_HINT_MAX];
+    struct restore restore = {.cli = cli, .is_replacing = cli->options[OPTION_REPLACE] != NULL};
+    struct archive_totals totals = {0};
     int code;
 
     if (!archive)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    code = cli_archive_verify(cli->arguments[0], &totals, NULL, names);
-    if (code == CLI_DONE && ns && !json_object_get(names, ns))
-        code = cli_fail(CLI_NOT_FOUND, cli_near_name(ns, names, hint),
-                        "the archive has nothing of namespace \"%s\"", ns);
-    json_decref(names);
-    if (code == CLI_DONE && cli->options[OPTION_REPLACE] && ns)
-        code = cli_consent(
-            cli, "The archive's rows of \"%s\" take the place of what is there, newer or not.", ns);
-    else if (code == CLI_DONE && cli->options[OPTION_REPLACE])
-        code = cli_consent(
-            cli, "%llu rows of the archive take the place of what is there, newer or not.",
-            (unsigned long long)totals.rows);
+    restore.namespaces = json_object();
+    restore.large = json_object();
+    restore.kept_keys = json_array();
+    buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
+    code = restore_select(&restore);
+    if (code == CLI_DONE)
+        code = cli_archive_verify(cli->arguments[0], &totals, NULL, restore_survey, &restore);
+    if (code == CLI_DONE)
+        code = restore_confirm(&restore);
     if (code == CLI_DONE && !archive_open(archive, cli->arguments[0]))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     if (code == CLI_DONE)
-        code = restore_rows(cli, archive, totals.rows, &done);
-    if (code != CLI_DONE && done.sent.rows > 0)
+        code = restore_rows(&restore, archive, totals.rows);
+    if (code != CLI_DONE && restore.done.rows > 0)
         fprintf(stderr, "note: %llu rows are restored; begin again, what is there stays\n",
-                (unsigned long long)done.sent.rows);
+                (unsigned long long)restore.done.rows);
     if (code == CLI_DONE)
-        restore_tell(cli, &done);
+        code = restore_report(&restore);
+    buffer_close(&restore.request);
+    json_decref(restore.kept_keys);
+    json_decref(restore.large);
+    json_decref(restore.namespaces);
     archive_close(archive);
     free(archive);
     return code;

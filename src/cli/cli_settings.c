@@ -120,7 +120,7 @@ static int settings_set(const struct cli *cli, const json_t *space)
 }
 
 /* Tells whether the cluster's own settings of this name stay; says so if they are others. */
-static bool settings_stay(const struct cli *cli, const json_t *list, const json_t *wanted)
+static bool settings_stay(const json_t *list, const json_t *wanted, bool is_replacing)
 {
     const char *name = json_string_value(json_object_get(wanted, "namespace"));
     bool stay = false, are_equal = false;
@@ -132,7 +132,7 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
         json_t *own = cli_space_own(space);
 
         if (settings_are_of(space, name)) {
-            stay = json_object_size(own) > 0 && !cli->options[OPTION_REPLACE];
+            stay = json_object_size(own) > 0 && !is_replacing;
             are_equal = json_equal(own, json_object_get(wanted, "settings"));
         }
         json_decref(own);
@@ -144,7 +144,7 @@ static bool settings_stay(const struct cli *cli, const json_t *list, const json_
     return stay || are_equal;
 }
 
-int cli_settings_set(const struct cli *cli, struct slice text)
+int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, bool is_replacing)
 {
     json_t *wanted = json_loadb((const char *)text.data, text.size, 0, NULL), *list, *space;
     size_t at;
@@ -153,8 +153,8 @@ int cli_settings_set(const struct cli *cli, struct slice text)
     list = settings_list(cli, &code);
     json_array_foreach(wanted, at, space)
     {
-        if (code == CLI_DONE && settings_are_of(space, cli->options[OPTION_NS]) &&
-            !settings_stay(cli, list, space))
+        if (code == CLI_DONE && settings_are_of(space, ns) &&
+            !settings_stay(list, space, is_replacing))
             code = settings_set(cli, space);
     }
     json_decref(wanted);

@@ -313,6 +313,18 @@ const struct crdt_once *crdt_order_find(const struct crdt_order *order, const st
     return NULL;
 }
 
+uint64_t crdt_order_origin(const struct crdt_order *order)
+{
+    for (unsigned i = 0; i < order->count; i++) {
+        struct slice answers = order->done[i].answers;
+
+        if (order->done[i].revision == order->revision && answers.size == CRDT_RESTORED_SIZE + 8 &&
+            slice_has_prefix(answers, slice_text(CRDT_RESTORED)))
+            return bytes_load_u64(answers.data + CRDT_RESTORED_SIZE);
+    }
+    return order->revision;
+}
+
 uint64_t crdt_order_forgot(const struct crdt_order *order, uint64_t actor)
 {
     uint64_t stamp = order->forgotten;

@@ -228,14 +228,6 @@ void quorum_put_ack(struct quorum *quorum, instant now, uint64_t id, uint64_t fr
     put_judge(quorum, now, op);
 }
 
-void quorum_put_known(struct quorum *quorum, uint64_t id)
-{
-    struct quorum_op *op = quorum_op_find(quorum, QUORUM_PUT, id);
-
-    if (op)
-        op->is_known = true;
-}
-
 void quorum_stored(struct quorum *quorum, instant now, uint64_t id, enum status status)
 {
     struct quorum_op *op = quorum_op_find(quorum, QUORUM_PUT, id);

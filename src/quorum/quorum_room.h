@@ -110,7 +110,6 @@ struct quorum_op {
     struct hash16 local_digest;       /* GET: of the local copy */
     struct blob *wanted;              /* GET: dots the answer must know, NULL: any will do */
     bool is_covered;                  /* GET: `merged` knows them */
-    bool is_known;                    /* PUT: an owner had the state before */
     bool is_ordered;                  /* GET: as in the request */
     uint64_t ballot;                  /* same */
     enum quorum_search search;        /* GET */

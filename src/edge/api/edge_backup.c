@@ -180,22 +180,35 @@ enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
     return VERDICT_OP;
 }
 
-/* `key` is what keys with one order cannot take: NS/KEY, or with replace a whole NS. */
+/* `key` is the NS/KEY that a strong namespace cannot take. */
 static void edge_restore_refuse(struct edge_answer *answer, const struct result *result)
 {
-    bool is_key = memchr(result->key.data, '/', result->key.size);
     char name[160];
     struct edge_fault fault;
 
     edge_text_copy(name, sizeof name, result->key);
-    edge_fault_set(&fault, PROBLEM_ONE_ORDER,
-                   is_key ? "the namespace has conflict=strong now, and had not when this key was "
-                            "saved: "
-                          : "nothing is replaced in a namespace with conflict=strong: ",
-                   name, NULL);
+    edge_fault_set(
+        &fault, PROBLEM_ONE_ORDER,
+        "the namespace has conflict=strong now, and had not when this key was saved: ", name, NULL);
     edge_fault_hint(&fault, "restore the other namespaces one by one, with --ns",
-                    is_key ? "; this one into a cluster where it is not strong" : "", NULL);
+                    "; this one into a cluster where it is not strong", NULL);
     edge_answer_fault(answer, &fault, result);
+}
+
+/* The keys of the rows that differ from the archive and were left alone. */
+static json_t *edge_restore_kept(const struct result *result)
+{
+    json_t *keys = json_array();
+
+    for (uint32_t i = 0; i < result->item_count; i++) {
+        struct slice name = result->items[i].key;
+        json_t *key = json_object();
+
+        edge_json_put(key, "namespace", edge_json_text(result->items[i].ns));
+        edge_json_key(key, slice_of(name.data, strnlen((const char *)name.data, name.size)));
+        (void)json_array_append_new(keys, key);
+    }
+    return keys;
 }
 
 void edge_restore_reply(struct edge_answer *answer, const struct result *result)
@@ -213,5 +226,7 @@ void edge_restore_reply(struct edge_answer *answer, const struct result *result)
     body = json_object();
     edge_json_put(body, "rows", json_integer(result->row_count));
     edge_json_put(body, "unchanged", json_integer(result->known_count));
+    edge_json_put(body, "kept", json_integer(result->number));
+    edge_json_put(body, "kept_keys", edge_restore_kept(result));
     edge_json_reply(answer, 200, result, body);
 }

@@ -171,6 +171,7 @@ struct node_task {
                     uint32_t used;       /* bytes of the body whose rows are begun */
                     uint32_t open, rows; /* in work, and durable */
                     uint32_t known;      /* of these: changed nothing */
+                    uint32_t kept;       /* of those: differ from the archive */
                     enum status status;  /* why the first row that failed did; OK: none */
                     bool is_filling;     /* rows are being started */
                 } restore;               /* OP_RESTORE */
@@ -203,7 +204,9 @@ struct node_task {
             uint16_t batch;        /* its place in node->batches; TASK_ROW: + 1, 0: in none */
             bool is_carried;       /* TASK_ROW: misplaced */
             bool is_read;          /* TASK_ROW: `object` supersedes what the owners hold */
-            bool is_known;         /* TASK_ROW: an owner had all of `object` before */
+            bool is_known;         /* TASK_ROW: the restore leaves the row alone */
+            bool is_kept;          /* TASK_ROW: it does so although the archived row differs */
+            bool is_unfenced;      /* TASK_ROW: the archived fencing token was refused */
             uint64_t carried_from; /* prefix of the row key it had */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;

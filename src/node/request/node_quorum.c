@@ -98,8 +98,6 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         balance_heard(node->balance, node->now, peer, message->put_ack.load);
         if (answer.status == STATUS_STALE)
             answer.status = STATUS_LAYOUT;
-        if (message->put_ack.known)
-            quorum_put_known(node->quorum, frame->request);
         quorum_acked(node, peer, frame->request, answer.status);
         quorum_acked_too(node, peer, message->put_ack.more, answer.status);
     } else if (message->kind == MESSAGE_OBJ) {
@@ -120,6 +118,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         answer.is_last = message->scanned.is_last;
         answer.reach = message->scanned.reach;
         layout = message->scanned.layout;
+        node_restore_epoch(node, frame->request, message->scanned.gc);
         quorum_scanned(node->quorum, node->now, frame->request, &answer);
     } else {
         answer.status = status_from_wire(message->rows.status);

@@ -1,13 +1,19 @@
-/* node_replace.c: what `restore --replace` makes of a row. Merging alone cannot bring back what the
- * cluster knows to be overwritten: its dots are discarded for ever. So the values of the archive
- * come in under new dots, and what is there when the row is restored is discarded:
+/* node_replace.c: what a restore makes of a row of an eventually consistent namespace
+ * (docs/design/storage.md#backups). A merge cannot bring back a deleted or overwritten value,
+ * because its dot stays discarded. So the archived values are written under new actors, and the
+ * present ones are discarded:
  *
  *   present  actor 7: x      archive  actor 7: a, actor 9: b
- *   becomes  actor 7: seen   7': a    9': b            7' = hash(number of the restore, 7)
+ *   becomes  actor 7: seen   7': a    9': b            7' = hash(number, 7)
  *
- * Stamps stay, so the order of siblings does; each actor keeps an entry of its own, so counters
- * keep their sum; and the same restore repeated makes the same dots, so it changes nothing. */
+ * Timestamps stay, and with them the order of siblings. Each actor keeps its own entry, so counters
+ * keep their sum. The same number gives the same dots, so a repeated attempt changes nothing. */
 #include "node_request_impl.h"
+
+/* A new actor keeps these bits of the archived one. A later archive recognises by them which
+ * restored values it supersedes. */
+#define FAMILY_MASK UINT64_C(0xFFFFFF)
+#define ACTOR_MASK UINT64_C(0x7FFFFFFFFFFF) /* below the actors reserved for strong keys */
 
 static uint64_t replace_actor(uint64_t number, uint64_t actor)
 {
@@ -16,8 +22,8 @@ static uint64_t replace_actor(uint64_t number, uint64_t actor)
 
     bytes_store_u64(key, number);
     bytes_store_u64(bytes, actor);
-    made = hash_sip64(key, bytes, sizeof(bytes));
-    return made == 0 ? 1 : made;
+    made = hash_sip64(key, bytes, sizeof(bytes)) & ACTOR_MASK & ~FAMILY_MASK;
+    return (made == 0 ? FAMILY_MASK + 1 : made) | (actor & FAMILY_MASK);
 }
 
 /* Makes an object of one entry: an actor that was seen up to `stamp`, without values. */
@@ -93,4 +99,146 @@ enum status node_replace(struct node *node, uint64_t number)
             status = crdt_object_merge(present, one);
     }
     return status;
+}
+
+/* --- choosing what to do */
+
+static unsigned plan_count_equal(const struct crdt_object *object, const struct crdt_value *value)
+{
+    unsigned count = 0;
+
+    for (uint16_t i = 0; i < object->value_count; i++) {
+        const struct crdt_value *other = &object->values[i];
+
+        count += other->kind == value->kind && other->expires == value->expires &&
+                 slice_equal(other->meta, value->meta) && slice_equal(other->body, value->body);
+    }
+    return count;
+}
+
+/* Returns whether `object` has each value of `other` equally often, under whatever dots. */
+static bool plan_has_values(const struct crdt_object *object, const struct crdt_object *other)
+{
+    for (uint16_t i = 0; i < other->value_count; i++)
+        if (other->values[i].kind != CRDT_TOMBSTONE &&
+            plan_count_equal(object, &other->values[i]) !=
+                plan_count_equal(other, &other->values[i]))
+            return false;
+    return true;
+}
+
+static bool plan_is_same(const struct crdt_object *a, const struct crdt_object *b)
+{
+    return plan_has_values(a, b) && plan_has_values(b, a);
+}
+
+/* The timestamp of the newest value or tombstone. */
+static uint64_t plan_newest(const struct crdt_object *object)
+{
+    uint64_t newest = 0;
+
+    for (uint16_t i = 0; i < object->value_count; i++)
+        if (object->values[i].stamp > newest)
+            newest = object->values[i].stamp;
+    return newest;
+}
+
+/* Returns whether a value was restored from an older archive than `archive`, which has seen it. */
+static bool plan_is_superseded(const struct crdt_object *archive, const struct crdt_value *value)
+{
+    for (uint16_t i = 0; i < archive->entry_count; i++) {
+        const struct crdt_entry *entry = &archive->entries[i];
+
+        if (entry->actor != value->actor && ((entry->actor ^ value->actor) & FAMILY_MASK) == 0 &&
+            entry->seen >= value->stamp)
+            return true;
+    }
+    return false;
+}
+
+static enum status plan_decode(struct slice bytes, struct crdt_object *object)
+{
+    enum status status = crdt_object_decode(bytes, object);
+
+    crdt_order_release(object); /* the namespace may have been strong */
+    return status;
+}
+
+/* Writes the archived values under new actors. The row may have discarded those of an earlier
+ * restore with the same number; the next number is tried then. */
+static enum status plan_replace(struct node *node, struct restore_plan *plan)
+{
+    struct crdt_object *present = &node->object_a, *archive = &node->object_b;
+    uint64_t number = plan->replace ? plan->replace : plan->epoch;
+    enum status status = STATUS_OK;
+    uint16_t at;
+
+    plan->step = RESTORE_WRITE;
+    if (plan->stamp > plan_newest(archive) && present->entry_count == 0 &&
+        crdt_object_winner(archive, &at) && archive->values[at].kind == CRDT_VALUE &&
+        archive->value_count == 1)
+        archive->values[at].stamp = plan->stamp;
+    for (unsigned tries = 0; tries <= OBJECT_ENTRIES_MAX && status != STATUS_TOO_LARGE; tries++) {
+        status = plan_decode(plan->present, present);
+        if (status == STATUS_OK)
+            status = node_replace(node, number + tries);
+        if (status == STATUS_OK && plan_is_same(present, archive))
+            return STATUS_OK;
+    }
+    return STATUS_TOO_LARGE;
+}
+
+/* The key exists, and the archive has a newer write than any of its values. */
+static enum status plan_merge(struct node *node, struct restore_plan *plan)
+{
+    struct crdt_object *present = &node->object_a, *archive = &node->object_b;
+    unsigned values = 0, superseded = 0;
+    enum status status;
+
+    for (uint16_t i = 0; i < present->value_count; i++) {
+        if (present->values[i].kind == CRDT_TOMBSTONE)
+            continue;
+        values++;
+        superseded += plan_is_superseded(archive, &present->values[i]);
+    }
+    if (superseded == values)
+        return plan_replace(node, plan);
+    plan->step = RESTORE_KEEP;
+    if (superseded > 0) /* a merge would count the restored part of a counter twice */
+        return STATUS_OK;
+    crdt_object_copy(&node->object_c, present);
+    status = crdt_object_merge(&node->object_c, archive);
+    if (status != STATUS_OK || plan_is_same(&node->object_c, present))
+        return status;
+    plan->step = RESTORE_WRITE;
+    crdt_object_copy(present, archive);
+    return STATUS_OK;
+}
+
+enum status node_restore_plan(struct node *node, struct restore_plan *plan)
+{
+    struct crdt_object *present = &node->object_a, *archive = &node->object_b;
+    bool is_absent;
+
+    if (plan_decode(plan->present, present) != STATUS_OK ||
+        plan_decode(plan->archived, archive) != STATUS_OK)
+        return STATUS_BAD;
+    if (plan->stamp != 0)
+        (void)(crdt_object_newest(archive) == STATUS_OK);
+    is_absent = crdt_object_is_dead(present, node_wall_ms(node));
+    plan->step = RESTORE_SAME;
+    if (is_absent && crdt_object_is_dead(archive, node_wall_ms(node)))
+        return STATUS_OK;
+    if (present->entry_count == 0 && plan->epoch == 0 && !plan->replace) {
+        plan->step = RESTORE_WRITE; /* nothing was ever deleted here, so the dots can stay */
+        crdt_object_copy(present, archive);
+        return STATUS_OK;
+    }
+    if (is_absent || plan->replace)
+        return plan_replace(node, plan);
+    if (plan_newest(archive) > plan_newest(present))
+        return plan_merge(node, plan);
+    if (!plan_is_same(present, archive))
+        plan->step = RESTORE_KEEP;
+    return STATUS_OK;
 }

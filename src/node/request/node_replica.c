@@ -48,7 +48,7 @@ static void replica_ack(struct node *node, uint64_t to, uint64_t request, enum s
         replica_ack_alone(node, to, request, status);
 }
 
-/* All of the asker's object is durable here already. Who restores rows counts those. */
+/* All of the asker's object is durable here already. Older peers count those in a restore. */
 static void replica_knew(struct node *node, struct node_task *task)
 {
     bool is_counted = task->kind == TASK_PUT && task->gc == GC_RESTORED && task->request != 0;
@@ -58,8 +58,6 @@ static void replica_knew(struct node *node, struct node_task *task)
         node_task_end(node, task);
         return;
     }
-    if (is_counted)
-        quorum_put_known(node->quorum, task->request);
     node_replica_stored(node, task, STATUS_OK);
 }
 

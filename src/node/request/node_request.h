@@ -259,6 +259,12 @@ struct result *node_work_reply(struct node *node, const struct op *op, ticket as
 
 /* --- node_restore.c */
 
+/* The etags of a TYPE_SAVED operation. */
+enum saved_field { SAVED_REVISION, SAVED_KIND, SAVED_REPLACES, SAVED_FIELDS };
+/* Its answers when the key is left alone: it has the archived value, or another one. */
+#define SAVED_SAME "same"
+#define SAVED_KEPT "kept"
+
 /* A quorum has written a row of a restored page, or has not. */
 void node_restore_done(struct node *node, struct node_task *child,
                        const struct quorum_output *done);

@@ -222,6 +222,23 @@ enum outcome node_idempotency_outcome(const struct op *op, const struct node_out
 /* node_replace.c */
 enum status node_replace(struct node *node, uint64_t number);
 
+/* What a restore does with one row of an eventually consistent namespace. */
+struct restore_plan {
+    struct slice present, archived; /* encoded; `present` is empty if the owners have no row */
+    uint64_t replace;               /* as in the op */
+    /* Differs after each event that may hide a tombstone from a quorum read, and is the same for
+     * repeated attempts otherwise. 0: there has been no such event. */
+    uint64_t epoch;
+    uint64_t stamp; /* not 0: a fresh timestamp, which a value needs to win by last writer wins */
+    enum restore_step {
+        RESTORE_WRITE, /* node->object_a is to be written */
+        RESTORE_SAME,  /* the cluster has the archived values, or neither has any */
+        RESTORE_KEEP,  /* the cluster has other values, which stay */
+    } step;
+};
+/* Sets plan->step. OK; BAD; else as crdt_object_merge. Uses all three scratch objects. */
+enum status node_restore_plan(struct node *node, struct restore_plan *plan);
+
 /* node_replica.c */
 void node_replica_show(struct node *node, struct node_task *task, enum status status,
                        struct slice object);
@@ -237,6 +254,8 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
 /* The round about a row is over, and so is the task that asked for it. */
 void node_restore_changed(struct node *node, struct node_task *change,
                           const struct node_outcome *outcome);
+/* An owner has answered a scan with the GC epoch of its partition. */
+void node_restore_epoch(struct node *node, uint64_t request, uint32_t gc);
 void node_restore_begin(struct node *node, struct node_task *task);
 bool node_rows_located(struct node *node, struct node_task *task);
 void node_rows_begin(struct node *node, struct node_task *task);

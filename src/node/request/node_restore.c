@@ -1,15 +1,12 @@
-/* node_restore.c: rows of an archive come in. Each is merged with whatever its owners hold, durably
- * at W of them, like the write of a coordinator that knows the new state already; no dot is made,
- * so restoring twice changes nothing, and what the cluster knows to be overwritten or deleted stays
- * so. Any peer does this for any row: hash, partition and owners are those of this cluster.
+/* node_restore.c: restores the rows of an archive (docs/design/storage.md#backups). Any peer does
+ * this for any row: hash, partition and owners are those of this cluster.
  *
- *   request  rows r1 r2 r3 ...    checked as a whole before the first is written
- *      |---- TASK_ROW r1 --quorum_put--> owners        at most RESTORE_ROWS_MAX at once
- *      |---- TASK_ROW r2 ...
- *      '---- all durable: OK; else why the first one that failed did, when the others have ended
+ *   request  rows r1 r2 r3 ...    validated as a whole before the first is written
+ *      |---- TASK_ROW r1: quorum read, decide (node_replace.c), quorum write
+ *      |---- TASK_ROW r2: a strong key: one Paxos round decides (strong/node_strong_edit.c)
+ *      '---- all durable: OK, with the rows that were left alone; else the first failure
  *
- * Owners may refuse the version of a key with one order as too old. Then a round decides, as about
- * any change of the key (strong/node_strong_edit.c). */
+ * Misplaced rows (move/node_misplaced.c) use the same task, but are only written. */
 #include "rows.h"
 #include "node_request_impl.h"
 #include "move/node_move.h"
@@ -17,33 +14,47 @@
 #include "table.h"
 #include "txn.h"
 
-#define PAGES_REPLACE 1u /* the number of every restore, for pages */
+#define PAGES_REPLACE 1u     /* the number of every restore, for pages */
+#define KEPT_NAMED_MAX 1000u /* differing rows that one answer names */
 
-/* What transactions keep of their own is merged, also where the rows of users are replaced. */
-static uint64_t restore_replaces(const struct node_task *task, const struct row *row)
+/* Returns whether a row is not a client's: a chunk, or a record of a transaction or of an
+ * idempotent write. */
+static bool restore_is_internal(struct slice ns, struct slice name)
 {
-    return txn_is_record(row->ns) ? 0 : task->op.replace;
+    size_t path = store_name_key(name).size + 1;
+
+    return txn_is_record(ns) || (name.size > path && name.data[path] == 0);
 }
 
-/* A page of a large value is needed if that comes back, however long ago it was deleted here. */
-static bool restore_is_page(struct node *node, const struct row *row)
+static bool restore_has_pages(struct node *node, const struct row *row)
 {
-    struct crdt_object *page = &node->object_b;
+    struct crdt_object *object = &node->object_b;
 
-    return redis_page_of_row(row->name) && crdt_object_decode(row->object, page) == STATUS_OK &&
-           crdt_object_live_count(page) == 1;
+    return crdt_object_decode(row->object, object) == STATUS_OK && object->value_count == 1 &&
+           object->values[0].kind == CRDT_REDIS && redis_is_paged(object->values[0].body);
 }
 
-/* Makes the page of the archive (object_b) one of now, or scrubbing might take it for left behind
- * before its value has come. Its name stands for its bytes: one that is there (object_a) stays. */
+static struct row restore_row_at(const struct node_task *task, uint32_t offset)
+{
+    struct reader in =
+        reader_over(slice_of(task->op.body.data + offset, task->op.body.size - offset));
+    struct row row;
+
+    if (row_read(&in, &row) != STATUS_OK)
+        ensure_unreachable(); /* the body was validated */
+    return row;
+}
+
+/* Makes object_a the archived chunk (object_b) with a fresh timestamp. Otherwise the scrubber might
+ * take it for an orphan before its collection is restored. */
 static enum status restore_page(struct node *node)
 {
     struct crdt_object *page = &node->object_b;
     struct crdt_value value;
     uint16_t at;
 
-    if (crdt_object_live_count(&node->object_a) > 0 || !crdt_object_winner(page, &at))
-        return STATUS_OK;
+    if (!crdt_object_winner(page, &at))
+        return STATUS_BAD;
     value = page->values[at];
     value.stamp =
         crdt_clock_next(&node->clock, node->wall_ms, crdt_object_stamp_max(&node->object_a));
@@ -68,6 +79,25 @@ static bool restore_is_sound(struct node *node, struct slice body)
     return status == STATUS_END;
 }
 
+/* Names the rows that differ from the archive and were left alone. The task's object holds their
+ * offsets in the body. */
+static void restore_show_kept(struct node *node, const struct node_task *task,
+                              struct result *result)
+{
+    uint32_t count = task->restore.kept < KEPT_NAMED_MAX ? task->restore.kept : KEPT_NAMED_MAX;
+    struct result_item *items = effects_alloc(node->fx, count * sizeof(*items) + 1);
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct row row = restore_row_at(task, (uint32_t)bytes_load_u64(task->object->data + 8 * i));
+
+        items[i] = (struct result_item){.ns = effects_copy(node->fx, row.ns),
+                                        .key = effects_copy(node->fx, row.name)};
+    }
+    result->number = task->restore.kept;
+    result->items = items;
+    result->item_count = count;
+}
+
 /* Tells the client when nothing is in work and nothing will be. */
 static void restore_settle(struct node *node, struct node_task *task)
 {
@@ -82,6 +112,7 @@ static void restore_settle(struct node *node, struct node_task *task)
 
         result->row_count = rows;
         result->known_count = known;
+        restore_show_kept(node, task, result);
     }
     node_task_end(node, task);
 }
@@ -102,15 +133,13 @@ static void restore_fill(struct node *node, struct node_task *task)
     task->restore.is_filling = true;
     while (task->restore.status == STATUS_OK && task->restore.open < restore_room(node) &&
            task->restore.used < task->op.body.size) {
-        struct reader in = reader_over(slice_of(task->op.body.data + task->restore.used,
-                                                task->op.body.size - task->restore.used));
+        struct row row = restore_row_at(task, task->restore.used);
         struct op op = {.kind = OP_RESTORE, .consistency = task->op.consistency};
         struct node_task *child;
-        struct row row;
 
-        if (row_read(&in, &row) != STATUS_OK)
-            ensure_unreachable(); /* it was read before */
-        op.replace = restore_is_page(node, &row) ? PAGES_REPLACE : restore_replaces(task, &row);
+        if (task->restore.open > 0 && restore_has_pages(node, &row))
+            break; /* its chunks come before it, and must be durable first */
+        op.replace = restore_is_internal(row.ns, row.name) ? 0 : task->op.replace;
         op.ns = row.ns;
         op.key = row.name;
         child = node_replica_task(node, TASK_ROW, &op, row.object);
@@ -119,6 +148,7 @@ static void restore_fill(struct node *node, struct node_task *task)
                 task->restore.status = STATUS_OVERLOAD;
             break;
         }
+        child->request = task->restore.used;
         task->restore.used += (uint32_t)row_size(&row);
         task->restore.open++;
         child->origin = task->id;
@@ -142,8 +172,7 @@ static bool restore_is_foreign(struct node *node, const struct row *row)
            !crdt_object_is_dead(&node->object_b, node_wall_ms(node));
 }
 
-/* Refuses all rows if keys with one order cannot take one of them, and names its key; of those that
- * are to be superseded the namespace. */
+/* Refuses all rows if a strong namespace cannot take one of them, and names that key. */
 static bool restore_is_refused(struct node *node, struct node_task *task)
 {
     const struct node_outcome outcome = {.status = STATUS_ONE_ORDER, .outcome = OUTCOME_NOT_STORED};
@@ -154,15 +183,12 @@ static bool restore_is_refused(struct node *node, struct node_task *task)
         struct slice key = store_name_key(row.name);
         struct writer out;
 
-        if (!node_space_is_strong(node, row.ns, key) ||
-            (!restore_replaces(task, &row) && !restore_is_foreign(node, &row)))
+        if (!node_space_is_strong(node, row.ns, key) || !restore_is_foreign(node, &row))
             continue;
         out = effects_writer(node->fx, row.ns.size + 1 + key.size);
         write_slice(&out, row.ns);
-        if (!task->op.replace) {
-            write_u8(&out, '/');
-            write_slice(&out, key);
-        }
+        write_u8(&out, '/');
+        write_slice(&out, key);
         node_reply_client(node, &task->op, task->ticket, &outcome)->key = writer_done(&out);
         node_task_end(node, task);
         return true;
@@ -179,11 +205,15 @@ void node_restore_begin(struct node *node, struct node_task *task)
     }
     if (node_has_strong(node) && restore_is_refused(node, task))
         return;
+    if (!task->object && !(task->object = blob_new(8 * KEPT_NAMED_MAX))) {
+        node_task_fail(node, task, STATUS_MEMORY);
+        return;
+    }
     restore_fill(node, task);
     restore_settle(node, task);
 }
 
-/* Reads what is there of a row that is to be superseded: a scan of this one row. */
+/* Reads the present state of a row at a quorum, as a scan of this one row. */
 static enum status restore_read(struct node *node, struct node_task *child)
 {
     struct quorum_owner owners[SET_MAX];
@@ -193,48 +223,16 @@ static enum status restore_read(struct node *node, struct node_task *child)
 
     until[row_key.size] = 0; /* the smallest row key behind it */
     node_coord_request(node, child, &request, owners);
+    node_balance_order(node, child, &request, owners);
+    request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
     request.ns = request.key = SLICE_NONE;
     request.from = row_key;
     request.until = slice_of(until, row_key.size + 1);
     request.limit = 1;
     request.bytes_max = SCAN_BYTES_MAX;
+    child->op.cursor.stamp = node_stamp(node); /* older than any write that the read misses */
     node_task_go(child, STEP_READ);
     return quorum_scan(node->quorum, node->now, &request);
-}
-
-/* The row as it was at R owners, or nothing: makes the state that takes its place. */
-static enum status restore_supersede(struct node *node, struct node_task *child, struct slice rows)
-{
-    struct reader in = reader_over(rows);
-    struct slice present = SLICE_NONE;
-    enum status status;
-    struct writer out;
-    struct blob *made;
-
-    if (reader_left(&in) > 0) {
-        (void)read_slice(&in, read_u16(&in));
-        present = read_slice(&in, read_u32(&in));
-    }
-    status = crdt_object_decode(present, &node->object_a);
-    if (status == STATUS_OK)
-        status = crdt_object_decode(blob_slice(child->object), &node->object_b);
-    if (status == STATUS_OK) {
-        crdt_order_release(&node->object_b); /* it may have been saved in a strong namespace */
-        status = redis_page_of_row(child->op.key) ? restore_page(node)
-                                                  : node_replace(node, child->op.replace);
-    }
-    if (status != STATUS_OK)
-        return status;
-    made = blob_new(crdt_object_size(&node->object_a));
-    if (!made)
-        return STATUS_MEMORY;
-    out = writer_over(made->data, made->size);
-    status = crdt_object_encode(&node->object_a, &out);
-    ensure(status == STATUS_OK);
-    blob_drop(&child->object);
-    child->object = made;
-    child->row.is_read = true;
-    return STATUS_OK;
 }
 
 /* Tells whether the owners of a task's rows are known, be they of another cell. False: they are
@@ -255,49 +253,254 @@ static bool restore_is_ordered(const struct node *node, const struct node_task *
     return node_space_is_strong(node, child->op.ns, child->op.key);
 }
 
-/* One row: this peer counts, its owners store; perhaps it is one of them. */
-static void restore_row(struct node *node, struct node_task *child)
+/* --- strong keys */
+
+static void restore_leave(struct node *node, struct node_task *child, bool is_different)
+{
+    child->row.is_known = true;
+    child->row.is_kept = is_different && !restore_is_internal(child->op.ns, child->op.key);
+    node_restore_ended(node, child, STATUS_OK);
+}
+
+/* Decodes the archived row into object_b. */
+static struct crdt_object *restore_archived(struct node *node, const struct node_task *child)
+{
+    if (crdt_object_decode(blob_slice(child->object), &node->object_b) != STATUS_OK)
+        ensure_unreachable(); /* restore_is_sound */
+    return &node->object_b;
+}
+
+static bool restore_is_lock(const struct crdt_object *object)
+{
+    return object->value_count == 1 && object->values[0].kind == CRDT_TABLE &&
+           table_is_lock(object->values[0].body);
+}
+
+/* Returns whether the archived version itself is offered to the owners, who refuse it if they know
+ * a later ballot. That is so for a lock, whose former holder must not get it back, and for what an
+ * unfinished transaction needs to complete. */
+static bool restore_keeps_version(struct node *node, const struct node_task *child)
+{
+    const struct crdt_object *saved = restore_archived(node, child);
+
+    return txn_is_record(child->op.ns) || restore_is_lock(saved) ||
+           (crdt_order_is_locked(saved) && !child->op.replace);
+}
+
+/* Proposes the archived value as the next version of the key. */
+static void restore_propose(struct node *node, struct node_task *child)
+{
+    struct crdt_object *saved = restore_archived(node, child);
+    struct crdt_value value = {.kind = CRDT_TOMBSTONE};
+    SCRATCH struct crdt_order order;
+    struct node_task *change;
+    struct op op;
+
+    if (txn_is_record(child->op.ns) || restore_is_lock(saved)) {
+        restore_leave(node, child, true);
+        return;
+    }
+    if (crdt_order_is_before(saved) && !crdt_object_is_dead(saved, node_wall_ms(node))) {
+        node_restore_ended(node, child, STATUS_ONE_ORDER); /* the namespace just became strong */
+        return;
+    }
+    crdt_order_open(saved, &order);
+    if (!crdt_object_is_dead(saved, node_wall_ms(node)))
+        value = saved->values[0];
+    op = (struct op){.kind = OP_UPDATE,
+                     .type = TYPE_SAVED,
+                     .ns = child->op.ns,
+                     .key = child->op.key,
+                     .etags = {[SAVED_REVISION] = order.revision,
+                               [SAVED_KIND] = value.kind,
+                               [SAVED_REPLACES] = child->op.replace != 0},
+                     .etag_count = SAVED_FIELDS,
+                     .fence = child->row.is_unfenced ? (struct dot){0} : order.fence,
+                     .ends_ms = value.expires,
+                     .meta = value.meta,
+                     .body = value.body};
+    change = node_own_task(node, &op, child->deadline);
+    if (!change) {
+        node_task_pause(node, child);
+        return;
+    }
+    change->restores = child->id;
+    node_task_begin(node, change);
+}
+
+void node_restore_changed(struct node *node, struct node_task *change,
+                          const struct node_outcome *outcome)
+{
+    struct node_task *child = node_task_find(node, change->restores);
+    bool is_live = change->op.etags[SAVED_KIND] != CRDT_TOMBSTONE;
+    struct crdt_object *answer = &node->object_a;
+
+    node_task_end(node, change);
+    if (!child)
+        return;
+    if (outcome->status == STATUS_PRECONDITION && !child->row.is_unfenced) {
+        child->row.is_unfenced = true; /* the key has seen a later token, and keeps it */
+        restore_propose(node, child);
+    } else if (outcome->status == STATUS_OK && !outcome->is_created) {
+        bool is_same = crdt_object_decode(outcome->object, answer) == STATUS_OK &&
+                       answer->value_count == 1 &&
+                       slice_equal(answer->values[0].body, slice_text(SAVED_SAME));
+
+        restore_leave(node, child, is_live && !is_same);
+    } else {
+        node_restore_ended(node, child, outcome->status);
+    }
+}
+
+/* --- reading and writing one row */
+
+/* Sends the task's object to the owners. This peer counts their answers, and may be one of them. */
+static enum status restore_write(struct node *node, struct node_task *child)
 {
     struct quorum_owner owners[SET_MAX];
     struct quorum_request request;
-    enum status status;
     struct frame head = {.request = child->id};
     struct message put = {.kind = MESSAGE_PUT_OBJ};
+    enum status status;
     bool is_ours = false;
 
-    ensure(child->kind == TASK_ROW && child->object);
-    if (child->op.replace && restore_is_ordered(node, child)) {
-        node_restore_ended(node, child, STATUS_ONE_ORDER);
-        return;
-    }
-    node_task_go(child, STEP_WRITE);
-    heap_set(&node->timers, &child->timer.in_timers, child->deadline);
-    if (!node_rows_located(node, child))
-        return;
-    if (child->op.replace && !child->row.is_read) {
-        status = restore_read(node, child);
-    } else {
-        node_coord_request(node, child, &request, owners);
-        request.object = blob_slice(child->object);
-        request.gc = GC_RESTORED;
-        status = quorum_put(node->quorum, node->now, &request);
-        for (uint8_t i = 0; i < request.owner_count; i++)
-            is_ours |= owners[i].is_self;
-    }
-    if (status == STATUS_OVERLOAD)
-        node_task_pause(node, child);
-    else if (status != STATUS_OK)
-        node_restore_ended(node, child, status);
-    if (status != STATUS_OK)
-        return;
-    if (!is_ours) /* or it is only read as yet */
-        return;
+    node_coord_request(node, child, &request, owners);
+    request.object = blob_slice(child->object);
+    request.gc = GC_RESTORED;
+    status = quorum_put(node->quorum, node->now, &request);
+    for (uint8_t i = 0; i < request.owner_count; i++)
+        is_ours |= owners[i].is_self;
+    if (status != STATUS_OK || !is_ours)
+        return status;
     put.put_obj = (struct message_put_obj){.layout = place_layout(node->place),
                                            .ns = child->op.ns,
                                            .key = child->op.key,
                                            .object = request.object,
                                            .gc = GC_RESTORED};
     node_replica_asked(node, node->self, &head, &put);
+    return STATUS_OK;
+}
+
+static void restore_row(struct node *node, struct node_task *child)
+{
+    bool is_decided = child->row.is_carried || child->row.is_read;
+    enum status status;
+
+    ensure(child->kind == TASK_ROW && child->object);
+    node_task_go(child, STEP_WRITE);
+    heap_set(&node->timers, &child->timer.in_timers, child->deadline);
+    if (!is_decided && restore_is_ordered(node, child) && !restore_keeps_version(node, child)) {
+        restore_propose(node, child);
+        return;
+    }
+    if (!node_rows_located(node, child))
+        return;
+    status = is_decided ? restore_write(node, child) : restore_read(node, child);
+    if (status == STATUS_OVERLOAD)
+        node_task_pause(node, child);
+    else if (status != STATUS_OK)
+        node_restore_ended(node, child, status);
+}
+
+/* Continues with the write of `object`; NULL: of the archived row. */
+static void restore_decided(struct node *node, struct node_task *child,
+                            const struct crdt_object *object)
+{
+    if (object) {
+        struct blob *made = blob_new(crdt_object_size(object));
+        struct writer out = writer_over(made ? made->data : NULL, made ? made->size : 0);
+
+        if (!made) {
+            node_restore_ended(node, child, STATUS_MEMORY);
+            return;
+        }
+        if (crdt_object_encode(object, &out) != STATUS_OK)
+            ensure_unreachable();
+        blob_drop(&child->object);
+        child->object = made;
+    }
+    child->row.is_read = true;
+    node_task_number(node, child);
+    restore_row(node, child);
+}
+
+void node_restore_epoch(struct node *node, uint64_t request, uint32_t gc)
+{
+    struct node_task *child = node_task_find(node, request);
+
+    if (child && child->kind == TASK_ROW && gc > child->gc)
+        child->gc = gc;
+}
+
+/* A quorum read may miss a tombstone in two cases: garbage collection has dropped it at some owners
+ * only, or it is still on its way from the partitions that the namespace had before. */
+static uint64_t restore_epoch(const struct node *node, const struct node_task *child)
+{
+    const struct space_record *space =
+        node->spaces ? place_spaces_find(node->spaces, child->op.ns) : NULL;
+
+    return (space ? space->replicas_stamp : 0) + child->gc * UINT64_C(0x9e3779b97f4a7c15);
+}
+
+/* The plan for a chunk or an idempotency record, with the present row in object_a. */
+static enum status restore_plan_internal(struct node *node, const struct node_task *child,
+                                         struct restore_plan *plan)
+{
+    struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
+    bool is_page = redis_page_of_row(child->op.key);
+
+    plan->step = RESTORE_SAME;
+    if (crdt_object_is_dead(saved, node_wall_ms(node)) ||
+        (is_page ? crdt_object_live_count(present) > 0 : crdt_object_dominates(present, saved)))
+        return STATUS_OK;
+    plan->step = RESTORE_WRITE;
+    if (is_page)
+        return restore_page(node);
+    crdt_object_copy(present, saved);
+    return STATUS_OK;
+}
+
+/* The owners have shown the present row. */
+static void restore_decide(struct node *node, struct node_task *child,
+                           const struct quorum_output *done)
+{
+    struct restore_plan plan = {.archived = blob_slice(child->object),
+                                .replace = child->op.replace,
+                                .epoch = restore_epoch(node, child)};
+    struct reader in = reader_over(done->object);
+    struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
+    bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node));
+    enum status status;
+
+    if (done->item_count > 0) {
+        (void)read_slice(&in, read_u16(&in));
+        plan.present = read_slice(&in, read_u32(&in));
+    }
+    if (crdt_object_decode(plan.present, present) != STATUS_OK)
+        ensure_unreachable(); /* the scan has encoded it */
+    if (restore_is_ordered(node, child)) {
+        if (crdt_order_version(present) < crdt_order_version(saved))
+            restore_decided(node, child, NULL);
+        else if (is_live && crdt_order_revision(present) == crdt_order_revision(saved))
+            restore_leave(node, child, false);
+        else
+            restore_propose(node, child);
+        return;
+    }
+    if (node_space_is_lww(node, child->op.ns, child->op.key))
+        plan.stamp = child->op.cursor.stamp;
+    status = restore_is_internal(child->op.ns, child->op.key)
+                 ? restore_plan_internal(node, child, &plan)
+                 : node_restore_plan(node, &plan);
+    /* An interrupted restore may have left the row at too few owners. It is written again. */
+    child->row.is_known = plan.step == RESTORE_SAME;
+    if (status != STATUS_OK)
+        node_restore_ended(node, child, status);
+    else if (plan.step == RESTORE_WRITE ||
+             (plan.step == RESTORE_SAME && is_live && done->item_count > 0 && done->apart[0] & 1))
+        restore_decided(node, child, present);
+    else
+        restore_leave(node, child, is_live && plan.step == RESTORE_KEEP);
 }
 
 /* Begins or takes up again what works on rows: a scan, a restore, one of its rows. */
@@ -311,84 +514,30 @@ void node_rows_begin(struct node *node, struct node_task *task)
         node_restore_begin(node, task);
 }
 
-/* Asks for a round about a value whose version was refused. False: it is passed over. So is what
- * transactions keep, and a lock: who held it then does not come back. */
-static bool restore_again(struct node *node, struct node_task *child)
-{
-    struct crdt_object *saved = &node->object_b;
-    const struct crdt_value *value = saved->values;
-    SCRATCH struct crdt_order order;
-    struct node_task *change;
-    struct op op;
-
-    if (child->row.is_carried || txn_is_record(child->op.ns) ||
-        crdt_object_decode(blob_slice(child->object), saved) != STATUS_OK)
-        return false;
-    crdt_order_open(saved, &order);
-    if (crdt_object_is_dead(saved, node_wall_ms(node)) ||
-        (value->kind == CRDT_TABLE && table_is_lock(value->body)))
-        return false;
-    op = (struct op){.kind = OP_UPDATE,
-                     .type = TYPE_SAVED,
-                     .ns = child->op.ns,
-                     .key = child->op.key,
-                     .etags = {order.revision, value->kind},
-                     .etag_count = 2,
-                     .fence = order.fence,
-                     .ends_ms = value->expires,
-                     .meta = value->meta,
-                     .body = value->body};
-    change = node_own_task(node, &op, child->deadline);
-    if (!change) {
-        node_task_pause(node, child);
-        return true;
-    }
-    change->restores = child->id;
-    node_task_begin(node, change);
-    return true;
-}
-
-void node_restore_changed(struct node *node, struct node_task *change,
-                          const struct node_outcome *outcome)
-{
-    struct node_task *child = node_task_find(node, change->restores);
-    bool is_fenced = outcome->status == STATUS_PRECONDITION; /* by somebody who came later */
-
-    node_task_end(node, change);
-    if (!child)
-        return;
-    child->row.is_known = !outcome->is_created;
-    node_restore_ended(node, child, is_fenced ? STATUS_OK : outcome->status);
-}
-
 void node_restore_done(struct node *node, struct node_task *child, const struct quorum_output *done)
 {
     enum status status = done->status;
-    bool is_read = child->step == STEP_READ;
 
-    if (status == STATUS_OK && is_read)
-        status = restore_supersede(node, child, done->object);
     if (status == STATUS_LAYOUT)
         node_locate_forget(node, child->hash_prefix);
-    if (status == STATUS_LAYOUT || status == STATUS_OVERLOAD) {
+    if (status == STATUS_LAYOUT || status == STATUS_OVERLOAD)
         node_task_pause(node, child);
-    } else if (status == STATUS_OK && is_read) {
-        node_task_number(node, child);
-        restore_row(node, child);
-    } else if (status != STATUS_CONFLICT || !restore_is_ordered(node, child)) {
-        child->row.is_known = done->is_known;
+    else if (status == STATUS_OK && child->step == STEP_READ)
+        restore_decide(node, child, done);
+    else if (status != STATUS_CONFLICT || !restore_is_ordered(node, child))
         node_restore_ended(node, child, status);
-    } else if (!restore_again(node, child)) {
-        child->row.is_known = true;
+    else if (child->row.is_carried)
         node_restore_ended(node, child, STATUS_OK);
-    }
+    else
+        restore_propose(node, child);
 }
 
 /* A row is durable, or failed; the next ones take its place. */
 void node_restore_ended(struct node *node, struct node_task *child, enum status status)
 {
     struct node_task *task = node_task_find(node, child->origin);
-    bool is_known = child->row.is_known;
+    bool is_known = child->row.is_known, is_kept = child->row.is_kept;
+    uint64_t offset = child->request;
 
     quorum_cancel(node->quorum, child->id);
     if (child->row.is_carried)
@@ -400,6 +549,9 @@ void node_restore_ended(struct node *node, struct node_task *child, enum status 
     task->restore.open--;
     task->restore.rows += status == STATUS_OK;
     task->restore.known += status == STATUS_OK && is_known;
+    if (is_kept && task->restore.kept < KEPT_NAMED_MAX)
+        bytes_store_u64(task->object->data + 8 * task->restore.kept, offset);
+    task->restore.kept += is_kept;
     if (status != STATUS_OK && task->restore.status == STATUS_OK)
         task->restore.status = status;
     if (task->restore.is_filling)

@@ -202,12 +202,15 @@ static void scan_answer(struct node *node, uint64_t peer, uint64_t request,
                                           .is_last = answer->is_last,
                                           .layout = node->place ? place_layout(node->place) : 0,
                                           .reach = answer->reach,
-                                          .items = answer->items}};
+                                          .items = answer->items,
+                                          .gc = answer->gc}};
 
-    if (peer == node->self)
-        quorum_scanned(node->quorum, node->now, request, answer);
-    else
+    if (peer != node->self) {
         node_send_reply(node, peer, request, &scanned);
+        return;
+    }
+    node_restore_epoch(node, request, answer->gc);
+    quorum_scanned(node->quorum, node->now, request, answer);
 }
 
 static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
@@ -229,6 +232,8 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
         return STATUS_OVERLOAD;
     read->peer = peer;
     read->request = request;
+    if (scan->from.size >= 8)
+        read->partition = (uint16_t)place_partition(node->place, bytes_load_u64(scan->from.data));
     if (scan->ns.size)
         read->row_key = blob_copy(scan->ns);
     return STATUS_OK;
@@ -292,6 +297,7 @@ void node_scan_loaded(struct node *node, struct node_read *read, const struct ev
         answer.status = scan_pack(node, event, blob_slice(read->row_key), &out);
     if (answer.status == STATUS_OK) {
         answer.items = writer_done(&out);
+        answer.gc = sync_number(node->sync, read->partition);
         if (!answer.is_last && event->loaded.count > 0)
             answer.reach = event->loaded.rows[event->loaded.count - 1].key;
     }

@@ -209,7 +209,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
                           : task->op.kind == OP_UPDATE && task->op.type == TYPE_TXN
                               ? node_txn_key(node, task, object, order)
                           : task->op.kind == OP_UPDATE && task->op.type == TYPE_SAVED
-                              ? node_strong_saved(task, object, order)
+                              ? node_strong_saved(node, task, object, order)
                               : apply_change(node, task, object);
     if (task->coord.verdict == STATUS_COLD)
         return false;

@@ -4,6 +4,7 @@
 #include "node_strong_impl.h"
 #include "redis.h"
 #include "script.h"
+#include "table.h"
 
 void node_strong_answer(struct node_task *task, struct slice answers, uint64_t revision)
 {
@@ -74,44 +75,84 @@ bool node_strong_edited(struct node_task *task, const struct crdt_once *known)
     return known->answers.size > 0 || (task->object && task->coord.dot.stamp == known->revision);
 }
 
-/* --- a value of an archive (request/node_restore.c). Owners refuse its old version when they have
- * promised a later ballot, and for a row that is not there they must assume so whenever any row of
- * the partition was collected. A round sees whether this very key has something newer. */
+/* --- restoring an archived value (request/node_restore.c) */
 
-#define SAVED "restored" /* the answer; the revision in the archive follows */
-#define SAVED_SIZE (sizeof(SAVED) - 1)
-
-/* How new the value is: one that was restored no newer than in its archive. */
-static uint64_t saved_revision(const struct crdt_order *order)
+/* A table without entries counts as absent: its row only remains for watchers. */
+static bool saved_is_absent(const struct crdt_object *object)
 {
-    for (unsigned i = 0; i < order->count; i++) {
-        struct slice answers = order->done[i].answers;
+    SCRATCH struct table table;
 
-        if (order->done[i].revision == order->revision && answers.size == SAVED_SIZE + 8 &&
-            slice_has_prefix(answers, slice_text(SAVED)))
-            return bytes_load_u64(answers.data + SAVED_SIZE);
-    }
-    return order->revision;
+    return crdt_object_is_dead(object, 0) ||
+           (object->values[0].kind == CRDT_TABLE && table_read(object->values[0].body, &table) &&
+            table.entry_count == 0);
 }
 
-enum status node_strong_saved(struct node_task *task, struct crdt_object *object,
+/* Returns the answer if the key is to be left alone, or NULL if `value` is to be written. */
+static const char *saved_refusal(const struct op *op, const struct crdt_value *value,
+                                 const struct crdt_object *object, const struct crdt_order *order)
+{
+    const struct crdt_value *present = object->values;
+
+    if (crdt_object_is_dead(object, 0))
+        return value->kind == CRDT_TOMBSTONE ? SAVED_SAME : NULL;
+    if (present->kind == CRDT_TABLE && table_is_lock(present->body))
+        return SAVED_KEPT;
+    if (op->etag_count > SAVED_REPLACES && op->etags[SAVED_REPLACES])
+        return NULL;
+    if (crdt_order_origin(order) == op->etags[SAVED_REVISION] ||
+        (present->kind == value->kind && present->expires == value->expires &&
+         slice_equal(present->meta, value->meta) && slice_equal(present->body, value->body)))
+        return SAVED_SAME;
+    if (value->kind != CRDT_TOMBSTONE && saved_is_absent(object))
+        return NULL;
+    return crdt_order_origin(order) > op->etags[SAVED_REVISION] ? SAVED_KEPT : NULL;
+}
+
+/* Drops the events of an archived table. They do not lead from what a watcher has seen to the
+ * restored state, so every watcher must list the table again. False: `value` is not a table. */
+static bool saved_forget_events(struct node *node, struct crdt_value *value, uint64_t revision)
+{
+    SCRATCH struct table table;
+    struct writer out;
+
+    if (!table_read(value->body, &table))
+        return false;
+    table.floor = revision;
+    table.event_count = 0;
+    out = effects_writer(node->fx, table_room(&table));
+    table_write(&table, &out);
+    value->body = writer_done(&out);
+    value->body_size = (uint32_t)value->body.size;
+    return true;
+}
+
+enum status node_strong_saved(struct node *node, struct node_task *task, struct crdt_object *object,
                               const struct crdt_order *order)
 {
     const struct op *op = &task->op;
-    struct crdt_value value = {.kind = (uint8_t)op->etags[1],
+    struct crdt_value value = {.kind = (uint8_t)op->etags[SAVED_KIND],
                                .expires = op->ends_ms,
                                .meta = op->meta,
                                .body = op->body,
                                .body_size = (uint32_t)op->body.size};
-    uint8_t answer[SAVED_SIZE + 8] = SAVED;
-    enum status status = STATUS_NOT_MODIFIED;
+    uint8_t answer[CRDT_RESTORED_SIZE + 8] = CRDT_RESTORED;
+    uint64_t revision = task->coord.next.stamp;
+    const char *refusal;
+    enum status status;
 
     if (value.expires > CRDT_EXPIRES_MAX || !crdt_value_is_sound(&value, false))
         return STATUS_BAD;
-    if (saved_revision(order) < op->etags[0])
-        status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, task->coord.next.stamp, &value);
+    task->coord.is_created = false;
+    refusal = saved_refusal(op, &value, object, order);
+    if (refusal) {
+        node_strong_answer(task, slice_text(refusal), revision);
+        return STATUS_NOT_MODIFIED;
+    }
+    if (value.kind == CRDT_TABLE && !saved_forget_events(node, &value, revision))
+        return STATUS_BAD;
+    status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, revision, &value);
     task->coord.adds_data = task->coord.is_created = status == STATUS_OK;
-    bytes_store_u64(answer + SAVED_SIZE, op->etags[0]);
-    node_strong_answer(task, slice_of(answer, sizeof(answer)), task->coord.next.stamp);
+    bytes_store_u64(answer + CRDT_RESTORED_SIZE, op->etags[SAVED_REVISION]);
+    node_strong_answer(task, slice_of(answer, sizeof(answer)), revision);
     return status;
 }

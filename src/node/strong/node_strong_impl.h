@@ -92,8 +92,8 @@ void node_strong_answer(struct node_task *task, struct slice answers, uint64_t r
 struct slice node_strong_answers(const struct node_task *task);
 /* What a task is told of steps that were made before; false: nobody knows the answers any more. */
 bool node_strong_edited(struct node_task *task, const struct crdt_once *known);
-/* Makes the value of an archive that of the key, unless it has a later one; as node_strong_edit. */
-enum status node_strong_saved(struct node_task *task, struct crdt_object *object,
+/* Writes an archived value if the key is absent, older, or to be replaced; as node_strong_edit. */
+enum status node_strong_saved(struct node *node, struct node_task *task, struct crdt_object *object,
                               const struct crdt_order *order);
 
 /* node_strong_table.c */

@@ -106,7 +106,18 @@ static inline void stub_kv(int fd, const char *method, const char *path, const c
 static unsigned stub_lists; /* of namespaces */
 
 #define FIRST_PAGE "Gossamer-Partitions: 3/8\r\nGossamer-Next: b1.AAAA\r\n"
-static void (*stub_large)(int fd, const char *path); /* answers for the namespace "large" */
+static void (*stub_large)(int fd, const char *path);     /* answers for the namespace "large" */
+static void (*stub_restored)(int fd, struct slice rows); /* replaces the next function */
+static inline void stub_restore(int fd, const char *rows, size_t size)
+{
+    if (stub_restored)
+        stub_restored(fd, slice_of(rows, size));
+    else
+        stub_json(fd, size == 10 ? "200 OK" : "400 Bad",
+                  "{\"rows\":1,\"unchanged\":1,\"kept\":1,"
+                  "\"kept_keys\":[{\"namespace\":\"n\",\"key\":\"a\"}]}");
+}
+
 /* Two pages of one row each; some namespaces do not go well. */
 static inline void stub_backup(int fd, const char *path)
 {
@@ -414,7 +425,7 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
     else if (strncmp(path, "/v1/backup?", 11) == 0 && strcmp(method, "POST") == 0)
         stub_backup(fd, path);
     else if (strncmp(path, "/v1/restore?", 12) == 0 && strcmp(method, "POST") == 0)
-        stub_json(fd, size == 10 ? "200 OK" : "400 Bad", "{\"rows\":1,\"unchanged\":1}");
+        stub_restore(fd, body, size);
     else if (strcmp(path, "/v1/config/reload") == 0 || strstr(path, "?level=debug"))
         stub_json(fd, "200 OK",
                   "{\"applied\":[\"a.b\"],\"needs_restart\":[\"c.d\"],\"problem\":\"e.f\"}");

@@ -20,7 +20,6 @@ struct bench {
     enum outcome outcome;
     char reach[64]; /* of the last DONE, if it is truncated */
     uint8_t acks, required, total;
-    bool is_known;
     bool is_settled;
     uint8_t apart; /* of the first rows of the last SCAN */
     enum quorum_search search;
@@ -57,7 +56,6 @@ static inline void bench_done(struct bench *bench, const struct quorum_output *o
     bench->acks = output->acks;
     bench->required = output->required;
     bench->total = output->total;
-    bench->is_known = output->is_known;
     bench->is_settled = output->is_settled;
     bench->apart = output->apart ? output->apart[0] : 0;
     bench->search = output->search;

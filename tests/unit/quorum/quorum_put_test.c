@@ -34,7 +34,6 @@ static void ack(uint64_t from, enum status status)
 TEST(test_two_of_three_are_enough)
 {
     begin(3, CONSISTENCY_QUORUM);
-    quorum_put_known(bench.quorum, 2); /* another one */
     assert_int_equal(bench.object_size, 6);
     bench_expect(&bench, "put:2 put:3");
     ack(3, STATUS_OK);
@@ -46,22 +45,10 @@ TEST(test_two_of_three_are_enough)
     assert_int_equal(bench.acks, 2);
     assert_int_equal(bench.required, 2);
     assert_int_equal(bench.total, 3);
-    assert_false(bench.is_known);
     assert_string_equal(bench.roles, "1+ 3+ "); /* 2 was not needed: neither good nor bad */
     ack(2, STATUS_OK);
     quorum_expire(bench.quorum, INSTANT_S(9));
     bench_expect(&bench, "");
-}
-
-/* One owner that had it is enough: a restored row has changed nothing a reader sees. */
-TEST(test_an_owner_knew_it_before)
-{
-    begin(3, CONSISTENCY_QUORUM);
-    quorum_put_known(bench.quorum, 1);
-    ack(2, STATUS_OK);
-    quorum_stored(bench.quorum, 1, 1, STATUS_OK);
-    assert_true(bench.is_known);
-    quorum_expire(bench.quorum, INSTANT_S(9));
 }
 
 /* --- who lacks it, once the client was told */
@@ -361,7 +348,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         ANEW(test_two_of_three_are_enough),
-        ANEW(test_an_owner_knew_it_before),
         ANEW(test_D12_owners_that_do_not_answer_in_a_second_are_named),
         ANEW(test_a_straggler_that_answers_lacks_nothing),
         ANEW(test_D12_the_lost_the_refusing_and_the_unreachable_are_named_at_once),

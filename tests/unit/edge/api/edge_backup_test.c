@@ -124,7 +124,13 @@ TEST(test_rows_come_in)
 {
     static uint8_t bytes[8000], object[7000];
     struct writer out = writer_over(bytes, sizeof bytes);
-    struct result result = {.kind = OP_RESTORE, .row_count = 2, .known_count = 1};
+    const struct result_item kept = {.ns = slice_text("n"), .key = slice_of("set\0\3a", 6)};
+    struct result result = {.kind = OP_RESTORE,
+                            .row_count = 2,
+                            .known_count = 1,
+                            .number = 1,
+                            .items = &kept,
+                            .item_count = 1};
     struct client client;
     char fields[60];
 
@@ -141,13 +147,14 @@ TEST(test_rows_come_in)
     assert_true(slice_equal(client.op.body, writer_done(&out)));
     assert_int_equal(client.op.replace, 0);
     client_reply(&client, &result);
-    assert_has(client_take(&client), "{\"rows\":2,\"unchanged\":1}");
+    assert_has(client_take(&client), "{\"rows\":2,\"unchanged\":1,\"kept\":1,"
+                                     "\"kept_keys\":[{\"namespace\":\"n\",\"key\":\"set\"}]}");
     assert_true(client_ask(&client, "POST /v1/restore?replace=00000000000000ff", ""));
     assert_int_equal(client.op.replace, 255);
     result.status = STATUS_ONE_ORDER;
-    result.key = slice_text("locks");
+    result.key = slice_text("locks/k");
     client_reply(&client, &result);
-    assert_has(client_take(&client), "a namespace with conflict=strong: locks");
+    assert_has(client_take(&client), "when this key was saved: locks/k");
     client_close(&client);
 }
 

@@ -88,7 +88,7 @@ TEST(test_a_cluster_comes_back_in_another)
     assert_int_equal(archive_pages, 1); /* not one page per partition */
     assert_int_equal(restore(into, 0, archive_size)->status, STATUS_OK);
     assert_int_equal(into->reply.rows_stored, 101);
-    assert_int_equal(into->reply.rows_known, 0);
+    assert_int_equal(into->reply.rows_known, 1); /* the deleted key */
     expect(into);
     assert_int_equal(restore(into, 0, archive_size)->status, STATUS_OK); /* changes nothing */
     expect(into);
@@ -131,8 +131,7 @@ TEST(test_a_restored_row_is_durable_at_w)
     net_delete(net);
 }
 
-/* Newer data survives, and what is known to be deleted stays so. */
-TEST(test_rows_that_exist_are_merged)
+TEST(test_deleted_keys_come_back_and_newer_ones_stay)
 {
     struct net *net = net_formed(3, 3);
     struct op gone = net_op(OP_DELETE, "k02", NULL);
@@ -143,12 +142,173 @@ TEST(test_rows_that_exist_are_merged)
     assert_int_equal(net_put(net, 0, "new", "newer")->status, STATUS_OK);
     assert_int_equal(net_do(net, 0, &gone)->status, STATUS_OK);
     assert_int_equal(restore(net, 1, archive_size)->status, STATUS_OK);
-    assert_int_equal(net->reply.rows_known, 101); /* the deleted one, the newer one, all others */
+    assert_int_equal(net->reply.rows_known, 100);
+    assert_int_equal(net->reply.number, 1);
+    assert_int_equal(net->reply.items, 1);
+    assert_string_equal(net->reply.names[0], "k01");
     assert_string_equal(net_value(net, 2, "k01")->bodies[0], "newer");
     assert_int_equal(net->reply.values, 1);
     assert_string_equal(net_value(net, 2, "new")->bodies[0], "newer");
-    assert_int_equal(net_value(net, 2, "k02")->status, STATUS_MISSING);
+    assert_string_equal(net_value(net, 2, "k02")->bodies[0], "k02");
+    assert_int_equal(net_value(net, 2, "k07")->status, STATUS_MISSING);
     assert_string_equal(net_value(net, 2, "k03")->bodies[0], "k03");
+    net_delete(net);
+}
+
+static void add(struct net *net, unsigned peer, uint8_t amount)
+{
+    const uint8_t bytes[8] = {[7] = amount};
+    struct op op = net_op(OP_UPDATE, "counter", NULL);
+
+    op.type = TYPE_COUNTER;
+    op.body = slice_of(bytes, sizeof(bytes));
+    assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+}
+
+static void erase(struct net *net, const char *key)
+{
+    struct op op = net_op(OP_DELETE, key, NULL);
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+}
+
+static void collect(struct net *net)
+{
+    for (unsigned i = 0; i < net->count; i++)
+        gc_on(net, i);
+    net_run(net, 20000);
+}
+
+static void configure(struct net *net, struct space_settings settings)
+{
+    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text("n"), .space = settings};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+}
+
+/* The result is the same before and after garbage collection, and each time the key is deleted. */
+TEST(test_a_counter_comes_back_once)
+{
+    struct net *net = net_formed(3, 3);
+
+    for (unsigned peer = 0; peer < 3; peer++)
+        add(net, peer, 5);
+    take(net, 0, "", 0);
+    for (unsigned cycle = 0; cycle < 4; cycle++) {
+        erase(net, "counter");
+        if (cycle >= 2)
+            collect(net);
+        for (unsigned again = 0; again < 2; again++) {
+            assert_int_equal(restore(net, cycle % 3, archive_size)->status, STATUS_OK);
+            assert_int_equal(net->reply.rows_known, again);
+            assert_int_equal(net->reply.number, 0);
+            assert_int_equal(net_value(net, 1, "counter")->number, 15);
+        }
+    }
+    erase(net, "counter");
+    collect(net);
+    add(net, 1, 2);
+    assert_int_equal(restore(net, 0, archive_size)->number, 1);
+    assert_int_equal(net_value(net, 2, "counter")->number, 2);
+    net_delete(net);
+}
+
+/* The tombstones move to other partitions with their namespace, and arrive after the restore. */
+TEST(test_keys_survive_a_change_of_replicas)
+{
+    for (uint8_t conflict = CONFLICT_SIBLINGS; conflict <= CONFLICT_STRONG; conflict++) {
+        struct net *net = net_formed(5, 3);
+        struct space_settings settings = {.set = SPACE_CONFLICT, .conflict = conflict};
+        char key[16];
+
+        configure(net, settings);
+        net_run(net, 3000);
+        for (unsigned i = 0; i < 20; i++) {
+            (void)snprintf(key, sizeof(key), "k%02u", i);
+            assert_int_equal(net_put(net, i % 5, key, key)->status, STATUS_OK);
+        }
+        take(net, 0, "n", 0);
+        for (unsigned i = 0; i < 20; i++) {
+            (void)snprintf(key, sizeof(key), "k%02u", i);
+            erase(net, key);
+        }
+        settings.set |= SPACE_REPLICAS;
+        settings.replicas = 5;
+        configure(net, settings);
+        assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
+        assert_int_equal(net->reply.rows_known, 0);
+        collect(net);
+        for (unsigned i = 0; i < 20; i++) {
+            (void)snprintf(key, sizeof(key), "k%02u", i);
+            assert_string_equal(net_value(net, i % 5, key)->bodies[0], key);
+        }
+        net_delete(net);
+    }
+}
+
+TEST(test_a_later_archive_supersedes_an_earlier_one)
+{
+    struct net *net = net_formed(3, 3);
+    struct op first = {.kind = OP_RESTORE};
+    uint8_t older[1000];
+
+    add(net, 0, 1);
+    assert_int_equal(net_put(net, 0, "k", "monday")->status, STATUS_OK);
+    take(net, 0, "", 0);
+    first.body = slice_of(memcpy(older, archive, archive_size), archive_size);
+    add(net, 0, 2);
+    add(net, 1, 4);
+    assert_int_equal(net_put(net, 1, "k", "tuesday")->status, STATUS_OK);
+    take(net, 0, "", 0);
+    erase(net, "counter");
+    erase(net, "k");
+    assert_int_equal(net_do(net, 2, &first)->rows_known, 0);
+    assert_int_equal(restore(net, 2, archive_size)->rows_known, 0);
+    assert_int_equal(net_do(net, 2, &first)->number, 2);
+    assert_int_equal(net_value(net, 0, "counter")->number, 7);
+    assert_string_equal(net_value(net, 0, "k")->bodies[0], "tuesday");
+    assert_int_equal(net->reply.values, 1);
+    net_delete(net);
+}
+
+TEST(test_strong_keys_are_replaced)
+{
+    struct op op = {.kind = OP_RESTORE, .replace = 7};
+    struct net *net = strong_net(5);
+    uint64_t newer;
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    op.body = slice_of(archive, archive_size);
+    newer = strong_do(net, 1, OP_PUT, "newer")->revision;
+    assert_int_equal(restore(net, 2, archive_size)->number, 1);
+    assert_string_equal(net->reply.names[0], "k");
+    assert_int_equal(net_do(net, 3, &op)->status, STATUS_OK);
+    assert_int_equal(net->reply.rows_known, 0);
+    assert_string_equal(strong_do(net, 4, OP_GET, NULL)->bodies[0], "saved");
+    assert_true(net->reply.revision > newer);
+    net_delete(net);
+}
+
+/* Its row stays for watchers, who must not mistake the archived events for what happened. */
+TEST(test_an_emptied_table_comes_back_without_its_events)
+{
+    const struct table_act clear = {.verb = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
+    struct net *net = strong_net(3);
+    static struct table table;
+    uint64_t cleared;
+
+    assert_int_equal(table_put(net, 1, "a", "x", 0).status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    cleared = table_do(net, 2, &clear, 0).reply.revision;
+    assert_int_equal(restore(net, 0, archive_size)->rows_known, 0);
+    assert_int_equal(table_get(net, 2, "a").result.total, 1);
+    net_run(net, 100);
+    assert_true(table_read(strong_row(net, 0)->values[0].body, &table));
+    assert_int_equal(table.event_count, 0);
+    assert_true(table.floor > cleared);
+    assert_int_equal(restore(net, 1, archive_size)->rows_known, 1);
+    assert_int_equal(net->reply.number, 0);
     net_delete(net);
 }
 
@@ -220,9 +380,6 @@ TEST(test_keys_with_one_order_take_only_their_own)
     assert_int_equal(strong_do(net, 0, OP_GET, NULL)->status, STATUS_MISSING);
     assert_int_equal(strong_do(net, 0, OP_PUT, "ordered")->status, STATUS_OK);
     take(net, 0, "", 0);
-    op = (struct op){.kind = OP_RESTORE, .replace = 7, .body = slice_of(archive, archive_size)};
-    assert_int_equal(net_do(net, 2, &op)->status, STATUS_ONE_ORDER);
-    assert_string_equal(net->reply.names[0], LOCKS);
     net_delete(net);
     net = strong_net(3);
     assert_int_equal(restore(net, 1, archive_size)->status, STATUS_OK);
@@ -318,13 +475,14 @@ TEST(test_a_lock_that_is_held_is_not_restored)
     }
     assert_int_equal(table_put(net, 1, "b", "x", 0).status, STATUS_OK);
     assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
+    assert_int_equal(net->reply.number, 1);
     assert_int_equal(table_do(net, 2, &holders, 0).result.total, 0);
     assert_int_equal(table_get(net, 2, "b").result.total, 1);
     net_delete(net);
 }
 
-/* The same of any entry with a lease, as long as its table has a row. */
-TEST(test_an_entry_whose_lease_has_ended_is_not_restored)
+/* An entry with a lease comes back with its table, and expires again. */
+TEST(test_a_restored_lease_ends)
 {
     struct net *net = strong_net(3);
 
@@ -333,12 +491,10 @@ TEST(test_an_entry_whose_lease_has_ended_is_not_restored)
     take(net, 0, LOCKS, 0);
     net_run(net, 7000);
     assert_int_equal(table_get(net, 2, "a").result.total, 0);
-    for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(restore(net, i, archive_size)->status, STATUS_OK);
-        assert_int_equal(net->reply.rows_known, 1);
-        assert_int_equal(table_get(net, 2, "a").result.total, 0);
-        net_run(net, 60000);
-    }
+    assert_int_equal(restore(net, 0, archive_size)->rows_known, 0);
+    assert_int_equal(table_get(net, 2, "a").result.total, 1);
+    net_run(net, 7000);
+    assert_int_equal(table_get(net, 2, "a").result.total, 0);
     assert_int_equal(table_put(net, 1, "b", "x", 0).status, STATUS_OK);
     assert_int_equal(restore(net, 0, archive_size)->status, STATUS_OK);
     assert_int_equal(table_get(net, 2, "a").result.total, 0);
@@ -346,8 +502,7 @@ TEST(test_an_entry_whose_lease_has_ended_is_not_restored)
     net_delete(net);
 }
 
-/* Its partition remembers that something was deleted, but not what. */
-TEST(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected)
+TEST(test_a_deleted_strong_key_comes_back)
 {
     for (unsigned peer = 0; peer < 5; peer += 2) {
         struct net *net = strong_net(5);
@@ -362,11 +517,8 @@ TEST(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected)
         expires = net_do(net, 0, &op)->expires_ms;
         take(net, 0, LOCKS, 0);
         deleted = strong_do(net, 1, OP_DELETE, NULL)->revision;
-        assert_int_equal(restore(net, peer, archive_size)->rows_known, 1);
-        assert_int_equal(strong_do(net, 2, OP_GET, NULL)->status, STATUS_MISSING);
-        for (unsigned i = 0; i < 5; i++)
-            gc_on(net, i);
-        net_run(net, 20000);
+        if (peer > 0)
+            collect(net);
         assert_int_equal(net_do(net, peer, &first)->rows_known, 0); /* and then a later archive */
         for (unsigned again = 0; again < 2; again++) {
             assert_int_equal(restore(net, peer, archive_size)->status, STATUS_OK);
@@ -402,15 +554,20 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_cluster_comes_back_in_another),
         cmocka_unit_test(test_a_restored_row_is_durable_at_w),
-        cmocka_unit_test(test_rows_that_exist_are_merged),
+        cmocka_unit_test(test_deleted_keys_come_back_and_newer_ones_stay),
+        cmocka_unit_test(test_a_counter_comes_back_once),
+        cmocka_unit_test(test_keys_survive_a_change_of_replicas),
+        cmocka_unit_test(test_a_later_archive_supersedes_an_earlier_one),
+        cmocka_unit_test(test_strong_keys_are_replaced),
+        cmocka_unit_test(test_an_emptied_table_comes_back_without_its_events),
         cmocka_unit_test(test_rows_may_be_superseded),
         cmocka_unit_test(test_a_damaged_page_writes_nothing),
         cmocka_unit_test(test_keys_with_one_order_take_only_their_own),
         cmocka_unit_test(test_a_value_leaves_its_order_behind),
         cmocka_unit_test(test_a_restored_lock_ends),
         cmocka_unit_test(test_a_lock_that_is_held_is_not_restored),
-        cmocka_unit_test(test_an_entry_whose_lease_has_ended_is_not_restored),
-        cmocka_unit_test(test_a_key_with_one_order_comes_back_when_its_deletion_is_collected),
+        cmocka_unit_test(test_a_restored_lease_ends),
+        cmocka_unit_test(test_a_deleted_strong_key_comes_back),
         cmocka_unit_test(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing),
     };
 
