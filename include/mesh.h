@@ -16,6 +16,20 @@ struct result_copies {
     bool is_about; /* some are reckoned from the rest */
 };
 
+/* A namespace in which requests with the default consistency fail for some keys. */
+struct result_space_outage {
+    struct slice ns; /* "_default" stands for all namespaces without settings of their own */
+    uint32_t partitions, unreadable, unwritable;
+};
+
+/* Partitions in which requests with the default consistency fail, in at least one namespace. */
+struct result_outage {
+    uint32_t unreadable, unwritable;
+    uint32_t recovering; /* peers that do not count in reads of some partitions */
+    uint32_t space_count;
+    const struct result_space_outage *spaces;
+};
+
 /* A key that stands out, of OP_HOT or OP_CONFLICTS. */
 struct result_key {
     struct slice ns, key;

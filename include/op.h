@@ -441,6 +441,7 @@ struct result_cluster {
     struct label full[CLUSTER_AWAY_MAX];
     uint8_t cell_bits; /* first bits that the ids of all these peers share; 0: there is one cell */
     uint32_t partitions, partitions_moving, partitions_unavailable, partitions_under;
+    struct result_outage outage;    /* why partitions are unavailable, and in which namespaces */
     uint64_t tombstones;            /* rows of this peer in which nothing is live */
     struct label tombstones_absent; /* an owner they wait for, empty: none is away */
     uint32_t partitions_uncounted;  /* since the store was opened: served, not compared yet */

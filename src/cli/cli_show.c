@@ -139,6 +139,33 @@ static void status_keys(const json_t *json)
                   cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
 }
 
+/* A percentage that is 0 or 100 only if it is exactly so. */
+static long long status_percent(const json_t *outage, const char *name)
+{
+    long long part = json_integer_value(json_object_get(outage, name));
+    long long all = json_integer_value(json_object_get(outage, "partitions"));
+    long long percent = all > 0 ? (200 * part + all) / (2 * all) : 0;
+
+    return part > 0 && percent == 0 ? 1 : part < all && percent == 100 ? 99 : percent;
+}
+
+/* The namespaces in which requests fail. Keys are spread evenly over the partitions. */
+static void status_outages(const json_t *json)
+{
+    json_t *outage;
+    char text[32];
+    size_t at;
+
+    json_array_foreach(json_object_get(json, "outages"), at, outage)
+    {
+        const char *name = cli_text(outage, "namespace", text);
+
+        cli_print("failing     %s: %lld %% of the keys cannot be read, %lld %% cannot be written\n",
+                  strcmp(name, "_default") == 0 ? "namespaces without settings" : name,
+                  status_percent(outage, "unreadable"), status_percent(outage, "unwritable"));
+    }
+}
+
 static void status_numbers(const json_t *json)
 {
     const json_t *members = json_object_get(json, "members");
@@ -150,6 +177,7 @@ static void status_numbers(const json_t *json)
 
     status_health(json);
     status_cells(json);
+    status_outages(json);
     status_keys(json);
     cli_print("members     %s alive, %s suspect, %s dead, %s left\n",
               cli_text(members, "alive", room[0]), cli_text(members, "suspect", room[1]),

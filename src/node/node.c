@@ -32,6 +32,7 @@ static void node_second(struct node *node)
     node_place_label(node);
     node_jobs_watch(node);
     node_pace_tick(node);
+    node_available_tick(node);
     node_erase_next(node);
 }
 

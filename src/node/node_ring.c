@@ -82,7 +82,7 @@ void node_ring(struct node *node, const struct op *op, struct result *result)
         ring->partitions++;
     }
     ring->under = counts.under;
-    ring->unavailable = counts.unavailable;
+    ring->unavailable = node_available_failing(node, op->ns);
     ring->moving = counts.moving;
     ring->shares = shares;
     ring->parts = parts;

@@ -194,7 +194,7 @@ struct node_whole {
     struct node_services services;
     struct node_erase erase;
     struct node_erase_queue erase_queue;
-    struct node_counts counts;
+    struct node_availability availability;
     struct node_copies copies;
     struct node_pace pace;
     struct node_watchers watchers;
@@ -230,7 +230,7 @@ static struct node *rooms_new(void)
     node->services = &whole->services;
     node->erase = &whole->erase;
     node->erase_queue = &whole->erase_queue;
-    node->counts = &whole->counts;
+    node->availability = &whole->availability;
     node->copies = &whole->copies;
     node->pace = &whole->pace;
     node->watchers = &whole->watchers;

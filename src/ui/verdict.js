@@ -6,7 +6,7 @@ const copies = (count) => (count === 1 ? "one copy" : `${word(count)} copies`);
 const rest = (names) =>
   names.length ? ` until ${named(names)} ${names.length === 1 ? "is" : "are"} back` : "";
 
-/* The bar: keys by copies that are live. An older peer tells partitions instead. */
+/* The bar: keys by live copies. An older peer reports partitions instead. */
 export function barOf({ keys, replicas, partitions, members }) {
   const wanted = Math.min(replicas, Math.max(1, members.active + members.joining));
   const fewer = wanted > 3 ? `2 to ${wanted - 1} copies` : "2 copies";
@@ -19,7 +19,7 @@ export function barOf({ keys, replicas, partitions, members }) {
   };
   const parts = [["full", all.full, many(wanted, "copy", "copies")]];
   if (wanted > 2) parts.push(["fewer", all.fewer, fewer]);
-  if (wanted > 1) parts.push(["single", all.single, "1 copy, read only"]);
+  if (wanted > 1) parts.push(["single", all.single, "1 copy"]);
   parts.push(["none", all.none, "out of reach"]);
   return {
     total: all.total,
@@ -53,6 +53,12 @@ export function sentence({ cluster, peers, groups }) {
     ];
   if (!cluster.ready && !cluster.partitions.unavailable)
     return ["warn", "This peer is getting ready.", "The others serve every key."];
+  const failing = (cluster.outages ?? []).map((one) => {
+    const [reads, writes] = [one.unreadable, one.unwritable].map((n) => percent(n, one.partitions));
+    return `${one.namespace}: ${reads} of the reads and ${writes} of the writes fail${rest(away)}.`;
+  });
+  if (failing.length)
+    return ["bad", "Some of your data is out of reach.", failing.slice(0, 3).join(" ")];
   if (count("none"))
     return [
       "bad",

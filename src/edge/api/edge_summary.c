@@ -22,6 +22,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
     if (edge_summary_is_parted(cluster))
         return "this peer does not reach most of its cluster: a network partition, or they are "
                "down";
+    if (cluster->outage.unwritable && !cluster->outage.unreadable)
+        return "some keys cannot reach their quorum for writes";
     if (cluster->partitions_unavailable)
         return "some keys cannot reach their quorum";
     if (cluster->is_read_only)
@@ -30,6 +32,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "every key is served; some peers are missing";
     if (cluster->full_count)
         return "every key is served; some disks are full and take no new values";
+    if (cluster->outage.recovering)
+        return "every key is served; some peers are recovering their data";
     if (cluster->partitions_under)
         return "every key is served; some partitions have too few owners";
     if (cluster->partitions_moving || cluster->joining || cluster->leaving || cluster->forgotten)
@@ -114,6 +118,29 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
     edge_warn(warnings, true, "consul-not-strong", text, next);
 }
 
+/* The next step depends on why replicas do not count. */
+static void edge_warn_unavailable(json_t *warnings, const struct result_cluster *c)
+{
+    const char *next = "bring back the dead peers that own them";
+
+    if (edge_summary_is_parted(c))
+        next = "mend the network, or start the peers that own them";
+    else if (c->outage.recovering > 0 && c->dead + c->suspect > 0)
+        next = "bring back the dead peers: a recovering replica needs them, and does not count yet";
+    else if (c->outage.recovering > 0)
+        next = "wait until the recovering peers have their data; gossamer jobs shows the progress";
+    else if (c->outage.unreadable == 0 && (c->full_count > 0 || c->is_read_only))
+        next = "free space on the full disks, or bring back the other peers that own them";
+    edge_warn(warnings, c->partitions_unavailable > 0, "partitions-unavailable",
+              c->outage.unwritable && !c->outage.unreadable
+                  ? "partitions are below their quorum for writes"
+              : c->has_strong
+                  ? "partitions are below their quorum; their keys in strong namespaces, "
+                    "locks among them, can be neither read nor written"
+                  : "partitions are below their quorum",
+              next);
+}
+
 static json_t *edge_summary_warnings(const struct edge *edge, const struct result_cluster *c)
 {
     bool is_parted = edge_summary_is_parted(c);
@@ -135,12 +162,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn(warnings, c->active > 0 && edge_summary_placed(c) < c->replicas, "too-few-peers",
               "there are fewer peers than replicas",
               "add peers: gossamer invite here makes a token for gossamerd --join TOKEN there");
-    edge_warn(warnings, c->partitions_unavailable > 0, "partitions-unavailable",
-              c->has_strong ? "partitions are below their quorum; their keys in strong namespaces, "
-                              "locks among them, can be neither read nor written"
-                            : "partitions are below their quorum",
-              is_parted ? "mend the network, or start the peers that own them"
-                        : "bring back the dead peers that own them");
+    edge_warn_unavailable(warnings, c);
     edge_warn(
         warnings, c->seeds_silent > 0, "seeds-silent", "seeds do not answer",
         "check their addresses and that UDP and TCP of mesh.listen are open; take those out of "
@@ -294,6 +316,23 @@ static json_t *edge_summary_copies(const struct result_copies *copies)
     return keys;
 }
 
+/* The namespaces in which requests with the default consistency fail for some keys. */
+static json_t *edge_summary_outages(const struct result_outage *outage)
+{
+    json_t *spaces = json_array();
+
+    for (uint32_t i = 0; i < outage->space_count; i++) {
+        json_t *space = json_object();
+
+        edge_json_put(space, "namespace", edge_json_text(outage->spaces[i].ns));
+        edge_json_put(space, "partitions", json_integer(outage->spaces[i].partitions));
+        edge_json_put(space, "unreadable", json_integer(outage->spaces[i].unreadable));
+        edge_json_put(space, "unwritable", json_integer(outage->spaces[i].unwritable));
+        (void)json_array_append_new(spaces, space);
+    }
+    return spaces;
+}
+
 static json_t *edge_summary_scrub(const struct result_cluster *c)
 {
     json_t *scrub = json_object();
@@ -344,7 +383,11 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(partitions, "compared_s", json_integer(c->compared_s));
     edge_json_put(partitions, "unavailable", json_integer(c->partitions_unavailable));
     edge_json_put(partitions, "under_replicated", json_integer(c->partitions_under));
+    edge_json_put(partitions, "unreadable", json_integer(c->outage.unreadable));
+    edge_json_put(partitions, "unwritable", json_integer(c->outage.unwritable));
     edge_json_put(body, "partitions", partitions);
+    edge_json_put(body, "outages", edge_summary_outages(&c->outage));
+    edge_json_put(body, "recovering", json_integer(c->outage.recovering));
     edge_json_put(body, "keys", edge_summary_copies(&c->copies));
     edge_json_put(body, "hints", edge_summary_hints(c));
     edge_json_put(body, "siblings", json_integer((json_int_t)c->siblings));

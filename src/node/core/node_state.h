@@ -225,7 +225,7 @@ struct node {
     struct node_services *services;
     struct node_erase *erase;
     struct node_erase_queue *erase_queue;
-    struct node_counts *counts;
+    struct node_availability *availability;
     struct node_copies *copies;
     struct node_pace *pace;
     struct node_watchers *watchers;

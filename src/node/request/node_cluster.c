@@ -118,7 +118,7 @@ void node_query_cluster(struct node *node, struct result *result)
         cluster->partitions = place_partitions_used(node->place);
         query_away(node, cluster);
         query_full(node, cluster);
-        node_view_partitions(node, cluster);
+        node_available_show(node, cluster);
         node_view_convergence(node, &cluster->partitions_differing, &cluster->compared_s);
         node_lag_show(node, cluster);
         node_lag_gauges(node, cluster);
@@ -170,55 +170,18 @@ void node_view_convergence(const struct node *node, uint32_t *differing, uint32_
     }
 }
 
-/* A suspect is no owner to count on. Who is cut off from the others suspects them seconds before it
- * takes them for dead, and says so to whoever sends it clients. */
-static bool view_is_sound(struct node *node, uint64_t id8)
-{
-    return node_rank(node, id8) == RANK_ALIVE && !node_is_blocked(node, id8);
-}
-
 void node_view_count(struct node *node, const struct place_owners *owners,
                      struct node_counts *counts)
 {
-    uint8_t up = 0, sound = 0;
+    uint8_t up = 0;
 
     for (uint8_t i = 0; i < owners->count; i++) {
         uint64_t id8 = owners->peers[i].id8;
 
-        if (!owners->peers[i].is_base)
-            continue;
-        up = (uint8_t)(up + (id8 == node->self || node_peer_is_reachable(node, id8)));
-        sound = (uint8_t)(sound + (id8 == node->self || view_is_sound(node, id8)));
+        if (owners->peers[i].is_base && (id8 == node->self || node_peer_is_reachable(node, id8)))
+            up++;
     }
-    counts->unavailable += sound < quorum_required(CONSISTENCY_QUORUM, owners->base_count);
     counts->under += up < owners->base_count;
     counts->moving +=
         owners->count > owners->base_count || owners->target_count != owners->base_count;
-}
-
-static void view_count_all(struct node *node, struct node_counts *counts)
-{
-    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        struct place_owners owners;
-
-        if (!place_is_ours(node->place, p))
-            continue;
-        place_owners(node->place, p, &owners);
-        node_view_count(node, &owners, counts);
-    }
-}
-
-/* Pollers ask often, and to look at all partitions takes milliseconds in which nobody is served. */
-void node_view_partitions(struct node *node, struct result_cluster *cluster)
-{
-    uint64_t basis =
-        node_view_basis(node, node_peer_is_reachable) + 3 * node_view_basis(node, view_is_sound);
-
-    if (node->counts->basis != basis) {
-        *node->counts = (struct node_counts){.basis = basis};
-        view_count_all(node, node->counts);
-    }
-    cluster->partitions_unavailable = node->counts->unavailable;
-    cluster->partitions_under = node->counts->under;
-    cluster->partitions_moving = node->counts->moving;
 }

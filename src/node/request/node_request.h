@@ -31,6 +31,14 @@ void node_census_begin(struct node *node, struct node_task *task);
 void node_census_message(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message_census *census);
 
+/* --- node_available.c */
+
+/* Called once a second: reports to the other peers which partitions this one is recovering. */
+void node_available_tick(struct node *node);
+/* Returns in how many partitions of a namespace reads or writes with its default consistency fail.
+ * An empty name stands for the namespaces without settings. */
+uint32_t node_available_failing(struct node *node, struct slice ns);
+
 /* --- node_cluster.c */
 
 /* Adds the state of the cluster to a result. */
@@ -40,7 +48,7 @@ void node_query_owners(struct node *node, const struct op *op, struct result *re
 /* How far apart copies were when they were last compared, over the live peers: partitions that
  * differed, and seconds since the comparison that is longest ago. */
 void node_view_convergence(const struct node *node, uint32_t *differing, uint32_t *age_s);
-/* node_view_count adds what a partition lacks, whose owners are given. */
+/* Counts a partition with these owners if it is under-replicated or moving. */
 void node_view_count(struct node *node, const struct place_owners *owners,
                      struct node_counts *counts);
 

@@ -23,6 +23,11 @@ struct node_page {
     bool is_last, has_passed;
 };
 
+/* node_available.c */
+void node_available_show(struct node *node, struct result_cluster *cluster);
+/* A peer has sent the bitmap of the partitions that it is recovering; empty: none. */
+void node_available_reported(struct node *node, uint64_t peer, struct slice partitions);
+
 /* node_away.c */
 /* node_away_send sends a task's operation to an owner, who has until `until`. */
 bool node_away_send(struct node *node, struct node_task *task, uint64_t to, instant until);
@@ -59,7 +64,6 @@ void node_census_tell(struct node *node, struct node_task *task, uint32_t missin
 /* node_cluster.c */
 void node_query_member(struct node *node, const struct swim_view *view,
                        struct result_member *member);
-void node_view_partitions(struct node *node, struct result_cluster *cluster);
 
 /* node_collect.c */
 void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item);

@@ -62,6 +62,14 @@ TEST(test_summary)
     assert_lacks(ask("GET /v1/cluster", &result), "locks among them");
     cluster.has_strong = true;
     assert_has(ask("GET /v1/cluster", &result), "locks among them");
+    cluster.outage =
+        (struct result_outage){.unwritable = 1,
+                               .space_count = 1,
+                               .spaces = &(struct result_space_outage){slice_text("app"), 8, 0, 1}};
+    assert_has(ask("GET /v1/cluster", &result), "cannot reach their quorum for writes");
+    assert_has(ask("GET /v1/cluster", &result),
+               "\"outages\":[{\"namespace\":\"app\",\"partitions\":8,\"unreadable\":0,"
+               "\"unwritable\":1}]");
     client_close(&client);
 }
 

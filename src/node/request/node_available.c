@@ -1,0 +1,300 @@
+/* node_available.c: in which partitions requests fail, as /v1/cluster and /readyz report it
+ * (docs/design/requests.md#reported-availability). Replicas are counted as requests count them,
+ * with the replicas and the default consistency of each namespace:
+ *
+ *   replica       read   write   strong write
+ *   recovering    no     yes     no
+ *   disk full     yes    no      no
+ *
+ * A full disk is a flag in the peer's gossiped record. A recovering peer sends the others a bitmap
+ * of the partitions that it lacks, when that changes and at intervals. */
+#include "node_request_impl.h"
+#include "repair/node_repair.h"
+
+#define REPORT_US INSTANT_S(2)   /* between two equal reports */
+#define EXPIRES_US INSTANT_S(10) /* a report counts this long, in case the last one is lost */
+#define DEFAULT_NAME "_default"
+
+/* A policy is 3 * (consistency - 1) + one of these. */
+enum write_kind { WRITE_STRICT, WRITE_SLOPPY, WRITE_STRONG };
+
+/* --- reports of recovering peers */
+
+static size_t available_map_size(const struct node *node)
+{
+    return (place_partition_count(node->place) + 7) / 8;
+}
+
+static uint64_t available_own_digest(const struct node *node)
+{
+    return node->is_lacking ? hash_xxh64(0, node->lacks, available_map_size(node)) | 1 : 0;
+}
+
+void node_available_tick(struct node *node)
+{
+    struct node_availability *state = node->availability;
+    struct message report = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_LACKING}};
+    uint64_t digest = available_own_digest(node);
+
+    if (digest == state->reported && (digest == 0 || node->now - state->reported_at < REPORT_US))
+        return;
+    state->reported = digest;
+    state->reported_at = node->now;
+    if (node->is_lacking)
+        report.mesh.facts = slice_of(node->lacks, available_map_size(node));
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        const struct swim_view *view = swim_at(node->swim, i);
+        uint64_t id8 = id_prefix(&view->id);
+
+        if (id8 != node->self && view->record->features & FEATURE_MESH &&
+            node_peer_is_reachable(node, id8))
+            (void)node_send_plain(node, id8, &report);
+    }
+}
+
+void node_available_reported(struct node *node, uint64_t peer, struct slice partitions)
+{
+    struct node_lacking *all = node->availability->lacking, *slot = all;
+
+    for (unsigned i = 0; i < LACKING_MAX && slot->peer != peer; i++)
+        if (all[i].peer == peer || all[i].until < slot->until)
+            slot = &all[i];
+    if (partitions.size == 0 || partitions.size > sizeof(slot->partitions)) {
+        if (slot->peer == peer)
+            slot->until = 0;
+        return;
+    }
+    *slot = (struct node_lacking){.peer = peer,
+                                  .digest = hash_xxh64(peer, partitions.data, partitions.size),
+                                  .until = node->now + EXPIRES_US};
+    memcpy(slot->partitions, partitions.data, partitions.size);
+}
+
+/* --- one partition */
+
+/* A suspected peer does not count. A peer that is cut off suspects the others seconds before it
+ * declares them dead, and so warns its load balancer early. */
+static bool available_is_up(struct node *node, uint64_t id8)
+{
+    return id8 == node->self || (node_rank(node, id8) == RANK_ALIVE && !node_is_blocked(node, id8));
+}
+
+static bool available_has_space(struct node *node, uint64_t id8)
+{
+    if (id8 == node->self)
+        return !node->is_read_only && !node_full_is(node);
+    return available_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
+}
+
+static bool available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
+{
+    if (id8 == node->self)
+        return node_lacks(node, partition);
+    for (unsigned i = 0; i < LACKING_MAX; i++) {
+        const struct node_lacking *slot = &node->availability->lacking[i];
+
+        if (slot->peer == id8 && slot->until > node->now)
+            return slot->partitions[partition / 8] >> partition % 8 & 1;
+    }
+    return false;
+}
+
+/* The owners of a partition that count, in the present and in the future set of owners. */
+struct available_tally {
+    struct available_set {
+        uint8_t size, reading, writing, voting;
+    } sets[2];
+    uint32_t fallbacks; /* peers of the cell that could take a sloppy write */
+};
+
+static void available_tally(struct node *node, uint32_t partition,
+                            const struct place_owners *owners, struct available_tally *tally)
+{
+    tally->sets[0] = (struct available_set){.size = owners->base_count};
+    tally->sets[1] = (struct available_set){.size = owners->target_count};
+    for (uint8_t i = 0; i < owners->count; i++) {
+        uint64_t id8 = owners->peers[i].id8;
+        bool reads = available_is_up(node, id8) && !available_lacks(node, id8, partition);
+        bool writes = available_has_space(node, id8);
+
+        for (unsigned k = 0; k < 2; k++) {
+            if (!(k == 0 ? owners->peers[i].is_base : owners->peers[i].is_target))
+                continue;
+            tally->sets[k].reading += reads;
+            tally->sets[k].writing += writes;
+            if (reads && writes)
+                tally->sets[k].voting++;
+        }
+    }
+}
+
+/* Returns 1 in each field for which requests with this policy fail. */
+static struct node_failing available_judge(const struct available_tally *tally, unsigned policy)
+{
+    struct node_failing failing = {0};
+
+    for (unsigned k = 0; k < 2; k++) {
+        const struct available_set *set = &tally->sets[k];
+        uint8_t required = quorum_required((enum consistency)(policy / 3 + 1), set->size);
+
+        failing.unreadable |= set->reading < required;
+        if (policy % 3 == WRITE_STRONG)
+            failing.unwritable |= set->voting < quorum_required(CONSISTENCY_QUORUM, set->size);
+        else if (policy % 3 == WRITE_STRICT || set->writing == 0)
+            failing.unwritable |= set->writing < required;
+        else
+            failing.unwritable |= tally->fallbacks < required;
+    }
+    return failing;
+}
+
+static unsigned available_policy(const struct node *node, struct slice ns)
+{
+    struct space_settings settings;
+
+    node_space_settings(node, ns, &settings);
+    if (settings.consistency < CONSISTENCY_ONE || settings.consistency > CONSISTENCY_ALL)
+        settings.consistency = CONSISTENCY_QUORUM;
+    return 3u * (settings.consistency - 1u) + (node_is_ordered(node, ns)       ? WRITE_STRONG
+                                               : settings.sloppy == SLOPPY_YES ? WRITE_SLOPPY
+                                                                               : WRITE_STRICT);
+}
+
+/* --- all partitions */
+
+/* Returns the name at `index` among _default and the namespaces with settings. It is empty for
+ * deleted settings. */
+static struct slice available_space_at(const struct node *node, uint32_t index)
+{
+    const struct space_record *record = index > 0 ? place_spaces_at(node->spaces, index - 1) : NULL;
+    struct slice name = record ? slice_of(record->name, record->name_size) : SLICE_NONE;
+
+    if (!record)
+        return slice_text(DEFAULT_NAME);
+    return record->is_deleted || slice_equal(name, slice_text(DEFAULT_NAME)) ? SLICE_NONE : name;
+}
+
+static uint32_t available_space_count(const struct node *node)
+{
+    return 1 + (node->spaces ? place_spaces_count(node->spaces) : 0);
+}
+
+static void available_count(struct node *node, struct node_availability *state)
+{
+    unsigned used[REPLICAS_MAX + 1] = {0}; /* a bit for each policy of a class */
+    struct available_tally tally = {0};
+
+    for (uint32_t i = 0; i < available_space_count(node); i++) {
+        struct slice ns = available_space_at(node, i);
+
+        if (ns.size > 0)
+            used[i > 0 ? node_class(node, ns) : 0] |= 1u << available_policy(node, ns);
+    }
+    for (uint32_t i = 0; i < place_count(node->place); i++)
+        tally.fallbacks += place_is_in_base(place_at(node->place, i)->state) &&
+                           available_has_space(node, id_prefix(&place_at(node->place, i)->id));
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        unsigned class = place_partition_class(node->place, p);
+        struct node_failing any = {0};
+        struct place_owners owners;
+
+        if (!place_is_ours(node->place, p))
+            continue;
+        place_owners(node->place, p, &owners);
+        available_tally(node, p, &owners, &tally);
+        for (unsigned policy = 0; used[class] >> policy; policy++) {
+            struct node_failing one = used[class] >> policy & 1 ? available_judge(&tally, policy)
+                                                                : (struct node_failing){0};
+
+            state->failing[class][policy].unreadable += one.unreadable;
+            state->failing[class][policy].unwritable += one.unwritable;
+            state->unavailable[class][policy] += one.unreadable | one.unwritable;
+            any.unreadable |= one.unreadable;
+            any.unwritable |= one.unwritable;
+        }
+        state->any.unreadable += any.unreadable;
+        state->any.unwritable += any.unwritable;
+        state->counts.unavailable += any.unreadable | any.unwritable;
+        node_view_count(node, &owners, &state->counts);
+    }
+}
+
+/* Brings the counts up to date. Counting takes milliseconds and monitors poll often, so it is only
+ * done after a change. Returns the number of recovering peers. */
+static uint32_t available_update(struct node *node)
+{
+    struct node_availability *state = node->availability;
+    uint64_t basis =
+        node_view_basis(node, node_peer_is_reachable) + 3 * node_view_basis(node, available_is_up) +
+        5 * node_view_basis(node, available_has_space) + available_has_space(node, node->self) +
+        7 * available_own_digest(node) + (node->spaces ? place_spaces_digest(node->spaces) : 0);
+    uint32_t recovering = node->is_lacking;
+
+    for (unsigned i = 0; i < LACKING_MAX; i++) {
+        if (state->lacking[i].until <= node->now || !available_is_up(node, state->lacking[i].peer))
+            continue;
+        basis += state->lacking[i].digest;
+        recovering++;
+    }
+    if (state->basis == basis)
+        return recovering;
+    state->basis = basis;
+    state->counts = (struct node_counts){0};
+    state->any = (struct node_failing){0};
+    memset(state->failing, 0, sizeof(state->failing));
+    memset(state->unavailable, 0, sizeof(state->unavailable));
+    available_count(node, state);
+    return recovering;
+}
+
+uint32_t node_available_failing(struct node *node, struct slice ns)
+{
+    (void)available_update(node);
+    return node->availability->unavailable[node_class(node, ns)][available_policy(
+        node, ns.size > 0 ? ns : slice_text(DEFAULT_NAME))];
+}
+
+static uint32_t available_partitions(const struct node *node, unsigned class)
+{
+    uint32_t first = place_class_first(node->place, class), count = 0;
+
+    for (uint32_t p = first; p < first + place_class_count(node->place, class); p++)
+        count += place_is_ours(node->place, p);
+    return count;
+}
+
+void node_available_show(struct node *node, struct result_cluster *cluster)
+{
+    const struct node_availability *state = node->availability;
+    uint32_t partitions[REPLICAS_MAX + 1] = {0};
+    struct result_outage *outage = &cluster->outage;
+    struct result_space_outage *spaces;
+
+    outage->recovering = available_update(node);
+    cluster->partitions_unavailable = state->counts.unavailable;
+    cluster->partitions_under = state->counts.under;
+    cluster->partitions_moving = state->counts.moving;
+    outage->unreadable = state->any.unreadable;
+    outage->unwritable = state->any.unwritable;
+    if (state->counts.unavailable == 0)
+        return;
+    outage->spaces = spaces =
+        effects_alloc(node->fx, available_space_count(node) * sizeof(*spaces));
+    for (uint32_t i = 0; i < available_space_count(node); i++) {
+        struct slice ns = available_space_at(node, i);
+        unsigned class = i > 0 && ns.size > 0 ? node_class(node, ns) : 0;
+        struct node_failing failing = ns.size > 0
+                                          ? state->failing[class][available_policy(node, ns)]
+                                          : (struct node_failing){0};
+
+        if (failing.unreadable == 0 && failing.unwritable == 0)
+            continue;
+        if (partitions[class] == 0)
+            partitions[class] = available_partitions(node, class);
+        spaces[outage->space_count++] =
+            (struct result_space_outage){.ns = effects_copy(node->fx, ns),
+                                         .partitions = partitions[class],
+                                         .unreadable = failing.unreadable,
+                                         .unwritable = failing.unwritable};
+    }
+}

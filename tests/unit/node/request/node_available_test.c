@@ -1,0 +1,140 @@
+/* node_available_test.c: the reported availability is what requests get. */
+#include "strong/strong_net.h"
+
+#define KEYS 40u
+
+static void configure(struct net *net, const char *ns, struct space_settings settings)
+{
+    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text(ns), .space = settings};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 3000);
+}
+
+/* The report of peer 0 about a namespace; all zero if it is fully available. */
+static struct result_space_outage reported(struct net *net, const char *ns)
+{
+    struct node *node = net->peers[0].node;
+    struct result result = {.kind = OP_READY};
+    const struct result_outage *outage;
+
+    node->fx = &net->fx;
+    node_query_cluster(node, &result);
+    outage = &result.cluster->outage;
+    for (uint32_t i = 0; i < outage->space_count; i++)
+        if (slice_equal(outage->spaces[i].ns, slice_text(ns)))
+            return outage->spaces[i];
+    return (struct result_space_outage){0};
+}
+
+/* Checks that no request fails, all do, or some do, as `count` of `partitions` predicts. */
+static void expect_failures(struct net *net, enum op_kind kind, const char *ns, uint32_t count,
+                            uint32_t partitions)
+{
+    unsigned failed = 0;
+    char key[16];
+
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct op op;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        op = net_op(kind, key, kind == OP_PUT ? "v" : NULL);
+        op.ns = slice_text(ns);
+        op.timeout_ms = 300;
+        failed += net_do(net, 0, &op)->status != STATUS_OK && net->reply.status != STATUS_MISSING;
+    }
+    assert_int_equal(failed == 0, count == 0);
+    assert_int_equal(failed == KEYS, count > 0 && count == partitions);
+}
+
+static void expect(struct net *net, const char *ns, bool is_readable, bool is_writable)
+{
+    struct result_space_outage outage = reported(net, ns);
+    const char *asked = strcmp(ns, "_default") == 0 ? "n" : ns;
+
+    assert_int_equal(outage.unreadable == 0, is_readable);
+    assert_int_equal(outage.unwritable == 0, is_writable);
+    expect_failures(net, OP_GET, asked, outage.unreadable, outage.partitions);
+    expect_failures(net, OP_PUT, asked, outage.unwritable, outage.partitions);
+}
+
+static bool is_ready(struct net *net, unsigned peer)
+{
+    return net_do(net, peer, &(struct op){.kind = OP_READY})->status == STATUS_OK;
+}
+
+TEST(test_a_recovering_replica_does_not_count)
+{
+    struct net *net = strong_net(3);
+    struct node *node = net->peers[1].node;
+
+    net_kill(net, 2);
+    net_run(net, 20000);
+    assert_true(is_ready(net, 0) && is_ready(net, 1));
+    node->is_lacking = node->is_life_due = true;
+    memset(node->lacks, 0xFF, sizeof(node->lacks));
+    net_run(net, 15000);
+    assert_false(is_ready(net, 1));
+    assert_false(is_ready(net, 0));
+    assert_int_equal(net->reply.cluster.outage.recovering, 1);
+    expect(net, "_default", false, true);
+    expect(net, LOCKS, false, false);
+    net_boot(net, 2);
+    net_run(net, 60000);
+    assert_true(is_ready(net, 0) && is_ready(net, 1));
+    assert_int_equal(net->reply.cluster.outage.recovering, 0);
+    net_delete(net);
+}
+
+TEST(test_each_namespace_has_its_own_consistency_and_replicas)
+{
+    struct net *net = net_formed(5, 3);
+
+    configure(net, "all",
+              (struct space_settings){.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ALL});
+    configure(net, "one",
+              (struct space_settings){.set = SPACE_CONSISTENCY, .consistency = CONSISTENCY_ONE});
+    configure(net, "five", (struct space_settings){.set = SPACE_REPLICAS, .replicas = 5});
+    configure(net, "sloppy", (struct space_settings){.set = SPACE_SLOPPY, .sloppy = SLOPPY_YES});
+    net_kill(net, 4);
+    net_run(net, 20000);
+    assert_false(is_ready(net, 0));
+    expect(net, "all", false, false);
+    expect(net, "_default", true, true);
+    net_kill(net, 3);
+    net_run(net, 20000);
+    expect(net, "_default", false, false);
+    expect(net, "one", true, true);
+    expect(net, "five", true, true);
+    expect(net, "sloppy", false, true);
+    net_delete(net);
+}
+
+TEST(test_full_disks_do_not_count_for_writes)
+{
+    struct net *net = net_formed(3, 3);
+
+    net->peers[2].is_full = true;
+    net_run(net, 15000);
+    assert_true(is_ready(net, 0));
+    expect(net, "_default", true, true);
+    net->peers[1].is_full = true;
+    net_run(net, 15000);
+    assert_false(is_ready(net, 0));
+    expect(net, "_default", true, false);
+    net->peers[1].is_full = false;
+    net_run(net, 15000);
+    assert_true(is_ready(net, 0));
+    net_delete(net);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_recovering_replica_does_not_count),
+        cmocka_unit_test(test_each_namespace_has_its_own_consistency_and_replicas),
+        cmocka_unit_test(test_full_disks_do_not_count_for_writes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
