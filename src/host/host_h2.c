@@ -68,7 +68,7 @@ static void conn_look_told(struct h2_conn *conn)
     }
 }
 
-/* Resets the streams whose response has not moved for http.write_timeout because the client
+/* Resets the streams whose response has hardly moved for http.write_timeout because the client
  * withholds its window. Streams that only wait their turn in the connection's window are spared. */
 static void conn_look_blocked(struct h2_conn *conn)
 {

@@ -9,13 +9,14 @@
 #include "list.h"
 #include "proxy.h"
 
-#define H2_STREAMS_MAX 128u          /* at once, of one client; browsers want 100 */
-#define H2_WINDOW (256u << 10)       /* bytes a client may send on one stream before we took them */
-#define H2_HELD_MAX (256u << 20)     /* bytes of requests that nobody reads, of all clients */
-#define H2_DOWN_SIZE (32u << 10)     /* bytes of an answer that wait for the client */
-#define H2_KEEP_MAX 1024u            /* bytes of room that a quiet connection keeps */
-#define H2_LANE_US INSTANT_S(1)      /* a lane is kept so long for the next request */
-#define H2_REST_US INSTANT_S(5)      /* so long a client that was answered may still send */
+#define H2_STREAMS_MAX 128u      /* at once, of one client; browsers want 100 */
+#define H2_WINDOW (256u << 10)   /* bytes a client may send on one stream before we took them */
+#define H2_HELD_MAX (256u << 20) /* bytes of requests that nobody reads, of all clients */
+#define H2_DOWN_SIZE (32u << 10) /* bytes of an answer that wait for the client */
+#define H2_PROGRESS (64u << 10)  /* bytes that a blocked client must take per http.write_timeout */
+#define H2_KEEP_MAX 1024u        /* bytes of room that a quiet connection keeps */
+#define H2_LANE_US INSTANT_S(1)  /* a lane is kept so long for the next request */
+#define H2_REST_US INSTANT_S(5)  /* so long a client that was answered may still send */
 #define H2_NOTICE_US INSTANT_MS(500) /* requests that are on their way when we stop are served */
 
 struct host_h2 {
@@ -47,7 +48,8 @@ struct h2_conn {
     struct buffer out;
     size_t sent;      /* bytes of it */
     instant since;    /* it has had no stream, or has moved no byte */
-    instant data_at;  /* when response data was last sent on any stream */
+    instant data_at;  /* when its streams together last completed H2_PROGRESS bytes of response */
+    size_t progress;  /* bytes since then */
     int32_t head_id;  /* the stream whose header block is incomplete; 0: none */
     instant head_at;  /* when that block began */
     instant leave_at; /* when it is told the last stream we serve; 0: it was not told to leave */
@@ -73,7 +75,8 @@ struct h2_lane {
     bool is_reset; /* nothing more of it is wanted */
     /* the answer: */
     struct buffer down;
-    size_t taken; /* bytes of it */
+    size_t taken;    /* bytes of it */
+    size_t progress; /* bytes sent towards the next H2_PROGRESS */
     struct proxy_body body;
     struct h2_chunks chunks;
     bool is_answered; /* its head is with the session */

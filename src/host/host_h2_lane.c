@@ -175,6 +175,21 @@ static enum h2_piece lane_piece(struct h2_lane *lane, size_t max, struct slice *
     return H2_DATA;
 }
 
+/* A trickle does not restart the write timeout, or one byte at a time could hold a stream open. */
+static void lane_count_progress(struct h2_lane *lane, size_t size)
+{
+    struct h2_conn *conn = lane->conn;
+
+    lane->progress += size;
+    conn->progress += size;
+    if (lane->progress >= H2_PROGRESS)
+        lane->since = conn->h2->host->now;
+    if (conn->progress >= H2_PROGRESS)
+        conn->data_at = conn->h2->host->now;
+    lane->progress %= H2_PROGRESS;
+    conn->progress %= H2_PROGRESS;
+}
+
 /* The session has room for more of the answer. */
 static ssize_t h2_on_wanted(nghttp2_session *session, int32_t id, uint8_t *into, size_t max,
                             uint32_t *flags, nghttp2_data_source *source, void *context)
@@ -191,7 +206,7 @@ static ssize_t h2_on_wanted(nghttp2_session *session, int32_t id, uint8_t *into,
         memcpy(into + size, piece.data, piece.size);
         size += piece.size;
     }
-    lane->since = lane->conn->data_at = lane->conn->h2->host->now;
+    lane_count_progress(lane, size);
     lane_watch(lane);
     if (kind == H2_MALFORMED)
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;

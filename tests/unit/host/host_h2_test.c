@@ -467,14 +467,18 @@ TEST(test_a_stream_that_withholds_its_window_times_out)
     stalled = ask("/value", NULL);
     quiet = ask("/watch", NULL);
     move();
-    say(0, "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok");
+    say(0, "HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\nbody");
     say(1, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n");
     move();
     pass(INSTANT_S(29));
     assert_false(answers[stalled].is_closed);
-    assert_int_equal(nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, NULL), 0); /* no progress */
-    move();
+    assert_int_equal(nghttp2_submit_ping(session, NGHTTP2_FLAG_NONE, NULL), 0);
+    assert_int_equal(nghttp2_submit_window_update(session, NGHTTP2_FLAG_NONE, stalled, 1), 0);
+    client_turn(); /* only once: the library would go on to open the window by itself */
+    for (unsigned i = 0; i < TURNS; i++)
+        ev_run(host.loop, EVRUN_NOWAIT);
     pass(INSTANT_S(2));
+    assert_int_equal(answers[stalled].size, 1); /* too little to count as progress */
     assert_int_equal(answers[stalled].error, NGHTTP2_CANCEL);
     assert_int_equal(h2->lane_count, 1);
     assert_false(answers[quiet].is_closed); /* it has nothing to send */
