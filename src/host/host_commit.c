@@ -19,7 +19,7 @@ struct host_commit_request {
     enum status status;
     uint32_t count; /* rows */
     size_t size;    /* bytes of keys and values */
-    uint64_t floor; /* bytes that must stay free after it is written */
+    uint64_t floor; /* it is refused when fewer bytes are free */
     /* Bytes that lie in no blob follow in the same allocation. */
     struct store_row rows[];
 };
@@ -90,12 +90,12 @@ static uint32_t host_commit_collect(struct host_commit *commit, uint32_t count)
 
     for (uint32_t i = 0; i < count; i++) {
         struct host_commit_request *request = commit->batch[i];
-        bool has_room = room >= request->size && room - request->size >= request->floor;
+        bool has_room = room >= request->floor;
 
         request->status = has_room ? STATUS_OK : STATUS_NO_SPACE;
         if (!has_room)
             continue;
-        room -= request->size;
+        room -= request->size < room ? request->size : room;
         host_commit_append(commit, rows, request);
         rows += request->count;
     }

@@ -6,7 +6,6 @@
 #include <sys/stat.h>
 
 #include "bytes.h"
-#include "host_rocks_blobs.h"
 #include "host_rocks_error.h"
 
 #define BATCH_KEEP_MAX (256u << 10) /* bytes */
@@ -156,6 +155,7 @@ static rocksdb_writebatch_t *host_rocks_batch(struct host_rocks *rocks,
             rocksdb_writebatch_put_cf(batch, family, key, rows[i].key.size,
                                       (const char *)rows[i].value.data, rows[i].value.size);
     }
+    host_rocks_reclaim_count(rocks, rows, count, batch);
     bytes_store_u64(seal, rocks->mark.commit + 1);
     seal[SEAL_SIZE - 1] = STORE_FORMAT;
     rocksdb_writebatch_put_cf(batch, rocks->families[FAMILY_DEFAULT], SEAL_KEY, sizeof SEAL_KEY - 1,
@@ -181,7 +181,6 @@ static void host_rocks_batch_done(struct host_rocks *rocks)
 static enum status host_rocks_apply(void *context, const struct store_row *rows, uint32_t count)
 {
     struct host_rocks *rocks = context;
-    uint64_t marked_ms = rocks->mark_written_ms;
     rocksdb_writebatch_t *batch;
     char *error = NULL;
 
@@ -200,8 +199,6 @@ static enum status host_rocks_apply(void *context, const struct store_row *rows,
     }
     rocks->mark.commit++;
     host_rocks_mark(rocks, false);
-    if (rocks->mark_written_ms != marked_ms) /* once in a while */
-        host_rocks_blobs_look(rocks);
     return STATUS_OK;
 }
 

@@ -8,6 +8,7 @@
 
 struct host_rocks_options {
     uint64_t cache_size;       /* bytes of the block cache; filled as needed */
+    uint64_t min_free;         /* bytes; storage.min_free. 0: no thread reclaims space */
     bool is_compressed;        /* zstd in the lower levels */
     bool may_refill;           /* false: a store that cannot be opened is refused, not set aside */
     uint32_t mark_interval_ms; /* the mark is replaced at most once in this time; 0: every commit */

@@ -5,7 +5,11 @@
  * and never so much at once that writes would have to wait for it. */
 #include "host_rocks_blobs.h"
 
+#include <dirent.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 
 #include "host_rocks_impl.h"
 
@@ -15,24 +19,73 @@
 #define SHARE_ALL 10000u
 #define SHARE_MAX (SHARE_ALL / 4)
 
-unsigned host_rocks_blobs_share(uint64_t size, uint64_t garbage)
+unsigned host_rocks_blobs_share(uint64_t size, uint64_t garbage, uint64_t space)
 {
     uint64_t share;
 
     if (garbage < GARBAGE_MIN || garbage < size / GARBAGE_PART)
         return 0;
-    share = (uint64_t)STEP_SIZE * SHARE_ALL / size;
+    share = (space < STEP_SIZE ? space : STEP_SIZE) * SHARE_ALL / size;
     return share > SHARE_MAX ? SHARE_MAX : (unsigned)share + 1;
+}
+
+static int blobs_is_file(const struct dirent *file)
+{
+    const char *dot = strchr(file->d_name, '.');
+
+    return dot && strcmp(dot, ".blob") == 0;
+}
+
+static uint64_t blobs_number(const struct dirent *file)
+{
+    return strtoull(file->d_name, NULL, 10);
+}
+
+static int blobs_compare(const struct dirent **a, const struct dirent **b)
+{
+    return (blobs_number(*a) > blobs_number(*b)) - (blobs_number(*a) < blobs_number(*b));
+}
+
+struct host_blob_files host_rocks_blobs_oldest(const struct host_rocks *rocks, uint64_t space)
+{
+    struct host_blob_files files = {0};
+    struct dirent **all;
+    int count = scandir(rocks->database, &all, blobs_is_file, blobs_compare);
+    uint64_t chosen = 0, total = 0;
+
+    if (count < 0)
+        return files;
+    for (int i = 0; i < count; i++) {
+        char path[HOST_PATH_SIZE];
+        struct stat info;
+
+        if (host_file_path(path, rocks->database, all[i]->d_name) && stat(path, &info) == 0)
+            total += (uint64_t)info.st_size;
+        if (i == 0)
+            files.oldest = blobs_number(all[i]);
+        if (i == 0 || total <= space) {
+            chosen++;
+            files.size = total;
+        }
+        files.newest = blobs_number(all[i]);
+        free(all[i]);
+    }
+    free(all);
+    if (count > 0) /* RocksDB rounds the number of files down */
+        files.share = chosen == (uint64_t)count
+                          ? SHARE_ALL
+                          : (unsigned)(chosen * SHARE_ALL / (uint64_t)count) + 1;
+    return files;
 }
 
 void host_rocks_blobs_allow(struct host_rocks *rocks, unsigned share)
 {
     static const char *const keys[] = {"blob_garbage_collection_age_cutoff"};
-    char text[16];
+    char text[24];
     const char *const values[] = {text};
     char *error = NULL;
 
-    snprintf(text, sizeof text, "0.%04u", share);
+    snprintf(text, sizeof text, "%u.%04u", share / SHARE_ALL, share % SHARE_ALL);
     rocksdb_set_options_cf(rocks->db, rocks->families[STORE_OBJ], 1, keys, values, &error);
     if (error)
         rocksdb_free(error); /* the next look tries again */
@@ -40,7 +93,7 @@ void host_rocks_blobs_allow(struct host_rocks *rocks, unsigned share)
         rocks->blob_share = share;
 }
 
-void host_rocks_blobs_look(struct host_rocks *rocks)
+void host_rocks_blobs_look(struct host_rocks *rocks, uint64_t space)
 {
     rocksdb_column_family_handle_t *family = rocks->families[STORE_OBJ];
     unsigned had = rocks->blob_share, share;
@@ -50,7 +103,7 @@ void host_rocks_blobs_look(struct host_rocks *rocks)
         rocksdb_property_int_cf(rocks->db, family, "rocksdb.live-blob-file-garbage-size",
                                 &garbage) != 0)
         return;
-    share = host_rocks_blobs_share(size, garbage);
+    share = host_rocks_blobs_share(size, garbage, space);
     /* A change is written to the disk: a small one can wait. */
     if ((share == 0) != (had == 0) || share > 2 * had || 2 * share < had)
         host_rocks_blobs_allow(rocks, share);

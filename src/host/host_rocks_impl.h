@@ -8,6 +8,7 @@
 #include "host_mark.h"
 #include "host_rocks.h"
 #include "host_rocks_options.h"
+#include "host_rocks_reclaim.h"
 
 #define FAMILY_DEFAULT STORE_FAMILY_COUNT /* the library's own; it holds the seal row alone */
 #define FAMILIES (STORE_FAMILY_COUNT + 1)
@@ -24,12 +25,13 @@ struct host_rocks {
     char database[HOST_PATH_SIZE];  /* its db */
     unsigned batch_kept;            /* small batches left before the memory of a large one goes */
     unsigned blob_share;            /* as of host_rocks_blobs_allow */
-    struct host_mark mark;          /* as of the last commit */
-    uint64_t mark_written_ms;       /* monotonic time of the last replacement */
-    atomic_bool is_recovering;      /* goes into the mark */
-    atomic_bool is_mark_due; /* what goes into the mark has changed: the next commit writes it */
-    atomic_bool is_damaged;  /* the library refused what it read: reopening copies the rest */
-    atomic_bool is_failed;   /* a write failed: nothing is written until reopened */
+    struct host_reclaim reclaim;
+    struct host_mark mark;     /* as of the last commit */
+    uint64_t mark_written_ms;  /* monotonic time of the last replacement */
+    atomic_bool is_recovering; /* goes into the mark */
+    atomic_bool is_mark_due;   /* what goes into the mark has changed: the next commit writes it */
+    atomic_bool is_damaged;    /* the library refused what it read: reopening copies the rest */
+    atomic_bool is_failed;     /* a write failed: nothing is written until reopened */
 };
 
 /* host_rocks_take_error classifies an error text of the library and frees it. */

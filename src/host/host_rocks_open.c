@@ -209,6 +209,7 @@ static void host_rocks_shut(struct host_rocks *rocks)
 {
     if (!rocks->db)
         return;
+    host_rocks_reclaim_stop(rocks);
     for (unsigned i = 0; i < FAMILIES; i++)
         rocksdb_column_family_handle_destroy(rocks->families[i]);
     rocksdb_close(rocks->db);
@@ -254,7 +255,11 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     atomic_store(&rocks->is_recovering, *is_recovering);
     atomic_store(&rocks->is_failed, false);
     host_rocks_mark(rocks, true);
-    return STATUS_OK;
+    if (host_rocks_reclaim_start(rocks) == STATUS_OK)
+        return STATUS_OK;
+    host_rocks_shut(rocks);
+    snprintf(detail, HOST_DETAIL_SIZE, "cannot start the threads of the store");
+    return STATUS_MEMORY;
 }
 
 /* --- life */
@@ -301,6 +306,7 @@ void host_rocks_close(struct host_rocks *rocks)
     if (!rocks)
         return;
     ensure(rocks->magic == ROCKS_MAGIC);
+    host_rocks_reclaim_stop(rocks);
     if (rocks->db && !atomic_load(&rocks->is_failed))
         host_rocks_mark(rocks, true);
     host_rocks_shut(rocks);

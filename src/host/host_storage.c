@@ -82,6 +82,7 @@ static enum status host_storage_open_rocks(struct host_storage *storage, bool *i
 {
     struct host_rocks_options options = {
         .cache_size = storage->config.cache_size,
+        .min_free = storage->config.min_free,
         .is_compressed = storage->config.is_compressed,
         .may_refill = storage->config.may_refill,
         .mark_interval_ms = storage->config.mark_interval_ms,

@@ -21,6 +21,10 @@ $(STORE_SHIM): tests/store/crash_shim.c
 store: $(STORE_TESTS) $(STORE_SHIM) ## the real store: conformance, crashes, damage
 	@CRASH_SHIM=$(abspath $(STORE_SHIM)) $(RUN) $(STORE_TESTS)
 
+.PHONY: full-disk
+full-disk: all ## fill small file systems, delete half of the data, write again
+	@BUILD=$(abspath $(BUILD)) unshare --map-root-user --mount --net tests/store/full_disk.py
+
 # What a key costs and how long a start takes; by hand: tests/store/million.sh
 $(BUILD)/release/million: $(BUILD)/release/obj/tests/store/million.o $(BUILD)/release/libhost.a $(BUILD)/release/libcore.a
 	$(call link_release,$(LIBS_host))

@@ -6,7 +6,6 @@
 #include "node_strong_impl.h"
 #include "quota/node_quota.h"
 #include "redis.h"
-#include "repair/node_repair.h"
 #include "table.h"
 
 /* The bytes of a value as clients see it: with its chunks, without the history of a table. */
@@ -39,7 +38,7 @@ static bool space_is_full(struct node *node, uint64_t id8)
     const struct swim_view *view;
 
     if (id8 == node->self)
-        return node_full_is(node);
+        return node->metrics.values[METRIC_STORE_READ_ONLY] > 0;
     view = swim_find(node->swim, id8);
     return view && view->rank == RANK_ALIVE && (view->record->flags & SELF_FULL);
 }

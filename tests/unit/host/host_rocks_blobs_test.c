@@ -8,12 +8,14 @@
 
 TEST(test_copies_only_where_much_is_garbage)
 {
-    assert_int_equal(host_rocks_blobs_share(0, 0), 0);
-    assert_int_equal(host_rocks_blobs_share(60 * MB, 50 * MB), 0); /* hardly any */
-    assert_int_equal(host_rocks_blobs_share(10000 * MB, 3000 * MB), 0);
-    assert_int_equal(host_rocks_blobs_share(10000 * MB, 4000 * MB), 129); /* 128 MiB of them */
-    assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB), 2500);
-    assert_int_equal(host_rocks_blobs_share(100000000 * MB, 50000000 * MB), 1);
+    assert_int_equal(host_rocks_blobs_share(0, 0, UINT64_MAX), 0);
+    assert_int_equal(host_rocks_blobs_share(60 * MB, 50 * MB, UINT64_MAX), 0); /* hardly any */
+    assert_int_equal(host_rocks_blobs_share(10000 * MB, 3000 * MB, UINT64_MAX), 0);
+    assert_int_equal(host_rocks_blobs_share(10000 * MB, 4000 * MB, UINT64_MAX),
+                     129); /* 128 MiB of them */
+    assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB, UINT64_MAX), 2500);
+    assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB, 16 * MB), 801); /* a full disk */
+    assert_int_equal(host_rocks_blobs_share(100000000 * MB, 50000000 * MB, UINT64_MAX), 1);
 }
 
 static void put_all(struct host_rocks *rocks, unsigned from, unsigned step)
@@ -64,11 +66,11 @@ TEST(test_garbage_stays_until_copying_is_allowed)
     put_all(rocks, 0, 1);
     put_all(rocks, 1, 4);
     assert_true(compact(rocks) >= 400000);
-    host_rocks_blobs_look(rocks);
+    host_rocks_blobs_look(rocks, UINT64_MAX);
     assert_true(compact(rocks) >= 400000); /* too little to be worth it */
     host_rocks_blobs_allow(rocks, 9999);
     assert_true(compact(rocks) < 400000);
-    host_rocks_blobs_look(rocks);
+    host_rocks_blobs_look(rocks, UINT64_MAX);
     assert_int_equal(rocks->blob_share, 0);
     host_rocks_close(rocks);
     scratch_remove(directory);
