@@ -46,6 +46,18 @@ enum resp_multi {
 };
 struct resp_queue;
 
+/* How the command in flight handles its several keys (resp_atomic.c). */
+enum resp_way {
+    WAY_PARTS,   /* each on its own */
+    WAY_COLLECT, /* all are read until two passes agree */
+    WAY_TXN      /* in one transaction */
+};
+struct resp_atomic {
+    enum resp_way way;
+    uint32_t passes;         /* that are complete */
+    uint64_t digest, before; /* of the revisions that this pass has read, and the one before it */
+};
+
 /* A client's state. */
 struct resp {
     struct resp_parser parser;
@@ -63,6 +75,7 @@ struct resp {
     struct resp_run *runs;           /* owned; commands that are made of others */
     struct resp_group *group;        /* owned; NULL, or the commands that the op in flight runs */
     struct resp_batch *batch;        /* owned; NULL unless those are pipelined commands */
+    struct resp_atomic atomic;       /* of the command in flight */
     uint32_t unbatched;              /* commands that run one by one, because their batch failed */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
     uint32_t due;                    /* slots with a further step to ask */
@@ -102,34 +115,56 @@ void resp_count(struct edge *edge, const struct resp_command *command);
 /* resp_new begins a connection's state; NULL without memory. To be freed. */
 struct resp *resp_new(struct edge_conn *conn);
 
-#define REPLY_ROOM 64u /* bytes of a usual reply without its value */
+#define RESP_DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
+#define REPLY_ROOM 64u        /* bytes of a usual reply without its value */
 
 /* --- resp_conn.c */
 /* resp_build takes a step of a command or part. WAIT: it cannot begin yet. */
 enum edge_step resp_build(struct resp_call *call);
+/* resp_again schedules a further step of a command or part. */
+void resp_again(struct resp_call *call);
 
 /* --- resp_batch.c */
-/* resp_batch_open sets resp->batch and resp->group if the commands that follow `first` in the input
- * can run with it as one op. resp_batch_close frees both. */
+/* resp_batch_open sets resp->batch if the commands that follow `first` in the input can run with
+ * it: as one op (resp->group), or as its parts. resp_batch_close frees batch and group. */
 void resp_batch_open(struct resp_call *first);
 void resp_batch_close(struct resp *resp);
+/* resp_batch_end consumes the input of a batch that is answered. resp_batch_split has its commands
+ * run one by one instead, beginning with the next step of `first`. */
+void resp_batch_end(struct resp_call *first);
+void resp_batch_split(struct resp_call *first);
 /* resp_batched writes the replies of all of them, or has them run one by one. */
 enum resp_verdict resp_batched(struct resp_call *call, const struct result *result);
 
 /* --- resp_group.c */
-/* resp_group_open creates resp->group for up to `capacity` commands; false: no memory.
- * resp_group_close frees it. */
-bool resp_group_open(struct resp *resp, uint32_t capacity);
+/* resp_group_open creates resp->group for up to `capacity` commands in the namespace `ns`, which is
+ * borrowed; false: call->fault. resp_group_close frees it. */
+bool resp_group_open(struct resp_call *call, struct slice ns, uint32_t capacity);
 void resp_group_close(struct resp *resp);
 /* resp_group_add copies a single-key command into the group; false: call->fault. */
 bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t count);
+/* resp_group_require_absent adds the condition that a key does not exist; false: call->fault. */
+bool resp_group_require_absent(struct resp_call *call, struct slice key);
 /* resp_group_ask builds the op that runs all of them atomically. */
 enum resp_verdict resp_group_ask(struct resp_call *call);
 /* resp_group_replies returns their replies in the order in which they were added, valid as long as
- * `result`; NULL: the op failed. */
+ * `result`; NULL: the op failed, or a condition did not hold and nothing was done. */
 const struct slice *resp_group_replies(struct resp *resp, const struct result *result);
 
+/* --- resp_atomic.c */
+/* resp_atomic_begin chooses the way of a command that has several parts. */
+void resp_atomic_begin(struct resp_call *call);
+/* resp_atomic_note records the revision that a part has read. */
+void resp_atomic_note(struct resp_call *part, const struct result *result);
+/* resp_atomic_check decides what follows a complete pass. DONE: the reply; OP: a further step. */
+enum resp_verdict resp_atomic_check(struct resp_call *call);
+/* resp_atomic_ask and resp_atomic_done build and render the transaction of WAY_TXN. */
+enum resp_verdict resp_atomic_ask(struct resp_call *call);
+enum resp_verdict resp_atomic_done(struct resp_call *call, const struct result *result);
+
 /* --- resp_parts.c */
+/* resp_parts_begin begins a pass over all parts of a command. */
+void resp_parts_begin(struct resp_call *call);
 /* resp_step_part begins the next part of the command that has some left. */
 enum edge_step resp_step_part(struct edge_conn *conn);
 /* resp_end_part takes in what a part has answered, which is in `answer`. */
@@ -520,9 +555,10 @@ RESP_BUILD(resp_scan);
 RESP_RENDER(resp_scanned);
 RESP_BUILD(resp_keys_build);
 RESP_RENDER(resp_keys);
-RESP_BUILD(resp_flush);
-RESP_RENDER(resp_flushed);
 RESP_BUILD(resp_size_build);
 RESP_RENDER(resp_size);
+/* resp_flush.c */
+RESP_BUILD(resp_flush);
+RESP_RENDER(resp_flushed);
 
 #endif

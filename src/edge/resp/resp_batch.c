@@ -1,6 +1,7 @@
 /* resp_batch.c: pipelined single-key commands in a strong namespace. A connection runs one command
  * at a time, so each would cost a Paxos round. Consecutive ones therefore run atomically as one op
- * (resp_group.c), which is one of the executions that Redis allows as well.
+ * (resp_group.c), which is one of the executions that Redis allows as well. Consecutive GETs of
+ * different keys are read like the keys of an MGET (resp_atomic.c), which costs no Paxos round.
  *
  * Only the first command has a slot. The others stay in the input until the result is known. If the
  * op changed nothing and failed, they run one by one, and each gets its own reply. */
@@ -14,6 +15,7 @@
 /* A transaction takes three Paxos rounds in a row and locks its keys, so it is used only if it
  * replaces this many. */
 #define BATCH_ROUNDS_MIN 6u
+#define BATCH_GETS_MIN 4u /* each key is read twice */
 
 /* The commands of the op that is in flight. */
 struct resp_batch {
@@ -107,7 +109,7 @@ static bool batch_fill(const struct resp_call *first, uint32_t count)
     struct resp_call next = *first;
     size_t at = 0;
 
-    if (!batch || !resp_group_open(first->resp, count))
+    if (!batch || !resp_group_open(&next, slice_of(next.resp->ns, next.resp->ns_size), count))
         return false;
     resp_args(&next);
     for (; batch->count < count; batch->count++) {
@@ -118,6 +120,34 @@ static bool batch_fill(const struct resp_call *first, uint32_t count)
         batch->members[batch->count].command = next.command;
         batch->members[batch->count].end = at;
     }
+    return true;
+}
+
+/* Makes the GETs that follow `first`, which is one, its parts. False: there are too few. */
+static bool batch_gets(struct resp_call *first, struct slice key)
+{
+    struct slice args[1 + BATCH_COMMANDS_MAX] = {slice_text("get"), key};
+    struct resp_batch batch = {.count = 1};
+    struct resp_call next = *first;
+    bool is_one_key = true;
+    size_t at = 0;
+
+    while (batch.count < BATCH_COMMANDS_MAX && batch_read(&next, &at) &&
+           next.command == first->command && batch_takes(&next, &args[1 + batch.count])) {
+        is_one_key &= slice_equal(args[1 + batch.count], key);
+        batch.members[batch.count].command = next.command;
+        batch.members[batch.count++].end = at;
+    }
+    if (batch.count < BATCH_GETS_MIN || is_one_key || !(first->resp->batch = malloc(sizeof batch)))
+        return false;
+    *first->resp->batch = batch;
+    next = *first;
+    next.args = args;
+    next.count = 1 + batch.count;
+    if (resp_keep(&next))
+        first->slot->resp.parts = batch.count;
+    else
+        resp_batch_close(first->resp);
     return true;
 }
 
@@ -132,7 +162,6 @@ void resp_batch_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
     struct slice key;
-    uint32_t count;
 
     if (resp->unbatched > 0) {
         resp->unbatched--;
@@ -142,22 +171,53 @@ void resp_batch_open(struct resp_call *first)
         first->conn->start - first->slot->resp.at > first->conn->edge->config.value_max ||
         !batch_takes(first, &key))
         return;
-    count = batch_length(first, key);
-    if (count > 1 && !batch_fill(first, count))
-        resp_batch_close(resp);
+    if (first->command->render != resp_value || !batch_gets(first, key)) {
+        uint32_t count = batch_length(first, key);
+
+        if (count > 1 && !batch_fill(first, count))
+            resp_batch_close(resp);
+    }
     resp_args(first); /* parsing the others has overwritten them */
+}
+
+/* Leaves the first command with its own arguments only. */
+static void batch_leave(struct resp_call *first)
+{
+    struct edge_resp_work *work = &first->slot->resp;
+
+    if (work->parts > 0)
+        work->count = 2;
+    work->parts = 0;
+    work->is_failed = false;
+    first->resp->atomic.way = WAY_PARTS;
+}
+
+void resp_batch_split(struct resp_call *first)
+{
+    first->resp->unbatched = first->resp->batch->count - 1;
+    batch_leave(first);
+    resp_batch_close(first->resp);
+}
+
+void resp_batch_end(struct resp_call *first)
+{
+    const struct resp_batch *batch = first->resp->batch;
+
+    for (uint32_t i = 1; i < batch->count; i++)
+        resp_count(first->conn->edge, batch->members[i].command);
+    if (first->conn->phase != PHASE_CLOSED) /* closing has consumed all input */
+        first->conn->start += batch->members[batch->count - 1].end;
+    batch_leave(first);
 }
 
 RESP_RENDER(resp_batched)
 {
-    struct resp *resp = call->resp;
-    const struct resp_batch *batch = resp->batch;
-    const struct slice *replies = resp_group_replies(resp, result);
+    const struct resp_batch *batch = call->resp->batch;
+    const struct slice *replies = resp_group_replies(call->resp, result);
 
     if (!replies && (!batch->is_write || result->outcome == OUTCOME_NOT_STORED ||
                      result->status == STATUS_TYPE)) {
-        resp->unbatched = batch->count - 1;
-        resp_batch_close(resp);
+        resp_batch_split(call);
         call->slot->resp.step = UINT32_MAX; /* the next step is the first */
         return RESP_OP;
     }
@@ -168,11 +228,7 @@ RESP_RENDER(resp_batched)
             edge_put(call->out, replies[i].data, replies[i].size);
         else
             resp_put_fault(call->out, call->fault, result);
-        if (i > 0)
-            resp_count(call->conn->edge, batch->members[i].command);
     }
-    if (call->conn->phase != PHASE_CLOSED) /* closing has consumed all input */
-        call->conn->start += batch->members[batch->count - 1].end;
-    resp->parser = (struct resp_parser){0};
+    resp_batch_end(call);
     return RESP_DONE;
 }

@@ -30,8 +30,7 @@ static bool resp_is_alone(const struct edge_conn *conn)
            conn->now > instant_add(conn->resp->ended, conn->edge->config.header_timeout_us);
 }
 
-/* One more op is to be asked for it. */
-static void resp_again(struct resp_call *call)
+void resp_again(struct resp_call *call)
 {
     call->slot->state = SLOT_READING;
     call->slot->resp.is_due = true;
@@ -41,7 +40,9 @@ static void resp_again(struct resp_call *call)
 /* The owner of a key replies to all of a command. */
 static enum resp_join resp_join(const struct resp_call *call)
 {
-    return call->slot->resp.is_edit || call->resp->batch ? JOIN_ONE : call->command->join;
+    return call->slot->resp.is_edit || call->resp->batch || call->resp->atomic.way == WAY_TXN
+               ? JOIN_ONE
+               : call->command->join;
 }
 
 static void resp_finish(struct resp_call *call, struct edge_answer *answer,
@@ -77,8 +78,10 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
     call->out = &answer.out;
     if (resp_join(call) == JOIN_LIST && !call->slot->part)
         resp_put_count(call->out, 1);
-    if (verdict != RESP_FAULT && call->resp->batch)
+    if (verdict != RESP_FAULT && call->resp->batch && !call->slot->part)
         verdict = resp_batched(call, result);
+    else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_TXN)
+        verdict = resp_atomic_done(call, result);
     else if (verdict != RESP_FAULT)
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && resp_is_alone(conn))
@@ -165,13 +168,19 @@ enum edge_step resp_build(struct resp_call *call)
     struct edge_conn *conn = call->conn;
     enum resp_verdict verdict = RESP_DONE;
 
+    if (call->slot->resp.parts > 0 && call->resp->atomic.way != WAY_TXN) {
+        resp_parts_begin(call);
+        return STEP_AGAIN;
+    }
     conn->number = call->number;
     *call->op = (struct op){
         .kind = OP_GET, .is_brief = true, .ns = slice_of(call->resp->ns, call->resp->ns_size)};
     if (call->slot->resp.hollow == HOLLOW_ASKED || call->slot->resp.hollow == HOLLOW_CLEARED)
         verdict = resp_hollow_build(call);
-    else if (call->resp->group)
+    else if (call->resp->batch && !call->slot->part)
         verdict = resp_group_ask(call);
+    else if (call->resp->atomic.way == WAY_TXN)
+        verdict = resp_atomic_ask(call);
     else if (call->slot->resp.is_edit)
         verdict = resp_edit(call);
     else if (call->command->build)
@@ -317,16 +326,15 @@ static enum edge_step resp_begin(struct resp_call *call)
     call->slot->resp.is_edit = resp_is_edit(call);
     if (command->join != JOIN_ONE && !call->slot->resp.is_edit)
         parts = (call->count - command->first) / command->width;
-    resp_batch_open(call);
-    if (parts == 1)
-        return resp_build(call);
-    if (!resp_keep(call)) {
+    if (parts > 1 && !resp_keep(call)) {
         resp_render(call, RESP_FAULT, NULL);
         return STEP_AGAIN;
     }
-    call->slot->resp.left = call->slot->resp.parts = call->resp->parts = parts;
-    call->resp->part = call->resp->near = 0;
-    return STEP_AGAIN;
+    call->slot->resp.parts = parts > 1 ? parts : 0;
+    resp_batch_open(call);
+    if (call->slot->resp.parts > 0)
+        resp_atomic_begin(call);
+    return resp_build(call);
 }
 
 /* Answers an error to what has not been read as a command. */
@@ -420,6 +428,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     call.slot->resp.command = call.command;
     call.slot->resp.at = conn->start;
     call.slot->asked = conn->now;
+    resp->atomic.way = WAY_PARTS;
     resp_args_at(&call, resp->parser.count);
     conn->start += resp->parser.at;
     resp->parser = (struct resp_parser){0};

@@ -1,9 +1,10 @@
 /* resp_group.c: single-key commands that run atomically as one op. If all name the same key they
  * are steps of one change of that key; otherwise they are a transaction (txn.h) with one part for
- * each key. Pipelines (resp_batch.c) and commands such as MSET (resp_parts.c) use this. */
+ * each key. Pipelines (resp_batch.c) and commands such as MSET (resp_atomic.c) use this. */
 #include <stdlib.h>
 
 #include "blob.h"
+#include "ensure.h"
 #include "redis.h"
 #include "resp.h"
 #include "txn.h"
@@ -15,23 +16,27 @@ struct group_entry {
 };
 
 struct resp_group {
+    struct slice ns; /* borrowed */
     uint32_t count, capacity;
     uint32_t keys;                /* distinct ones; known after resp_group_ask */
     struct slice *replies;        /* owned; by index, pointing into the result */
     struct group_entry entries[]; /* resp_group_ask sorts them by key, then by index */
 };
 
-bool resp_group_open(struct resp *resp, uint32_t capacity)
+bool resp_group_open(struct resp_call *call, struct slice ns, uint32_t capacity)
 {
-    resp_group_close(resp);
-    resp->group = calloc(1, sizeof *resp->group + capacity * sizeof(struct group_entry));
-    if (!resp->group)
+    struct resp_group *group = calloc(1, sizeof *group + capacity * sizeof group->entries[0]);
+
+    resp_group_close(call->resp);
+    if (!group || !(group->replies = calloc(capacity, sizeof *group->replies))) {
+        free(group);
+        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         return false;
-    resp->group->capacity = capacity;
-    resp->group->replies = calloc(capacity, sizeof(struct slice));
-    if (!resp->group->replies)
-        resp_group_close(resp);
-    return resp->group;
+    }
+    group->ns = ns;
+    group->capacity = capacity;
+    call->resp->group = group;
+    return true;
 }
 
 void resp_group_close(struct resp *resp)
@@ -49,21 +54,46 @@ void resp_group_close(struct resp *resp)
     resp->group = NULL;
 }
 
-bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t count)
+/* Adds an entry and returns the buffer for its steps. NULL: call->fault. */
+static struct buffer *group_push(struct resp_call *call, struct slice key)
 {
     struct resp_group *group = call->resp->group;
-    struct group_entry entry = {.index = group->count};
+    struct group_entry *entry = &group->entries[group->count];
     struct slice name;
 
-    if (!resp_key_name(call, args[redis_key_at(args[0])], &name))
-        return false;
-    entry.key = group->count < group->capacity ? blob_copy(name) : NULL;
-    buffer_init(&entry.step, VALUE_SIZE_MAX);
-    if (entry.key && redis_step_put(&entry.step, EDIT_CALL, call->resp->is_resp3, args, count)) {
-        group->entries[group->count++] = entry;
-        return true;
+    ensure(group->count < group->capacity);
+    if (!resp_key_name(call, key, &name))
+        return NULL;
+    *entry = (struct group_entry){.key = blob_copy(name), .index = group->count};
+    if (!entry->key) {
+        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return NULL;
     }
-    blob_drop(&entry.key);
+    buffer_init(&entry->step, VALUE_SIZE_MAX);
+    group->count++;
+    return &entry->step;
+}
+
+bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t count)
+{
+    struct buffer *step = group_push(call, args[redis_key_at(args[0])]);
+
+    if (!step || redis_step_put(step, EDIT_CALL, call->resp->is_resp3, args, count))
+        return step;
+    (void)resp_fault(call, PROBLEM_TOO_LARGE, "the command is larger than a value may be");
+    return false;
+}
+
+bool resp_group_require_absent(struct resp_call *call, struct slice key)
+{
+    struct buffer *step = group_push(call, key);
+    uint8_t bytes[2 * EDIT_STEP_SIZE];
+    struct writer out = writer_over(bytes, sizeof bytes);
+
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_THERE, .flags = EDIT_NX});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_GET}); /* every entry has one answer */
+    if (!step || buffer_append(step, bytes, out.size))
+        return step;
     (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     return false;
 }
@@ -99,9 +129,8 @@ static bool group_put_steps(const struct resp_group *group, uint32_t first, stru
 static bool group_put_part(const struct resp_call *call, uint32_t first, struct buffer *text)
 {
     const struct resp_group *group = call->resp->group;
-    struct txn_part part = {.ns = slice_of(call->resp->ns, call->resp->ns_size),
-                            .key = blob_slice(group->entries[first].key),
-                            .type = TYPE_EDIT};
+    struct txn_part part = {
+        .ns = group->ns, .key = blob_slice(group->entries[first].key), .type = TYPE_EDIT};
     uint8_t *at = NULL;
     struct buffer steps;
 
@@ -130,9 +159,6 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
     group->keys = 0;
     for (uint32_t i = 0; i < group->count; i = group_key_end(group, i))
         group->keys++;
-    if (group->keys > TXN_PARTS_MAX)
-        return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
-                          "' is atomic, and a transaction has at most 10,000 keys: send fewer");
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     for (uint32_t i = 0; i < group->count && is_good; i = group_key_end(group, i))
@@ -142,6 +168,7 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
         return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
                           "' is atomic, and a transaction has at most 8 MiB: send less");
     resp_edit_ask(call, slice_of(text->data, text->size));
+    call->op->ns = group->ns;
     if (group->keys == 1) {
         call->op->key = blob_slice(group->entries[0].key);
     } else {
@@ -157,14 +184,19 @@ const struct slice *resp_group_replies(struct resp *resp, const struct result *r
     struct txn_reply reply;
 
     if (result->status != STATUS_OK || result->value_count == 0 ||
-        (group->keys > 1 && !txn_reply_open(result->values[0].body, &reply)))
+        (group->keys > 1 && (!txn_reply_open(result->values[0].body, &reply) || !reply.is_then)))
         return NULL;
     for (uint32_t i = 0; i < group->count;) {
         struct reader in =
             reader_over(group->keys > 1 ? txn_answer_take(&reply) : result->values[0].body);
 
-        for (uint32_t end = group_key_end(group, i); i < end; i++)
-            group->replies[group->entries[i].index] = edit_take_answer(&in).text;
+        for (uint32_t end = group_key_end(group, i); i < end; i++) {
+            struct edit_answer answer = edit_take_answer(&in);
+
+            if (answer.kind == ANSWER_STOP)
+                return NULL;
+            group->replies[group->entries[i].index] = answer.text;
+        }
     }
     return group->replies;
 }

@@ -6,32 +6,11 @@
  *   DEL a b        slots  [aggregate 2 left] [a] [b]          aggregate: :2, parts: nothing
  *
  * Of many thousand parts a few hundred have slots at a time. What they have said moves into the
- * aggregate when all of them are answered, and the next ones take their place. */
+ * aggregate when all of them are answered, and the next ones take their place. In a strong
+ * namespace resp_atomic.c decides whether one such pass is enough. */
 #include "resp.h"
 
 #define PARTS_NEAR 256u /* that have slots */
-
-/* All parts have answered. */
-static void parts_end(struct edge_conn *conn, uint32_t number)
-{
-    struct resp_call call = resp_call_of(conn, number);
-    const struct edge_resp_work *work = &call.slot->resp;
-    struct edge_answer answer;
-
-    resp_slow_note(&call);
-    edge_conn_answer(conn, number, &answer, REPLY_ROOM + call.slot->text.size);
-    if (work->is_failed) {
-        edge_put(&answer.out, call.slot->text.data, call.slot->text.size);
-    } else if (call.command->join == JOIN_SUM) {
-        resp_put_number(&answer.out, work->number);
-    } else if (call.command->join == JOIN_LIST) {
-        resp_put_count(&answer.out, work->parts);
-        edge_put(&answer.out, call.slot->text.data, call.slot->text.size);
-    } else {
-        EDGE_PUT(&answer.out, "+OK\r\n");
-    }
-    edge_conn_finish(conn, &answer, false);
-}
 
 /* What parts have written is not wanted any more. */
 static void parts_forget(struct edge_conn *conn, uint32_t number)
@@ -41,6 +20,77 @@ static void parts_forget(struct edge_conn *conn, uint32_t number)
             buffer_clear(&edge_ring_at(&conn->ring, i)->held, 0);
 }
 
+/* Replaces the reply of a command by the error in call->fault. */
+static void parts_fail(struct resp_call *call, struct edge_slot *aggregate,
+                       const struct result *result)
+{
+    struct edge_out out;
+
+    aggregate->resp.is_failed = true;
+    buffer_clear(&aggregate->text, EDGE_KEEP_MAX);
+    edge_out_begin(&out, &aggregate->text, EDGE_DETAIL_MAX);
+    resp_put_fault(&out, call->fault, result);
+    (void)edge_out_end(&out, 0);
+}
+
+/* Returns whether the command needs a further step. Then what its parts have written is dropped. */
+static bool parts_repeat(struct resp_call *call)
+{
+    enum resp_verdict verdict = call->slot->resp.is_failed ? RESP_DONE : resp_atomic_check(call);
+
+    if (verdict == RESP_FAULT)
+        parts_fail(call, call->slot, NULL);
+    if (verdict != RESP_OP && !(call->slot->resp.is_failed && call->resp->batch))
+        return false;
+    if (call->slot->resp.is_failed)
+        resp_batch_split(call);
+    parts_forget(call->conn, call->number);
+    call->conn->ring.tail = call->number + 1;
+    resp_again(call);
+    return true;
+}
+
+/* All parts have answered. */
+static void parts_end(struct edge_conn *conn, uint32_t number)
+{
+    struct resp_call call = resp_call_of(conn, number);
+    const struct edge_resp_work *work = &call.slot->resp;
+    struct edge_answer answer;
+
+    if (parts_repeat(&call))
+        return;
+    if (work->is_failed)
+        parts_forget(conn, number);
+    edge_conn_answer(conn, number, &answer, REPLY_ROOM + call.slot->text.size);
+    if (work->is_failed) {
+        edge_put(&answer.out, call.slot->text.data, call.slot->text.size);
+    } else if (conn->resp->batch) {
+        resp_batch_end(&call); /* the replies of its commands are those of the parts */
+    } else if (call.command->join == JOIN_SUM) {
+        resp_put_number(&answer.out, work->number);
+    } else if (call.command->join == JOIN_LIST) {
+        resp_put_count(&answer.out, work->parts);
+        edge_put(&answer.out, call.slot->text.data, call.slot->text.size);
+    } else {
+        EDGE_PUT(&answer.out, "+OK\r\n");
+    }
+    resp_slow_note(&call);
+    resp_batch_close(conn->resp);
+    edge_conn_finish(conn, &answer, false);
+}
+
+void resp_parts_begin(struct resp_call *call)
+{
+    struct edge_resp_work *work = &call->slot->resp;
+
+    resp_group_close(call->resp);
+    buffer_clear(&call->slot->text, EDGE_KEEP_MAX);
+    work->left = call->resp->parts = work->parts;
+    work->number = 0;
+    work->size = 0;
+    call->resp->part = call->resp->near = 0;
+}
+
 /* One part has answered; what it wrote waits behind the aggregate. */
 void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_good,
                    const struct result *result)
@@ -48,19 +98,17 @@ void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_g
     struct edge_conn *conn = call->conn;
     uint32_t number = call->number - call->slot->part;
     struct edge_slot *aggregate = edge_ring_at(&conn->ring, number);
-    struct edge_out out;
     bool is_first = false;
 
+    if (result)
+        resp_atomic_note(call, result);
     aggregate->resp.number += call->slot->resp.number;
     aggregate->resp.size += edge_out_size(&answer->out) - answer->start;
     if (is_good && aggregate->resp.size > EDGE_REPLY_MAX)
         is_good = resp_too_large(call) == RESP_DONE;
     if (!is_good && !aggregate->resp.is_failed) {
-        aggregate->resp.is_failed = is_first = true;
-        buffer_clear(&aggregate->text, EDGE_KEEP_MAX);
-        edge_out_begin(&out, &aggregate->text, EDGE_DETAIL_MAX);
-        resp_put_fault(&out, call->fault, result);
-        (void)edge_out_end(&out, 0);
+        is_first = true;
+        parts_fail(call, aggregate, result);
     }
     if (aggregate->resp.is_failed)
         answer->out.at = answer->out.buffer->data + answer->start;
@@ -79,7 +127,8 @@ void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_g
  * knows how large they are. */
 static bool parts_are_full(const struct edge_conn *conn, const struct edge_resp_work *aggregate)
 {
-    return aggregate->command->join == JOIN_LIST && conn->ring.open >= BATCH_READS_MAX &&
+    return (aggregate->command->join == JOIN_LIST || conn->resp->batch) &&
+           conn->ring.open >= BATCH_READS_MAX &&
            (aggregate->left == aggregate->parts || aggregate->size > EDGE_OUTPUT_HIGH);
 }
 

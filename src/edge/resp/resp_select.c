@@ -9,8 +9,6 @@
 #include "resp.h"
 #include "resp_track.h"
 
-#define SELECT_STRONG_MAX 15 /* databases of Redis, as it comes; settings have room for 256 */
-
 /* "0" is the configured namespace, "3" is "db3", anything else a name. */
 static struct slice select_name(const struct resp_call *call, char text[NS_SIZE_MAX + 1])
 {
@@ -40,7 +38,7 @@ RESP_BUILD(resp_select_build)
     if (!config->awaited || !resp_integer(call->args[1], &number) || number == 0 ||
         config->ordered(config->context, name))
         return RESP_DONE;
-    if (number < 0 || number > SELECT_STRONG_MAX)
+    if (number < 0 || number > RESP_DATABASE_LAST)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "DB index is out of range: databases are 0 to 15");
     if (!resp_may_also(call, SCOPE_READ))

@@ -80,32 +80,48 @@ static uint32_t stream_end(const struct resp_call *call, const struct stream_ask
     return 0;
 }
 
-/* Keeps the arguments with another one in a place. */
-static bool stream_replace(struct resp_call *call, uint32_t at, struct slice text)
+/* Asks for the last ids of all streams that have `$`, as they are at one moment. */
+static enum resp_verdict stream_ask_ends(struct resp_call *call, const struct stream_ask *ask)
 {
-    struct buffer before = call->slot->echo; /* where they may lie */
+    if (ask->keys > TXN_PARTS_MAX)
+        return resp_fault(call, PROBLEM_TOO_LARGE, "XREAD takes at most 10,000 streams");
+    if (!resp_group_open(call, call->op->ns, ask->keys))
+        return RESP_FAULT;
+    for (uint32_t at = ask->first; at < ask->first + ask->keys; at++) {
+        const struct slice args[] = {slice_text("xlast"), call->args[at]};
+
+        if (resp_is_word(call->args[at + ask->keys], "$") && !resp_group_add(call, args, 2))
+            return RESP_FAULT;
+    }
+    return resp_group_ask(call);
+}
+
+/* Replaces each `$` among the arguments by the reply for its stream: "$3\r\n1-1\r\n". */
+static enum resp_verdict stream_learn(struct resp_call *call, const struct stream_ask *ask,
+                                      const struct slice *reply)
+{
+    struct buffer before = call->slot->echo; /* the arguments may be stored in it */
     bool is_good;
 
-    call->conn->edge->args[at] = text;
+    for (uint32_t at = ask->first + ask->keys; at < call->count; at++) {
+        const uint8_t *line;
+
+        if (!resp_is_word(call->args[at], "$"))
+            continue;
+        line = memchr(reply->data, '\n', reply->size);
+        if (reply->data[0] != '$' || !line) {
+            edge_put(call->out, reply->data, reply->size);
+            return RESP_DONE;
+        }
+        call->conn->edge->args[at] =
+            slice_of(line + 1, reply->size - 3 - (size_t)(line - reply->data));
+        reply++;
+    }
     buffer_init(&call->slot->echo, RESP_COMMAND_MAX);
     is_good = resp_keep(call);
     buffer_close(&before);
-    return is_good;
-}
-
-/* Takes in the last id of a stream: "$3\r\n1-1\r\n". */
-static enum resp_verdict stream_learn(struct resp_call *call, uint32_t at, struct slice reply)
-{
-    const uint8_t *line = memchr(reply.data, '\n', reply.size);
-
-    if (reply.data[0] != '$' || !line) {
-        edge_put(call->out, reply.data, reply.size);
-        return RESP_DONE;
-    }
-    line++;
-    return stream_replace(call, at, slice_of(line, reply.size - 2 - (size_t)(line - reply.data)))
-               ? RESP_OP
-               : resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    resp_group_close(call->resp);
+    return is_good ? RESP_OP : RESP_FAULT;
 }
 
 /* --- one stream */
@@ -151,15 +167,12 @@ RESP_BUILD(resp_xread)
     struct resp_run *run = resp_run_of(call);
     struct stream_ask ask = stream_read(call);
     uint32_t end = stream_end(call, &ask);
-    struct slice args[2] = {slice_text("xlast")};
 
     call->slot->resp.is_run = true;
     if (!resp_is_ordered(call) || (ask.keys != 1 && end == 0))
         return resp_run(call);
-    if (end > 0) {
-        args[1] = call->args[end - ask.keys];
-        return stream_ask_owner(call, args, 2);
-    }
+    if (end > 0)
+        return stream_ask_ends(call, &ask);
     if (!run) {
         run = resp_run_new(call);
         if (!run || !resp_wait_read(call, run))
@@ -195,10 +208,13 @@ RESP_RENDER(resp_xreaded)
         run->asked = 0;
         return RESP_OP;
     }
+    if (end > 0) {
+        const struct slice *replies = resp_group_replies(call->resp, result);
+
+        return replies ? stream_learn(call, &ask, replies) : resp_refused(call, result);
+    }
     in = reader_over(result->values[0].body);
     reply = edit_take_answer(&in).text;
-    if (end > 0)
-        return stream_learn(call, end, reply);
     ensure(run);
     run->keys[0].revision = result->revision > 1 ? result->revision : 0;
     run->keys[0].is_seen = true;

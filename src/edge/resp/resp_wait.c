@@ -94,7 +94,21 @@ enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *
 
 /* --- taking */
 
-/* BLPOP key ... seconds: what is asked of a key, which of them is next, and what it replied. */
+/* BLPOP key ... seconds must pop from the first key that is not empty. The first key is simply
+ * popped. A later one is only measured, and if it has an element, a transaction pops that on the
+ * condition that the keys before it are still absent. resp->group is set while that is due. */
+
+static bool take_group(struct resp_call *call, const struct resp_run *run)
+{
+    const struct slice pop[] = {slice_text(call->command->name + 1), call->args[1 + run->asked]};
+    bool is_good =
+        resp_group_open(call, slice_of(call->resp->ns, call->resp->ns_size), run->asked + 1);
+
+    for (uint32_t i = 0; is_good && i < run->asked; i++)
+        is_good = resp_group_require_absent(call, call->args[1 + i]);
+    return is_good && resp_group_add(call, pop, 2);
+}
+
 RESP_BUILD(resp_take)
 {
     struct resp_run *run = resp_run_of(call);
@@ -115,6 +129,10 @@ RESP_BUILD(resp_take)
     text->max = VALUE_SIZE_MAX;
     if (run->asked == RUN_WAIT)
         return resp_wait_ask(call, run, true);
+    if (call->resp->group)
+        return resp_group_ask(call);
+    if (run->asked > 0)
+        args[0] = slice_text(call->command->name[1] == 'z' ? "zcard" : "llen");
     args[1] = call->args[1 + run->asked];
     if (!resp_key(call, args[1]))
         return RESP_FAULT;
@@ -133,43 +151,76 @@ static struct run_key *take_key(struct resp_call *call, struct resp_run *run, st
     return resp_key_name(call, key, &name) ? &run->keys[resp_run_key(run, name)] : run->keys;
 }
 
-/* Takes in what a key replied. True: it had something, which is in the reply to the client. */
-static bool take_hear(struct resp_call *call, struct resp_run *run, const struct result *result)
+/* Returns whether the reply of a pop, or of LLEN or ZCARD, means that the key is empty. */
+static bool take_is_nothing(struct slice reply)
 {
-    struct slice key = call->args[1 + run->asked];
-    struct run_key *met = take_key(call, run, key);
-    struct reader in = reader_over(result->values[0].body);
-    struct slice reply = edit_take_answer(&in).text;
+    return slice_equal(reply, slice_text("$-1\r\n")) || slice_equal(reply, slice_text("_\r\n")) ||
+           slice_equal(reply, slice_text("*0\r\n")) || slice_equal(reply, slice_text(":0\r\n"));
+}
+
+/* Replies with the key and what was popped from it, or with the error. */
+static enum resp_verdict take_reply(struct resp_call *call, const struct resp_run *run,
+                                    struct slice reply)
+{
     bool is_pair = slice_has_prefix(reply, slice_text("*2\r\n"));
+
+    if (reply.data[0] != '-') {
+        resp_put_count(call->out, is_pair ? 3 : 2);
+        resp_put_bulk(call->out, call->args[1 + run->asked]);
+    }
+    edge_put(call->out, reply.data + 4 * is_pair, reply.size - 4 * is_pair);
+    return RESP_DONE;
+}
+
+/* Records the revision of the key that was asked, and returns its reply. */
+static struct slice take_hear(struct resp_call *call, struct resp_run *run,
+                              const struct result *result)
+{
+    struct run_key *met = take_key(call, run, call->args[1 + run->asked]);
+    struct reader in = reader_over(result->values[0].body);
 
     met->revision = result->revision > 1 ? result->revision : 0;
     met->is_seen = true;
-    if (slice_equal(reply, slice_text("$-1\r\n")) || slice_equal(reply, slice_text("_\r\n")) ||
-        slice_equal(reply, slice_text("*0\r\n")))
-        return false;
-    if (reply.data[0] != '-') {
-        resp_put_count(call->out, is_pair ? 3 : 2);
-        resp_put_bulk(call->out, key);
-    }
-    edge_put(call->out, reply.data + 4 * is_pair, reply.size - 4 * is_pair);
-    return true;
+    return edit_take_answer(&in).text;
+}
+
+/* Returns whether the transaction timed out on locks and changed nothing. It is retried twice. */
+static bool take_was_busy(const struct resp_call *call, struct resp_run *run,
+                          const struct result *result)
+{
+    return call->resp->group && result && result->status == STATUS_DEADLINE &&
+           result->outcome == OUTCOME_NOT_STORED && run->busy++ < 2;
 }
 
 RESP_RENDER(resp_taken)
 {
     struct resp_run *run = resp_run_of(call);
 
-    if (resp_wait_has_failed(run, result))
+    if (resp_wait_has_failed(run, result) && !take_was_busy(call, run, result))
         return resp_refused(call, result);
     resp_args(call);
+    if (call->resp->group) {
+        const struct slice *replies = resp_group_replies(call->resp, result);
+
+        if (replies && !take_is_nothing(replies[run->asked]))
+            return take_reply(call, run, replies[run->asked]);
+        resp_group_close(call->resp);
+        run->asked = RUN_WAIT; /* another client was faster: begin again, as after a wait */
+    }
     if (run->asked == RUN_WAIT && !call->resp->is_ended) {
         run->asked = 0;
         return RESP_OP;
     }
-    if (run->asked != RUN_WAIT && take_hear(call, run, result))
-        return RESP_DONE;
-    if (run->asked != RUN_WAIT && ++run->asked < call->count - 2)
-        return RESP_OP;
+    if (run->asked != RUN_WAIT) {
+        struct slice reply = take_hear(call, run, result);
+
+        if (!take_is_nothing(reply) && reply.data[0] != ':')
+            return take_reply(call, run, reply);
+        if (!take_is_nothing(reply))
+            return take_group(call, run) ? RESP_OP : RESP_FAULT;
+        if (++run->asked < call->count - 2)
+            return RESP_OP;
+    }
     run->asked = RUN_WAIT;
     if (run->until > call->conn->now && !call->resp->is_ended)
         return RESP_OP;

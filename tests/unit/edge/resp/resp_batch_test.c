@@ -86,8 +86,8 @@ TEST(test_commands_on_many_keys_are_one_transaction)
              "+OK\r\n:1\r\n$1\r\n1\r\n"
              "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
              ":1\r\n$-1\r\n:2\r\n:-2\r\n:3\r\n$-1\r\n");
-    says_all(owner, "GET f;GET e;GET a;GET d;GET c;GET b", 1,
-             "$-1\r\n$-1\r\n$1\r\n3\r\n$-1\r\n$-1\r\n$-1\r\n");
+    says_all(owner, "TTL f;GET e;GET a;GET d;GET c;TTL b", 1,
+             ":-2\r\n$-1\r\n$1\r\n3\r\n$-1\r\n$-1\r\n:-2\r\n");
     says_all(owner, "INCR a;SET a 7 GET", 2, ":4\r\n$1\r\n4\r\n");
     owner_close(owner);
 }
@@ -133,6 +133,26 @@ TEST(test_a_batch_survives_more_input)
     owner_close(owner);
 }
 
+TEST(test_GETs_are_read_until_two_passes_agree)
+{
+    struct owner *owner = owner_open();
+
+    owner_other(owner, "SET a 1");
+    says_all(owner, "GET a;GET b;GET c;GET d;PING", 8, "$1\r\n1\r\n$-1\r\n$-1\r\n$-1\r\n+PONG\r\n");
+    assert_true(redis_ask_all(&owner->client, "GET a;GET b;GET c;GET d"));
+    for (unsigned i = 0; i < 3 * 4; i++) { /* then they run one by one */
+        owner_other(owner, "INCR d");
+        assert_true(owner_answer(owner));
+    }
+    redis_hears(&owner->client, "");
+    assert_true(owner_answer(owner));
+    redis_hears(&owner->client, "$1\r\n1\r\n");
+    while (owner_answer(owner))
+        continue;
+    redis_hears(&owner->client, "$-1\r\n$-1\r\n$2\r\n12\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -143,6 +163,7 @@ int main(void)
         cmocka_unit_test(test_commands_on_many_keys_are_one_transaction),
         cmocka_unit_test(test_a_refused_batch_runs_one_by_one),
         cmocka_unit_test(test_a_batch_survives_more_input),
+        cmocka_unit_test(test_GETs_are_read_until_two_passes_agree),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

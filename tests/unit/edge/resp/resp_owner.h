@@ -176,6 +176,23 @@ static inline bool owner_answer(struct owner *owner)
     return edge_conn_next(owner->client.conn, &owner->client.op, &owner->client.slot);
 }
 
+/* Another client runs a command, in words, between two ops of this one. */
+static inline void owner_other(struct owner *owner, const char *words)
+{
+    struct slice args[8];
+    struct buffer steps;
+    uint32_t count = 0;
+
+    for (size_t size; *words; words += size + (words[size] == ' ')) {
+        size = strcspn(words, " ");
+        args[count++] = slice_of(words, size);
+    }
+    buffer_init(&steps, 4096);
+    assert_true(redis_step_put(&steps, EDIT_CALL, false, args, count));
+    (void)owner_edit(owner, owner_object(owner, args[1]), slice_of(steps.data, steps.size));
+    buffer_close(&steps);
+}
+
 /* Sends commands at once, with a ';' between them. */
 static inline bool redis_ask_all(struct client *client, const char *lines)
 {

@@ -110,43 +110,6 @@ TEST(test_a_long_walk_ends_with_its_client)
     client_close(&client);
 }
 
-/* The core deletes all there is. While it is busy with another prefix it goes page by page: the
- * second begins behind the first, whatever others write meanwhile. */
-TEST(test_flushdb_deletes_page_by_page)
-{
-    struct result_item items[] = {{.key = slice_text("a")}, {.key = slice_text("bb")}};
-    struct result page = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
-    const struct result deleted = {.kind = OP_DELETE, .total = 3};
-    const struct result busy = {.kind = OP_ERASE, .status = STATUS_CONFLICT};
-    struct client client;
-
-    redis_open(&client);
-    assert_true(redis_ask(&client, "FLUSHDB"));
-    assert_int_equal(client.op.kind, OP_ERASE);
-    assert_slice(client.op.prefix, "");
-    assert_true(client.op.wait_ms > 0);
-    assert_true(redis_reply(&client, &busy));
-    for (unsigned i = 0; i < 2; i++) {
-        assert_int_equal(client.op.kind, OP_LIST);
-        assert_slice(client.op.ns, "default");
-        assert_slice(client.op.after, i ? "bb" : "");
-        assert_true(redis_reply(&client, &page));
-        assert_int_equal(client.op.kind, OP_DELETE);
-        assert_slice(client.op.key, "a");
-        assert_true(redis_reply(&client, &deleted));
-        assert_slice(client.op.key, "bb");
-        page.is_truncated = false;
-        assert_int_equal(redis_reply(&client, &deleted), i == 0);
-    }
-    redis_hears(&client, "+OK\r\n");
-    assert_true(redis_ask(&client, "FLUSHDB ASYNC"));
-    assert_false(redis_reply(&client, &(struct result){.kind = OP_ERASE}));
-    redis_hears(&client, "+OK\r\n");
-    assert_false(redis_ask(&client, "FLUSHDB other"));
-    redis_hears(&client, "-ERR syntax error\r\n");
-    client_close(&client);
-}
-
 /* Asks for a page that is not the last one, and returns the cursor behind it. */
 static unsigned long long scan_page(struct client *client, unsigned long long cursor)
 {
@@ -190,7 +153,6 @@ int main(void)
         cmocka_unit_test(test_a_cursor_stands_for_a_key),
         cmocka_unit_test(test_dbsize_walks_to_the_end),
         cmocka_unit_test(test_keys_in_two_pages),
-        cmocka_unit_test(test_flushdb_deletes_page_by_page),
         cmocka_unit_test(test_keys_ends_at_its_bound),
         cmocka_unit_test(test_a_long_walk_ends_with_its_client),
         cmocka_unit_test(test_walks_of_one_client_leave_the_cursors_of_others),

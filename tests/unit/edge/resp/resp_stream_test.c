@@ -76,11 +76,29 @@ TEST(test_later)
     owner_close(owner);
 }
 
+TEST(test_the_last_ids_of_several_streams_are_of_one_moment)
+{
+    struct owner *owner = owner_open();
+
+    owner_other(owner, "XADD a 1-1 f v");
+    owner_other(owner, "XADD b 7-1 f v");
+    assert_true(redis_ask(&owner->client, "XREAD BLOCK 0 STREAMS b c a $ 0 $"));
+    assert_int_equal(txn_count(owner->client.op.body), 2);
+    assert_true(owner_answer(owner));
+    owner_other(owner, "XADD a 2-1 g w");
+    while (owner_answer(owner))
+        continue;
+    redis_hears(&owner->client,
+                "*1\r\n*2\r\n$1\r\na\r\n*1\r\n*2\r\n$3\r\n2-1\r\n*2\r\n$1\r\ng\r\n$1\r\nw\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_at_once),
         cmocka_unit_test(test_later),
+        cmocka_unit_test(test_the_last_ids_of_several_streams_are_of_one_moment),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -116,6 +116,24 @@ TEST(test_who_has_waited_in_vain_gets_no_list)
     }
 }
 
+/* The first list gets an element after it was found empty, and then the second one does. */
+TEST(test_a_later_list_is_popped_only_while_the_earlier_ones_are_empty)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask(&owner->client, "BLPOP high low 0"));
+    assert_true(owner_answer(owner));
+    owner_other(owner, "RPUSH high urgent");
+    owner_other(owner, "RPUSH low later");
+    while (owner_answer(owner))
+        continue;
+    redis_hears(&owner->client, "*2\r\n$4\r\nhigh\r\n$6\r\nurgent\r\n");
+    owner_says(owner, "BLPOP high high low 0", "*2\r\n$3\r\nlow\r\n$5\r\nlater\r\n");
+    owner_other(owner, "ZADD z 1 m");
+    owner_says(owner, "BZPOPMIN none z 0", "*3\r\n$1\r\nz\r\n$1\r\nm\r\n$1\r\n1\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -125,6 +143,7 @@ int main(void)
         cmocka_unit_test(test_a_wait_that_nobody_answers_is_no_error),
         cmocka_unit_test(test_times),
         cmocka_unit_test(test_who_has_waited_in_vain_gets_no_list),
+        cmocka_unit_test(test_a_later_list_is_popped_only_while_the_earlier_ones_are_empty),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

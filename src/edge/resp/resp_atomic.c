@@ -1,0 +1,108 @@
+/* resp_atomic.c: MSET, DEL, MGET and the like on several keys of a strong namespace, where they are
+ * atomic.
+ *
+ * A write is one transaction (resp_group.c). A read is a double collect: all keys are read in
+ * parallel (resp_parts.c), and then again. If no revision has changed, all keys had those values at
+ * the moment between the two passes. That locks and writes nothing. A read whose keys keep changing
+ * becomes a transaction too. */
+#include "resp.h"
+#include "txn.h"
+
+#define ATOMIC_PASSES_MAX 3u  /* of a read, before it becomes a transaction */
+#define ATOMIC_PASSES_LAST 8u /* of a read that cannot become one */
+
+void resp_atomic_begin(struct resp_call *call)
+{
+    const struct resp_command *command = call->command;
+    struct resp_atomic *atomic = &call->resp->atomic;
+
+    *atomic = (struct resp_atomic){.way = WAY_PARTS};
+    if (!resp_is_ordered(call) || command->first != 1 || command->render == resp_watched)
+        return;
+    if (command->scope == SCOPE_READ)
+        atomic->way = WAY_COLLECT;
+    else if (command->build != resp_del || call->slot->resp.parts <= TXN_PARTS_MAX)
+        atomic->way = WAY_TXN;
+}
+
+void resp_atomic_note(struct resp_call *part, const struct result *result)
+{
+    const uint64_t seen[] = {part->slot->resp.at, result->status,
+                             result->revision > 1 ? result->revision : 0};
+
+    part->resp->atomic.digest += hash_xxh64(0, seen, sizeof seen);
+}
+
+enum resp_verdict resp_atomic_check(struct resp_call *call)
+{
+    struct resp_atomic *atomic = &call->resp->atomic;
+
+    if (atomic->way != WAY_COLLECT || (atomic->passes > 0 && atomic->digest == atomic->before))
+        return RESP_DONE;
+    atomic->before = atomic->digest;
+    atomic->digest = 0;
+    atomic->passes++;
+    if (atomic->passes == (call->resp->batch ? ATOMIC_PASSES_MAX : ATOMIC_PASSES_LAST))
+        return resp_fault(call, PROBLEM_OVERLOADED,
+                          "others keep changing these keys, and they do not fit into a "
+                          "transaction: try again, or read fewer at once");
+    if (atomic->passes == ATOMIC_PASSES_MAX && call->slot->resp.parts <= TXN_PARTS_MAX)
+        atomic->way = WAY_TXN;
+    return RESP_OP;
+}
+
+RESP_BUILD(resp_atomic_ask)
+{
+    const struct resp_command *command = call->command;
+    struct slice args[3] = {slice_text(resp_edit_name(command))};
+    uint32_t parts = call->slot->resp.parts;
+
+    if (parts > TXN_PARTS_MAX)
+        return resp_fault(call, PROBLEM_TOO_LARGE, "'", command->name,
+                          "' is atomic, and a transaction has at most 10,000 keys: send fewer");
+    if (!resp_group_open(call, call->op->ns, parts))
+        return RESP_FAULT;
+    for (uint32_t i = 0; i < parts; i++) {
+        memcpy(args + 1, call->part + i * command->width, command->width * sizeof *args);
+        if (!resp_group_add(call, args, 1u + command->width))
+            return RESP_FAULT;
+    }
+    return resp_group_ask(call);
+}
+
+/* Returns whether no transaction on these keys is possible at present: one of them has a type that
+ * Redis does not have, it is too large, or a disk has no space for its locks. */
+static bool atomic_is_impossible(const struct result *result)
+{
+    return result->outcome == OUTCOME_NOT_STORED &&
+           (result->status == STATUS_TYPE || result->status == STATUS_TOO_LARGE ||
+            result->status == STATUS_NO_SPACE || result->status == STATUS_READ_ONLY);
+}
+
+RESP_RENDER(resp_atomic_done)
+{
+    const struct slice *replies = resp_group_replies(call->resp, result);
+    enum resp_join join = call->command->join;
+    int64_t sum = 0;
+
+    if (!replies && (call->command->build == resp_mset || !atomic_is_impossible(result)))
+        return resp_refused(call, result);
+    if (!replies) { /* a deletion must always be possible */
+        call->resp->atomic.way = call->command->build == resp_del ? WAY_PARTS : WAY_COLLECT;
+        return RESP_OP;
+    }
+    if (join == JOIN_LIST)
+        resp_put_count(call->out, call->slot->resp.parts);
+    for (uint32_t i = 0; i < call->slot->resp.parts; i++) {
+        sum += slice_equal(replies[i], slice_text(":1\r\n"));
+        if (join == JOIN_LIST && slice_has_prefix(replies[i], slice_text("-")))
+            resp_put_null(call->out, call->resp); /* not a string */
+        else if (join == JOIN_LIST)
+            edge_put(call->out, replies[i].data, replies[i].size);
+    }
+    if (join == JOIN_SUM)
+        resp_put_number(call->out, sum);
+    if (join == JOIN_OK)
+        EDGE_PUT(call->out, "+OK\r\n");
+    return RESP_DONE;
+}

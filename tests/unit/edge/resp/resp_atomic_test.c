@@ -1,0 +1,136 @@
+/* resp_atomic_test.c: commands on several keys are atomic in a strong namespace. */
+#include "bounds.h"
+#include "resp_owner.h"
+
+static const char *finish(struct owner *owner)
+{
+    while (owner_answer(owner))
+        continue;
+    return client_take(&owner->client);
+}
+
+TEST(test_a_write_is_one_transaction)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "MSET a 1 b 2 a 3 c 4", "+OK\r\n");
+    assert_int_equal(owner->ops, 1);
+    owner_says(owner, "MGET a b", "*2\r\n$1\r\n3\r\n$1\r\n2\r\n");
+    owner->ops = 0;
+    owner_says(owner, "DEL a none b a", ":2\r\n");
+    owner_says(owner, "UNLINK c c", ":1\r\n");
+    assert_int_equal(owner->ops, 2);
+    owner_close(owner);
+}
+
+TEST(test_a_refused_MSET_writes_nothing)
+{
+    char words[1200] = "MSET a 1 ";
+    struct owner *owner = owner_open();
+
+    owner->client.edge->config.value_max = 2000;
+    memset(words + 9, 'k', 1100);
+    memcpy(words + 1109, " 2", 3);
+    assert_has(owner_ask(owner, words), "-ERR invalid key");
+    assert_int_equal(owner->ops, 0);
+    owner_close(owner);
+}
+
+/* Both keys change between the reads of the first and of the second. */
+TEST(test_a_read_never_sees_half_of_a_write)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "MSET a 1 b 1", "+OK\r\n");
+    assert_true(redis_ask(&owner->client, "MGET a b"));
+    assert_true(owner_answer(owner));
+    owner_other(owner, "INCR a");
+    owner_other(owner, "INCR b");
+    assert_string_equal(finish(owner), "*2\r\n$1\r\n2\r\n$1\r\n2\r\n");
+    assert_true(redis_ask(&owner->client, "EXISTS a b"));
+    assert_true(owner_answer(owner));
+    owner_other(owner, "DEL a");
+    owner_other(owner, "DEL b");
+    assert_string_equal(finish(owner), ":0\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_read_of_busy_keys_becomes_a_transaction)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask(&owner->client, "MGET b a none"));
+    for (unsigned i = 0; i < 3 * 3; i++) {
+        owner_other(owner, "INCR a");
+        assert_true(owner_answer(owner));
+    }
+    owner_other(owner, "RPUSH b x");
+    assert_int_equal(owner->client.op.type, TYPE_TXN);
+    assert_string_equal(finish(owner), "*3\r\n$-1\r\n$1\r\n9\r\n$-1\r\n");
+    owner_close(owner);
+}
+
+TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
+{
+    struct result refused = {.status = STATUS_NO_SPACE, .outcome = OUTCOME_NOT_STORED};
+    const struct result deleted = {.kind = OP_DELETE, .total = 3};
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "DEL a b"));
+    assert_true(redis_reply(&client, &refused));
+    assert_int_equal(client.op.kind, OP_DELETE);
+    assert_true(redis_reply(&client, &deleted));
+    assert_false(redis_reply(&client, &deleted));
+    redis_hears(&client, ":2\r\n");
+    assert_true(redis_ask(&client, "MSET a 1 b 2"));
+    assert_false(redis_reply(&client, &refused));
+    assert_int_equal(client_take(&client)[0], '-');
+    refused.status = STATUS_DEADLINE;
+    assert_true(redis_ask(&client, "DEL a b"));
+    assert_false(redis_reply(&client, &refused));
+    assert_int_equal(client_take(&client)[0], '-');
+    client_close(&client);
+}
+
+/* Sends a command with `count` arguments, all of them different. */
+static bool ask_many(struct owner *owner, const char *name, unsigned count)
+{
+    char text[64];
+
+    snprintf(text, sizeof text, "*%u\r\n$%zu\r\n%s\r\n", count + 1, strlen(name), name);
+    for (unsigned i = 0; i < count; i++) {
+        assert_false(client_send(&owner->client, text));
+        snprintf(text, sizeof text, "$6\r\nk%05u\r\n", i);
+    }
+    return client_send(&owner->client, text);
+}
+
+TEST(test_more_keys_than_a_transaction_takes)
+{
+    struct owner *owner = owner_open();
+
+    assert_false(ask_many(owner, "MSET", 2 * (TXN_PARTS_MAX + 1)));
+    assert_has(client_take(&owner->client), "at most 10,000 keys");
+    owner_other(owner, "SET k10000 v");
+    assert_true(ask_many(owner, "EXISTS", TXN_PARTS_MAX + 1));
+    assert_string_equal(finish(owner), ":1\r\n");
+    assert_int_equal(owner->ops, 2 * (TXN_PARTS_MAX + 1));
+    assert_true(ask_many(owner, "DEL", TXN_PARTS_MAX + 1));
+    assert_int_equal(owner->client.op.kind, OP_DELETE);
+    owner_close(owner);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_write_is_one_transaction),
+        cmocka_unit_test(test_a_refused_MSET_writes_nothing),
+        cmocka_unit_test(test_a_read_never_sees_half_of_a_write),
+        cmocka_unit_test(test_a_read_of_busy_keys_becomes_a_transaction),
+        cmocka_unit_test(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible),
+        cmocka_unit_test(test_more_keys_than_a_transaction_takes),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

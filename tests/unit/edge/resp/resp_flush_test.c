@@ -1,0 +1,97 @@
+/* resp_flush_test.c: FLUSHDB and FLUSHALL. */
+#include "bounds.h"
+#include "resp_owner.h"
+
+TEST(test_flushdb_deletes_page_by_page)
+{
+    struct result_item items[] = {{.key = slice_text("a")}, {.key = slice_text("bb")}};
+    struct result page = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    const struct result deleted = {.kind = OP_DELETE, .total = 3};
+    const struct result busy = {.kind = OP_ERASE, .status = STATUS_CONFLICT};
+    struct client client;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_true(redis_reply(&client, &page));
+    assert_int_equal(client.op.kind, OP_ERASE);
+    assert_slice(client.op.prefix, "");
+    assert_true(client.op.wait_ms > 0);
+    assert_true(redis_reply(&client, &busy));
+    for (unsigned i = 0; i < 2; i++) {
+        assert_int_equal(client.op.kind, OP_LIST);
+        assert_slice(client.op.ns, "default");
+        assert_slice(client.op.after, i ? "bb" : "");
+        assert_true(redis_reply(&client, &page));
+        assert_int_equal(client.op.kind, OP_DELETE);
+        assert_slice(client.op.key, "a");
+        assert_true(redis_reply(&client, &deleted));
+        assert_slice(client.op.key, "bb");
+        page.is_truncated = false;
+        assert_int_equal(redis_reply(&client, &deleted), i == 0);
+    }
+    redis_hears(&client, "+OK\r\n");
+    assert_true(redis_ask(&client, "FLUSHDB ASYNC"));
+    assert_true(redis_reply(&client, &page));
+    assert_false(redis_reply(&client, &(struct result){.kind = OP_ERASE}));
+    redis_hears(&client, "+OK\r\n");
+    assert_false(redis_ask(&client, "FLUSHDB other"));
+    redis_hears(&client, "-ERR syntax error\r\n");
+    client_close(&client);
+}
+
+static const struct result EMPTY = {.kind = OP_LIST};
+static const struct result_item ITEMS[] = {{.key = {(const uint8_t *)"a", 1}},
+                                           {.key = {(const uint8_t *)"b", 1}}};
+static const struct result LISTED = {.kind = OP_LIST, .item_count = 2, .items = ITEMS};
+
+TEST(test_a_strong_database_is_flushed_in_one_transaction)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "MSET a 1 b 2", "+OK\r\n");
+    assert_true(redis_ask(&owner->client, "FLUSHDB"));
+    assert_true(redis_reply(&owner->client, &LISTED));
+    assert_int_equal(txn_count(owner->client.op.body), 2);
+    assert_true(owner_answer(owner));
+    assert_int_equal(owner->client.op.kind, OP_LIST);
+    assert_false(redis_reply(&owner->client, &EMPTY));
+    redis_hears(&owner->client, "+OK\r\n");
+    owner_says(owner, "EXISTS a b", ":0\r\n");
+
+    assert_true(redis_ask(&owner->client, "FLUSHDB"));
+    assert_true(redis_reply(&owner->client, &LISTED));
+    assert_true(redis_reply(&owner->client, &(struct result){.status = STATUS_TYPE}));
+    assert_int_equal(owner->client.op.kind, OP_ERASE);
+    owner_close(owner);
+}
+
+TEST(test_flushall_covers_every_database)
+{
+    struct client client;
+    char name[16];
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "FLUSHALL"));
+    assert_slice(client.op.ns, "strong");
+    assert_true(redis_reply(&client, &EMPTY));
+    for (unsigned i = 0; i <= 15; i++) {
+        snprintf(name, sizeof name, "db%u", i);
+        assert_true(redis_reply(&client, &LISTED));
+        assert_int_equal(client.op.kind, OP_ERASE);
+        assert_slice(client.op.ns, i ? name : "default");
+        assert_int_equal(redis_reply(&client, &(struct result){.kind = OP_ERASE}), i < 15);
+    }
+    redis_hears(&client, "+OK\r\n");
+    client_close(&client);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_flushdb_deletes_page_by_page),
+        cmocka_unit_test(test_a_strong_database_is_flushed_in_one_transaction),
+        cmocka_unit_test(test_flushall_covers_every_database),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
