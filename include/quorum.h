@@ -66,6 +66,9 @@ struct quorum_list_request {
     const bool *is_reachable;       /* one per peer */
     uint16_t peer_count;            /* at most LIST_PEERS_MAX */
     uint16_t may_miss;              /* so many may fail and every key still has R answers */
+    /* Optional. Returns whether the answers of these peers give every key R answers, although more
+     * than `may_miss` peers are missing. `context` is that of the quorum_config. */
+    bool (*covers)(void *context, uint64_t id, const uint64_t *peers, unsigned count);
     uint8_t copies_min; /* peers that list a key so that it needs no other's word; see quorum_list.c
                            0: peers may leave nothing out */
     uint64_t wall_ms;   /* what has expired by now is not listed */

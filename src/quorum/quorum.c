@@ -319,8 +319,8 @@ enum status quorum_op_failure(const struct quorum_op *op)
     return STATUS_UNREACHABLE;
 }
 
-/* Lists who answered and who failed. After success owners nobody waited for are left out; after a
- * failure they are the ones who were silent. */
+/* Lists who answered and who failed. After a success, owners that were not waited for are left out,
+ * except those that a scan asked in vain. After a failure they are listed as silent. */
 static uint8_t quorum_roles(const struct quorum_op *op, bool is_success,
                             struct quorum_role roles[SET_MAX])
 {
@@ -334,7 +334,8 @@ static uint8_t quorum_roles(const struct quorum_op *op, bool is_success,
         switch (part->state) {
         case PART_IDLE:
         case PART_ASKED:
-            if (is_success || (role.is_fallback && part->state == PART_IDLE))
+            if ((is_success && (op->kind != QUORUM_SCAN || part->state == PART_IDLE)) ||
+                (role.is_fallback && part->state == PART_IDLE))
                 continue;
             role.status = STATUS_DEADLINE;
             break;
@@ -409,7 +410,7 @@ void quorum_peer_lost(struct quorum *quorum, instant now, uint64_t id8)
             quorum_get_lost(quorum, now, op, id8);
             break;
         case QUORUM_LIST:
-            quorum_list_lost(quorum, op, id8);
+            quorum_list_lost(quorum, now, op, id8);
             break;
         case QUORUM_SCAN:
             quorum_scan_lost(quorum, now, op, id8);
@@ -431,7 +432,7 @@ void quorum_expire(struct quorum *quorum, instant now)
             quorum_get_expire(quorum, now, op);
             break;
         case QUORUM_LIST:
-            quorum_list_expire(quorum, op);
+            quorum_list_expire(quorum, now, op);
             break;
         case QUORUM_SCAN:
             quorum_scan_expire(quorum, now, op);

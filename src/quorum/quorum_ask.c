@@ -4,8 +4,9 @@
 #include "ensure.h"
 #include "quorum_room.h"
 
-#define HEDGE_MIN INSTANT_MS(10) /* several round trips of a LAN, and one disk read */
-#define HEDGE_SHARE 8            /* of the time left: leaves room for further ones */
+#define HEDGE_MIN INSTANT_MS(10)       /* several round trips of a LAN, and one disk read */
+#define HEDGE_SCAN_MAX INSTANT_MS(500) /* a backup has a long deadline, and many scans */
+#define HEDGE_SHARE 8                  /* of the time left: leaves room for further ones */
 
 static bool ask_may(const struct quorum *quorum, const struct quorum_op *op, enum quorum_why why)
 {
@@ -30,6 +31,8 @@ void quorum_ask_hedge(struct quorum *quorum, instant now, struct quorum_op *op)
 
     if (delay < HEDGE_MIN)
         delay = HEDGE_MIN;
+    if (op->kind == QUORUM_SCAN && delay > HEDGE_SCAN_MAX)
+        delay = HEDGE_SCAN_MAX;
     if (op->hedge_us > 0 && op->hedge_us < delay)
         delay = op->hedge_us;
     op->hedge = quorum_op_failure(op) == STATUS_LAYOUT ? instant_add(now, delay) : INSTANT_NEVER;

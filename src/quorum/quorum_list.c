@@ -1,6 +1,7 @@
 /* LIST: every peer reads a page of its own keys, and the pages are merged by key like any copies
  * are. A peer that does not answer is no loss as long as every key still has R answers: with three
- * owners a key and R = 2 one silent peer may be missing, whichever it is.
+ * owners a key and R = 2 one silent peer may be missing, whichever it is. More may be missing if
+ * they share no partition, as the peers of one zone do; the caller's `covers` decides that.
  *
  * A page that ends early says nothing about keys behind its last one, so the merged page ends at
  * the smallest last key of all that do:
@@ -26,6 +27,7 @@
 #include "quorum_room.h"
 
 #define LIST_MORE 32u /* times as many rows are asked for after a page without a live one */
+#define LIST_GRACE_MIN INSTANT_MS(20)
 #define LIST_DOUBTS_MAX 65536u /* bytes of keys asked about at once */
 
 /* --- pages */
@@ -99,6 +101,8 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     bytes_keep(listing->after, request->after);
     listing->limit = listing->ask = request->limit;
     listing->may_miss = request->may_miss;
+    listing->covers = request->covers;
+    listing->grace_end = 0;
     listing->copies_min = request->copies_min;
     buffer_init(&listing->doubts, LIST_DOUBTS_MAX);
     listing->wall_ms = request->wall_ms;
@@ -144,6 +148,7 @@ enum status quorum_list(struct quorum *quorum, instant now,
         return STATUS_OVERLOAD;
     op->listing = pool_take(&quorum->listings);
     list_fill(op, request);
+    op->listing->began = now;
     for (unsigned i = 0; i < request->peer_count; i++)
         if (op->listing->pages[i].state == PART_IDLE)
             list_send(quorum, op, &op->listing->pages[i]);
@@ -385,17 +390,48 @@ static enum status list_failure(const struct quorum_listing *listing)
     return STATUS_UNREACHABLE;
 }
 
-static void list_judge(struct quorum *quorum, struct quorum_op *op)
+/* Returns whether the peers in these states (1 << state) give every key R answers. */
+static bool list_suffices(const struct quorum *quorum, const struct quorum_op *op, unsigned states)
+{
+    const struct quorum_listing *listing = op->listing;
+    uint64_t peers[LIST_PEERS_MAX];
+    unsigned count = 0;
+
+    for (unsigned i = 0; i < listing->peer_count; i++)
+        if (states >> listing->pages[i].state & 1)
+            peers[count++] = listing->pages[i].id8;
+    return count + listing->may_miss >= listing->peer_count ||
+           (count > 0 && listing->covers &&
+            listing->covers(quorum->config.context, op->id, peers, count));
+}
+
+/* Returns whether the answers are merged now. A watch cannot resume from a listing that misses more
+ * than `may_miss` peers, so stragglers first get as much time again as the others took. */
+static bool list_is_complete(struct quorum *quorum, instant now, struct quorum_op *op)
+{
+    struct quorum_listing *listing = op->listing;
+    uint64_t grace = now - listing->began > LIST_GRACE_MIN ? now - listing->began : LIST_GRACE_MIN;
+
+    if (list_count(listing, PART_ANSWERED) + listing->may_miss >= listing->peer_count)
+        return true;
+    if (!list_suffices(quorum, op, 1u << PART_ANSWERED))
+        return false;
+    if (listing->grace_end == 0 && now < op->deadline) {
+        op->hedge = listing->grace_end = now + instant_min(grace, (op->deadline - now) / 4);
+        quorum_timer_set(quorum, op);
+    }
+    return now >= listing->grace_end || list_count(listing, PART_ASKED) == 0;
+}
+
+static void list_judge(struct quorum *quorum, instant now, struct quorum_op *op)
 {
     struct quorum_listing *listing = op->listing;
     struct quorum_output output = {.status = STATUS_OK};
     struct slice reach;
-    uint16_t answered;
 
     if (list_is_checking(listing))
         return;
-    answered = list_count(listing, PART_ANSWERED);
-    if (answered + listing->may_miss >= listing->peer_count) {
+    if (list_is_complete(quorum, now, op)) {
         output.item_count = list_merge(quorum, listing, &output.is_truncated, &reach);
         if (listing->is_taken)
             list_finish(quorum, op, &(struct quorum_output){.status = STATUS_CONFLICT});
@@ -408,7 +444,7 @@ static void list_judge(struct quorum *quorum, struct quorum_op *op)
         return;
     }
     list_recall(quorum, op);
-    if (answered + list_count(listing, PART_ASKED) + listing->may_miss < listing->peer_count) {
+    if (!list_suffices(quorum, op, 1u << PART_ANSWERED | 1u << PART_ASKED)) {
         output.status = list_failure(listing);
         list_finish(quorum, op, &output);
     }
@@ -423,12 +459,13 @@ static struct quorum_page *list_page_find(struct quorum_op *op, uint64_t id8)
 }
 
 /* A peer has answered or will not; then nothing it said before counts. */
-static void list_page_end(struct quorum *quorum, struct quorum_op *op, struct quorum_page *page)
+static void list_page_end(struct quorum *quorum, instant now, struct quorum_op *op,
+                          struct quorum_page *page)
 {
     page->state = page->status == STATUS_OK ? PART_ANSWERED : PART_FAILED;
     if (page->state == PART_FAILED)
         quorum_pages_drop(quorum, page, 1);
-    list_judge(quorum, op);
+    list_judge(quorum, now, op);
 }
 
 void quorum_rows(struct quorum *quorum, instant now, uint64_t id,
@@ -438,7 +475,6 @@ void quorum_rows(struct quorum *quorum, instant now, uint64_t id,
     struct quorum_page *page = op ? list_page_find(op, answer->from) : NULL;
     struct slice after, last;
 
-    (void)now;
     if (!page)
         return;
     after = slice_of(op->listing->after, op->listing->after_size);
@@ -460,22 +496,26 @@ void quorum_rows(struct quorum *quorum, instant now, uint64_t id,
         page->status = page_is_valid(quorum, op->listing, answer->items, &last)
                            ? quorum_page_add(quorum, page, answer->items)
                            : STATUS_BAD;
-    list_page_end(quorum, op, page);
+    list_page_end(quorum, now, op, page);
 }
 
-void quorum_list_lost(struct quorum *quorum, struct quorum_op *op, uint64_t id8)
+void quorum_list_lost(struct quorum *quorum, instant now, struct quorum_op *op, uint64_t id8)
 {
     struct quorum_page *page = list_page_find(op, id8);
 
     if (!page)
         return;
     page->status = STATUS_CLOSED;
-    list_page_end(quorum, op, page);
+    list_page_end(quorum, now, op, page);
 }
 
-void quorum_list_expire(struct quorum *quorum, struct quorum_op *op)
+void quorum_list_expire(struct quorum *quorum, instant now, struct quorum_op *op)
 {
-    struct quorum_output output = {.status = STATUS_DEADLINE};
-
-    list_finish(quorum, op, &output);
+    if (instant_is_due(op->deadline, now)) {
+        list_finish(quorum, op, &(struct quorum_output){.status = STATUS_DEADLINE});
+        return;
+    }
+    op->hedge = INSTANT_NEVER;
+    quorum_timer_set(quorum, op);
+    list_judge(quorum, now, op);
 }

@@ -55,6 +55,9 @@ struct quorum_listing {
     uint32_t limit;
     uint32_t ask; /* rows of one peer's page: more than `limit` while all were gone */
     uint16_t may_miss, peer_count;
+    bool (*covers)(void *context, uint64_t id, const uint64_t *peers, unsigned count);
+    instant began;
+    instant grace_end; /* until then stragglers are awaited; 0: the answers are not enough yet */
     uint64_t taken_from, taken_to;    /* as in the request */
     bool is_taken;                    /* such a key was met */
     uint8_t copies_min;               /* of a key that peers with has_passed are not asked about */
@@ -191,13 +194,13 @@ bool quorum_get_is_settled(const struct quorum_op *op);
 /* What happens when the timer fires, and when the peer of a link is lost. */
 void quorum_put_expire(struct quorum *quorum, instant now, struct quorum_op *op);
 void quorum_get_expire(struct quorum *quorum, instant now, struct quorum_op *op);
-void quorum_list_expire(struct quorum *quorum, struct quorum_op *op);
+void quorum_list_expire(struct quorum *quorum, instant now, struct quorum_op *op);
 void quorum_scan_expire(struct quorum *quorum, instant now, struct quorum_op *op);
 void quorum_put_lost(struct quorum *quorum, instant now, struct quorum_op *op, uint64_t id8);
 /* quorum_put_end ends the waiting for stragglers: SPREAD, and the operation is free. */
 void quorum_put_end(struct quorum *quorum, struct quorum_op *op);
 void quorum_get_lost(struct quorum *quorum, instant now, struct quorum_op *op, uint64_t id8);
-void quorum_list_lost(struct quorum *quorum, struct quorum_op *op, uint64_t id8);
+void quorum_list_lost(struct quorum *quorum, instant now, struct quorum_op *op, uint64_t id8);
 void quorum_scan_lost(struct quorum *quorum, instant now, struct quorum_op *op, uint64_t id8);
 
 /* Pages of a LIST or a SCAN (quorum_pages.c). quorum_pages_drop gives back their bytes. */

@@ -8,8 +8,16 @@
 #define TAKEN_US INSTANT_MS(250) /* so long a transaction is waited for, */
 #define TAKEN_OLD_MS 5000u       /* unless it is so old: its peer has died */
 
-/* Tells whether every partition of a class keeps enough reachable owners in both sets. */
-static bool list_is_covered(struct node *node, unsigned class, enum consistency consistency)
+static bool list_has_peer(const uint64_t *peers, unsigned count, uint64_t id8)
+{
+    while (count > 0 && peers[count - 1] != id8)
+        count--;
+    return count > 0;
+}
+
+/* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
+static bool list_is_covered(struct node *node, unsigned class, enum consistency consistency,
+                            const uint64_t *peers, unsigned count)
 {
     uint32_t first = place_class_first(node->place, class);
 
@@ -21,26 +29,46 @@ static bool list_is_covered(struct node *node, unsigned class, enum consistency 
             continue;
         place_owners(node->place, p, &owners);
         for (uint8_t i = 0; i < owners.count; i++) {
-            uint64_t id8 = owners.peers[i].id8;
-            bool is_up = id8 == node->self || node_peer_is_reachable(node, id8);
+            bool is_in = list_has_peer(peers, count, owners.peers[i].id8);
 
-            base = (uint8_t)(base + (is_up && owners.peers[i].is_base));
-            target = (uint8_t)(target + (is_up && owners.peers[i].is_target));
+            base = (uint8_t)(base + (is_in && owners.peers[i].is_base));
+            target = (uint8_t)(target + (is_in && owners.peers[i].is_target));
         }
-        if (base < quorum_required(consistency, owners.base_count) ||
+        if (owners.base_count == 0 || base < quorum_required(consistency, owners.base_count) ||
             target < quorum_required(consistency, owners.target_count))
             return false;
     }
     return true;
 }
 
+/* The same for the listing `id`. A set that is too small usually fails at one of the first
+ * partitions. One that is enough takes milliseconds to check, and is remembered. */
+static bool list_covers(void *context, uint64_t id, const uint64_t *peers, unsigned count)
+{
+    struct node *node = context;
+    const struct node_task *task = node_task_find(node, id);
+    uint64_t hash, *known;
+    unsigned class;
+
+    if (!task || task->list.layout != place_layout(node->place))
+        return false;
+    class = node_class(node, task->op.ns);
+    hash = hash_xxh64(task->list.layout + 4 * class + task->op.consistency, peers,
+                      count * sizeof(*peers));
+    known = &node->availability->covering[hash % COVERING_MAX];
+    if (*known != hash && list_is_covered(node, class, task->op.consistency, peers, count))
+        *known = hash;
+    return *known == hash;
+}
+
 /* Asks every peer of the list for its index. */
 static void list_ask_all(struct node *node, struct node_task *task,
                          struct quorum_list_request *request)
 {
-    uint32_t count = place_count(node->place), away = 0;
+    uint32_t count = place_count(node->place), up_count = 0;
     unsigned class = node_class(node, task->op.ns);
     uint64_t *peers = effects_alloc(node->fx, count * sizeof(*peers) + 1);
+    uint64_t *up = effects_alloc(node->fx, count * sizeof(*up) + 1);
     bool *reachable = effects_alloc(node->fx, count + 1);
     struct place_owners owners;
     struct place_cell next;
@@ -54,7 +82,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
             continue;
         peers[request->peer_count] = id8;
         reachable[request->peer_count] = id8 == node->self || node_peer_is_reachable(node, id8);
-        away += !reachable[request->peer_count++];
+        if (reachable[request->peer_count++])
+            up[up_count++] = id8;
     }
     place_owners(node->place,
                  place_partition(node->place, place_prefix(node->place, node->self, class)),
@@ -67,8 +96,11 @@ static void list_ask_all(struct node *node, struct node_task *task,
     request->is_reachable = reachable;
     request->may_miss =
         (uint16_t)(owners.base_count - quorum_required(task->op.consistency, owners.base_count));
-    if (away > request->may_miss && list_is_covered(node, class, task->op.consistency))
-        request->may_miss = (uint16_t)away;
+    task->list.layout = place_layout(node->place);
+    request->covers = list_covers;
+    if (request->peer_count - up_count > request->may_miss &&
+        list_covers(node, task->id, up, up_count))
+        request->may_miss = (uint16_t)(request->peer_count - up_count);
 }
 
 /* A script is answered when its transaction is decided, a moment before its keys are changed. So

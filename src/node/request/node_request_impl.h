@@ -266,6 +266,9 @@ void node_rows_begin(struct node *node, struct node_task *task);
 void node_restore_ended(struct node *node, struct node_task *child, enum status status);
 
 /* node_scan.c */
+/* Marks the owners that a scan waited for in vain, so that the next scans ask them last. */
+void node_scan_note_silent(struct node *node, const struct node_task *task,
+                           const struct quorum_output *done);
 void node_scan_begin(struct node *node, struct node_task *task);
 
 /* node_serve.c */

@@ -518,6 +518,8 @@ void node_restore_done(struct node *node, struct node_task *child, const struct 
 {
     enum status status = done->status;
 
+    if (child->step == STEP_READ)
+        node_scan_note_silent(node, child, done);
     if (status == STATUS_LAYOUT)
         node_locate_forget(node, child->hash_prefix);
     if (status == STATUS_LAYOUT || status == STATUS_OVERLOAD)

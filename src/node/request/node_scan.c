@@ -4,6 +4,8 @@
 #include "node_request_impl.h"
 #include "repair/node_repair.h"
 
+#define SILENT_US INSTANT_MS(250) /* an owner that sends nothing for so long is asked last */
+
 /* --- asking */
 
 /* Writes the row key that `after` stands for, and a zero byte: the smallest row key behind it. */
@@ -132,6 +134,21 @@ void node_scan_send(struct node *node, const struct quorum_output *ask)
         (void)node_send(node, ask->to, &head, &message); /* silence is an answer too */
 }
 
+void node_scan_note_silent(struct node *node, const struct node_task *task,
+                           const struct quorum_output *done)
+{
+    for (uint8_t i = 0; i < done->role_count; i++) {
+        uint64_t id8 = done->roles[i].id8;
+        struct node_peer *peer = id8 != node->self && done->roles[i].status == STATUS_DEADLINE
+                                     ? node_peer(node, id8)
+                                     : NULL;
+
+        if (peer && node->now >= peer->heard_at + SILENT_US &&
+            node->now >= task->started + SILENT_US)
+            peer->missed_at = node->now;
+    }
+}
+
 void node_scan_done(struct node *node, struct node_task *task, const struct quorum_output *done)
 {
     struct node_outcome outcome = {.status = done->status,
@@ -143,6 +160,7 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
     struct result *result;
 
     ensure(task->step == STEP_SCAN && task->op.kind == OP_SCAN);
+    node_scan_note_silent(node, task, done);
     if (done->status == STATUS_LAYOUT) {
         node_locate_forget(node, task->hash_prefix);
         node_task_pause(node, task);

@@ -98,6 +98,31 @@ TEST(test_listings_go_on_while_a_peer_joins)
     net_delete(net);
 }
 
+/* Six peers on three hosts, so each key has one owner on each host. */
+TEST(test_a_silent_host_does_not_hold_up_a_listing)
+{
+    static const char *const hosts[] = {"a", "b", "c"};
+    struct net *net = net_formed(6, 3);
+    struct op op = list_op("", "", 100);
+    instant asked;
+
+    for (unsigned i = 0; i < 6; i++) {
+        net_kill(net, i);
+        net->peers[i].host = hosts[i / 2];
+        net_boot(net, i);
+        net_run(net, 20000);
+    }
+    fill(net);
+    net->peers[4].sleeps_until = net->peers[5].sleeps_until = net->now + INSTANT_S(60);
+    asked = net->now;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net->reply.items, 26);
+    assert_true(net->now - asked < INSTANT_MS(100));
+    net->peers[2].sleeps_until = net->peers[3].sleeps_until = net->now + INSTANT_S(60);
+    assert_int_not_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +130,7 @@ int main(void)
         cmocka_unit_test(test_a_deleted_key_is_not_listed),
         cmocka_unit_test(test_a_list_that_would_lack_keys_is_refused),
         cmocka_unit_test(test_listings_go_on_while_a_peer_joins),
+        cmocka_unit_test(test_a_silent_host_does_not_hold_up_a_listing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -195,6 +195,22 @@ TEST(test_what_is_no_partition_is_refused)
     net_delete(net);
 }
 
+TEST(test_a_silent_owner_is_waited_for_once)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SCAN, .timeout_ms = 30000};
+    instant began = net->now;
+
+    net->peers[2].sleeps_until = net->now + INSTANT_S(60);
+    for (unsigned i = 0; i < 40; i++) {
+        op.partition = i % PARTITIONS;
+        op.balance = BALANCE_RR;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    assert_in_range(net->now - began, INSTANT_MS(500), INSTANT_MS(900));
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -205,6 +221,7 @@ int main(void)
         cmocka_unit_test(test_a_damaged_row_is_not_left_out),
         cmocka_unit_test(test_rows_of_a_collection_lie_beside_each_other),
         cmocka_unit_test(test_what_is_no_partition_is_refused),
+        cmocka_unit_test(test_a_silent_owner_is_waited_for_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
