@@ -33,7 +33,8 @@ uint32_t node_gather_last(struct node *node, uint32_t partition)
     place_owners(node->place, partition, &owners);
     if (owners.count == 0)
         return node_located_last(node, partition);
-    for (; next == partition + 1; next = place_partition_next(node->place, partition)) {
+    for (; next == partition + 1 && next < place_partition_count(node->place);
+         next = place_partition_next(node->place, partition)) {
         place_owners(node->place, next, &others);
         if (next == place_class_first(node->place, place_partition_class(node->place, next)) ||
             !gather_is_alike(&owners, &others))

@@ -211,6 +211,23 @@ TEST(test_a_silent_owner_is_waited_for_once)
     net_delete(net);
 }
 
+/* The class of seven replicas has the highest partition numbers. */
+TEST(test_a_backup_ends_at_the_last_possible_partition)
+{
+    struct net *net = net_formed(1, 1);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("n"),
+                    .space = {.set = SPACE_REPLICAS, .replicas = REPLICAS_MAX}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    op = (struct op){.kind = OP_SCAN, .is_onward = true};
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net->reply.items, 1);
+    assert_false(net->reply.is_truncated);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -222,6 +239,7 @@ int main(void)
         cmocka_unit_test(test_rows_of_a_collection_lie_beside_each_other),
         cmocka_unit_test(test_what_is_no_partition_is_refused),
         cmocka_unit_test(test_a_silent_owner_is_waited_for_once),
+        cmocka_unit_test(test_a_backup_ends_at_the_last_possible_partition),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
