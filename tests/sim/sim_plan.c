@@ -10,8 +10,11 @@
 
 static const char *const plan_profiles[] = {"store", "membership", "rebalance", "routing"};
 
+extern const struct sim_profile SIM_FRONTEND;
+
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
+    &SIM_FRONTEND,
     &SIM_UPKEEP,
     &SIM_FULL,
     NULL,

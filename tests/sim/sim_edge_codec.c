@@ -1,0 +1,222 @@
+/* sim_edge_codec.c: the clients' side of RESP and HTTP/1.1. It shares no code with the product.
+ *
+ *   F8  replies are well-formed, and the only errors are those that faults or load can cause */
+#include <stdarg.h>
+
+#include "sim_edge.h"
+
+#define REQUEST_SIZE (4 * FRONT_TEXT_SIZE)
+
+/* --- requests */
+
+__attribute__((format(printf, 3, 0))) static void codec_format(char *text, size_t capacity,
+                                                               const char *format, va_list args)
+{
+    int size = vsnprintf(text, capacity, format, args);
+
+    ensure(size >= 0 && (size_t)size < capacity);
+}
+
+void front_add(char *text, const char *format, ...)
+{
+    size_t size = strlen(text);
+    va_list args;
+
+    va_start(args, format);
+    codec_format(text + size, FRONT_TEXT_SIZE - size, format, args);
+    va_end(args);
+}
+
+void front_resp(struct front_client *client, struct front_request request, const char *format, ...)
+{
+    char text[FRONT_TEXT_SIZE], out[REQUEST_SIZE];
+    unsigned words = 1;
+    size_t size;
+    va_list args;
+
+    va_start(args, format);
+    codec_format(text, sizeof(text), format, args);
+    va_end(args);
+    for (const char *at = text; *at; at++)
+        words += *at == ' ';
+    size = (size_t)snprintf(out, sizeof(out), "*%u\r\n", words);
+    for (const char *word = text; words-- > 0;) {
+        int length = (int)strcspn(word, " ");
+
+        size += (size_t)snprintf(out + size, sizeof(out) - size, "$%d\r\n%.*s\r\n", length, length,
+                                 word);
+        ensure(size < sizeof(out));
+        word += length + 1;
+    }
+    for (size_t i = 0; i < size; i++)
+        if (out[i] == '\t')
+            out[i] = ' ';
+    front_send(client, request, slice_of(out, size));
+}
+
+void front_http(struct front_client *client, struct front_request request, const char *body,
+                const char *format, ...)
+{
+    char head[FRONT_TEXT_SIZE], out[REQUEST_SIZE];
+    va_list args;
+    int line, size;
+
+    va_start(args, format);
+    codec_format(head, sizeof(head), format, args);
+    va_end(args);
+    line = (int)strcspn(head, "\r");
+    size = snprintf(out, sizeof(out),
+                    "%.*s HTTP/1.1%s\r\nHost: localhost\r\nContent-Length: %zu\r\n\r\n%s", line,
+                    head, head + line, strlen(body), body);
+    ensure(size > 0 && (size_t)size < sizeof(out));
+    front_send(client, request, slice_of(out, (size_t)size));
+}
+
+/* --- RESP replies */
+
+int64_t front_number(const json_t *value)
+{
+    return json_is_integer(value) ? json_integer_value(value)
+                                  : strtoll(front_text(value), NULL, 10);
+}
+
+const char *front_text(const json_t *value)
+{
+    return json_is_string(value) ? json_string_value(value) : "";
+}
+
+/* Parses the value at `*at` and advances past it. Returns NULL if it is incomplete. */
+static json_t *codec_resp_value(const char **at, const char *end)
+{
+    const char *line = *at, *line_end = memmem(line, (size_t)(end - line), "\r\n", 2);
+    long long number;
+    json_t *array;
+
+    if (!line_end)
+        return NULL;
+    *at = line_end + 2;
+    if (line[0] == '+')
+        return json_stringn_nocheck(line + 1, (size_t)(line_end - line - 1));
+    if (line[0] != ':' && line[0] != '$' && line[0] != '*')
+        return json_pack("{s:s%}", "error", line, (size_t)(line_end - line));
+    number = strtoll(line + 1, NULL, 10);
+    if (line[0] == ':')
+        return json_integer(number);
+    if (number < 0)
+        return json_null();
+    if (line[0] == '$') {
+        if (end - *at < number + 2)
+            return NULL;
+        *at += number + 2;
+        return json_stringn_nocheck(line_end + 2, (size_t)number);
+    }
+    array = json_array();
+    while (number-- > 0)
+        if (json_array_append_new(array, codec_resp_value(at, end)) != 0) {
+            json_decref(array);
+            return NULL;
+        }
+    return array;
+}
+
+static enum front_outcome codec_resp_outcome(struct front_client *client, const json_t *value)
+{
+    static const char *const refusals[] = {"-NOQUORUM not-stored",
+                                           "-OVERLOADED",
+                                           "-LOADING",
+                                           "-EXECABORT",
+                                           "-ERR this peer does not own the partition",
+                                           "-ERR the peer takes no writes now"};
+    const char *error = json_string_value(json_object_get(value, "error"));
+
+    for (size_t i = 0; i < json_array_size(value); i++)
+        if (json_is_object(json_array_get(value, i)))
+            sim_fail(client->front->sim, "F8: client-%u got an error inside a reply: %s",
+                     client->index, front_text(json_object_get(json_array_get(value, i), "error")));
+    if (!error)
+        return FRONT_DONE;
+    for (uint32_t i = 0; i < FRONT_COUNT(refusals); i++)
+        if (slice_has_prefix(slice_text(error), slice_text(refusals[i])))
+            return FRONT_REFUSED;
+    if (!slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")))
+        sim_fail(client->front->sim, "F8: client-%u got %s", client->index, error);
+    return FRONT_UNKNOWN;
+}
+
+static size_t codec_resp(struct front_client *client, struct slice bytes, struct front_reply *reply)
+{
+    const char *start = (const char *)bytes.data, *at = start;
+
+    reply->value = codec_resp_value(&at, start + bytes.size);
+    if (!reply->value)
+        return 0;
+    reply->outcome = codec_resp_outcome(client, reply->value);
+    return (size_t)(at - start);
+}
+
+/* --- HTTP replies */
+
+/* Returns the value of a header field, given as "\r\nName: ", or NULL. It ends at a CR. */
+static const char *codec_field(struct slice head, const char *name)
+{
+    const char *at = memmem(head.data, head.size, name, strlen(name));
+
+    return at ? at + strlen(name) : NULL;
+}
+
+/* Statuses that answer the request, such as 404 and 412, are for the workload to judge. */
+static enum front_outcome codec_http_outcome(struct front_client *client,
+                                             const struct front_reply *reply)
+{
+    unsigned status = reply->status;
+
+    if (status / 100 == 2 || status == 404 || status == 410 || status == 412 || status == 423)
+        return FRONT_DONE;
+    if (status != 503 && status != 504 &&
+        (status != 500 || client->workload->protocol != FRONT_CONSUL))
+        sim_fail(client->front->sim, "F8: client-%u got status %u: %s", client->index, status,
+                 reply->body);
+    return json_is_true(json_object_get(reply->value, "definite")) ? FRONT_REFUSED : FRONT_UNKNOWN;
+}
+
+static size_t codec_http(struct front_client *client, struct slice bytes, struct front_reply *reply)
+{
+    const char *start = (const char *)bytes.data, *length, *etag;
+    const char *body = memmem(start, bytes.size, "\r\n\r\n", 4);
+    struct slice head;
+    size_t size;
+
+    if (!body)
+        return 0;
+    head = slice_of(start, (size_t)(body + 4 - start));
+    length = codec_field(head, "\r\nContent-Length: ");
+    size = length ? strtoul(length, NULL, 10) : 0;
+    if (bytes.size < head.size + size)
+        return 0;
+    etag = codec_field(head, "\r\nETag: ");
+    for (size_t i = 0; etag && etag[i] != '\r' && i + 1 < sizeof(reply->etag); i++)
+        reply->etag[i] = etag[i];
+    if (slice_has_prefix(head, slice_text("HTTP/1.1 ")))
+        reply->status = (unsigned)strtoul(start + strlen("HTTP/1.1 "), NULL, 10);
+    reply->body = strndup(body + 4, size);
+    ensure(reply->body != NULL);
+    reply->value = json_loads(reply->body, JSON_DECODE_ANY, NULL);
+    reply->outcome = codec_http_outcome(client, reply);
+    return head.size + size;
+}
+
+size_t front_parse(struct front_client *client, struct slice bytes, struct front_reply *reply)
+{
+    *reply = (struct front_reply){0};
+    if (bytes.size == 0)
+        return 0;
+    return client->workload->protocol == FRONT_RESP ? codec_resp(client, bytes, reply)
+                                                    : codec_http(client, bytes, reply);
+}
+
+void front_reply_release(struct front_reply *reply)
+{
+    json_decref(reply->value);
+    free((void *)(uintptr_t)reply->body);
+    *reply = (struct front_reply){0};
+}
