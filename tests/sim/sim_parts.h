@@ -59,13 +59,13 @@ void sim_rot_start(struct sim *sim);
 void sim_rot_act(struct sim *sim);
 void sim_rot_check(struct sim *sim); /* D13 */
 void sim_rot_close(struct sim *sim);
-/* Tells whether this is the peer whose disk rots; its copies cannot be counted on. */
+/* Returns whether this is the peer whose disk rots; its copies cannot be counted on. */
 bool sim_rot_is_victim(const struct sim *sim, const struct sim_node *peer);
-/* Tells whether the engine cannot read the row; sim_rot_reopen drops such rows, if there are. */
+/* Returns whether the engine cannot read the row; sim_rot_reopen drops such rows, if there are. */
 bool sim_rot_refuses(const struct sim_node *peer, enum store_family family, struct slice key);
 bool sim_rot_reopen(struct sim_node *peer);
 
-/* --- sim_rows.c: somebody who reads all rows; nothing happens unless the plan has a reader */
+/* --- sim_rows.c: a client that reads all rows; nothing happens unless the plan has a reader */
 void sim_rows_start(struct sim *sim);
 void sim_rows_act(struct sim *sim);
 void sim_rows_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
@@ -105,7 +105,7 @@ bool sim_types_are_idle(const struct sim *sim);
 void sim_types_close(struct sim *sim);
 void sim_check_types(struct sim *sim);
 
-/* --- sim_watch.c: clients that are told of changes; nothing happens without a plan for them */
+/* --- sim_watch.c: clients that watch keys; nothing happens without a plan for them */
 void sim_watch_start(struct sim *sim);
 void sim_watch_act(struct sim *sim, uint32_t actor);
 void sim_watch_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
@@ -148,7 +148,7 @@ void sim_sessions_start(struct sim *sim);
 void sim_sessions_close(struct sim *sim);
 bool sim_sessions_are_idle(const struct sim *sim);
 void sim_session_act(struct sim *sim, uint32_t session);
-/* Tells whether the answer was for a session. */
+/* Returns whether the answer was for a session. */
 bool sim_session_reply(struct sim *sim, struct sim_node *peer, ticket asked,
                        const struct result *result);
 void sim_session_lost(struct sim *sim, const struct sim_node *peer);
@@ -174,13 +174,13 @@ void sim_check_sums(struct sim *sim);
 
 /* --- sim_late.c */
 void sim_late_draw(uint64_t seed, struct sim_plan *plan);
-/* Tells whether a write of a register may discard the acknowledged one. */
+/* Returns whether a write of a register may discard the acknowledged one. */
 bool sim_late_may_discard(const struct sim *sim, const struct sim_register *reg, uint32_t number,
                           uint32_t acked);
 
 /* --- sim_sloppy.c */
 void sim_sloppy_draw(uint64_t seed, struct sim_plan *plan);
-bool sim_sloppy_fault(struct sim *sim); /* tells whether it did something */
+bool sim_sloppy_fault(struct sim *sim); /* returns whether it did something */
 
 /* --- sim_hints.c: D12 in every profile, and the profile hints */
 void sim_hints_draw(uint64_t seed, struct sim_plan *plan);

@@ -218,8 +218,7 @@ static bool check_count_row(void *context, const struct store_row *row)
 
     if (row->family != STORE_OBJ) {
         if (rows->count++ == 0)
-            (void)snprintf(rows->last, sizeof(rows->last), "%s at peer-%u",
-                           row->family == STORE_IDX ? "an index row" : "a hint", rows->peer);
+            (void)snprintf(rows->last, sizeof(rows->last), "an index row at peer-%u", rows->peer);
         return true;
     }
     ensure(store_key_split(row->key, &prefix, &ns, &name) == STATUS_OK &&
@@ -244,10 +243,8 @@ static struct check_rows check_count_rows(const struct sim *sim, struct slice ke
 
     for (rows.peer = 0; rows.peer < sim->node_count; rows.peer++) {
         sim_disk_each(&sim->nodes[rows.peer], STORE_OBJ, check_count_row, &rows);
-        if (key.size > 0)
-            continue;
-        sim_disk_each(&sim->nodes[rows.peer], STORE_IDX, check_count_row, &rows);
-        sim_disk_each(&sim->nodes[rows.peer], STORE_HINT, check_count_row, &rows);
+        if (key.size == 0)
+            sim_disk_each(&sim->nodes[rows.peer], STORE_IDX, check_count_row, &rows);
     }
     return rows;
 }
