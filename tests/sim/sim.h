@@ -114,11 +114,12 @@ struct sim_batch {
     struct sim_batch *next;
 };
 
-/* How much free space a disk has (docs/design/storage.md#commits). */
+/* How much free space a disk has (docs/design/storage.md#full-disks). */
 enum sim_space_left {
     SPACE_AMPLE,
-    SPACE_RESERVE,   /* below storage.min_free: only deletes and writes that may use the reserve */
-    SPACE_EXHAUSTED, /* below half of that: no write at all */
+    SPACE_RESERVE,   /* below storage.min_free: only writes that may use the reserve */
+    SPACE_SCARCE,    /* below half of that: only those among them that add no data */
+    SPACE_EXHAUSTED, /* below 3/8 of it: no write at all */
 };
 
 /* What survives a crash, and what may not. */

@@ -36,11 +36,18 @@ static void disk_release(void *context, struct store_pin *pin)
     memory.release(memory.context, pin);
 }
 
+/* The free space at which each level ends. */
+static const uint64_t FLOORS[] = {[SPACE_AMPLE] = MIN_FREE,
+                                  [SPACE_RESERVE] = MIN_FREE / 2,
+                                  [SPACE_SCARCE] = MIN_FREE / 8 * 3,
+                                  [SPACE_EXHAUSTED] = 0};
+
 void sim_disk_fill(struct sim_node *peer, enum sim_space_left level)
 {
-    uint64_t left = level == SPACE_RESERVE ? MIN_FREE / 4 * 3 : MIN_FREE / 4;
-
-    peer->disk.capacity = level == SPACE_AMPLE ? 0 : store_memory_bytes(peer->disk.synced) + left;
+    peer->disk.capacity = 0;
+    if (level != SPACE_AMPLE)
+        peer->disk.capacity =
+            store_memory_bytes(peer->disk.synced) + (FLOORS[level - 1] + FLOORS[level]) / 2;
 }
 
 void sim_disk_fill_after(struct sim_node *peer, uint64_t bytes)
@@ -48,24 +55,39 @@ void sim_disk_fill_after(struct sim_node *peer, uint64_t bytes)
     peer->disk.capacity = store_memory_bytes(peer->disk.synced) + bytes + MIN_FREE;
 }
 
-enum sim_space_left sim_disk_level(const struct sim_node *peer)
+/* Returns the level at which the disk would be with so many more bytes. */
+static enum sim_space_left disk_level_with(const struct sim_node *peer, uint64_t bytes)
 {
-    uint64_t used = store_memory_bytes(peer->disk.synced), capacity = peer->disk.capacity;
+    uint64_t used = store_memory_bytes(peer->disk.synced) + bytes;
+    enum sim_space_left level = SPACE_AMPLE;
 
-    if (capacity == 0 || used + MIN_FREE <= capacity)
-        return SPACE_AMPLE;
-    return used + MIN_FREE / 2 <= capacity ? SPACE_RESERVE : SPACE_EXHAUSTED;
+    while (peer->disk.capacity && level < SPACE_EXHAUSTED &&
+           used + FLOORS[level] > peer->disk.capacity)
+        level++;
+    return level;
 }
 
-/* One row that may not use the reserve decides for the whole batch. */
+enum sim_space_left sim_disk_level(const struct sim_node *peer)
+{
+    return disk_level_with(peer, 0);
+}
+
+/* The row that needs the most free space decides for the whole batch. */
 static bool disk_has_space(const struct sim_node *peer, const struct sim_batch *batch)
 {
-    enum sim_space_left level = sim_disk_level(peer);
+    enum sim_space_left needed = SPACE_SCARCE;
+    uint64_t bytes = 0;
 
-    for (uint32_t i = 0; level == SPACE_RESERVE && i < batch->count; i++)
-        if (!batch->rows[i].is_delete && !batch->rows[i].may_use_reserve)
-            return false;
-    return level != SPACE_EXHAUSTED;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        const struct store_row *row = &batch->rows[i];
+
+        bytes += row->key.size + row->value.size;
+        if (!row->is_delete && !row->may_use_reserve)
+            needed = SPACE_AMPLE;
+        else if (row->adds_data && needed > SPACE_RESERVE)
+            needed = SPACE_RESERVE;
+    }
+    return disk_level_with(peer, bytes) <= needed;
 }
 
 /* Looks at a batch as the checks do that know what a node may write. */

@@ -20,6 +20,8 @@ static void full_configure(const struct sim_node *peer, struct node_config *conf
 /* Two of three faults change the free space of one disk or of all. */
 static bool full_fault(struct sim *sim)
 {
+    static const enum sim_space_left LEVELS[] = {SPACE_RESERVE, SPACE_SCARCE, SPACE_EXHAUSTED,
+                                                 SPACE_AMPLE, SPACE_AMPLE};
     uint64_t one = prng_below(&sim->rng, sim->node_count), draw = prng_below(&sim->rng, 12);
     bool is_all = prng_chance(&sim->rng, 1, 4);
 
@@ -29,9 +31,7 @@ static bool full_fault(struct sim *sim)
         if (draw < 3)
             sim_disk_fill_after(&sim->nodes[i], prng_below(&sim->rng, 2000));
         else
-            sim_disk_fill(&sim->nodes[i], draw < 5   ? SPACE_RESERVE
-                                          : draw < 6 ? SPACE_EXHAUSTED
-                                                     : SPACE_AMPLE);
+            sim_disk_fill(&sim->nodes[i], LEVELS[draw - 3]);
     }
     return draw < 8;
 }

@@ -201,6 +201,7 @@ static void upkeep_fill_some(struct sim *sim)
     uint64_t draw = prng_below(&upkeep->rng, 3), bits = prng_next(&upkeep->rng);
     uint32_t one = (uint32_t)prng_below(&upkeep->rng, sim->node_count);
     uint64_t peers = 1ull << one | (draw == 0 ? 0 : draw == 1 ? bits : UINT64_MAX);
+    enum sim_space_left level = prng_chance(&upkeep->rng, 1, 4) ? SPACE_SCARCE : SPACE_RESERVE;
 
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (peers >> i & 1) {
@@ -210,7 +211,7 @@ static void upkeep_fill_some(struct sim *sim)
     upkeep_rush(sim, INSTANT_MS(1500));
     for (uint32_t i = 0; i < sim->node_count; i++)
         if (peers >> i & 1)
-            sim_disk_fill(&sim->nodes[i], SPACE_RESERVE);
+            sim_disk_fill(&sim->nodes[i], level);
     if (one > 0 && prng_chance(&upkeep->rng, 1, 6)) {
         upkeep_note(sim, "exhaust the disk of peer", one);
         sim_disk_fill(&sim->nodes[one], SPACE_EXHAUSTED);

@@ -12,6 +12,7 @@
 
 struct backup {
     struct buffer rows;
+    uint64_t salt; /* makes the new names of chunks */
     bool is_complete;
     uint32_t partition; /* where the next page begins */
     uint8_t after[STORE_KEY_SIZE_MAX];
@@ -110,6 +111,31 @@ static bool backup_is_whole(const struct backup *backup, const struct row *row)
     return !chunks.is_missing;
 }
 
+static void backup_rename_chunk(void *context, const uint8_t *name)
+{
+    struct backup *backup = context;
+    uint8_t *actor = backup->rows.data + (name - backup->rows.data);
+
+    bytes_store_u64(actor, bytes_load_u64(actor) ^ backup->salt);
+}
+
+/* Like the command-line tool, it gives chunks new names: the old ones may be queued for deletion.
+ */
+static void backup_rename_chunks(struct backup *backup)
+{
+    static struct crdt_object object;
+    struct reader in = reader_over(slice_of(backup->rows.data, backup->rows.size));
+    struct row row;
+
+    while (row_read(&in, &row) == STATUS_OK) {
+        ensure(crdt_object_decode(row.object, &object) == STATUS_OK);
+        if (redis_page_of_row(row.name))
+            backup_rename_chunk(backup, redis_page_of_row(row.name));
+        else if (object.value_count == 1 && object.values[0].kind == CRDT_REDIS)
+            redis_pages_of(object.values[0].body, backup_rename_chunk, backup);
+    }
+}
+
 /* Restores either the chunks or all other rows. False: a request failed. */
 static bool backup_restore(struct sim *sim, const struct backup *backup, bool are_chunks)
 {
@@ -167,7 +193,7 @@ void upkeep_check_restore(struct sim *sim)
     uint32_t idle = KEYS_WORKING & ~KEYS_MORTAL & (uint32_t)prng_next(&upkeep->rng);
     uint32_t deleted = idle & (uint32_t)(prng_next(&upkeep->rng) | prng_next(&upkeep->rng));
     uint32_t held = upkeep->held, expected[UPKEEP_KEYS] = {0}, archived[UPKEEP_KEYS];
-    struct backup backup = {0};
+    struct backup backup = {.salt = prng_next(&upkeep->rng)};
     bool is_read;
 
     upkeep->held |= idle;
@@ -175,6 +201,7 @@ void upkeep_check_restore(struct sim *sim)
     backup_expect(upkeep, idle, expected);
     buffer_init(&backup.rows, ARCHIVE_MAX);
     is_read = backup_read(sim, &backup);
+    backup_rename_chunks(&backup);
     for (uint32_t key = 0; key < UPKEEP_KEYS; key++)
         archived[key] = upkeep->keys[key].count;
     upkeep_require(sim, ACTION_DELETE, deleted);

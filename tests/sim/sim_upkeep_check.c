@@ -16,21 +16,20 @@
 #define COLLECT_S 60u /* until deleted rows are gone */
 #define DAY_MS (25ull * 3600 * 1000)
 
-/* Returns whether a peer counts in a quorum for an action. */
-static bool check_serves(const struct sim_node *peer, enum upkeep_action action)
-{
-    bool needs_space = action == ACTION_WRITE || action == ACTION_EXPIRE;
+static const char *const VERBS[] = {"read", "written", "deleted", "given an expiry"};
 
-    return peer->node && !node_is_recovering(peer->node) &&
-           sim_disk_level(peer) <= (needs_space ? SPACE_AMPLE : SPACE_RESERVE);
+/* Returns whether a peer with at least so much free space counts in a quorum. */
+static bool check_serves(const struct sim_node *peer, enum sim_space_left needed)
+{
+    return peer->node && !node_is_recovering(peer->node) && sim_disk_level(peer) <= needed;
 }
 
-static uint32_t check_failed_peers(const struct sim *sim, enum upkeep_action action)
+static uint32_t check_failed_peers(const struct sim *sim, enum sim_space_left needed)
 {
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < sim->node_count; i++)
-        count += !check_serves(&sim->nodes[i], action);
+        count += !check_serves(&sim->nodes[i], needed);
     return count;
 }
 
@@ -41,17 +40,19 @@ static bool check_has_majority(struct sim *sim, uint32_t key, enum upkeep_action
     const struct upkeep *upkeep = sim->state;
     const struct node *node = upkeep_entry(sim)->node;
     struct node_id owners[REPLICAS_MAX];
+    bool is_write = action == ACTION_WRITE;
     unsigned count, serving = 0;
     char name[16];
 
     if (KEYS_PAIRS >> key & 1)
-        return 2 * check_failed_peers(sim, action) < upkeep->replicas;
+        return 2 * check_failed_peers(sim, is_write ? SPACE_AMPLE : SPACE_RESERVE) <
+               upkeep->replicas;
     count = node_owners(
         node, node_partition_of(node, upkeep_key_ns(key), upkeep_key_name(key, 0, name)), owners);
     for (uint32_t i = 0; i < sim->node_count; i++)
         for (unsigned o = 0; o < count; o++)
             serving += id_equal(&owners[o], &sim->nodes[i].identity.id) &&
-                       check_serves(&sim->nodes[i], action);
+                       check_serves(&sim->nodes[i], is_write ? SPACE_AMPLE : SPACE_SCARCE);
     return 2 * serving > count;
 }
 
@@ -88,7 +89,7 @@ static bool check_is_locked(struct sim *sim, uint32_t key, uint32_t part)
 /* Describes the state of all peers, as in "up, full, down". */
 static const char *check_peers(const struct sim *sim, char text[128])
 {
-    static const char *const LEVELS[] = {"up", "full", "exhausted"};
+    static const char *const LEVELS[] = {"up", "full", "very full", "exhausted"};
     struct writer out = writer_over(text, 127);
 
     for (uint32_t i = 0; i < sim->node_count; i++) {
@@ -106,7 +107,6 @@ static const char *check_peers(const struct sim *sim, char text[128])
 
 void upkeep_require(struct sim *sim, enum upkeep_action action, uint32_t keys)
 {
-    static const char *const VERBS[] = {"read", "written", "deleted", "given an expiry"};
     const struct upkeep *upkeep = sim->state;
     uint32_t failed = upkeep_keys_do(sim, action, keys);
 
@@ -149,7 +149,7 @@ static void check_no_false_alarm(struct sim *sim, struct sim_node *peer)
     const struct upkeep *upkeep = sim->state;
     uint32_t replicas =
         upkeep->replicas < sim->plan.replicas ? upkeep->replicas : sim->plan.replicas;
-    bool is_served = 2 * check_failed_peers(sim, ACTION_READ) < replicas;
+    bool is_served = 2 * check_failed_peers(sim, SPACE_AMPLE) < replicas;
     struct result_cluster report;
     uint32_t full = 0;
     char peers[128];
@@ -168,32 +168,42 @@ static void check_no_false_alarm(struct sim *sim, struct sim_node *peer)
                  check_peers(sim, peers));
 }
 
-/* If a peer reports that it is ready or that all partitions are available, even the keys that
- * seem to lack a majority can be read. */
-static void check_no_false_comfort(struct sim *sim, struct sim_node *peer, uint32_t keys)
+/* Returns whether a peer reports that an action works for all keys. */
+static bool check_is_promised(struct sim_node *peer, enum upkeep_action action)
 {
-    uint32_t failed;
+    struct result_cluster report = check_report(peer);
+
+    return report.partitions_unavailable == 0 ||
+           (action == ACTION_READ ? report.outage.unreadable : report.outage.unwritable) == 0 ||
+           upkeep_call(peer, &(struct op){.kind = OP_READY}, NULL, NULL) == STATUS_OK;
+}
+
+/* If a peer reports no outage, even the keys that seem to lack a majority are served. The report is
+ * read again after a failure, because it lags behind by the time that gossip takes. */
+static void check_no_hidden_outage(struct sim *sim, enum upkeep_action action, uint32_t keys)
+{
+    struct sim_node *peer = upkeep_entry(sim);
+    uint32_t failed = check_is_promised(peer, action) ? upkeep_keys_do(sim, action, keys) : 0;
     char name[16], peers[128];
 
-    if (check_report(peer).partitions_unavailable > 0 &&
-        upkeep_call(peer, &(struct op){.kind = OP_READY}, NULL, NULL) != STATUS_OK)
-        return;
-    failed = upkeep_keys_do(sim, ACTION_READ, keys);
-    if (!failed)
+    if (!failed || !check_is_promised(peer, action))
         return;
     (void)upkeep_key_name((uint32_t)__builtin_ctz(failed), 0, name);
-    sim_fail(sim, "U1: peer-%u reports that all keys are served, but %s cannot be read; peers: %s",
-             peer->index, name, check_peers(sim, peers));
+    sim_fail(sim, "U1: peer-%u reports no outage, but %s cannot be %s; %u replicas, peers: %s",
+             peer->index, name, VERBS[action], ((struct upkeep *)sim->state)->replicas,
+             check_peers(sim, peers));
 }
 
 void upkeep_check_service(struct sim *sim)
 {
     struct upkeep *upkeep = sim->state;
     uint32_t readable = check_available(sim, ACTION_READ);
+    uint32_t writable = check_available(sim, ACTION_WRITE);
 
     upkeep_require(sim, ACTION_READ, readable);
-    check_no_false_comfort(sim, upkeep_entry(sim), KEYS_WORKING & ~readable);
-    upkeep_require(sim, ACTION_WRITE, check_available(sim, ACTION_WRITE));
+    check_no_hidden_outage(sim, ACTION_READ, KEYS_WORKING & ~readable);
+    upkeep_require(sim, ACTION_WRITE, writable);
+    check_no_hidden_outage(sim, ACTION_WRITE, KEYS_WORKING & ~writable);
     upkeep_require(sim, ACTION_DELETE, readable & (uint32_t)prng_next(&upkeep->rng));
     upkeep_require(sim, ACTION_READ, readable);
     check_no_false_alarm(sim, upkeep_entry(sim));
