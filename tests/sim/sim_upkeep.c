@@ -302,6 +302,19 @@ static void upkeep_start(struct sim *sim)
     upkeep_keys_start(sim);
 }
 
+static void upkeep_finish(struct sim *sim)
+{
+    struct upkeep *upkeep = sim->state;
+
+    upkeep->held |= KEYS_WORKING;
+    upkeep_wait(sim, INSTANT_S(8)); /* anti-entropy spreads the writes that only one replica has */
+    upkeep_check_service(sim);
+    upkeep_check_empty(sim);
+    upkeep_heal(sim);
+    if (!sim->failure[0])
+        sim_check_final(sim);
+}
+
 static void upkeep_run(struct sim *sim)
 {
     static void (*const PLAYS[])(struct sim *) = {
@@ -319,15 +332,10 @@ static void upkeep_run(struct sim *sim)
         if (!sim->failure[0])
             upkeep_heal(sim);
     }
-    if (sim->failure[0])
-        return;
-    upkeep->held |= KEYS_WORKING;
-    upkeep_wait(sim, INSTANT_S(8)); /* anti-entropy spreads the writes that only one replica has */
-    upkeep_check_service(sim);
-    upkeep_check_empty(sim);
-    upkeep_heal(sim);
     if (!sim->failure[0])
-        sim_check_final(sim);
+        upkeep_finish(sim);
+    if (sim->failure[0] && sim->is_verbose)
+        upkeep_print_rows(sim);
 }
 
 static void upkeep_close(struct sim *sim)

@@ -93,6 +93,8 @@ struct slice upkeep_key_name(uint32_t key, uint32_t part, char name[16]);
 uint32_t upkeep_keys_do(struct sim *sim, enum upkeep_action action, uint32_t keys);
 
 /* --- sim_upkeep_check.c */
+/* Prints all rows of all disks, for --verbose. */
+void upkeep_print_rows(const struct sim *sim);
 /* Requires that an action succeeds on a set of keys: U2, U3, U4. */
 void upkeep_require(struct sim *sim, enum upkeep_action action, uint32_t keys);
 /* Checks U1 to U4. The faults must not change meanwhile, and the peers must have detected them. */

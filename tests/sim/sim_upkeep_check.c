@@ -179,13 +179,18 @@ static bool check_is_promised(struct sim_node *peer, enum upkeep_action action)
 }
 
 /* If a peer reports no outage, even the keys that seem to lack a majority are served. The report is
- * read again after a failure, because it lags behind by the time that gossip takes. */
+ * read again after a failure, because it lags behind by the time that gossip takes. The report does
+ * not cover a transaction that cannot finish because the reserve of a disk is used up. */
 static void check_no_hidden_outage(struct sim *sim, enum upkeep_action action, uint32_t keys)
 {
     struct sim_node *peer = upkeep_entry(sim);
-    uint32_t failed = check_is_promised(peer, action) ? upkeep_keys_do(sim, action, keys) : 0;
+    uint32_t failed;
     char name[16], peers[128];
 
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        if (sim_disk_level(&sim->nodes[i]) > SPACE_RESERVE)
+            keys &= ~KEYS_PAIRS;
+    failed = check_is_promised(peer, action) ? upkeep_keys_do(sim, action, keys) : 0;
     if (!failed || !check_is_promised(peer, action))
         return;
     (void)upkeep_key_name((uint32_t)__builtin_ctz(failed), 0, name);
@@ -245,6 +250,30 @@ static bool check_count_row(void *context, const struct store_row *row)
                    is_chunk ? "chunk" : "row", (int)ns.size, (const char *)ns.data, (int)name.size,
                    (const char *)name.data, rows->peer);
     return true;
+}
+
+static bool check_print_row(void *context, const struct store_row *row)
+{
+    static struct crdt_object object;
+    struct check_rows *rows = context;
+    struct slice body;
+
+    (void)check_count_row(rows, row);
+    ensure(store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
+           crdt_object_decode(body, &object) == STATUS_OK);
+    fprintf(stderr, "%s: version %llx promised %llx lock %llx\n", rows->last,
+            (unsigned long long)crdt_order_version(&object),
+            (unsigned long long)crdt_order_promised(&object),
+            (unsigned long long)crdt_order_locked(&object));
+    return true;
+}
+
+void upkeep_print_rows(const struct sim *sim)
+{
+    struct check_rows rows = {0};
+
+    for (rows.peer = 0; rows.peer < sim->node_count; rows.peer++)
+        sim_disk_each(&sim->nodes[rows.peer], STORE_OBJ, check_print_row, &rows);
 }
 
 static struct check_rows check_count_rows(const struct sim *sim, struct slice key)

@@ -316,10 +316,21 @@ static uint32_t keys_pair_read(struct sim *sim, uint32_t key, struct slice bytes
     return numbers[0] < numbers[1] ? numbers[0] : numbers[1];
 }
 
+/* A write without a context at a replica that lags behind leaves the previous value as a sibling,
+ * which outlives it if it expires. A delete reads first and removes both. */
+static bool keys_may_be_sibling(const struct upkeep_key *client, uint32_t number)
+{
+    for (uint32_t n = number; n <= client->acked; n++)
+        if (client->writes[n].state == WRITE_ACKED && client->writes[n].is_delete)
+            return false;
+    return true;
+}
+
 static void keys_read(struct sim *sim, uint32_t key, const struct result *result)
 {
     struct upkeep_key *client = &((struct upkeep *)sim->state)->keys[key];
     uint32_t seen = 0;
+    bool is_possible;
 
     for (uint32_t i = 0; result->status == STATUS_OK && i < result->value_count; i++) {
         struct slice body = result->values[i].body;
@@ -333,7 +344,9 @@ static void keys_read(struct sim *sim, uint32_t key, const struct result *result
     client->seen = seen;
     if (seen == client->acked || (seen > 0 && client->writes[seen].state == WRITE_UNKNOWN))
         return;
-    if (seen > client->archived || !keys_may_be_absent(sim, client))
+    is_possible =
+        seen <= client->archived || (key_is(key, KEYS_PLAIN) && keys_may_be_sibling(client, seen));
+    if (!is_possible || !keys_may_be_absent(sim, client))
         sim_fail(sim, "U8: key %u has the value of write %u (0: none), but %u was acknowledged",
                  key, seen, client->acked);
 }
