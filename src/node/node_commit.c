@@ -75,6 +75,7 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
     write->newest = node_watch_is_asked(node) ? crdt_object_stamp_max(object) : 0;
     node_gc_touch(node, write->partition, row_key);
     node_gc_note(node, write->partition, object);
+    node_orphans_seen(node, row_key, object);
     node_leases_seen(node, row_key, object);
     node_sequence_commit(node);
 }

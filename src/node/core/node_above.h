@@ -44,10 +44,10 @@ struct node_above {
                       const struct node_outcome *outcome);
     void (*txn_expired)(struct node *node, struct node_task *task);
 
-    /* A row is sound that is older than a while; of a page of a large value it is looked up whether
-     * that still names it. */
-    void (*page_scrubbed)(struct node *node, struct slice row_key,
-                          const struct crdt_object *object);
+    /* The search for orphaned chunks of large values: strong/node_strong_orphans.c */
+    void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);
+    void (*chunks_scan)(struct node *node, const struct store_row *rows, uint32_t count,
+                        struct blob **kept);
 
     /* --- what has happened */
     void (*traced)(struct node *node, const struct result_event *event); /* a trace point */

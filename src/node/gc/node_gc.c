@@ -44,6 +44,7 @@ void node_gc_delete(struct node *node)
     node_gc_reset(node);
     if (node->timers.nodes)
         heap_remove(&node->timers, &node->gc->timer.in_timers);
+    blob_drop(&node->gc->root);
     free(node->gc->again);
     free(node->gc->ended);
     free(node->gc->due);

@@ -76,6 +76,8 @@ void node_gc_reset(struct node *node);
 
 /* --- node_gc_settle.c */
 
+/* Schedules a round in a partition for wall clock time `due` at the latest; 0 does nothing. */
+void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due);
 /* A row of the partition is there: remembers when it will be of interest. */
 void node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object);
 /* The row of a TASK_SETTLE was read: takes from it what all owners agreed to. */

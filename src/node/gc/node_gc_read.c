@@ -1,6 +1,7 @@
 /* node_gc_read.c: looking at rows for a round. Rows come in pages, as they are on the disk; what
  * was written meanwhile is told by node_gc_touch, so that a row is dropped only as it was read. */
 #include "node_gc_impl.h"
+#include "redis.h"
 #include "watch/node_watch.h"
 
 #define GC_PAGE_BYTES (1u << 20) /* bytes of rows in one page */
@@ -143,11 +144,26 @@ static bool gc_is_queued(struct node *node, const struct gc_round *round,
            gc_is_touched(round, bytes_load_u64(row->key.data));
 }
 
-/* Nothing live, no transaction that is about to write, and nothing on its way to the disk. */
+/* Returns whether the row in object_a references chunks. When it expires, a Paxos round must delete
+ * it: dropping the row would orphan them. */
+static bool gc_has_chunks(const struct node *node, const struct store_row *row)
+{
+    const struct crdt_object *object = &node->object_a;
+    struct slice ns, key;
+    uint64_t prefix;
+
+    return object->value_count == 1 && object->values[0].kind == CRDT_REDIS &&
+           redis_is_paged(object->values[0].body) &&
+           store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
+           node_space_is_strong(node, ns, key);
+}
+
+/* Nothing live, no chunks, no transaction that is about to write, and nothing on its way to the
+ * disk. */
 static bool gc_is_done_with(struct node *node, const struct gc_round *round,
                             const struct store_row *row)
 {
-    return crdt_object_is_dead(&node->object_a, node->wall_ms) &&
+    return crdt_object_is_dead(&node->object_a, node->wall_ms) && !gc_has_chunks(node, row) &&
            !crdt_order_is_locked(&node->object_a) && !gc_is_queued(node, round, row);
 }
 
@@ -158,10 +174,10 @@ static bool gc_is_young(const struct node *node)
     return ms <= node->wall_ms && node->wall_ms - ms < GC_YOUNG_MS;
 }
 
-/* A transaction has a key that is deleted, and has had it for a while. If its maker has died,
- * nobody may ever ask for the key again. So we do: whoever reads a key ends what is in the way, and
- * leaves to the living what is theirs (strong/node_strong.c). */
-static void gc_row_locked(struct node *node, struct gc_round *round, const struct store_row *row)
+/* Reads a dead key that cannot be dropped yet, because no client may ever read it again. The read
+ * deletes an expired collection with its chunks, and resolves the lock of a transaction whose
+ * coordinator has died (strong/node_strong.c). */
+static void gc_row_read(struct node *node, struct gc_round *round, const struct store_row *row)
 {
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
     struct node_task *task = round->helped < GC_HELPS_MAX ? node_task_new(node, TASK_CLIENT) : NULL;
@@ -203,9 +219,9 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
         node_gc_marks_own(node, round, item);
     if (!is_over && item->marks == 0) {
         node_gc_note(node, round->partition, &node->object_a);
-        if (crdt_order_is_locked(&node->object_a) && !gc_is_young(node) &&
-            crdt_object_is_dead(&node->object_a, node->wall_ms))
-            gc_row_locked(node, round, row);
+        if (crdt_object_is_dead(&node->object_a, node->wall_ms) &&
+            (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node) : gc_has_chunks(node, row)))
+            gc_row_read(node, round, row);
         return true;
     }
     if (is_over && gc_is_young(node)) {
@@ -287,6 +303,8 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
         node->gc->due[round->partition] = 1;
         node->gc->going = round->partition + 1u;
         node->gc->after = round->from;
+        blob_drop(&node->gc->root);
+        node->gc->root = blob_take(round->root);
     }
     if (round->item_count > 0)
         node_gc_collected(node, round);
@@ -305,6 +323,8 @@ bool node_gc_page(struct node *node, struct gc_round *round, const struct event 
         node_gc_fail(node, round, status);
         return false;
     }
+    if (round->state == GC_READ && round->peer == node->self)
+        node->above->chunks_scan(node, event->loaded.rows, event->loaded.count, &round->root);
     for (uint32_t i = 0; i < event->loaded.count && !is_full; i++) {
         const struct store_row *row = &event->loaded.rows[i];
 

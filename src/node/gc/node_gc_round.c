@@ -84,6 +84,7 @@ void node_gc_end(struct node *node, struct gc_round *round)
     ensure(round->ref != 0 && node->gc->open > 0);
     node->gc->open--;
     buffer_close(&round->keys);
+    blob_drop(&round->root);
     free(round->items);
     free(round->marks);
     *round = (struct gc_round){0};

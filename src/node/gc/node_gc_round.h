@@ -78,10 +78,11 @@ struct gc_round {
     bool is_void;            /* another's: it failed while our promise was being written */
     uint32_t item_count, at; /* at: the next to be looked for in another's READ, or to drop */
     uint32_t young;          /* READ, ours: rows that others may not have yet */
-    uint32_t helped;         /* READ, ours: deleted keys that a transaction has, and we asked for */
+    uint32_t helped;         /* READ, ours: dead keys that a read must settle first */
     uint32_t end, dropped;   /* DROP: [.., end) is being written */
     struct gc_item *items;   /* owned: GC_ITEMS_MAX */
     struct buffer keys;
+    struct blob *root;     /* owned; READ, ours: the collection whose chunks may come next */
     struct gc_mark *marks; /* owned: GC_MARKS_MAX, by item; NULL: none */
     uint32_t mark_count;
     uint32_t touched_count;
@@ -96,6 +97,7 @@ struct node_gc {
     uint32_t serial;
     uint32_t cursor;         /* partition looked at next */
     struct gc_key after;     /* in `going`: rows behind it were not looked at */
+    struct blob *root;       /* owned; in `going`: as in its last round */
     uint32_t going;          /* partition + 1 whose rest comes next; 0: none */
     instant *again;          /* owned: per partition, no round of ours before */
     uint32_t *ended;         /* owned: per partition, actors ended in this process */

@@ -40,12 +40,17 @@ static uint64_t settle_expiry(const struct crdt_object *object)
     return last;
 }
 
-void node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
+void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
 {
-    uint64_t due = crdt_object_is_wide(object, node->founding.replicas) ? 1 : settle_expiry(object);
-
     if (node->gc && due > 0 && (node->gc->due[partition] == 0 || due < node->gc->due[partition]))
         node->gc->due[partition] = due;
+}
+
+void node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
+{
+    node_gc_due_by(node, partition,
+                   crdt_object_is_wide(object, node->founding.replicas) ? 1
+                                                                        : settle_expiry(object));
 }
 
 bool node_gc_is_due(const struct node *node, uint32_t partition)

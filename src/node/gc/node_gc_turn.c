@@ -103,6 +103,10 @@ static bool gc_start(struct node *node, uint32_t partition)
     round->number = sync_ballot_next(sync_ballot(node->sync, partition), owners, count);
     if (!is_going)
         node->gc->due[partition] = 0; /* what is left is found again */
+    if (is_going) {
+        round->root = node->gc->root;
+        node->gc->root = NULL;
+    }
     node_gc_range(node, round, is_going ? &node->gc->after : NULL);
     node_gc_read(node, round);
     return true;

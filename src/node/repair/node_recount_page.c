@@ -119,6 +119,7 @@ static void recount_row(struct node *node, const struct store_row *row)
                                        .is_split = node_object_is_split(object),
                                        .bytes = is_dead ? 0 : bytes});
     node_gc_note(node, node->recount->partition, object);
+    node->above->chunk_seen(node, row->key, object);
     node->above->row_counted(node, row->key, object);
 }
 

@@ -100,7 +100,7 @@ static void scrub_object(struct node *node, const struct store_row *row)
     else if (node_object_is_split(&node->object_a))
         node_conflicts_note(node, row->key, true);
     else
-        node->above->page_scrubbed(node, row->key, &node->object_a);
+        node->above->chunk_seen(node, row->key, &node->object_a);
 }
 
 void node_index_corrupt(struct node *node, const struct store_row *corrupt)

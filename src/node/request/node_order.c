@@ -83,7 +83,7 @@ static bool order_is_paged(const struct crdt_object *object)
 
 /* Tells whether a read has to end in a round: owners show different versions, none as yet, one
  * whose time is up, one that a transaction is about to replace, or one that is read with its pages.
- */
+ * The check for orphaned chunks always does. */
 bool node_order_is_open(struct node *node, const struct node_task *task,
                         const struct quorum_output *done)
 {
@@ -92,9 +92,9 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
     if (task->op.kind != OP_GET || task->op.consistency == CONSISTENCY_ONE ||
         !node_space_is_strong(node, task->op.ns, task->op.key))
         return false;
-    return !done->is_settled ||
+    return !done->is_settled || task->kind == TASK_RECORD ||
            (crdt_object_decode(done->object, object) == STATUS_OK &&
             (crdt_order_is_locked(object) || crdt_order_is_before(object) ||
-             (task->kind != TASK_RECORD && order_is_paged(object)) ||
+             order_is_paged(object) ||
              (!crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node)))));
 }

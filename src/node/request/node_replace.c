@@ -26,6 +26,11 @@ static uint64_t replace_actor(uint64_t number, uint64_t actor)
     return (made == 0 ? FAMILY_MASK + 1 : made) | (actor & FAMILY_MASK);
 }
 
+uint64_t node_restored_chunk_actor(void)
+{
+    return replace_actor(PAGES_REPLACE, PAGES_REPLACE);
+}
+
 /* Makes an object of one entry: an actor that was seen up to `stamp`, without values. */
 static struct crdt_entry *replace_entry(struct crdt_object *one, uint64_t actor, uint64_t stamp)
 {

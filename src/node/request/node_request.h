@@ -265,6 +265,11 @@ void node_repair_local(struct node *node, const struct quorum_output *repair);
 struct result *node_work_reply(struct node *node, const struct op *op, ticket asker,
                                const struct node_outcome *outcome);
 
+/* --- node_replace.c */
+
+/* Returns the actor under which a restore writes the chunks of collections. */
+uint64_t node_restored_chunk_actor(void);
+
 /* --- node_restore.c */
 
 /* The etags of a TYPE_SAVED operation. */

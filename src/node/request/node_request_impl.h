@@ -224,6 +224,7 @@ bool node_idempotency_may_repeat(const struct op *op);
 enum outcome node_idempotency_outcome(const struct op *op, const struct node_outcome *outcome);
 
 /* node_replace.c */
+#define PAGES_REPLACE 1u /* the number of every restore, for pages */
 enum status node_replace(struct node *node, uint64_t number);
 
 /* What a restore does with one row of an eventually consistent namespace. */

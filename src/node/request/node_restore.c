@@ -14,7 +14,6 @@
 #include "table.h"
 #include "txn.h"
 
-#define PAGES_REPLACE 1u     /* the number of every restore, for pages */
 #define KEPT_NAMED_MAX 1000u /* differing rows that one answer names */
 
 /* Returns whether a row is not a client's: a chunk, or a record of a transaction or of an

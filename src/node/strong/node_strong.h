@@ -19,10 +19,15 @@ void node_strong_page(struct node *node, struct node_task *child,
 /* Frees what is remembered of such keys. */
 void node_strong_close(struct node *node);
 
-/* --- node_strong_pages.c */
+/* --- node_strong_orphans.c */
 
-/* A row was read for no other reason than to see that it is sound. */
-void node_pages_scrubbed(struct node *node, struct slice row_key, const struct crdt_object *object);
+/* A row is written, counted after a start, or scrubbed. If it is a chunk, a GC round will check
+ * that its collection references it. */
+void node_orphans_seen(struct node *node, struct slice row_key, const struct crdt_object *object);
+/* Searches consecutive rows that a GC round has read for orphaned chunks. `kept` carries the last
+ * collection's root to the next call; the caller owns it. */
+void node_orphans_scan(struct node *node, const struct store_row *rows, uint32_t count,
+                       struct blob **kept);
 
 /* --- node_strong_lease.c */
 

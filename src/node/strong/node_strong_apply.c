@@ -406,6 +406,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
             list_push_back(&round->round.parked, &task->in_load);
         } else if (task->op.kind == OP_GET) {
             apply_get(node, round, task, object, shown);
+            is_new |= task->kind == TASK_RECORD; /* node_pages_check relies on a write */
         } else if (apply_one(node, task, object, &order, round->round.version + 1)) {
             round->round.version++;
             is_new = true;

@@ -9,8 +9,10 @@
 #include "txn.h"
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes: with what is said of them they are a value */
-#define TRIES_MAX 3u        /* retries of a round before changes that were never sent fail */
-#define TXN_RECORD_NAME 32u /* digits of the key of a transaction's record */
+#define TRIES_MAX 3u           /* retries of a round before changes that were never sent fail */
+#define PAGE_YOUNG_MS 3600000u /* how long a restore, or an older peer, leaves a new chunk alone   \
+                                */
+#define TXN_RECORD_NAME 32u    /* digits of the key of a transaction's record */
 
 /* node_strong.c */
 /* node_strong_begin has a task wait for a round on its key, whose ballot is above `above`. */
@@ -78,8 +80,15 @@ bool node_pages_are_old(const struct node *node, const struct node_task *round);
  * have. */
 enum page_rest { PAGES_CHOSEN, PAGES_VOID, PAGES_UNKNOWN };
 void node_pages_rest(struct node *node, struct node_task *round, enum page_rest rest);
+/* Deletes those chunks named in suspects->body that the collection suspects->key does not
+ * reference. */
+void node_pages_check(struct node *node, const struct op *suspects, uint64_t hash_prefix);
 void node_pages_end(struct node_task *round);
 void node_pages_close(struct node *node);
+
+/* node_strong_orphans.c */
+/* Schedules a search for orphaned chunks in the partition of a key. */
+void node_orphans_possible(struct node *node, uint64_t hash_prefix);
 
 /* node_strong_edit.c */
 /* Room that lives as long as the step. */

@@ -12,8 +12,8 @@
  * later value without them: whoever reads the last version finds all of it. Who does not find a
  * page has an older one.
  *
- * When a peer dies between two of these steps, pages stay that nobody names. Scrubbing meets them,
- * and asks for the value. */
+ * If a peer dies between two of these steps or a delete fails, unreferenced pages remain.
+ * node_strong_orphans.c finds them. */
 #include <stdlib.h>
 
 #include "node_strong_impl.h"
@@ -24,10 +24,10 @@
 #define PAGES_GOING 16u             /* deletes in work at once */
 #define PAGES_GOING_MAX (16u << 20) /* bytes of their names */
 #define PAGES_US INSTANT_S(2)
-#define PAGES_KEPT 256u              /* in memory, of all keys */
-#define PAGE_GOES UINT32_MAX         /* a task deletes one */
-#define PAGE_LOOKS (UINT32_MAX - 1u) /* a task looks whether the value names one, its body */
-#define PAGE_YOUNG_MS 3600000u       /* a value that names it may still be on its way */
+#define PAGES_KEPT 256u      /* in memory, of all keys */
+#define PAGE_GOES UINT32_MAX /* a task deletes one */
+#define PAGE_LOOKS                                                                                 \
+    (UINT32_MAX - 1u) /* a task checks whether the pages in its body are referenced */
 
 enum page_state {
     PAGE_WANTED, /* it is not at hand, and will be read */
@@ -144,11 +144,14 @@ static bool page_open(struct slice bytes, struct slice *body)
 {
     SCRATCH struct crdt_object object;
 
-    if (crdt_object_decode(bytes, &object) != STATUS_OK || object.value_count != 1 ||
-        object.values[0].kind != CRDT_VALUE)
+    if (crdt_object_decode(bytes, &object) != STATUS_OK)
         return false;
-    *body = object.values[0].body;
-    return true;
+    for (uint16_t i = 0; i < object.value_count; i++) /* a restore may have raced with a delete */
+        if (object.values[i].kind == CRDT_VALUE) {
+            *body = object.values[i].body;
+            return true;
+        }
+    return false;
 }
 
 static struct slice page_value(const struct crdt_object *object)
@@ -332,8 +335,9 @@ static void going_run(struct node *node)
         op.key = read_slice(&in, read_u16(&in));
         going->open++;
         if (!page_task(node, &op, hash_prefix, 0, PAGE_GOES)) {
-            going->open--;
-            break; /* with the next ones */
+            if (--going->open == 0) /* nothing would resume it: the rest is found as orphans */
+                going->at = going->names.size;
+            break;
         }
         going->at = in.at;
     }
@@ -364,37 +368,30 @@ static void going_add(struct node *node, const struct node_task *round, const ui
 
 /* --- those that were left behind */
 
-void node_pages_scrubbed(struct node *node, struct slice row_key, const struct crdt_object *object)
+void node_pages_check(struct node *node, const struct op *suspects, uint64_t hash_prefix)
 {
-    struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};
-    struct place_owners owners;
-    uint64_t prefix;
-    struct slice row;
+    struct op op = *suspects;
 
-    if (object->value_count != 1 || object->values[0].kind != CRDT_VALUE ||
-        node_wall_ms(node) < crdt_stamp_ms(object->values[0].stamp) + PAGE_YOUNG_MS ||
-        store_key_split(row_key, &prefix, &op.ns, &row) != STATUS_OK || !redis_page_of_row(row))
-        return;
-    op.key = store_name_key(row);
-    op.body = slice_of(redis_page_of_row(row), REDIS_PAGE_NAME);
-    place_owners(node->place, place_partition(node->place, prefix), &owners);
-    if (owners.count > 0 && owners.peers[0].id8 == node->self)
-        (void)page_task(node, &op, prefix, 0, PAGE_LOOKS);
+    op.kind = OP_GET;
+    op.consistency = CONSISTENCY_QUORUM;
+    op.is_brief = true;
+    (void)page_task(node, &op, hash_prefix, 0, PAGE_LOOKS); /* else a later GC round does */
 }
 
-/* The value has come: if it does not name the page, nothing ever will. */
+/* A round has written the value anew. The rounds that made the suspects had their promises earlier,
+ * so they are outbid: no later version can reference a page that this one does not. */
 static void pages_looked(struct node *node, struct node_task *child,
                          const struct node_outcome *outcome)
 {
     SCRATCH struct crdt_object object;
-    const uint8_t *name = child->op.body.data;
     struct page_names names;
 
     if ((outcome->status == STATUS_OK || outcome->status == STATUS_MISSING) &&
         crdt_object_decode(outcome->object, &object) == STATUS_OK) {
         names = names_of(node, &object);
-        if (!*names_slot(&names, name))
-            going_add(node, child, name);
+        for (size_t at = 0; at < child->op.body.size; at += REDIS_PAGE_NAME)
+            if (!*names_slot(&names, child->op.body.data + at))
+                going_add(node, child, child->op.body.data + at);
     }
     node_task_end(node, child);
     going_run(node);
@@ -561,6 +558,8 @@ void node_pages_rest(struct node *node, struct node_task *round, enum page_rest 
         struct strong_page *page = &pages->all[i];
         bool is_new = page->state == PAGE_MADE || page->state == PAGE_STORED;
 
+        if (is_new || page->state == PAGE_LEFT)
+            node_orphans_possible(node, round->hash_prefix);
         if (rest == PAGES_CHOSEN ? page->state == PAGE_LEFT : rest == PAGES_VOID && is_new)
             going_add(node, round, page->name);
         if (rest != PAGES_CHOSEN && (page->state == PAGE_HERE || page->state == PAGE_WANTED))

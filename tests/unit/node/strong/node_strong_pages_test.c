@@ -137,7 +137,7 @@ TEST(test_they_come_back_before_their_value)
     net_delete(net);
 }
 
-/* Their value was never written: after a while scrubbing finds them. */
+/* A restore never wrote their value: they go after an hour. */
 TEST(test_those_that_nobody_names_go)
 {
     struct net *net = restored(false);
@@ -148,8 +148,9 @@ TEST(test_those_that_nobody_names_go)
             net->wall_ahead_ms[i] = turn * 7200000u;
             net->peers[i].node->config.scrub_period_s = 1;
             node_scrub_start(net->peers[i].node);
+            gc_on(net, i);
         }
-        net_run(net, 10000);
+        net_run(net, 30000);
         for (unsigned i = 0; i < 5; i++)
             live[turn] += pages(net, i).live;
     }
@@ -168,28 +169,11 @@ TEST(test_those_that_are_named_stay)
         net->wall_ahead_ms[i] = 7200000u;
         net->peers[i].node->config.scrub_period_s = 1;
         node_scrub_start(net->peers[i].node);
+        gc_on(net, i);
     }
-    net_run(net, 10000);
+    net_run(net, 30000);
     assert_int_equal(pages(net, 0).live, live);
     is_whole(net);
-    net_delete(net);
-}
-
-/* A read needs a Paxos round while a change has not reached all replicas, or when the value has
- * expired. The scrubber's read is no exception. */
-TEST(test_the_scrubber_reads_a_list_that_needs_a_round)
-{
-    struct net *net = filled(3);
-
-    assert_memory_equal(list_do(net, 0, "expire", "60", ""), ":1", 2);
-    for (unsigned i = 0; i < 3; i++) {
-        net->wall_ahead_ms[i] = 7200000u;
-        net->peers[i].node->config.scrub_period_s = 1;
-        node_scrub_start(net->peers[i].node);
-    }
-    net_run(net, 10000);
-    for (unsigned peer = 0; peer < 3; peer++)
-        assert_int_equal(pages(net, peer).live, 0);
     net_delete(net);
 }
 
@@ -205,7 +189,6 @@ int main(void)
         cmocka_unit_test(test_they_come_back_before_their_value),
         cmocka_unit_test(test_those_that_nobody_names_go),
         cmocka_unit_test(test_those_that_are_named_stay),
-        cmocka_unit_test(test_the_scrubber_reads_a_list_that_needs_a_round),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
