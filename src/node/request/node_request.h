@@ -267,6 +267,9 @@ struct result *node_work_reply(struct node *node, const struct op *op, ticket as
 
 /* --- node_replace.c */
 
+/* How long a restored chunk is safe from being deleted as an orphan. Older peers wait that long
+ * for every chunk. */
+#define PAGE_YOUNG_MS 3600000u
 /* Returns the actor under which a restore writes the chunks of collections. */
 uint64_t node_restored_chunk_actor(void);
 

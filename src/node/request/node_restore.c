@@ -44,8 +44,19 @@ static struct row restore_row_at(const struct node_task *task, uint32_t offset)
     return row;
 }
 
-/* Makes object_a the archived chunk (object_b) with a fresh timestamp. Otherwise the scrubber might
- * take it for an orphan before its collection is restored. */
+/* Returns whether a chunk that is present will stay until its collection is restored. One that no
+ * restore has written lately may be an orphan that is about to be deleted. */
+static bool restore_page_is_safe(const struct node *node, const struct crdt_object *present)
+{
+    const struct crdt_value *value = present->values;
+
+    return present->value_count == 1 && value->actor == node_restored_chunk_actor() &&
+           value->kind == CRDT_VALUE &&
+           node->wall_ms < crdt_stamp_ms(value->stamp) + PAGE_YOUNG_MS / 2;
+}
+
+/* Makes object_a the archived chunk (object_b) with a fresh timestamp. Otherwise it might
+ * be deleted as an orphan before its collection is restored. */
 static enum status restore_page(struct node *node)
 {
     struct crdt_object *page = &node->object_b;
@@ -450,7 +461,7 @@ static enum status restore_plan_internal(struct node *node, const struct node_ta
 
     plan->step = RESTORE_SAME;
     if (crdt_object_is_dead(saved, node_wall_ms(node)) ||
-        (is_page ? crdt_object_live_count(present) > 0 : crdt_object_dominates(present, saved)))
+        (is_page ? restore_page_is_safe(node, present) : crdt_object_dominates(present, saved)))
         return STATUS_OK;
     plan->step = RESTORE_WRITE;
     if (is_page)
@@ -468,7 +479,7 @@ static void restore_decide(struct node *node, struct node_task *child,
                                 .epoch = restore_epoch(node, child)};
     struct reader in = reader_over(done->object);
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
-    bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node));
+    bool is_live = !crdt_object_is_dead(saved, node_wall_ms(node)), is_present_page;
     enum status status;
 
     if (done->item_count > 0) {
@@ -486,13 +497,14 @@ static void restore_decide(struct node *node, struct node_task *child,
             restore_propose(node, child);
         return;
     }
+    is_present_page = redis_page_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->op.cursor.stamp;
     status = restore_is_internal(child->op.ns, child->op.key)
                  ? restore_plan_internal(node, child, &plan)
                  : node_restore_plan(node, &plan);
     /* An interrupted restore may have left the row at too few owners. It is written again. */
-    child->row.is_known = plan.step == RESTORE_SAME;
+    child->row.is_known = plan.step == RESTORE_SAME || is_present_page;
     if (status != STATUS_OK)
         node_restore_ended(node, child, status);
     else if (plan.step == RESTORE_WRITE ||

@@ -9,10 +9,8 @@
 #include "txn.h"
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes: with what is said of them they are a value */
-#define TRIES_MAX 3u           /* retries of a round before changes that were never sent fail */
-#define PAGE_YOUNG_MS 3600000u /* how long a restore, or an older peer, leaves a new chunk alone   \
-                                */
-#define TXN_RECORD_NAME 32u    /* digits of the key of a transaction's record */
+#define TRIES_MAX 3u        /* retries of a round before changes that were never sent fail */
+#define TXN_RECORD_NAME 32u /* digits of the key of a transaction's record */
 
 /* node_strong.c */
 /* node_strong_begin has a task wait for a round on its key, whose ballot is above `above`. */

@@ -111,4 +111,17 @@ NET_MAYBE void is_whole(struct net *net)
     }
 }
 
+/* Runs until the operation is acknowledged, and no further. */
+NET_MAYBE void until_answered(struct net *net, const struct op *op)
+{
+    ticket asked = net_ask(net, 0, op);
+
+    for (unsigned ms = 0; ms < NET_FOREVER && net->reply.ticket != asked; ms++) {
+        net->now += INSTANT_MS(1);
+        while (net->reply.ticket != asked && net_turn(net))
+            ;
+    }
+    assert_int_equal(net->reply.status, STATUS_OK);
+}
+
 #endif

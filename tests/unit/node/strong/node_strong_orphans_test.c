@@ -27,19 +27,6 @@ static void crash_all(struct net *net)
         net_boot(net, i);
 }
 
-/* Runs until the operation is acknowledged, and no further. */
-static void until_answered(struct net *net, const struct op *op)
-{
-    ticket asked = net_ask(net, 0, op);
-
-    for (unsigned ms = 0; ms < NET_FOREVER && net->reply.ticket != asked; ms++) {
-        net->now += INSTANT_MS(1);
-        while (net->reply.ticket != asked && net_turn(net))
-            ;
-    }
-    assert_int_equal(net->reply.status, STATUS_OK);
-}
-
 /* The time is shorter than that after which a chunk can be taken for an orphan. */
 TEST(test_an_expired_list_that_nobody_reads_leaves_nothing)
 {

@@ -137,6 +137,32 @@ TEST(test_they_come_back_before_their_value)
     net_delete(net);
 }
 
+/* A crash has orphaned the chunks. A slow restore finds them present, and its value comes later. */
+TEST(test_orphans_that_a_restore_needs_stay)
+{
+    struct net *net = filled(1);
+    struct op op = {.kind = OP_RESTORE}, gone = strong_op(OP_DELETE, NULL);
+    static uint8_t whole[sizeof(archive)];
+    size_t size = keep_rows(net, true);
+    unsigned live = pages(net, 0).live;
+
+    memcpy(whole, archive, size);
+    op.body = slice_of(archive, keep_rows(net, false));
+    until_answered(net, &gone);
+    net_kill(net, 0);
+    net_boot(net, 0);
+    net_run(net, 20000);
+    assert_int_equal(pages(net, 0).live, live);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    gc_on(net, 0);
+    net_run(net, 60000);
+    assert_int_equal(pages(net, 0).live, live);
+    op.body = slice_of(whole, size);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    is_whole(net);
+    net_delete(net);
+}
+
 /* A restore never wrote their value: they go after an hour. */
 TEST(test_those_that_nobody_names_go)
 {
@@ -187,6 +213,7 @@ int main(void)
         cmocka_unit_test(test_a_reader_gets_all),
         cmocka_unit_test(test_a_backup_has_them),
         cmocka_unit_test(test_they_come_back_before_their_value),
+        cmocka_unit_test(test_orphans_that_a_restore_needs_stay),
         cmocka_unit_test(test_those_that_nobody_names_go),
         cmocka_unit_test(test_those_that_are_named_stay),
     };
