@@ -215,7 +215,9 @@ enum status quorum_get(struct quorum *quorum, instant now, const struct quorum_r
     if (!op)
         return STATUS_OVERLOAD;
     quorum_op_fill(op, request);
-    op->gc = request->gc;
+    /* A proposer without a copy takes the GC epoch of the promises, because its own may be stale.
+     */
+    op->gc = request->ballot && request->object.size == 0 ? UINT32_MAX : request->gc;
     op->is_ordered = request->is_ordered;
     op->ballot = request->ballot;
     status = get_local(quorum, op, request);

@@ -17,6 +17,7 @@ struct bench {
     size_t object_size;
     struct hash16 digest; /* of the last SEND_GET */
     enum status status;   /* of the last DONE */
+    uint32_t gc;          /* likewise */
     enum outcome outcome;
     char reach[64]; /* of the last DONE, if it is truncated */
     uint8_t acks, required, total;
@@ -49,6 +50,7 @@ static inline void bench_done(struct bench *bench, const struct quorum_output *o
     size_t at = 0;
 
     bench->status = output->status;
+    bench->gc = output->gc;
     bench->outcome = output->outcome;
     (void)snprintf(bench->reach, sizeof(bench->reach), "%.*s",
                    output->is_truncated ? (int)output->reach.size : 0,

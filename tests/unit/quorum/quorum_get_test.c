@@ -328,11 +328,33 @@ TEST(test_settled_is_what_a_quorum_holds)
     bench.log[bench.log_size = 0] = 0;
 }
 
+/* Otherwise the replicas would refuse every version that a recovering proposer sends. */
+TEST(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises)
+{
+    struct quorum_request request = bench_request(1, 3, owners);
+    struct state held = state_make(NULL, 7, 10);
+    struct quorum_answer promise = {.status = STATUS_OK, .object = bytes(&held)};
+
+    request.is_ordered = true;
+    request.is_local_counted = false;
+    request.ballot = 4096;
+    request.gc = 1;
+    assert_int_equal(quorum_get(bench.quorum, 0, &request), STATUS_OK);
+    for (uint32_t i = 1; i < 3; i++) {
+        promise.from = owners[i].id8;
+        promise.gc = 4 + i;
+        quorum_get_answer(bench.quorum, 1, 1, &promise);
+    }
+    assert_int_equal(bench.status, STATUS_OK);
+    assert_int_equal(bench.gc, 5);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ANEW(test_equal_copies_move_no_value),
         ANEW(test_one_is_answered_at_once),
+        ANEW(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises),
         ANEW(test_nothing_anywhere),
         ANEW(test_a_stale_local_copy_is_repaired),
         ANEW(test_a_stale_owner_is_repaired),
