@@ -37,8 +37,10 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
         node->hlc_limit_ms = 0;
         node_hints_unsave(node);
     }
-    if (done->is_object) /* the others were sent what this row lacks now */
+    if (done->is_object) { /* the other replicas may have the write that this row lacks */
         node_actor_end(node, done->partition);
+        node_trail_all(node);
+    }
     if (!next)
         return STATUS_NO_SPACE;
     next->before = done->before;

@@ -105,6 +105,23 @@ TEST(test_a_full_disk_is_known_until_it_has_room)
     net_delete(net);
 }
 
+TEST(test_a_write_at_a_full_peer_replaces_the_value_that_its_disk_refused)
+{
+    struct net *net = net_formed(3, 3);
+    struct op get = net_op(OP_GET, "k", NULL);
+
+    net_run(net, 30000); /* until all peers have compared their rows after the start */
+    net->peers[2].is_full = true;
+    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+    net_run(net, 5);
+    assert_int_equal(net_put(net, 2, "k", "new")->status, STATUS_OK);
+    get.has_siblings = true;
+    assert_int_equal(net_do(net, 1, &get)->status, STATUS_OK);
+    assert_int_equal(net->reply.values, 1);
+    assert_string_equal(net->reply.bodies[0], "new");
+    net_delete(net);
+}
+
 TEST(test_lists_that_found_no_room_are_written_later)
 {
     struct net *net = net_formed(1, 3);
@@ -132,6 +149,7 @@ int main(void)
         cmocka_unit_test(test_D8_a_write_that_found_no_room_may_come_with_the_next),
         cmocka_unit_test(test_S4_deletes_may_use_the_reserve),
         cmocka_unit_test(test_a_full_disk_is_known_until_it_has_room),
+        cmocka_unit_test(test_a_write_at_a_full_peer_replaces_the_value_that_its_disk_refused),
         cmocka_unit_test(test_lists_that_found_no_room_are_written_later),
     };
 
