@@ -168,29 +168,28 @@ static void check_no_false_alarm(struct sim *sim, struct sim_node *peer)
                  check_peers(sim, peers));
 }
 
-/* Returns whether a peer reports that an action works for all keys. */
+/* Returns whether a peer reports that an action works for all keys. Gossip does not say how full a
+ * full disk is: when its reserve is used up, reads may fail too although only writes are named. */
 static bool check_is_promised(struct sim_node *peer, enum upkeep_action action)
 {
     struct result_cluster report = check_report(peer);
+    uint32_t failing = action == ACTION_READ ? report.outage.unreadable : report.outage.unwritable;
 
-    return report.partitions_unavailable == 0 ||
-           (action == ACTION_READ ? report.outage.unreadable : report.outage.unwritable) == 0 ||
+    for (uint32_t i = 0; i < peer->sim->node_count; i++)
+        if (sim_disk_level(&peer->sim->nodes[i]) > SPACE_RESERVE)
+            failing = report.partitions_unavailable;
+    return failing == 0 || report.partitions_unavailable == 0 ||
            upkeep_call(peer, &(struct op){.kind = OP_READY}, NULL, NULL) == STATUS_OK;
 }
 
 /* If a peer reports no outage, even the keys that seem to lack a majority are served. The report is
- * read again after a failure, because it lags behind by the time that gossip takes. The report does
- * not cover a transaction that cannot finish because the reserve of a disk is used up. */
+ * read again after a failure, because it lags behind by the time that gossip takes. */
 static void check_no_hidden_outage(struct sim *sim, enum upkeep_action action, uint32_t keys)
 {
     struct sim_node *peer = upkeep_entry(sim);
-    uint32_t failed;
+    uint32_t failed = check_is_promised(peer, action) ? upkeep_keys_do(sim, action, keys) : 0;
     char name[16], peers[128];
 
-    for (uint32_t i = 0; i < sim->node_count; i++)
-        if (sim_disk_level(&sim->nodes[i]) > SPACE_RESERVE)
-            keys &= ~KEYS_PAIRS;
-    failed = check_is_promised(peer, action) ? upkeep_keys_do(sim, action, keys) : 0;
     if (!failed || !check_is_promised(peer, action))
         return;
     (void)upkeep_key_name((uint32_t)__builtin_ctz(failed), 0, name);
