@@ -167,7 +167,7 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
 
     if (!heard)
         return false;
-    if (!resp_may_hear(conn)) { /* its token was revoked */
+    if (result->status != STATUS_OK || !resp_may_hear(conn)) { /* lost events, or a revoked token */
         edge_conn_cut(conn);
         return true;
     }
@@ -244,6 +244,9 @@ RESP_RENDER(resp_pubsub)
 
     if (!result)
         return resp_no_word(call);
+    if (result->status == STATUS_TOO_LARGE)
+        return resp_fault(call, PROBLEM_TOO_LARGE,
+                          "a peer has too many matching channels or patterns to list");
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     resp_args(call);

@@ -7,7 +7,7 @@
 #include "map.h"
 
 /* A namespace whose changes somebody listens to. */
-#define NODE_NOTES_MAX 16u /* databases that a Redis has */
+#define NODE_NOTES_MAX 32u /* the 16 databases of a Redis, for events and for tracking */
 struct node_note {
     struct label database;
     char ns[NS_SIZE_MAX];

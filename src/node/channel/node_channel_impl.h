@@ -7,8 +7,12 @@
 /* node_listen_tell tells the clients of this peer that listen, and returns how many times. */
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice channel,
                           struct slice body);
-/* node_notes_want has changes of keys of a namespace told as those of a database. */
-void node_notes_want(struct node *node, struct slice ns, struct slice database);
+/* node_listen_fail disconnects the clients whose channel or pattern may cover a name that begins
+ * with `prefix`, because they have missed messages. */
+void node_listen_fail(struct node *node, struct slice prefix);
+/* node_notes_want publishes the changes of a namespace as the keyspace events of a database. False:
+ * too many namespaces or watches. */
+bool node_notes_want(struct node *node, struct slice ns, struct slice database);
 /* node_notes_keys has them told to LISTEN_KEYS; false: there is no room. */
 bool node_notes_keys(struct node *node, struct slice ns);
 /* node_notes_rest ends what nobody listens to. */

@@ -271,6 +271,17 @@ static enum status listen_each(struct node *node, struct node_listener *listener
     return STATUS_OK;
 }
 
+/* Starts the watch that a subscription to changes of keys needs. False: that is not possible. */
+static bool listen_watch_keys(struct node *node, const struct op *op)
+{
+    if (op->listen == LISTEN_KEYS)
+        return node_notes_keys(node, op->ns);
+    if (op->ns.size == 0)
+        return true;
+    node->channels->notify = op->limit;
+    return node_notes_want(node, op->ns, op->prefix);
+}
+
 void node_listen(struct node *node, const struct op *op, ticket asker)
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
@@ -282,7 +293,7 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
         listener = listener_new(node->channels, op->token, asker);
         result->is_more = listener != NULL;
     }
-    if (op->is_on && !listener)
+    if (op->is_on && (!listener || !listen_watch_keys(node, op)))
         result->status = STATUS_OVERLOAD;
     else if (op->body.size > 0)
         result->status = listen_each(node, listener, op, result);
@@ -292,12 +303,6 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
         result->number = listen_total(listener, op->listen);
     if (!op->is_on)
         node_notes_rest(node);
-    else if (op->listen == LISTEN_KEYS && !node_notes_keys(node, op->ns))
-        result->status = STATUS_OVERLOAD;
-    else if (op->listen != LISTEN_KEYS && op->ns.size > 0) {
-        node->channels->notify = op->limit;
-        node_notes_want(node, op->ns, op->prefix);
-    }
 }
 
 uint32_t node_listen_count(const struct node *node, enum listen_kind kind, struct slice name)
@@ -309,9 +314,9 @@ uint32_t node_listen_count(const struct node *node, enum listen_kind kind, struc
 
 /* --- what they hear */
 
-/* One answer is the same for all who listen to a name. */
+/* Sends one shared reply to all subscribers of a name. A status other than OK disconnects them. */
 static uint32_t listen_hear(struct node *node, struct node_channel *channel,
-                            struct result_heard *what)
+                            struct result_heard *what, enum status status)
 {
     struct result *result = effects_alloc(node->fx, sizeof(*result));
     struct result_heard *heard = effects_alloc(node->fx, sizeof(*heard));
@@ -322,7 +327,8 @@ static uint32_t listen_hear(struct node *node, struct node_channel *channel,
     heard->kind = channel->kind;
     if (channel->kind == LISTEN_PATTERN)
         heard->pattern = effects_copy(node->fx, listen_name(channel));
-    *result = (struct result){.kind = OP_PUBLISH, .is_more = true, .heard = heard};
+    *result =
+        (struct result){.kind = OP_PUBLISH, .status = status, .is_more = true, .heard = heard};
     list_for_each (&channel->taps, at) {
         struct effect *effect = effects_push(node->fx, EFFECT_REPLY);
 
@@ -348,13 +354,40 @@ static bool listen_is_other(struct slice pattern, struct slice name)
     return i < pattern.size && !listen_is_wild(pattern.data[i]);
 }
 
+static bool listen_may_cover(const struct node_channel *channel, struct slice prefix)
+{
+    for (size_t i = 0; i < prefix.size && i < channel->size; i++) {
+        if (channel->kind == LISTEN_PATTERN && listen_is_wild(channel->name[i]))
+            return true;
+        if (channel->name[i] != prefix.data[i])
+            return false;
+    }
+    return channel->size >= prefix.size;
+}
+
+void node_listen_fail(struct node *node, struct slice prefix)
+{
+    static const enum listen_kind kinds[] = {LISTEN_CHANNEL, LISTEN_PATTERN};
+
+    for (unsigned i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+        const struct map_entry *entry = NULL;
+        void *channel;
+
+        while ((entry = map_next(&node->channels->names[kinds[i]], entry, NULL, &channel)))
+            if (listen_may_cover(channel, prefix))
+                (void)listen_hear(node, channel,
+                                  &(struct result_heard){.channel = listen_name(channel)},
+                                  STATUS_OVERLOAD);
+    }
+}
+
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice name,
                           struct slice body)
 {
     struct node_channels *channels = node->channels;
     struct result_heard what = {.channel = name, .body = body};
     struct node_channel *channel = map_get(&channels->names[kind], name);
-    uint32_t heard = channel ? listen_hear(node, channel, &what) : 0;
+    uint32_t heard = channel ? listen_hear(node, channel, &what, STATUS_OK) : 0;
     const struct map_entry *entry = NULL;
     struct slice pattern;
     void *value;
@@ -362,6 +395,6 @@ uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice
     while (kind == LISTEN_CHANNEL &&
            (entry = map_next(&channels->names[LISTEN_PATTERN], entry, &pattern, &value)))
         if (!listen_is_other(pattern, name) && glob_matches(pattern, name))
-            heard += listen_hear(node, value, &what);
+            heard += listen_hear(node, value, &what, STATUS_OK);
     return heard;
 }

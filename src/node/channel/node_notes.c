@@ -4,18 +4,42 @@
  *        "__keyspace@0__:cart" says "set"       to the listeners of this peer: each peer
  *        "__keyevent@0__:set"  says "cart"      that has some watches for itself
  *
- * One watch serves all listeners of a peer, and there is none while nobody listens. */
+ * One watch serves all listeners of a peer, and there is none while nobody listens. When the watch
+ * has missed changes, subscribers are disconnected: Redis has no other way to report a gap. */
 #include "keyname.h"
 #include "node_channel_impl.h"
 #include "redis.h"
 #include "watch/node_watch.h"
 
-static void notes_watch(struct node *node, struct node_note *note)
+#define NOTES_KEYS_MAX (8u * WATCH_KEYS_MAX) /* changed keys that may wait for their events */
+
+/* Starts the watch of a namespace if it needs one. False: there is no free watch. */
+static bool notes_watch(struct node *node, struct node_note *note)
 {
     struct op op = {.kind = OP_WATCH, .ns = slice_of(note->ns, note->ns_size)};
 
-    if ((node->channels->notify != 0 || note->is_keys) && note->watch == 0)
-        note->watch = node_watch_start(node, &op);
+    if (note->watch != 0 || (node->channels->notify == 0 && !note->is_keys))
+        return true;
+    /* Tracking can flush everything after an overflow, but keyspace events would be lost. */
+    note->watch = node_watch_start(node, &op, note->is_keys ? WATCH_KEYS_MAX : NOTES_KEYS_MAX);
+    return note->watch != 0;
+}
+
+/* Disconnects the subscribers to the keyspace events of a database. */
+static void notes_fail(struct node *node, const struct node_note *note)
+{
+    static const char *const kinds[] = {"__keyspace@", "__keyevent@"};
+
+    for (unsigned i = 0; i < 2; i++) {
+        uint8_t buffer[32 + NAME_SIZE_MAX];
+        struct writer prefix = writer_over(buffer, sizeof(buffer));
+
+        write_slice(&prefix, slice_text(kinds[i]));
+        write_bytes(&prefix, note->database.text, note->database.size);
+        write_slice(&prefix, slice_text("__:"));
+        if (node->channels->notify & (i == 0 ? NOTIFY_KEYSPACE : NOTIFY_KEYEVENT))
+            node_listen_fail(node, writer_done(&prefix));
+    }
 }
 
 /* Channels hear of nothing any more. */
@@ -55,15 +79,14 @@ static bool notes_begin(struct node *node, const struct node_note *wanted, struc
         memcpy(note->ns, ns.data, ns.size);
         channels->note_count++;
     }
-    notes_watch(node, note);
-    return note->watch != 0;
+    return notes_watch(node, note);
 }
 
-void node_notes_want(struct node *node, struct slice ns, struct slice database)
+bool node_notes_want(struct node *node, struct slice ns, struct slice database)
 {
     struct node_note wanted = {.database = label_make(database)};
 
-    (void)notes_begin(node, &wanted, ns);
+    return notes_begin(node, &wanted, ns);
 }
 
 bool node_notes_keys(struct node *node, struct slice ns)
@@ -98,7 +121,8 @@ void node_notes_set(struct node *node, const struct op *op, ticket asker)
     if (op->limit == 0)
         notes_stop(node);
     for (uint32_t i = 0; i < node->channels->note_count; i++)
-        notes_watch(node, &node->channels->notes[i]);
+        if (!notes_watch(node, &node->channels->notes[i]) && !node->channels->notes[i].is_keys)
+            notes_fail(node, &node->channels->notes[i]);
     (void)node_reply_client(node, op, asker, &outcome);
 }
 
@@ -161,6 +185,8 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
 
         if (note->watch == watch && note->is_keys)
             (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(note), result->key);
+        else if (note->watch == watch && result->event == WATCH_RESET)
+            notes_fail(node, note);
         if (note->watch != watch || note->is_keys || result->key.size == 0 ||
             (channels->notify & class) == 0)
             continue;

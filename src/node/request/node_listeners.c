@@ -38,7 +38,7 @@ static void listeners_list(struct node *node, enum listen_kind kind, struct slic
 
     while ((entry = map_next(&node->channels->names[kind], entry, &name, NULL))) {
         if (out->size + 6 + name.size > out->capacity)
-            return; /* more than anybody reads */
+            return; /* listeners_are_truncated detects this */
         if (pattern.size > 0 && !glob_matches(pattern, name))
             continue;
         write_u32(out, node_listen_count(node, kind, name));
@@ -121,6 +121,18 @@ static uint32_t listeners_sum(struct node *node, const struct node_task *task,
     return count;
 }
 
+/* Whether some peer's list is so long that the next name might not have fitted. */
+static bool listeners_are_truncated(struct node *node, const struct node_task *task)
+{
+    struct reader all = node_mesh_facts(node, task), in;
+    uint64_t peer;
+
+    while (node_mesh_next(&all, &peer, &in))
+        if (reader_left(&in) + 6 + CHANNEL_SIZE_MAX > FACTS_MAX)
+            return true;
+    return false;
+}
+
 void node_listeners_show(struct node *node, const struct node_task *task, struct result *result)
 {
     bool is_counted = task->op.shows;
@@ -130,6 +142,10 @@ void node_listeners_show(struct node *node, const struct node_task *task, struct
     result->channels = rows;
     if (is_counted) {
         result->channel_count = listeners_sum(node, task, rows);
+        return;
+    }
+    if (listeners_are_truncated(node, task)) {
+        result->status = STATUS_TOO_LARGE;
         return;
     }
     (void)listeners_read(node, task, rows);

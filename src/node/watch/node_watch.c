@@ -161,9 +161,9 @@ static void watch_catch_up(struct node *node, const struct node_watch *watch)
     }
 }
 
-uint64_t node_watch_start(struct node *node, const struct op *op)
+uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys)
 {
-    struct node_watch *watch = node_watch_add(node, op, WATCH_KEYS_MAX);
+    struct node_watch *watch = node_watch_add(node, op, keys);
 
     if (!watch)
         return 0;

@@ -8,9 +8,10 @@
 
 /* --- node_watch.c */
 
-/* Begins to watch for this peer itself, which hears node->above->key_changed. Returns the number of
- * the watch, 0: there is no room. node_watch_stop ends it. */
-uint64_t node_watch_start(struct node *node, const struct op *op);
+/* Begins to watch for this peer itself, which hears node->above->key_changed. Up to `keys`
+ * changed keys may wait; more cause WATCH_RESET. WATCH_BEAT reports that changes may be delayed.
+ * Returns the watch's id, or 0 if there are too many. node_watch_stop ends it. */
+uint64_t node_watch_start(struct node *node, const struct op *op, uint32_t keys);
 void node_watch_stop(struct node *node, uint64_t id);
 /* Begins to watch: OP_WATCH, or an OP_GET that waits. */
 void node_watch_begin(struct node *node, const struct op *op, ticket asker);

@@ -150,6 +150,8 @@ static void watch_judge(struct node *node, struct node_watch *watch)
         watch->unsure = 0;
         return;
     }
+    if (!watch->unsure && watch->turn && watch->is_ours) /* client-side caches may go stale now */
+        node->above->key_changed(node, watch->id, &(struct result){.event = WATCH_BEAT});
     if (!watch->unsure)
         watch->unsure = node->now;
     if (count.listed - count.heard > spare || !node_far_is_heard(node, watch) ||

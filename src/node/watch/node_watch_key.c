@@ -43,6 +43,12 @@ static void watch_overflow(struct node_watch *watch)
     watch->is_lost = true;
 }
 
+/* A watch with a longer queue may also hold more bytes of keys. */
+static size_t watch_bytes_max(const struct node_watch *watch)
+{
+    return (size_t)WATCH_BYTES_MAX * ((watch->key_max + WATCH_KEYS_MAX - 1) / WATCH_KEYS_MAX);
+}
+
 /* A key that a watcher wants has changed; `news` says how that is known. */
 void node_watch_note(struct node *node, struct node_watch *watch, struct slice name,
                      const struct node_watch_key *news)
@@ -68,7 +74,7 @@ void node_watch_note(struct node *node, struct node_watch *watch, struct slice n
             key->newest = news->newest;
         return;
     }
-    if (watch->key_count == watch->key_max || watch->bytes + name.size > WATCH_BYTES_MAX) {
+    if (watch->key_count == watch->key_max || watch->bytes + name.size > watch_bytes_max(watch)) {
         watch_overflow(watch);
         return;
     }

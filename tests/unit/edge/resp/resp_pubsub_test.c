@@ -263,9 +263,25 @@ TEST(test_publish_waits_for_everything_but_another_publish)
     client_close(&client);
 }
 
+TEST(test_a_subscriber_that_missed_events_is_disconnected)
+{
+    const struct result lost = {
+        .kind = OP_PUBLISH, .status = STATUS_OVERLOAD, .is_more = true, .heard = &news};
+    struct client client;
+
+    listen(&client, "HELLO 2");
+    (void)client_take(&client);
+    assert_false(edge_conn_wants_close(client.conn));
+    edge_conn_reply(client.conn, 0, 0, &lost);
+    assert_true(edge_conn_wants_close(client.conn));
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_subscriber_that_missed_events_is_disconnected),
+
         cmocka_unit_test(test_with_version_2_a_listener_does_nothing_else),
         cmocka_unit_test(test_with_version_3_messages_are_pushes),
         cmocka_unit_test(test_many_names_are_many_replies),

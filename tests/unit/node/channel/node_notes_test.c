@@ -1,7 +1,9 @@
 /* node_notes_test.c: changes of keys are told as Redis tells them, at the peers that want it. */
+#include "channel/node_channel.h"
 #include "channel_net.h"
 #include "gc_net.h"
 #include "redis.h"
+#include "watch/node_watch_impl.h"
 
 #define ALL                                                                                        \
     (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT | NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_SET |             \
@@ -155,9 +157,81 @@ TEST(test_keys_with_one_order_tell_what_has_happened)
     net_delete(net);
 }
 
+/* Queues changes of many keys at the first peer's watch, faster than it can read them. */
+static void burst(struct net *net, unsigned count)
+{
+    struct node *node = net->peers[0].node;
+    char key[64];
+
+    for (unsigned i = 0; i < count; i++) {
+        (void)snprintf(key, sizeof key, "session:%040u", i);
+        node_watch_note(node, node->watches->items[0], slice_text(key),
+                        &(struct node_watch_key){.fingerprint = 1});
+    }
+    net_run(net, 3000);
+}
+
+/* A disconnection is recorded as a message without a body. */
+TEST(test_a_burst_is_delivered_or_subscribers_are_disconnected)
+{
+    struct net *net = net_formed(1, 1);
+    ticket events = listen(net, 0, 1, "__keyspace@0__:*", ALL);
+    ticket others[] = {listen(net, 0, 2, "__keyspace@1__:*", ALL), listen(net, 0, 3, "news*", ALL)};
+    ticket named = channel_listen(net, 0, 4, LISTEN_CHANNEL, "__keyevent@0__:expired");
+
+    net_run(net, 2000);
+    burst(net, 3000);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "del"), 3000);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", ""), 0);
+    burst(net, 9000);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", ""), 1);
+    assert_int_equal(channel_heard(net, named, "__keyevent@0__:expired", ""), 1);
+    assert_int_equal(channel_heard(net, others[0], "__keyspace@1__:*", ""), 0);
+    assert_int_equal(channel_heard(net, others[1], "news*", ""), 0);
+    net_delete(net);
+}
+
+TEST(test_a_subscription_without_a_watch_is_refused)
+{
+    struct net *net = net_formed(1, 1);
+    struct op watch = {.kind = OP_WATCH, .ns = slice_text("n")};
+
+    for (unsigned i = 0; i < NODE_WATCHERS_MAX; i++)
+        (void)net_ask(net, 0, &watch);
+    (void)listen(net, 0, 1, "__key*", ALL);
+    assert_int_equal(net->reply.status, STATUS_OVERLOAD);
+    assert_int_equal(node_listen_count(net->peers[0].node, LISTEN_PATTERN, slice_text("__key*")),
+                     0);
+    net_delete(net);
+}
+
+TEST(test_an_isolated_peer_invalidates_tracked_keys)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = {.kind = OP_SUBSCRIBE,
+                    .is_on = true,
+                    .listen = LISTEN_KEYS,
+                    .token = 1,
+                    .ns = slice_text("n"),
+                    .body = channel_name("n")};
+    ticket listener = net_ask(net, 0, &op);
+
+    net_run(net, 10000);
+    assert_int_equal(channel_heard(net, listener, "n", ""), 1); /* when the watch went live */
+    for (unsigned i = 1; i < 3; i++)
+        net->cut[0][i] = net->cut[i][0] = true;
+    net_run(net, 10000);
+    assert_int_equal(channel_heard(net, listener, "n", ""), 2);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_burst_is_delivered_or_subscribers_are_disconnected),
+        cmocka_unit_test(test_a_subscription_without_a_watch_is_refused),
+        cmocka_unit_test(test_an_isolated_peer_invalidates_tracked_keys),
+
         cmocka_unit_test(test_what_happened_and_to_which_key),
         cmocka_unit_test(test_only_what_is_switched_on),
         cmocka_unit_test(test_nobody_watches_for_nobody),

@@ -48,9 +48,28 @@ TEST(test_listeners_are_counted)
     net_delete(net);
 }
 
+TEST(test_a_list_that_is_too_long_is_refused)
+{
+    struct net *net = listening();
+    struct op op = {.kind = OP_CHANNELS};
+    uint8_t names[4 + CHANNEL_SIZE_MAX] = {0};
+    struct op subscribe = {
+        .kind = OP_SUBSCRIBE, .is_on = true, .token = 2, .body = slice_of(names, sizeof(names))};
+
+    names[2] = CHANNEL_SIZE_MAX >> 8; /* its size, big-endian */
+    for (names[4] = 0; names[4] < 70; names[4]++)
+        (void)net_ask(net, 1, &subscribe);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_TOO_LARGE);
+    op.prefix = slice_text("a");
+    assert_int_equal(net_do(net, 0, &op)->channels, 1);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_list_that_is_too_long_is_refused),
+
         cmocka_unit_test(test_names_are_told_once),
         cmocka_unit_test(test_listeners_are_counted),
     };
