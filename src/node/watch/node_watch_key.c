@@ -69,6 +69,7 @@ void node_watch_note(struct node *node, struct node_watch *watch, struct slice n
     }
     if (key) {
         key->is_part |= news->is_part && !key->read;
+        key->is_expired |= news->is_expired;
         key->is_stuck = false;
         if (key->newest < news->newest)
             key->newest = news->newest;

@@ -78,10 +78,12 @@ void node_watch_note_one(struct node *node, struct node_watch *watch, struct sli
 {
     struct slice key = store_name_key(name);
     bool is_part = key.size < name.size; /* then its head is read, which has other stamps */
-    const struct node_watch_key news = {.stamp = row->stamp,
-                                        .fingerprint = row->fingerprint,
-                                        .newest = is_part ? 0 : row->newest,
-                                        .is_part = is_part};
+    const struct node_watch_key news = {
+        .stamp = row->stamp,
+        .fingerprint = row->fingerprint,
+        .newest = is_part ? 0 : row->newest,
+        .is_part = is_part,
+        .is_expired = !is_part && row->fingerprint == 0}; /* as node_watch_expired sends it */
     bool is_its = watch->op.kind == OP_GET ? slice_equal(key, watch->op.key)
                                            : slice_has_prefix(key, watch->op.prefix);
 

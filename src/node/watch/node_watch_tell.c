@@ -49,7 +49,7 @@ static bool watch_is_news(struct node_watch *watch, const struct node_watch_key 
 }
 
 static void watch_tell(struct node *node, struct node_watch *watch, const struct op *op,
-                       const struct node_outcome *outcome)
+                       const struct node_outcome *outcome, bool is_expired)
 {
     struct result *result = node_reply_client(node, op, watch->ticket, outcome);
     const struct result_value *winner = result->value_count ? result->values : NULL;
@@ -59,7 +59,8 @@ static void watch_tell(struct node *node, struct node_watch *watch, const struct
     result->event = result->status == STATUS_MISSING ? WATCH_DELETE
                     : result->value_count > 1        ? WATCH_CONFLICT
                                                      : WATCH_PUT;
-    if (winner && winner->is_tombstone && winner->expires_ms)
+    if ((winner && winner->is_tombstone && winner->expires_ms) ||
+        (result->event == WATCH_DELETE && is_expired))
         result->reason = REASON_EXPIRED;
     result->key = op->key;
     node_watch_said(node, watch, result);
@@ -104,7 +105,7 @@ static void watch_found(struct node *node, struct node_watch *watch, struct node
     if (watch->op.kind == OP_GET)
         watch_answer(node, watch, &answer->op, answer->outcome);
     else if (watch_is_news(watch, &was, now))
-        watch_tell(node, watch, &answer->op, answer->outcome);
+        watch_tell(node, watch, &answer->op, answer->outcome, was.is_expired);
 }
 
 /* Shows what was read as it is now, in the node's scratch. */

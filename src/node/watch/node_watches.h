@@ -19,8 +19,9 @@ struct node_watch_key {
     bool is_mixed;        /* and it was more than one state */
     bool is_part;         /* an element of its collection changed */
     bool is_part_again;
-    bool is_stuck; /* the read failed or was early: again with the next notice or tick */
-    bool is_late;  /* it waits for long: whatever is read is told */
+    bool is_expired; /* an owner reported its expiry, and may collect the row before it is read */
+    bool is_stuck;   /* the read failed or was early: again with the next notice or tick */
+    bool is_late;    /* it waits for long: whatever is read is told */
 };
 
 /* What was told of a key last. One place for many keys: forgetting costs an event more. */

@@ -225,9 +225,26 @@ TEST(test_an_isolated_peer_invalidates_tracked_keys)
     net_delete(net);
 }
 
+TEST(test_a_key_that_is_collected_before_it_is_read_has_still_expired)
+{
+    struct net *net = net_formed(1, 1);
+    ticket events = listen(net, 0, 1, "__keyspace@0__:*", ALL);
+    struct node *node = net->peers[0].node;
+
+    net_run(net, 2000);
+    node_watch_note_one(node, node->watches->items[0], slice_text("gone"),
+                        &(struct node_watch_row){0});
+    net_run(net, 2000);
+    assert_int_equal(net->told_count, 1);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), 1);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_key_that_is_collected_before_it_is_read_has_still_expired),
+
         cmocka_unit_test(test_a_burst_is_delivered_or_subscribers_are_disconnected),
         cmocka_unit_test(test_a_subscription_without_a_watch_is_refused),
         cmocka_unit_test(test_an_isolated_peer_invalidates_tracked_keys),
