@@ -25,6 +25,7 @@ struct result_space_outage {
 /* Partitions in which requests with the default consistency fail, in at least one namespace. */
 struct result_outage {
     uint32_t unreadable, unwritable;
+    uint32_t ownerless;  /* those of which no replica can be read */
     uint32_t recovering; /* peers that do not count in reads of some partitions */
     uint32_t space_count;
     const struct result_space_outage *spaces;

@@ -169,7 +169,7 @@ struct op {
      * only. */
     bool is_many;
     bool is_on;     /* OP_DRAIN; OP_KEYS: forced; OP_FORGET: expelled; OP_SCAN: one row */
-    bool is_forced; /* OP_FORGET: also where most peers are out of sight */
+    bool is_forced; /* OP_FORGET: without a majority too; OP_SCAN: degraded partitions only */
     bool is_watch;  /* OP_MEMBERS, OP_EVENTS: more follows the answer, until the ticket is cancelled
                      */
     uint8_t script; /* OP_UPDATE of many, TYPE_TXN: enum script_step */

@@ -68,11 +68,12 @@ static bool edge_backup_row(struct edge_call *call)
 
 enum edge_verdict edge_backup_page(struct edge_call *call)
 {
+    int degraded = edge_query_choice(call, "degraded", "false true");
     struct slice ns;
 
     if (edge_query_get(call, "ns", &ns) && !edge_path_ns(call, ns, &call->op->ns))
         return VERDICT_FAULT;
-    if (!edge_backup_timeout(call))
+    if (degraded == -2 || !edge_backup_timeout(call))
         return VERDICT_FAULT;
     if (!edge_backup_partition(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "partition is a number");
@@ -80,6 +81,10 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "after is not what a page gave");
     if (!edge_backup_row(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "row is the name of a row of ns");
+    call->op->is_forced = degraded == 1;
+    if (call->op->is_forced && !call->op->is_onward)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "degraded cannot be combined with partition or row");
     call->op->kind = call->slot->kind = OP_SCAN;
     return VERDICT_OP;
 }

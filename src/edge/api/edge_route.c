@@ -174,7 +174,7 @@ static const struct edge_route EDGE_ROUTES[] = {
      edge_cluster_overlay, NULL, edge_overlay_reply, "how a key is found in the overlay",
      "200 /v1/overlay/lookup?ns=app&key=greeting"},
     {"/v1/backup", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX,
-     "ns after partition row timeout", "", edge_backup_page, NULL, edge_backup_reply,
+     "ns after partition row degraded timeout", "", edge_backup_page, NULL, edge_backup_reply,
      "a page of rows for a backup", "200 /v1/backup?ns=app"},
     {"/v1/restore", EDGE_POST, SCOPE_ADMIN, false, RESTORE_BODY_MAX, "replace timeout", "",
      edge_restore_page, edge_restore_body, edge_restore_reply, "rows of a backup", NULL},

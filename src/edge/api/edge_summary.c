@@ -124,7 +124,7 @@ static void edge_warn_unavailable(json_t *warnings, const struct result_cluster 
     const char *next = "bring back the dead peers that own them";
 
     if (edge_summary_is_parted(c))
-        next = "mend the network, or start the peers that own them";
+        next = "repair the network, or start the peers that own them";
     else if (c->outage.recovering > 0 && c->dead + c->suspect > 0)
         next = "bring back the dead peers: a recovering replica needs them, and does not count yet";
     else if (c->outage.recovering > 0)
@@ -385,6 +385,7 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(partitions, "under_replicated", json_integer(c->partitions_under));
     edge_json_put(partitions, "unreadable", json_integer(c->outage.unreadable));
     edge_json_put(partitions, "unwritable", json_integer(c->outage.unwritable));
+    edge_json_put(partitions, "ownerless", json_integer(c->outage.ownerless));
     edge_json_put(body, "partitions", partitions);
     edge_json_put(body, "outages", edge_summary_outages(&c->outage));
     edge_json_put(body, "recovering", json_integer(c->outage.recovering));

@@ -99,6 +99,11 @@ static bool available_lacks(const struct node *node, uint64_t id8, uint32_t part
     return false;
 }
 
+bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition)
+{
+    return available_is_up(node, id8) && !available_lacks(node, id8, partition);
+}
+
 /* The owners of a partition that count, in the present and in the future set of owners. */
 struct available_tally {
     struct available_set {
@@ -114,7 +119,7 @@ static void available_tally(struct node *node, uint32_t partition,
     tally->sets[1] = (struct available_set){.size = owners->target_count};
     for (uint8_t i = 0; i < owners->count; i++) {
         uint64_t id8 = owners->peers[i].id8;
-        bool reads = available_is_up(node, id8) && !available_lacks(node, id8, partition);
+        bool reads = node_available_reads(node, id8, partition);
         bool writes = available_has_space(node, id8);
 
         for (unsigned k = 0; k < 2; k++) {
@@ -215,6 +220,7 @@ static void available_count(struct node *node, struct node_availability *state)
         state->any.unreadable += any.unreadable;
         state->any.unwritable += any.unwritable;
         state->counts.unavailable += any.unreadable | any.unwritable;
+        state->ownerless += tally.sets[0].reading == 0 && owners.base_count + owners.gone_count > 0;
         node_view_count(node, &owners, &state->counts);
     }
 }
@@ -240,6 +246,7 @@ static uint32_t available_update(struct node *node)
         return recovering;
     state->basis = basis;
     state->counts = (struct node_counts){0};
+    state->ownerless = 0;
     state->any = (struct node_failing){0};
     memset(state->failing, 0, sizeof(state->failing));
     memset(state->unavailable, 0, sizeof(state->unavailable));
@@ -274,6 +281,7 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
     cluster->partitions_unavailable = state->counts.unavailable;
     cluster->partitions_under = state->counts.under;
     cluster->partitions_moving = state->counts.moving;
+    outage->ownerless = state->ownerless;
     outage->unreadable = state->any.unreadable;
     outage->unwritable = state->any.unwritable;
     if (state->counts.unavailable == 0)

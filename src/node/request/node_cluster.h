@@ -32,7 +32,8 @@ struct node_lacking {
 struct node_availability {
     uint64_t basis; /* hash of everything that the counts depend on; 0: not counted */
     struct node_counts counts;
-    struct node_failing any;                                     /* in at least one namespace */
+    uint32_t ownerless;      /* partitions of which no replica can be read */
+    struct node_failing any; /* in at least one namespace */
     struct node_failing failing[REPLICAS_MAX + 1][POLICY_COUNT]; /* by replica class and policy */
     uint32_t unavailable[REPLICAS_MAX + 1][POLICY_COUNT];        /* in which reads or writes fail */
     struct node_lacking lacking[LACKING_MAX];

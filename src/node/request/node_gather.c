@@ -114,6 +114,11 @@ static void gather_tell(struct node *node, struct node_task *task, uint32_t part
     node_task_end(node, task);
 }
 
+void node_gather_end(struct node *node, struct node_task *task)
+{
+    gather_tell(node, task, place_partition_count(node->place), SLICE_NONE);
+}
+
 /* A page of the present partition has come. */
 void node_gather(struct node *node, struct node_task *task, const struct quorum_output *done)
 {

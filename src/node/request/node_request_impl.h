@@ -24,6 +24,8 @@ struct node_page {
 };
 
 /* node_available.c */
+/* Returns whether a peer counts in reads of a partition: it is up, and not recovering it. */
+bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition);
 void node_available_show(struct node *node, struct result_cluster *cluster);
 /* A peer has sent the bitmap of the partitions that it is recovering; empty: none. */
 void node_available_reported(struct node *node, uint64_t peer, struct slice partitions);
@@ -130,6 +132,8 @@ void node_forward(struct node *node, struct node_task *task, const struct place_
 void node_forward_expired(struct node *node, struct node_task *task);
 
 /* node_gather.c */
+/* Replies with the rows gathered so far as the last page. */
+void node_gather_end(struct node *node, struct node_task *task);
 uint32_t node_gather_last(struct node *node, uint32_t partition);
 void node_gather(struct node *node, struct node_task *task, const struct quorum_output *done);
 

@@ -59,13 +59,56 @@ static bool scan_partition(struct node *node, struct node_task *task,
     (void)store_key_partition(node->founding.partition_bits, task->op.partition, bounds);
     request->ns = task->op.ns;
     request->from = slice_of(bounds, 8);
-    task->scan.last =
-        task->op.is_onward ? node_gather_last(node, task->op.partition) : task->op.partition;
+    task->scan.last = task->op.is_onward && !task->op.is_forced
+                          ? node_gather_last(node, task->op.partition)
+                          : task->op.partition;
     has_end = store_key_partition(node->founding.partition_bits, task->scan.last, last);
     request->until = has_end ? slice_of(last + 8, 8) : SLICE_NONE;
     if (slice_compare(task->op.after, request->from) >= 0)
         request->from = scan_behind(task->op.after, bounds + 16);
     return request->from.size > 0 && (!has_end || slice_compare(request->from, request->until) < 0);
+}
+
+/* Returns whether a partition has surviving replicas, but too few to hold every write that a
+ * majority acknowledged. Forgotten owners still count in the majority. */
+static bool scan_is_degraded(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+    unsigned surviving = 0, replicas;
+
+    place_owners(node->place, partition, &owners);
+    replicas = owners.base_count + owners.gone_count;
+    for (uint8_t i = 0; i < owners.count; i++)
+        if (owners.peers[i].is_base && node_available_reads(node, owners.peers[i].id8, partition))
+            surviving++;
+    return surviving > 0 && surviving < replicas - replicas / 2;
+}
+
+/* Moves the scan on to the next degraded partition. False: there is none. */
+static bool scan_find_degraded(struct node *node, struct node_task *task)
+{
+    while (task->op.partition < place_partition_count(node->place) &&
+           !scan_is_degraded(node, task->op.partition)) {
+        task->op.partition = place_partition_next(node->place, task->op.partition);
+        task->op.after = SLICE_NONE;
+    }
+    return task->op.partition < place_partition_count(node->place);
+}
+
+/* Makes a request read all surviving replicas in place of a quorum. */
+static void scan_ask_survivors(struct node *node, uint32_t partition,
+                               struct quorum_request *request, struct quorum_owner *owners)
+{
+    uint8_t count = 0;
+
+    for (uint8_t i = 0; i < request->owner_count; i++) {
+        if (!owners[i].is_base || !node_available_reads(node, owners[i].id8, partition))
+            continue;
+        owners[count] = owners[i];
+        owners[count++].is_target = true;
+    }
+    request->owner_count = request->base_count = request->target_count = count;
+    request->consistency = CONSISTENCY_ALL;
 }
 
 /* Finds out whose rows are asked for. False: the task waits, or has ended. */
@@ -92,6 +135,10 @@ void node_scan_begin(struct node *node, struct node_task *task)
     struct quorum_request range = {0}, request;
     enum status status = STATUS_OK;
 
+    if (task->op.is_forced && !scan_find_degraded(node, task)) {
+        node_gather_end(node, task);
+        return;
+    }
     if (!scan_is_known(node, task))
         return; /* of another cell: it begins again when its owners are found */
     if (is_collection ? !scan_collection(node, task, &range) : !scan_partition(node, task, &range))
@@ -100,6 +147,8 @@ void node_scan_begin(struct node *node, struct node_task *task)
         uint32_t limit = task->op.limit;
 
         node_coord_request(node, task, &request, owners);
+        if (task->op.is_forced)
+            scan_ask_survivors(node, task->op.partition, &request, owners);
         node_balance_order(node, task, &request, owners);
         request.ns = range.ns;
         request.key = SLICE_NONE;

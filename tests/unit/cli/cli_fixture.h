@@ -126,7 +126,7 @@ static inline void stub_backup(int fd, const char *path)
 
     if (strstr(path, "ns=nn")) /* nothing is there */
         stub_reply(fd, "200 OK", "Gossamer-Partitions: 8/8\r\n", NULL, 0);
-    else if (strstr(path, "ns=large"))
+    else if (strstr(path, "ns=large") || (stub_large && strstr(path, "degraded=true")))
         stub_large(fd, path);
     else if (strstr(path, "ns=locked"))
         stub_json(fd, "401 Refused", "{\"title\":\"No token\",\"status\":401}");

@@ -107,6 +107,14 @@ TEST(test_each_namespace_has_its_own_consistency_and_replicas)
     expect(net, "one", true, true);
     expect(net, "five", true, true);
     expect(net, "sloppy", false, true);
+    assert_false(is_ready(net, 0));
+    assert_int_equal(net->reply.cluster.outage.ownerless, 0);
+    net_kill(net, 2);
+    net_kill(net, 1);
+    net_run(net, 20000);
+    expect(net, "one", false, false);
+    assert_false(is_ready(net, 0));
+    assert_true(net->reply.cluster.outage.ownerless > 0);
     net_delete(net);
 }
 

@@ -228,6 +228,45 @@ TEST(test_a_backup_ends_at_the_last_possible_partition)
     net_delete(net);
 }
 
+/* Three of five peers are dead: a key has two surviving replicas, one, or none. */
+TEST(test_degraded_partitions_are_read_from_their_survivors)
+{
+    struct op op = {.kind = OP_SCAN, .is_onward = true, .is_forced = true};
+    struct net *net = net_formed(5, 3);
+    unsigned expected = 0;
+    char key[16];
+
+    for (unsigned i = 0; i < 40; i++) {
+        (void)snprintf(key, sizeof(key), "k%02u", i);
+        assert_int_equal(net_put(net, 0, key, "v")->status, STATUS_OK);
+    }
+    net_kill(net, 4);
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(net->reply.items, 0);
+    net_kill(net, 3);
+    net_kill(net, 2);
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_false(net->reply.is_truncated);
+    seen.rows = net->reply.items;
+    memcpy(seen.names, net->reply.names, sizeof(seen.names));
+    for (unsigned i = 0; i < 40; i++) {
+        struct op one;
+        bool is_degraded;
+
+        (void)snprintf(key, sizeof(key), "k%02u", i);
+        one = net_op(OP_GET, key, NULL);
+        one.consistency = CONSISTENCY_ONE;
+        is_degraded = net_value(net, 0, key)->status != STATUS_OK &&
+                      net_do(net, 0, &one)->status == STATUS_OK;
+        assert_int_equal(has(key), is_degraded);
+        expected += is_degraded;
+    }
+    assert_true(expected > 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -240,6 +279,7 @@ int main(void)
         cmocka_unit_test(test_what_is_no_partition_is_refused),
         cmocka_unit_test(test_a_silent_owner_is_waited_for_once),
         cmocka_unit_test(test_a_backup_ends_at_the_last_possible_partition),
+        cmocka_unit_test(test_degraded_partitions_are_read_from_their_survivors),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
