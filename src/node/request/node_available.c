@@ -27,7 +27,7 @@ static size_t available_map_size(const struct node *node)
 
 static uint64_t available_own_digest(const struct node *node)
 {
-    return node->is_lacking ? hash_xxh64(0, node->lacks, available_map_size(node)) | 1 : 0;
+    return node->is_lacking ? hash_xxh64(node->self, node->lacks, available_map_size(node)) : 0;
 }
 
 void node_available_tick(struct node *node)
@@ -70,6 +70,16 @@ void node_available_reported(struct node *node, uint64_t peer, struct slice part
     memcpy(slot->partitions, partitions.data, partitions.size);
 }
 
+uint64_t node_available_recovery(const struct node *node)
+{
+    uint64_t digest = available_own_digest(node);
+
+    for (unsigned i = 0; i < LACKING_MAX; i++)
+        if (node->availability->lacking[i].until > node->now)
+            digest += node->availability->lacking[i].digest;
+    return digest;
+}
+
 /* --- one partition */
 
 /* A suspected peer does not count. A peer that is cut off suspects the others seconds before it
@@ -86,7 +96,7 @@ static bool available_has_space(struct node *node, uint64_t id8)
     return available_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
 }
 
-static bool available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
+bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
 {
     if (id8 == node->self)
         return node_lacks(node, partition);
@@ -101,7 +111,7 @@ static bool available_lacks(const struct node *node, uint64_t id8, uint32_t part
 
 bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition)
 {
-    return available_is_up(node, id8) && !available_lacks(node, id8, partition);
+    return available_is_up(node, id8) && !node_available_lacks(node, id8, partition);
 }
 
 /* The owners of a partition that count, in the present and in the future set of owners. */
@@ -233,15 +243,12 @@ static uint32_t available_update(struct node *node)
     uint64_t basis =
         node_view_basis(node, node_peer_is_reachable) + 3 * node_view_basis(node, available_is_up) +
         5 * node_view_basis(node, available_has_space) + available_has_space(node, node->self) +
-        7 * available_own_digest(node) + (node->spaces ? place_spaces_digest(node->spaces) : 0);
+        node_available_recovery(node) + (node->spaces ? place_spaces_digest(node->spaces) : 0);
     uint32_t recovering = node->is_lacking;
 
-    for (unsigned i = 0; i < LACKING_MAX; i++) {
-        if (state->lacking[i].until <= node->now || !available_is_up(node, state->lacking[i].peer))
-            continue;
-        basis += state->lacking[i].digest;
-        recovering++;
-    }
+    for (unsigned i = 0; i < LACKING_MAX; i++)
+        if (state->lacking[i].until > node->now && available_is_up(node, state->lacking[i].peer))
+            recovering++;
     if (state->basis == basis)
         return recovering;
     state->basis = basis;

@@ -33,11 +33,13 @@ static void copies_look(struct node *node, uint32_t partition)
 
         if (id8 != node->self && !node_peer_is_reachable(node, id8))
             continue;
+        copies->copies++;
+        if (node_available_lacks(node, id8, partition))
+            continue;
         first = live++ == 0 ? id8 : first;
     }
     if (wanted == 0)
         return; /* nobody may own yet */
-    copies->copies += live;
     copies->wanted += wanted;
     copies->lost += live == 0;
     copies->live += live > 0;
@@ -51,7 +53,7 @@ static void copies_look(struct node *node, uint32_t partition)
 /* Takes some milliseconds, after a change of the layout or of who is there. */
 void node_copies_follow(struct node *node)
 {
-    uint64_t basis = node_view_basis(node, node_peer_is_reachable);
+    uint64_t basis = node_view_basis(node, node_peer_is_reachable) + node_available_recovery(node);
 
     if (node->copies->basis == basis)
         return;

@@ -24,6 +24,10 @@ struct node_page {
 };
 
 /* node_available.c */
+/* Returns whether a peer is known to be recovering a partition. */
+bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition);
+/* Returns a hash of who is recovering which partitions: the same at every peer, 0 if none is. */
+uint64_t node_available_recovery(const struct node *node);
 /* Returns whether a peer counts in reads of a partition: it is up, and not recovering it. */
 bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition);
 void node_available_show(struct node *node, struct result_cluster *cluster);

@@ -68,6 +68,7 @@ TEST(test_a_recovering_replica_does_not_count)
     struct net *net = strong_net(3);
     struct node *node = net->peers[1].node;
 
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
     net_kill(net, 2);
     net_run(net, 20000);
     assert_true(is_ready(net, 0) && is_ready(net, 1));
@@ -77,6 +78,7 @@ TEST(test_a_recovering_replica_does_not_count)
     assert_false(is_ready(net, 1));
     assert_false(is_ready(net, 0));
     assert_int_equal(net->reply.cluster.outage.recovering, 1);
+    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.copies.single, 1);
     expect(net, "_default", false, true);
     expect(net, LOCKS, false, false);
     net_boot(net, 2);
