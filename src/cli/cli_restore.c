@@ -38,6 +38,7 @@ struct restore {
     struct archive_totals done;
     uint64_t unchanged, kept; /* rows left alone; of them those that differ from the archive */
     json_t *kept_keys;
+    bool is_old_peer; /* an answer came from a version that only merges */
 };
 
 /* --- selecting rows */
@@ -189,6 +190,7 @@ static void restore_count(struct restore *restore, const struct cli_reply *reply
     json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL), *key;
     size_t at;
 
+    restore->is_old_peer |= !json_object_get(json, "kept");
     restore->done.rows += restore->request_rows;
     restore->done.bytes += restore->request.size;
     restore->unchanged += (uint64_t)json_integer_value(json_object_get(json, "unchanged"));
@@ -393,7 +395,12 @@ static int restore_report(const struct restore *restore)
         printf("restored %llu rows, %.1f MB: %llu written, %llu left alone\n", rows,
                (double)restore->done.bytes / 1e6, rows - unchanged, unchanged);
     fflush(stdout);
-    if (unchanged > 0)
+    if (restore->is_old_peer)
+        fputs(
+            "warning: the peer runs an older version: keys that were deleted recently may not have "
+            "come back, and the counts are not exact\nhint: restore through an upgraded peer\n",
+            stderr);
+    else if (unchanged > 0)
         fprintf(stderr,
                 "note: %llu of them changed nothing: %llu differ from the cluster's, which stay; "
                 "the others are identical, or were deleted or expired in the archive\n",

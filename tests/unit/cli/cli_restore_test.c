@@ -130,6 +130,7 @@ TEST(test_one_key_or_prefix)
     assert_string_equal(received_keys(), "a a ");
     tool(&told, "restore", name, "--ns", "large", "--key", "ab", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "ab ");
+    assert_has(told.err, "the peer runs an older version"); /* its answer has no "kept" */
     tool(&told, "restore", name, "--prefix", "large/a", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_string_equal(received_keys(), "a a ab ");
