@@ -22,7 +22,15 @@ enum script_state {
     SCRIPT_DONE,  /* script_reply says what it returned, or which error ended it */
     SCRIPT_CALLS, /* script_call is a command that it wants the reply to */
     SCRIPT_OVER,  /* it was stopped beyond a bound; script_reply names the bound */
+    /* It has used up its time slice. Let other work run, then call script_go with SLICE_NONE. */
+    SCRIPT_PAUSED,
 };
+
+/* Units of work, about 10 ns each, that scripts do together before they pause. */
+#define SCRIPT_SLICE 200000u
+/* A script that can pause may do this many units of work for each instruction of its bound. Any
+ * other script may do one. */
+#define SCRIPT_WORK_FACTOR 5u
 
 struct script_bounds {
     uint64_t instructions; /* of Lua's machine, which does about 100 in a microsecond */
@@ -49,6 +57,9 @@ struct script_input {
     /* Clients know no text of it: errors are told without the place. redis.tell(command, ...) ends
      * it and is its reply, byte for byte; after redis.list(n) the reply is a list of n such. */
     bool is_ours;
+    /* NULL: it never pauses. Otherwise it adds its work to this counter, which must outlive it, and
+     * pauses beyond SCRIPT_SLICE. The owner resets the counter in each loop iteration. */
+    uint64_t *slice_work;
 };
 
 struct script;
@@ -61,6 +72,11 @@ struct script *script_new(const struct script_input *input, const struct script_
  * whole reply to its last command as RESP2 or RESP3; the bytes are not needed afterwards. Once it
  * has ended nothing happens. */
 enum script_state script_go(struct script *script, struct slice reply);
+/* script_spend adds work that the caller did for the script's last command. It counts when the
+ * script resumes. */
+void script_spend(struct script *script, uint64_t work);
+/* script_allow raises its bound on work, but not that on instructions. */
+void script_allow(struct script *script, uint64_t work);
 /* script_call returns the command and its arguments, at least one; they live until script_go. A
  * command that does not exist, or that scripts may not use, is answered with an error like any. */
 const struct slice *script_call(const struct script *script, uint32_t *count);

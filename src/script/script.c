@@ -10,7 +10,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define STEP 100 /* instructions between two looks at the bound */
+#define CHECK_WORK 5000u        /* units between two checks, and the least between two pauses */
+#define BORROWED_MAX (8u << 10) /* bytes of a reply that is parsed without a pause */
 
 struct script *script_of(lua_State *lua)
 {
@@ -36,27 +37,53 @@ _Noreturn void script_stop(struct script *script, uint64_t bound, const char *un
         script_wait(script, SCRIPT_OVER);
 }
 
-static void life_count(struct script *script, uint64_t steps)
+/* Adds its newest work to that of all scripts in this loop iteration. */
+static void life_share(struct script *script)
 {
-    script->instructions += steps;
+    if (script->slice_work)
+        *script->slice_work += script->work - script->work_shared;
+    script->work_shared = script->work;
+}
+
+void script_check_work(struct script *script)
+{
+    if (script->work > script->work_max)
+        script_stop(script, script->instructions_max, "instructions");
+    life_share(script);
+    script->work_due = script->work + CHECK_WORK;
+    if (script->slice_work && *script->slice_work > SCRIPT_SLICE && !script->is_borrowing &&
+        script->work - script->work_resumed >= CHECK_WORK) {
+        script->work_resumed = script->work;
+        script_wait(script, SCRIPT_PAUSED);
+    }
+}
+
+void script_count(struct script *script, uint64_t instructions)
+{
+    script->instructions += instructions;
     if (script->instructions > script->instructions_max)
         script_stop(script, script->instructions_max, "instructions");
+    script_work(script, instructions);
 }
 
 void script_step(struct script *script)
 {
-    life_count(script, 1);
+    script_count(script, 1);
 }
 
 void script_walk(struct script *script, size_t size)
 {
-    life_count(script, size / 64);
+    script_count(script, size / 64);
 }
 
-static void life_hook(lua_State *lua, lua_Debug *unused)
+void script_allow(struct script *script, uint64_t work)
 {
-    (void)unused;
-    life_count(script_of(lua), STEP);
+    script->work_max += work;
+}
+
+void script_spend(struct script *script, uint64_t work)
+{
+    script->work += work;
 }
 
 /* The function that is the script has been pushed. */
@@ -66,7 +93,7 @@ static void life_run(struct script *script)
 
     lua_pushcfunction(lua, script_error_handler);
     lua_insert(lua, -2);
-    lua_sethook(lua, life_hook, LUA_MASKCOUNT, STEP);
+    script_cost_begin(lua);
     if (lua_pcall(lua, 0, 1, -2) == 0)
         script_say(script, lua);
     else
@@ -78,6 +105,8 @@ void script_live(struct script *script)
     bool is_sound = script_open(script);
 
     script->input = NULL;
+    script->is_borrowing = false;
+    script->work_resumed = script->work;
     if (!is_sound)
         script->reply = slice_of(script->said.data, script->said.size);
     script_wait(script, SCRIPT_CALLS);
@@ -104,6 +133,9 @@ struct script *script_new(const struct script_input *input, const struct script_
     script->input = input;
     script->memory.max = bounds->memory;
     script->instructions_max = bounds->instructions;
+    script->slice_work = input->slice_work;
+    script->work_max = bounds->instructions * (input->slice_work ? SCRIPT_WORK_FACTOR : 1);
+    script->is_borrowing = true;
     script->started_ms = input->wall_ms;
     script->random = input->seed;
     script->is_read_only = input->is_read_only;
@@ -113,11 +145,25 @@ struct script *script_new(const struct script_input *input, const struct script_
     return script;
 }
 
+/* The caller's bytes are gone after a pause, so a reply that takes long to parse is copied. */
+static void life_take_reply(struct script *script, struct slice reply)
+{
+    free(script->heard_copy);
+    script->heard_copy =
+        script->slice_work && reply.size > BORROWED_MAX ? malloc(reply.size) : NULL;
+    script->heard = reply;
+    script->is_borrowing = reply.size > 0 && !script->heard_copy;
+    if (script->heard_copy)
+        script->heard.data = memcpy(script->heard_copy, reply.data, reply.size);
+}
+
 enum script_state script_go(struct script *script, struct slice reply)
 {
-    if (script->state == SCRIPT_CALLS) {
-        script->heard = reply;
+    if (script->state == SCRIPT_CALLS)
+        life_take_reply(script, reply);
+    if (script->state == SCRIPT_CALLS || script->state == SCRIPT_PAUSED) {
         script_stack_enter(&script->stack);
+        life_share(script);
     }
     return script->state;
 }
@@ -147,6 +193,7 @@ void script_delete(struct script *script)
 {
     if (!script)
         return;
+    free(script->heard_copy);
     script_free_all(&script->memory);
     script_ready_give(script);
     script_stack_free(&script->stack);

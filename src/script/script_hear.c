@@ -152,6 +152,7 @@ static bool hear_value(struct hearing *in)
 
     if (!hear_line(in, &line) || line.size == 0)
         return false;
+    script_work(script_of(in->lua), 3);
     kind = *line.data;
     line = slice_of(line.data + 1, line.size - 1);
     switch (kind) {

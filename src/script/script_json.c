@@ -40,7 +40,8 @@ static void json_put_text(struct script *script, struct slice text)
         const char *found;
 
         while (to < text.size && text.data[to] >= ' ' && !strchr("\"\\/\x7f", text.data[to]))
-            to++;
+            if (++to % 16 == 0)
+                script_work(script, 6);
         script_put(script, &script->scratch, slice_of(text.data + from, to - from));
         if (to == text.size)
             break;

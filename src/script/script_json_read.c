@@ -125,7 +125,8 @@ static void json_read_text(struct json_text *text)
         const char *found;
 
         while (at < text->all.size && text->all.data[at] != '"' && text->all.data[at] != '\\')
-            at++;
+            if (++at % 16 == 0)
+                script_work(text->script, 2);
         script_put(text->script, out, slice_of(text->all.data + from, at - from));
         if (at == text->all.size || text->all.data[at] == '"')
             break;
@@ -173,6 +174,7 @@ static void json_read_number(struct json_text *text)
     char *end;
 
     text->number = strtod(from, &end);
+    script_work(text->script, 6 + (uint64_t)(end - from) / 4);
     if (end == from) {
         json_fault(text, text->begins, "invalid number");
         return;
@@ -199,8 +201,11 @@ static void json_next(struct json_text *text)
     bool is_invalid;
 
     while (text->at < text->all.size && strchr(" \t\r\n", text->all.data[text->at]) &&
-           text->all.data[text->at])
+           text->all.data[text->at]) {
+        script_work(text->script, 1);
         text->at++;
+    }
+    script_work(text->script, 3);
     text->begins = text->at;
     here = (const char *)text->all.data + text->at;
     is_invalid = json_is_invalid_number(here);

@@ -30,6 +30,8 @@ static place match_skip(const struct script_match *match, place pattern)
     if (pattern < match->pattern_end && *pattern == '^')
         pattern++;
     do { /* a ] that comes first is one of the set */
+        if ((match->pattern_end - pattern) % 4 == 0)
+            script_work(match->script, 1);
         if (pattern == match->pattern_end)
             luaL_error(match->lua, "malformed pattern (missing ']')");
         if (*pattern++ == '%' && pattern < match->pattern_end)
@@ -112,6 +114,7 @@ static bool match_one(struct script_match *match, place at, place pattern, place
     case '%':
         return match_class(*at, pattern[1]);
     case '[':
+        script_work(match->script, (uint64_t)(end - pattern) / 4);
         return match_set(*at, pattern, end);
     default:
         return *pattern == *at;
@@ -203,6 +206,8 @@ static place match_again(const struct script_match *match, place at, uint8_t dig
     if (digit == '0' || i >= match->count || match->captures[i].size == OPEN)
         luaL_error(match->lua, "invalid capture index");
     before = match->captures[i];
+    if (before.size <= (size_t)(match->text_end - at))
+        script_work(match->script, 1 + before.size / 256);
     if (before.size > (size_t)(match->text_end - at) || memcmp(before.data, at, before.size) != 0)
         return NULL;
     return at + before.size;
@@ -216,6 +221,7 @@ static bool match_border(struct script_match *match, place at, place pattern, pl
     if (pattern == match->pattern_end || *pattern != '[')
         luaL_error(match->lua, "missing '[' after '%%f' in pattern");
     *end = match_skip(match, pattern);
+    script_work(match->script, 1 + (uint64_t)(*end - pattern) / 2);
     return !match_set(before, pattern, *end) && match_set(here, pattern, *end);
 }
 
@@ -285,6 +291,7 @@ const uint8_t *script_match_at(struct script_match *match, const uint8_t *at)
     if (match->pattern_end - match->pattern > PATTERN_MAX)
         luaL_error(match->lua, "pattern too complex");
     match->count = 0;
+    script_work(match->script, 1);
     return match_here(match, at, match->pattern);
 }
 

@@ -126,6 +126,7 @@ void *script_allocate(void *owner, void *old, size_t old_size, size_t size)
             memory_give(&script->memory, old, old_size);
         return NULL;
     }
+    script_work(script, 4);
     if (old_size > SMALL_MAX && size > SMALL_MAX && !memory_began_with(&script->memory, old))
         return block_take(script, old, size);
     if (old_size > 0 && size <= SMALL_MAX && (old_size - 1) / UNIT == (size - 1) / UNIT)
@@ -155,6 +156,7 @@ static uint8_t *text_reserve(struct script *script, struct script_text *text, si
 
     if (size > script->memory.max)
         script_stop(script, script->memory.max, "bytes of memory");
+    script_work(script, 1 + size / 64);
     while (capacity - text->size < size)
         capacity *= 2;
     if (capacity > text->capacity)
@@ -182,6 +184,7 @@ void script_put_format(struct script *script, struct script_text *text, const ch
     va_list arguments;
     int size;
 
+    script_work(script, 20);
     va_start(arguments, format);
     size = vsnprintf(room, sizeof room, format, arguments);
     va_end(arguments);

@@ -136,6 +136,7 @@ static void packed_push_table(struct packed *packed, size_t count, bool is_map)
         luaL_error(packed->lua, "Bad data format in input.");
     lua_newtable(packed->lua);
     for (size_t i = 1; i <= count && !packed->in.is_bad && !packed->is_wrong; i++) {
+        script_work(script_of(packed->lua), 3);
         packed_push(packed);
         if (!is_map) {
             lua_rawseti(packed->lua, -2, (int)i);

@@ -11,9 +11,23 @@
 #include <lua5.1/lualib.h>
 
 #define ARGUMENTS_MAX 8000
-#define CHARGE 100u /* instructions that a new coroutine costs */
+#define LOAD_PART 256u /* bytes */
+#define CHARGE 100u    /* instructions that a new coroutine costs */
 
 /* --- text that becomes code */
+
+/* Gives the compiler its text in small parts, between which the script can pause. */
+static const char *load_part(lua_State *lua, void *context, size_t *size)
+{
+    struct slice *text = context;
+    const char *part = (const char *)text->data;
+
+    *size = text->size < LOAD_PART ? text->size : LOAD_PART;
+    if (*size > 0)
+        *text = slice_of(text->data + *size, text->size - *size);
+    script_work(script_of(lua), 2 * *size);
+    return part;
+}
 
 bool script_load(lua_State *lua, struct slice text, const char *name)
 {
@@ -25,7 +39,7 @@ bool script_load(lua_State *lua, struct slice text, const char *name)
     }
     /* Lua 5.1 forgets to hold the name of a chunk while it reads it. */
     lua_gc(lua, LUA_GCSTOP, 0);
-    status = luaL_loadbuffer(lua, (const char *)text.data, text.size, name);
+    status = lua_load(lua, load_part, &text, name);
     lua_gc(lua, LUA_GCRESTART, 0);
     return status == 0;
 }
@@ -122,9 +136,29 @@ static int open_remove(lua_State *lua)
     return lua_gettop(lua) > 1 ? open_walk(lua) : open_original(lua);
 }
 
+/* With a base, Lua parses the text without the conversions that script_cost.c counts. */
+static int open_tonumber(lua_State *lua)
+{
+    if (lua_gettop(lua) > 1 && lua_type(lua, 1) == LUA_TSTRING)
+        script_work(script_of(lua), lua_objlen(lua, 1) / 4);
+    return open_original(lua);
+}
+
+/* printf takes microseconds for all digits of a very large or very small number. */
+static int open_format(lua_State *lua)
+{
+    for (int i = lua_gettop(lua); i > 1; i--) {
+        double number = lua_type(lua, i) == LUA_TNUMBER ? lua_tonumber(lua, i) : 0;
+        double size = number < 0 ? -number : number;
+
+        script_work(script_of(lua), size > 1e30 || (size > 0 && size < 1e-30) ? 1200 : 20);
+    }
+    return open_original(lua);
+}
+
 static int open_coroutine(lua_State *lua)
 {
-    script_of(lua)->instructions += CHARGE;
+    script_count(script_of(lua), CHARGE);
     return open_original(lua);
 }
 
@@ -230,12 +264,14 @@ static const struct open_row ROWS[] = {
     {"_G", "load", open_load, false},
     {"_G", "loadstring", open_loadstring, false},
     {"_G", "pcall", open_pcall, false},
+    {"_G", "tonumber", open_tonumber, true},
     {"_G", "unpack", open_unpack, false},
     {"coroutine", "create", open_coroutine, true},
     {"coroutine", "wrap", open_coroutine, true},
     {"math", "random", open_random, false},
     {"math", "randomseed", open_randomseed, false},
     {"string", "find", script_string_find, false},
+    {"string", "format", open_format, true},
     {"string", "gfind", script_string_gmatch, false},
     {"string", "gmatch", script_string_gmatch, false},
     {"string", "gsub", script_string_gsub, false},

@@ -16,6 +16,7 @@ struct ready_machine {
     struct script_memory memory;
     lua_State *lua;
     uint64_t instructions; /* what it took */
+    bool is_stepping;
 };
 
 struct script_ready {
@@ -97,6 +98,7 @@ bool script_ready_load(struct script *script, struct slice text)
     script->memory = machine->memory;
     script->memory.max = max;
     script->instructions = machine->instructions;
+    script->is_stepping = machine->is_stepping;
     script->lua = machine->lua;
     lua_setallocf(script->lua, script_allocate, script);
     return true;
@@ -117,7 +119,8 @@ void script_ready_keep(struct script *script, struct slice text)
                                       .is_read_only = script->is_read_only,
                                       .memory = script->memory,
                                       .lua = script->lua,
-                                      .instructions = script->instructions};
+                                      .instructions = script->instructions,
+                                      .is_stepping = script->is_stepping};
     if (!machine->copy)
         return;
     memcpy(machine->copy, script->ready->region, size);

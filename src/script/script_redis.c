@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include "hash.h"
 
+#define CALL_WORK 100u /* units: the least that a command takes */
 #define REDIS_VERSION "7.0.0"
 #define REDIS_VERSION_NUMBER 0x00070000
 
@@ -76,6 +77,7 @@ static bool call_read(lua_State *lua, struct slice *words, int count)
         size_t size;
 
         if (lua_type(lua, i) == LUA_TNUMBER) {
+            script_work(script_of(lua), 20);
             snprintf(number, sizeof number, "%.17g", lua_tonumber(lua, i));
             lua_pushstring(lua, number);
             lua_replace(lua, i);
@@ -84,6 +86,7 @@ static bool call_read(lua_State *lua, struct slice *words, int count)
         }
         words[i - 1].data = (const uint8_t *)lua_tolstring(lua, i, &size);
         words[i - 1].size = size;
+        script_work(script_of(lua), 2 + size / 64);
     }
     return true;
 }
@@ -104,6 +107,7 @@ static bool call_send(lua_State *lua)
         error_push(lua, "ERR Lua redis lib command arguments must be strings or integers");
         return false;
     }
+    script_work(script, CALL_WORK);
     script->call = words;
     script->call_size = (uint32_t)count;
     script_wait(script, SCRIPT_CALLS);
@@ -118,6 +122,7 @@ static void call_command(lua_State *lua)
 
     if (call_send(lua) && !script_push_reply(lua, script->heard, script->is_call_resp3))
         error_push(lua, "ERR the reply to the command cannot be read");
+    script->is_borrowing = false;
 }
 
 static int redis_pcall(lua_State *lua)
@@ -150,6 +155,7 @@ static int redis_tell(lua_State *lua)
     if (!call_send(lua))
         return lua_error(lua);
     script_put(script, &script->said, script->heard);
+    script->is_borrowing = false;
     if (script->left > 1) {
         script->left--;
         return 0;
@@ -179,6 +185,7 @@ static int redis_error_reply(lua_State *lua)
         return 1;
     }
     text = lua_tostring(lua, 1);
+    script_work(script_of(lua), lua_objlen(lua, 1) / 64);
     text += *text == '-';
     error_push(lua, strchr(text, ' ') ? text : lua_pushfstring(lua, "ERR %s", text));
     return 1;

@@ -71,6 +71,15 @@ struct script {
     const struct script_input *input; /* while script_new runs */
     char name[2 * SHA1_SIZE + 1];     /* SHA-1 of its text */
     uint64_t instructions, instructions_max;
+    uint64_t work, work_max; /* instructions, and what happens inside them and in libraries */
+    uint64_t work_due;       /* when script_check_work is called next */
+    uint64_t work_shared;    /* how much of `work` was added to *slice_work */
+    uint64_t work_resumed;   /* `work` when it began, or last paused */
+    uint64_t *slice_work;    /* script_input */
+    bool is_borrowing;       /* it reads its caller's bytes, so it cannot pause */
+    uint8_t *heard_copy;     /* owned; of a large reply, which it may pause in */
+    bool is_stepping;        /* script_cost.c: the hook checks every instruction */
+    uint32_t longest_chain;  /* script_cost.c: of colliding keys; 0: all are short */
     uint64_t started_ms;
     uint64_t random;          /* state of math.random */
     const struct slice *call; /* the command it wants */
@@ -95,10 +104,27 @@ _Noreturn void script_stop(struct script *script, uint64_t bound, const char *un
 /* script_live is the whole of a script, on its own stack; it does not return. */
 _Noreturn void script_live(struct script *script);
 
-/* script_step counts one step of a function that may take long as an instruction; script_walk those
- * of one that goes over so many bytes, 64 of which take as long. */
+/* script_check_work stops a script that has done too much work, or pauses it. */
+void script_check_work(struct script *script);
+/* script_work counts units of work of about 10 ns. The script may pause or stop there. */
+static inline void script_work(struct script *script, uint64_t units)
+{
+    script->work += units;
+    if (script->work > script->work_due)
+        script_check_work(script);
+}
+/* script_count counts instructions, which are work too. script_step counts one, and script_walk one
+ * for each 64 bytes that a function reads. */
+void script_count(struct script *script, uint64_t instructions);
 void script_step(struct script *script);
 void script_walk(struct script *script, size_t size);
+
+/* --- script_cost.c */
+
+/* script_cost_begin starts counting the instructions of a Lua thread. */
+void script_cost_begin(lua_State *lua);
+/* script_cost_string is called with every new string. */
+void script_cost_string(lua_State *lua, struct slice text);
 
 /* --- script_match.c */
 

@@ -14,6 +14,7 @@ static void string_begin(lua_State *lua, struct script_match *match)
     match->pattern = (const uint8_t *)luaL_checkstring(lua, 2);
     size = strlen((const char *)match->pattern);
     match->pattern_end = match->pattern + size;
+    script_work(match->script, 4 + lua_objlen(lua, 2) / 8);
 }
 
 static bool string_anchor(struct script_match *match)
@@ -144,6 +145,7 @@ struct string_out {
 
 static void string_put(lua_State *lua, struct string_out *out, const void *data, size_t size)
 {
+    script_work(script_of(lua), 1 + size / 16);
     if (out->capacity - out->size < size) {
         size_t capacity = 2 * out->capacity + size + 64;
         uint8_t *fresh = lua_newuserdata(lua, capacity);

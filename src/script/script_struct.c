@@ -27,6 +27,7 @@ static size_t layout_number(struct layout *layout, size_t usual)
     if (*layout->at < '0' || *layout->at > '9')
         return usual;
     while (*layout->at >= '0' && *layout->at <= '9') {
+        script_work(script_of(layout->lua), 1);
         number = number * 10 + (size_t)(*layout->at++ - '0');
         if (number > INT_MAX)
             luaL_error(layout->lua, "integral size overflow");
@@ -38,6 +39,7 @@ static size_t layout_size(struct layout *layout, char option)
 {
     size_t size;
 
+    script_work(script_of(layout->lua), 1);
     switch (option) {
     case 'b':
     case 'B':

@@ -256,15 +256,26 @@ void assert_like_redis(const char *name)
     assert_int_equal(wrong, 0);
 }
 
-const char *run_script(const char *text)
+const char *run_script_within(const char *text, uint64_t instructions, unsigned *pauses)
 {
     static char reply[4096];
-    struct script_input input = {.text = slice_text(text)};
-    struct script *script = script_new(&input, &BOUNDS);
+    uint64_t work = 0;
+    struct script_input input = {.text = slice_text(text), .slice_work = &work};
+    struct script *script = script_new(&input, &(struct script_bounds){instructions, 8u << 20});
+    enum script_state state;
 
-    assert_int_not_equal(script_go(script, SLICE_NONE), SCRIPT_CALLS);
+    for (*pauses = 0; (state = script_go(script, SLICE_NONE)) == SCRIPT_PAUSED; ++*pauses)
+        work = 0;
+    assert_int_not_equal(state, SCRIPT_CALLS);
     snprintf(reply, sizeof reply, "%.*s", (int)script_reply(script).size,
              (const char *)script_reply(script).data);
     script_delete(script);
     return reply;
+}
+
+const char *run_script(const char *text)
+{
+    unsigned pauses;
+
+    return run_script_within(text, BOUNDS.instructions, &pauses);
 }

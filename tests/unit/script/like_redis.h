@@ -17,5 +17,7 @@ void assert_like_redis(const char *name);
 
 /* run_script runs one that calls nothing, and returns its reply as text. */
 const char *run_script(const char *text);
+/* run_script_within does so with another bound, and counts how often the script paused. */
+const char *run_script_within(const char *text, uint64_t instructions, unsigned *pauses);
 
 #endif

@@ -32,7 +32,7 @@ TEST(test_blocks_keep_their_bytes)
 
     prng_init(&random, 5);
     owner.memory.max = 64u << 20;
-    owner.instructions_max = UINT64_MAX;
+    owner.instructions_max = owner.work_max = UINT64_MAX;
     for (unsigned i = 0; i < 50000; i++) {
         uint64_t kind = prng_below(&random, 10);
         size_t wanted = prng_below(&random, kind == 0 ? 5000 : kind < 3 ? 1 : 600);

@@ -67,13 +67,51 @@ TEST(test_what_is_beyond_a_bound_is_stopped)
         "local t = {} for i = 1, 40 do t = {t, t} end return t",
         "return table.concat({}, 'x', 1, 0) .. string.rep(string.rep('x', 1e3), 1e6)",
     };
+    unsigned pauses;
 
     for (unsigned i = 0; i < sizeof TEXTS / sizeof TEXTS[0]; i++)
         assert_string_equal(run_script(TEXTS[i]),
                             "-ERR the script needs more than 1000000 instructions\r\n");
     for (unsigned i = 0; i < sizeof LARGE / sizeof LARGE[0]; i++)
-        assert_string_equal(run_script(LARGE[i]),
+        assert_string_equal(run_script_within(LARGE[i], 50000000, &pauses),
                             "-ERR the script needs more than 8388608 bytes of memory\r\n");
+}
+
+TEST(test_a_script_pauses_in_a_large_reply_that_its_caller_has_freed)
+{
+    enum { COUNT = 50000 };
+    uint64_t work = 0;
+    struct script_input input = {.text = slice_text("return redis.call('X')[50000]"),
+                                 .slice_work = &work};
+    struct script *script = script_new(&input, &BOUNDS);
+    char *reply = malloc(16 * COUNT);
+    size_t size = (size_t)snprintf(reply, 16, "*%d\r\n", COUNT);
+
+    for (int i = 1; i <= COUNT; i++)
+        size += (size_t)snprintf(reply + size, 16, "$5\r\n%05d\r\n", i);
+    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_CALLS);
+    assert_int_equal(script_go(script, slice_of(reply, size)), SCRIPT_PAUSED);
+    memset(reply, 0, size);
+    do
+        work = 0;
+    while (script_go(script, SLICE_NONE) == SCRIPT_PAUSED);
+    assert_true(slice_equal(script_reply(script), slice_text("$5\r\n50000\r\n")));
+    script_delete(script);
+    free(reply);
+}
+
+TEST(test_a_short_script_does_not_pause_when_others_have_used_the_slice)
+{
+    uint64_t work = 2 * SCRIPT_SLICE;
+    struct script_input input = {.text = slice_text("return ('x'):rep(3)"), .slice_work = &work};
+    struct script *script = script_new(&input, &BOUNDS);
+
+    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_DONE);
+    script_delete(script);
+    input.text = slice_text("for i = 1, 20000 do end");
+    script = script_new(&input, &BOUNDS);
+    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_PAUSED);
+    script_delete(script);
 }
 
 TEST(test_a_bound_below_the_least_is_told)
@@ -163,6 +201,8 @@ int main(void)
         cmocka_unit_test(test_commands_wait_for_their_replies),
         cmocka_unit_test(test_many_run_beside_each_other),
         cmocka_unit_test(test_what_is_beyond_a_bound_is_stopped),
+        cmocka_unit_test(test_a_script_pauses_in_a_large_reply_that_its_caller_has_freed),
+        cmocka_unit_test(test_a_short_script_does_not_pause_when_others_have_used_the_slice),
         cmocka_unit_test(test_a_bound_below_the_least_is_told),
         cmocka_unit_test(test_nothing_outgrows_the_stack),
         cmocka_unit_test(test_equal_input_gives_equal_replies),
