@@ -231,6 +231,14 @@ void edge_conn_end(struct edge_conn *conn);
  * Everything the edge can answer or refuse alone is answered on the way. The op's slices live
  * until the reply to this slot, `body` until the next edge_conn_next or edge_conn_receive. */
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot);
+/* The op of a script that has used up its time slice. Any result will do, but the driver should let
+ * other work run, and set the wall clock, before it calls edge_conn_next for this client again. */
+#define EDGE_OP_PAUSE ((struct op){.kind = OP_SELF, .wait_ms = 1})
+/* edge_op_is_pause returns whether an op is that one. */
+static inline bool edge_op_is_pause(const struct op *op)
+{
+    return op->kind == OP_SELF && op->wait_ms > 0;
+}
 /* edge_conn_reply renders the answer of one slot given out by edge_conn_next; it reaches the output
  * once all earlier requests are answered. `result` is only read during the call. With is_more the
  * slot stays open for the results that follow. */

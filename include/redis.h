@@ -52,6 +52,24 @@ bool redis_steps_only_read(struct slice steps);
 enum status redis_edit(struct crdt_object *object, const struct dot *dot,
                        const struct redis_edit *edit, struct buffer *answers) MUST_USE;
 
+/* --- a private copy of one key, without pages */
+
+struct redis_copy;
+/* redis_copy_new makes one from the payload of DUMP (empty: the key does not exist) and its expiry.
+ * `wall_ms` and `ends` are as in struct redis_edit. NULL: no memory, or an invalid payload. */
+struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
+                                  uint64_t ends);
+/* redis_copy_run runs one EDIT_CALL step, and returns the reply and the work (script.h). The reply
+ * is valid until the next step. False: it is too large. */
+bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply,
+                    uint64_t *work) MUST_USE;
+/* redis_copy_put appends steps that make a key equal to the copy. False: they do not fit. */
+bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *steps) MUST_USE;
+/* redis_copy_size returns the bytes of memory that it holds; 0 for NULL. */
+size_t redis_copy_size(const struct redis_copy *copy);
+/* redis_copy_delete frees it. NULL is none. */
+void redis_copy_delete(struct redis_copy *copy);
+
 /* --- commands */
 
 /* redis_call_put packs a command as the text of a step: its arguments, the name first. */

@@ -92,6 +92,7 @@ void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
     if (edge->wall_ms / 1000 != wall_ms / 1000)
         date_http(wall_ms, edge->date);
     edge->wall_ms = wall_ms;
+    edge->script_work = 0;
     if (!edge->born_ms)
         edge->born_ms = wall_ms;
 }

@@ -10,14 +10,16 @@
 #include <unistd.h>
 
 #include "hash.h"
+#include "host_clock.h"
 #include "host_proxy.h"
 #include "host_socket.h"
 #include "host_sys.h"
 #include "host_tls.h"
 
-#define LINGER_US INSTANT_S(1)       /* how long we read what a refused client is still sending */
-#define EXPIRE_STEP_US INSTANT_MS(1) /* the same connection is not looked at more often */
-#define CLAIM_MIN (16u << 10)        /* bytes of a request that always have room */
+#define LINGER_US INSTANT_S(1)        /* how long we read what a refused client is still sending */
+#define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
+#define SCRIPT_SLICE_US INSTANT_MS(4) /* for the commands of one script in one loop iteration */
+#define CLAIM_MIN (16u << 10)         /* bytes of a request that always have room */
 #define CLAIMED_MAX                                                                                \
     (256u << 20) /* bytes: 256 unfinished values of 1 MiB, the default of the largest */
 #define REFLUSH_SIZE (64u << 10) /* bytes: after such an output more may be waiting in the edge */
@@ -240,17 +242,36 @@ static __attribute__((noinline)) void host_conn_refuse(struct host_conn *conn, u
     metric_add(&conn->http->host->metrics, METRIC_REJECTED, 1);
 }
 
+/* Pauses a client until the next loop iteration if its script asks for that, or if the commands of
+ * its script have taken long. The core answers those at once, so nothing else would run meanwhile.
+ */
+static void host_conn_pace(struct host_conn *conn, const struct op *op)
+{
+    unsigned iteration = ev_iteration(conn->http->host->loop);
+    instant now = host_clock_now();
+
+    if (conn->slice_iteration != iteration) {
+        conn->slice_iteration = iteration;
+        conn->slice_began = now;
+    }
+    if (!edge_op_is_pause(op) && now - conn->slice_began < SCRIPT_SLICE_US)
+        return;
+    conn->is_paused = true;
+    heap_set(&conn->http->deadlines, &conn->in_deadlines, conn->http->host->now);
+}
+
 bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *event)
 {
     uint32_t slot;
 
     event->kind = EVENT_REQUEST;
-    while (edge_conn_next(conn->edge, &event->request.op, &slot)) {
+    while (!conn->is_paused && edge_conn_next(conn->edge, &event->request.op, &slot)) {
         struct host_request *request = NULL;
 
         conn->waiter.size = 0;
         host_conn_unclaim(conn);
-
+        if (event->request.op.script || edge_op_is_pause(&event->request.op))
+            host_conn_pace(conn, &event->request.op);
         if (!is_refusing || !host_admit_counts(&event->request.op))
             request = host_request_new(conn, slot, &event->request.op);
         if (request) {
@@ -445,6 +466,7 @@ void host_conn_expire(struct host_conn *conn)
         host_conn_free(conn);
         return;
     }
+    conn->is_paused = false;
     edge_conn_expire(conn->edge, now);
     deadline = edge_conn_deadline(conn->edge);
     if (deadline != INSTANT_NEVER && deadline < now + EXPIRE_STEP_US)

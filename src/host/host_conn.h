@@ -48,6 +48,9 @@ struct host_conn {
     instant opened;
     /* Where it came in, until it is known which HTTP it speaks. */
     const struct host_http_listener *door;
+    unsigned slice_iteration; /* the loop iteration in which its script last ran */
+    instant slice_began;      /* and since when */
+    bool is_paused;           /* it gives out no ops until its deadline, which is due */
     bool is_tls;
     bool is_lane;      /* a stream of HTTP/2: its connection is counted */
     bool is_ended;     /* the client sends no more */

@@ -324,7 +324,8 @@ static bool host_http_is_awaited(struct host_http *http, struct host_conn *conn)
  * listen, as Redis clients cannot, is answered for a moment and then what it has asked already. */
 static void host_http_let_go(struct host_http *http, struct host_conn *conn)
 {
-    bool is_idle = list_is_empty(&conn->requests) && edge_conn_output(conn->edge).size == 0;
+    bool is_idle = !conn->is_paused && list_is_empty(&conn->requests) &&
+                   edge_conn_output(conn->edge).size == 0;
 
     if (conn->is_lingering || edge_conn_is_stream(conn->edge) ||
         (is_idle && !host_http_is_awaited(http, conn))) {

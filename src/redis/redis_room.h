@@ -35,6 +35,8 @@ bool redis_call_writes(struct slice text);
  * what was wrong with them. */
 void redis_call_read(struct redis_call *call, struct slice text);
 void redis_call_make(struct redis_call *call);
+/* redis_call_measure is redis_call_make for scripts: it returns the work (script.h). */
+uint64_t redis_call_measure(struct redis_call *call);
 /* redis_script runs a script about this key: args are its text, the key, and its arguments. False:
  * it asks for something else, and has changed nothing. */
 bool redis_script(struct redis_call *call);
@@ -154,6 +156,7 @@ struct redis_value {
     uint64_t expires;         /* wall ms, 0: never */
     uint64_t revision;
     bool is_changed;
+    uint64_t visits; /* entries that were read: the work of a script's command */
 };
 /* redis_is_sound tells whether bytes from outside are a value of a type. */
 bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct slice body);

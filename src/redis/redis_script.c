@@ -6,7 +6,13 @@
 #include "redis_room.h"
 #include "script.h"
 
-#define STEPS_MAX 1000000u /* instructions: 10 ms */
+#define STEPS_MAX 1000000u /* instructions, and units of work: 10 ms */
+/* The entry peer has no fast way for many writes to a very large value, or for SPOP
+ * (resp_run_copy.c). Each such write lets a script stay here for longer. */
+#define LARGE_WEIGHT (4u << 20)
+#define WRITE_WORK 1000u
+#define WRITES_MAX 30000u
+#define HLL_WORK 3000u /* of reading all registers of a HyperLogLog */
 #define MEMORY_MAX (32u << 20)
 
 /* What a script may ask without a key. */
@@ -52,6 +58,17 @@ static void script_keep_value(const struct redis_call *call)
     }
 }
 
+uint64_t redis_call_measure(struct redis_call *call)
+{
+    struct slice name = call->args[0];
+
+    call->value->visits = 0;
+    redis_call_make(call);
+    if (redis_word(name, "bitcount") || redis_word(name, "bitpos"))
+        return call->value->body.size / 16;
+    return redis_word(name, "pfcount") ? HLL_WORK : 30 + call->value->visits;
+}
+
 bool redis_script(struct redis_call *call)
 {
     static const struct script_bounds bounds = {STEPS_MAX, MEMORY_MAX};
@@ -68,6 +85,9 @@ bool redis_script(struct redis_call *call)
     struct script *script = script_new(&input, &bounds);
     enum script_state state = script ? script_go(script, SLICE_NONE) : SCRIPT_OVER;
     bool is_alone = true;
+    bool is_large =
+        call->value->type != REDIS_STRING && redis_weight(call->value->body) > LARGE_WEIGHT;
+    uint32_t writes = 0;
 
     while (state == SCRIPT_CALLS && is_alone) {
         unsigned at;
@@ -76,11 +96,14 @@ bool redis_script(struct redis_call *call)
         call->args = script_call(script, &call->count);
         call->is_resp3 = script_call_is_resp3(script);
         at = redis_key_at(call->args[0]);
+        if ((is_large ? redis_writes(call->args[0]) : redis_word(call->args[0], "spop")) &&
+            ++writes <= WRITES_MAX)
+            script_allow(script, WRITE_WORK);
         if (script_is_read_only(script) && redis_writes(call->args[0]))
             reply_error(call, "ERR Write commands are not allowed from read-only scripts.");
         else if (at > 0 && at < call->count && slice_equal(call->args[at], key) &&
                  !script_names_more(call))
-            redis_call_make(call);
+            script_spend(script, redis_call_measure(call));
         else
             is_alone = script_here(call);
         script_keep_value(call);

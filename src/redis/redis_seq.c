@@ -221,6 +221,8 @@ bool redis_seq_read(const struct redis_seq *seq, struct redis_at *at)
     if (at->box >= seq->box_count)
         return false;
     box = &seq->boxes[at->box];
+    if (seq->call->value)
+        seq->call->value->visits++;
     return entry_read(box->data + at->offset, box->data + box->size, &at->key, &at->item) != NULL;
 }
 

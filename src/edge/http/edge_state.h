@@ -87,11 +87,12 @@ struct edge {
     uint64_t cursor_count;                                 /* that were ever given */
     struct edge_script scripts[RESP_SCRIPTS_MAX];          /* the newest ones */
     unsigned script_next;
-    struct edge_slow slow[RESP_SLOW_MAX];      /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
-    uint64_t slow_count, slow_from;            /* that ever were; since SLOWLOG RESET */
-    int64_t slow_us;                           /* what they took at least; -1: none is kept */
-    uint32_t slow_max;                         /* how many are shown */
-    struct script_texts *texts;                /* those that have run, in Lua's own form */
+    struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
+    uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
+    int64_t slow_us;                      /* what they took at least; -1: none is kept */
+    uint32_t slow_max;                    /* how many are shown */
+    struct script_texts *texts;           /* those that have run, in Lua's own form */
+    uint64_t script_work;                 /* of all scripts in this loop iteration (script.h) */
     struct edge_spare spares[EDGE_SPARES_MAX]; /* owned; the last one was used last */
     uint32_t spare_count;
     size_t owed;        /* bytes that listeners have not taken */

@@ -24,6 +24,7 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
     if (!call->conn->edge->texts)
         call->conn->edge->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     whole.texts = call->conn->edge->texts;
+    whole.slice_work = &call->conn->edge->script_work;
     script = run->depth < RUN_DEPTH ? script_new(&whole, &bounds) : NULL;
     if (script) {
         run->are_ours[run->depth] = input->is_ours;
@@ -201,7 +202,8 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     }
     run->is_writing = redis_writes(args[0]);
     run->is_by_lot |= resp_is_word(args[0], "spop");
-    return RESP_OP;
+    run->keys[run->asked].has_no_copy |= resp_is_word(args[0], "spop"); /* it would draw others */
+    return resp_run_on_copy(run, reply);
 }
 
 /* A command that is made of others has failed: nothing of it is changed. */
@@ -210,6 +212,7 @@ static void run_undo(struct resp_run *run)
     for (uint32_t i = 0; i < run->key_count; i++) {
         if (run->keys[i].kept_at != run->pushes)
             continue;
+        resp_run_drop_copy(&run->keys[i]);
         run->keys[i].changes = run->keys[i].kept;
         run->keys[i].steps.size = run->keys[i].kept_size;
     }
@@ -225,6 +228,10 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
 
         script_delete(over);
         over = NULL;
+        if (state == SCRIPT_PAUSED) {
+            run->asked = RUN_PAUSE;
+            return;
+        }
         if (state == SCRIPT_CALLS && run_want(call, run, &reply) == RESP_OP)
             return;
         if (state == SCRIPT_CALLS)
@@ -236,7 +243,15 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
         if (reply.data[0] == '-' && run->are_ours[run->depth])
             run_undo(run);
     }
+    resp_run_compact(run);
     run->asked = RUN_ALL;
+}
+
+/* Takes a reply while a key is being copied. After the last one the script continues. */
+static void run_fetched(struct resp_call *call, struct resp_run *run, struct slice reply)
+{
+    if (resp_run_fetched(run, reply) && run_want(call, run, &reply) == RESP_DONE)
+        run_on(call, run, reply);
 }
 
 /* --- asking owners */
@@ -339,6 +354,10 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
 
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
+    if (run->asked == RUN_PAUSE) {
+        *call->op = EDGE_OP_PAUSE;
+        return RESP_OP;
+    }
     if (run->asked == RUN_WAIT)
         return resp_wait_ask(call, run, call->command->build != resp_xread);
     if (run->asked == RUN_REST)
@@ -376,6 +395,8 @@ RESP_BUILD(resp_run)
         if (!run || !run_begin(call, run))
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
         run_on(call, run, SLICE_NONE);
+    } else if (run->asked == RUN_RESUME) {
+        run_on(call, run, SLICE_NONE);
     }
     if (run_complete(call, run)) {
         enum resp_verdict verdict = run_ask(call, run);
@@ -407,18 +428,12 @@ static bool run_hear(struct resp_call *call, struct resp_run *run, const struct 
     key->revision = result->revision > 1 ? result->revision : 0;
     run->is_time_early |= run->has_time && !key->is_seen;
     key->is_seen = true;
-    if (run->is_writing && answer.text.size > 0 && answer.text.data[0] != '-') {
-        if (key->kept_at != run->pushes) {
-            key->kept_at = run->pushes;
-            key->kept = key->changes;
-            key->kept_size = key->steps.size;
-        }
-        key->changes++;
-        if (!buffer_append(&key->steps, run->step.data, run->step.size))
-            return false;
-        key->steps.data[key->steps.size - run->step.size + EDIT_FLAGS_AT] |= EDIT_QUIET;
-    }
-    run_on(call, run, answer.text);
+    if (run->fetch != FETCH_NONE)
+        run_fetched(call, run, answer.text);
+    else if (resp_run_note(run, key, answer.text))
+        run_on(call, run, answer.text);
+    else
+        return false;
     return true;
 }
 
@@ -506,6 +521,15 @@ RESP_RENDER(resp_ran)
     struct resp_run *run = resp_run_of(call);
     struct slice reply;
 
+    if (result && run->asked == RUN_PAUSE) {
+        run->asked = RUN_RESUME;
+        return RESP_OP;
+    }
+    if (result && run->fetch != FETCH_NONE && run->is_direct &&
+        result->status == STATUS_TOO_LARGE) {
+        run_fetched(call, run, SLICE_NONE);
+        return RESP_OP;
+    }
     if (result && run->asked != RUN_SAY) {
         bool is_end = run->asked == RUN_ALL;
 

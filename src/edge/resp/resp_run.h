@@ -16,10 +16,13 @@
 #define DRAFT_TRIES 16u /* then owners are asked */
 #define WATCH_TRIES 2u
 #define RUN_REWINDS 2u /* a script that names keys after the time reads new ones in every pass */
-#define RUN_ALL UINT32_MAX     /* of `asked`: the end has been reached, and the changes are out */
-#define RUN_WAIT (RUN_ALL - 1) /* nothing was there: the keys are watched */
-#define RUN_SAY (RUN_ALL - 2)  /* all is made: what it publishes is said */
-#define RUN_REST (RUN_ALL - 3) /* others were faster: it lets them, for a moment */
+#define RUN_ALL UINT32_MAX       /* of `asked`: the end has been reached, and the changes are out */
+#define RUN_WAIT (RUN_ALL - 1)   /* nothing was there: the keys are watched */
+#define RUN_SAY (RUN_ALL - 2)    /* all is made: what it publishes is said */
+#define RUN_REST (RUN_ALL - 3)   /* others were faster: it lets them, for a moment */
+#define RUN_PAUSE (RUN_ALL - 4)  /* its time slice is over: the event loop runs next */
+#define RUN_RESUME (RUN_ALL - 5) /* the event loop has run */
+#define RUN_ASK_WORK 300u        /* units (script.h) of a command that the core answers */
 
 struct run_key {
     struct blob *name;
@@ -27,11 +30,16 @@ struct run_key {
     bool is_seen;
     uint16_t next; /* in its chain */
     uint32_t changes;
-    struct buffer steps; /* them */
-    uint32_t kept;       /* changes from before the command that is made of others, */
-    size_t kept_size;    /* which stay when it fails */
-    uint32_t kept_at;    /* of `pushes`: when these were noted */
+    struct buffer steps;     /* them */
+    uint32_t kept;           /* changes from before the command that is made of others, */
+    size_t kept_size;        /* which stay when it fails */
+    uint32_t kept_at;        /* of `pushes`: when these were noted */
+    struct redis_copy *copy; /* owned; NULL: commands are questions (resp_run_copy.c) */
+    bool has_no_copy;        /* and remain so */
 };
+
+/* The question that is out while a key is being copied. */
+enum run_fetch { FETCH_NONE, FETCH_DEFAULT_TTL, FETCH_TTL, FETCH_VALUE };
 
 struct resp_run {
     struct resp_run *next;
@@ -56,8 +64,10 @@ struct resp_run {
     uint16_t chains[RUN_CHAINS]; /* of keys, by the hash of their names: a place, and 1 */
     bool is_writing;             /* the command that is out changes its key */
     struct buffer step;          /* it */
-    struct buffer here;          /* a reply that needed nobody */
-    struct buffer said;          /* PUBLISH commands, as steps */
+    enum run_fetch fetch;
+    uint64_t expiry, default_expiry; /* wall ms: of the key that is being copied; of a new key */
+    struct buffer here;              /* a reply that needed nobody */
+    struct buffer said;              /* PUBLISH commands, as steps */
     uint32_t joined, over; /* scripts behind this one that run with it; of all, those that have */
     bool is_settled; /* it is one of such, and `reply` is the last word; empty: there was no memory
                       */
@@ -92,6 +102,20 @@ bool resp_run_put_part(struct resp_call *call, const struct resp_run *run,
 /* resp_run_ask_draft asks the command that is out, resp_run_end_drafts says that all is over. */
 enum resp_verdict resp_run_ask_draft(struct resp_call *call, struct resp_run *run);
 enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *run);
+
+/* --- resp_run_copy.c */
+/* resp_run_note records run->step as a write to a key, if it is one. False: there is no space. */
+bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply);
+/* resp_run_on_copy runs run->step on the copy of the key run->asked. OP: run->step, which may now
+ * begin to fetch the key, is a question. */
+enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply);
+/* resp_run_fetched takes the reply to such a step; none if it failed. False: run->step is the next
+ * question. True: the script's command is to be looked at again. */
+bool resp_run_fetched(struct resp_run *run, struct slice reply);
+/* resp_run_compact shortens long lists of writes when a script has ended. */
+void resp_run_compact(struct resp_run *run);
+/* resp_run_drop_copy is for a key whose writes are discarded. */
+void resp_run_drop_copy(struct run_key *key);
 
 /* --- resp_run_batch.c */
 /* resp_run_next keeps the reply of a script that is over, and tells whether another goes on with

@@ -9,7 +9,9 @@ void resp_run_rewind(struct resp_run *run)
 {
     while (run->depth > 0)
         script_delete(run->stack[--run->depth]);
+    run->fetch = FETCH_NONE;
     for (uint32_t i = 0; i < run->key_count; i++) {
+        resp_run_drop_copy(&run->keys[i]);
         run->keys[i].changes = 0;
         run->keys[i].steps.size = 0;
     }

@@ -18,8 +18,9 @@ struct owner {
         struct crdt_object object;
     } * keys[OWNER_KEYS]; /* by hash */
     uint64_t stamp;
-    instant now;  /* when it answers */
-    unsigned ops; /* that commands have cost */
+    instant now;     /* when it answers */
+    unsigned ops;    /* that commands have cost */
+    unsigned pauses; /* of scripts; they do not count as ops */
     size_t used;
     uint8_t room[16u << 20]; /* what values point into */
 };
@@ -156,6 +157,11 @@ static inline bool owner_answer(struct owner *owner)
     struct result_value value = {.type = TYPE_VALUE};
     struct result result = {.kind = op.kind, .value_count = 1, .values = &value};
 
+    if (edge_op_is_pause(&op)) {
+        owner->pauses++;
+        edge_set_wall(owner->client.edge, owner->client.edge->wall_ms);
+        return redis_reply(&owner->client, &(struct result){.kind = op.kind});
+    }
     owner->ops++;
     result.types = 1u << TYPE_VALUE;
     if (op.script == SCRIPT_ASK || op.script == SCRIPT_FIRST) {

@@ -65,6 +65,31 @@ TEST(test_loading_a_script_does_not_run_it)
     owner_close(owner);
 }
 
+#define DRAIN "local~t={}~for~i=1,6000~do~t['k'..i]=1~end~while~next(t)~do~t[next(t)]=nil~end~"
+
+/* Its owner gives up once. The entry peer runs it in slices, and its change is made once. */
+TEST(test_a_slow_script_leaves_its_owner_and_runs_in_slices)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "EVAL redis.call('incr',KEYS[1])~" DRAIN COUNT " 1 k", ":2\r\n");
+    assert_true(owner->pauses >= 20);
+    assert_int_equal(owner->ops, 4);
+    owner_says(owner, "GET k", "$1\r\n2\r\n");
+    owner_close(owner);
+}
+
+TEST(test_commands_that_scan_a_value_count_as_work_at_the_owner)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "EVAL for~i=1,10000~do~redis.call('rpush',KEYS[1],i)~end 1 k", "$-1\r\n");
+    assert_true(
+        redis_ask(&owner->client, "EVAL for~i=1,300~do~redis.call('lpos',KEYS[1],'x')~end 1 k"));
+    assert_true(owner_answer(owner));
+    owner_close(owner);
+}
+
 TEST(test_what_is_refused)
 {
     static const struct {
@@ -145,6 +170,8 @@ int main(void)
         cmocka_unit_test(test_a_value_outlives_its_script),
         cmocka_unit_test(test_names_of_scripts),
         cmocka_unit_test(test_loading_a_script_does_not_run_it),
+        cmocka_unit_test(test_a_slow_script_leaves_its_owner_and_runs_in_slices),
+        cmocka_unit_test(test_commands_that_scan_a_value_count_as_work_at_the_owner),
         cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_nothing_passes_a_script_that_reaches_for_other_keys),
         cmocka_unit_test(test_a_script_about_one_key_names_more_in_a_command),

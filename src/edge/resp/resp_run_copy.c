@@ -1,0 +1,151 @@
+/* resp_run_copy.c: scripts that write one key many times. Every question about a key repeats the
+ * script's earlier writes to it, which takes quadratic time. So after COPY_CHANGES writes the
+ * script fetches the key, and runs further commands on a private copy (redis.h).
+ *
+ * The copy is only a cache: `key->steps` still lists every write, and is what the transaction
+ * commits. If that list is long, one RESTORE replaces it. */
+#include "resp_run.h"
+
+#define COPY_CHANGES 256u
+#define COPY_STEPS_SIZE (2u << 20) /* bytes of fewer, large writes that have the same effect */
+#define RESTORE_CHANGES 4096u      /* an owner applies this many in about 10 ms */
+#define RESTORE_MAX (7u << 20)     /* bytes */
+
+static void copy_make_quiet(struct buffer *steps, size_t from)
+{
+    struct reader in = reader_over(slice_of(steps->data + from, steps->size - from));
+
+    while (reader_left(&in) > 0) {
+        steps->data[from + in.at + EDIT_FLAGS_AT] |= EDIT_QUIET;
+        (void)edit_take(&in);
+    }
+}
+
+bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply)
+{
+    if (!run->is_writing || reply.size == 0 || reply.data[0] == '-')
+        return true;
+    if (key->kept_at != run->pushes) {
+        key->kept_at = run->pushes;
+        key->kept = key->changes;
+        key->kept_size = key->steps.size;
+    }
+    if (!buffer_append(&key->steps, run->step.data, run->step.size))
+        return false;
+    key->changes++;
+    copy_make_quiet(&key->steps, key->steps.size - run->step.size);
+    return true;
+}
+
+void resp_run_drop_copy(struct run_key *key)
+{
+    redis_copy_delete(key->copy);
+    key->copy = NULL;
+}
+
+/* Replaces the writes to a key with its value, if that has at most `max` bytes. */
+static bool copy_compact(struct run_key *key, size_t max)
+{
+    struct buffer steps;
+
+    buffer_init(&steps, VALUE_SIZE_MAX);
+    if (!redis_copy_put(key->copy, blob_slice(key->name), &steps) || steps.size > max ||
+        steps.size > RESTORE_MAX) {
+        buffer_close(&steps);
+        return false;
+    }
+    copy_make_quiet(&steps, 0);
+    buffer_close(&key->steps);
+    key->steps = steps;
+    key->changes = 2; /* never 1, which may mean that it moves an element */
+    return true;
+}
+
+void resp_run_compact(struct resp_run *run)
+{
+    for (uint32_t i = 0; i < run->key_count; i++) {
+        struct run_key *key = &run->keys[i];
+
+        if (key->copy && (key->changes > RESTORE_CHANGES || key->steps.size > COPY_STEPS_SIZE))
+            (void)copy_compact(key, key->steps.size + 256 * (size_t)key->changes);
+    }
+}
+
+/* --- fetching a key: three questions, whose writes are discarded like those of any question */
+
+static bool copy_put_step(struct resp_run *run, const char *command, uint32_t count)
+{
+    const struct slice args[] = {slice_text(command), blob_slice(run->keys[run->asked].name),
+                                 slice_text("1")};
+
+    return redis_step_put(&run->step, EDIT_CALL, false, args, count);
+}
+
+static bool copy_ask(struct resp_run *run, enum run_fetch fetch)
+{
+    run->fetch = fetch;
+    run->step.size = 0;
+    if (fetch == FETCH_DEFAULT_TTL &&
+        !(copy_put_step(run, "del", 2) && copy_put_step(run, "set", 3)))
+        return false;
+    return copy_put_step(run, fetch == FETCH_VALUE ? "dump" : "pexpiretime", 2);
+}
+
+/* A reply of PEXPIRETIME; 0: the key does not expire. */
+static uint64_t copy_time(struct slice reply)
+{
+    int64_t number;
+
+    return reply.size > 3 && resp_integer(slice_of(reply.data + 1, reply.size - 3), &number) &&
+                   number > 0
+               ? (uint64_t)number
+               : 0;
+}
+
+bool resp_run_fetched(struct resp_run *run, struct slice reply)
+{
+    struct run_key *key = &run->keys[run->asked];
+    const uint8_t *line_end = reply.size > 0 ? memchr(reply.data, '\n', reply.size) : NULL;
+
+    if (line_end && reply.data[0] == ':' && run->fetch != FETCH_VALUE) {
+        bool is_default = run->fetch == FETCH_DEFAULT_TTL;
+
+        *(is_default ? &run->default_expiry : &run->expiry) = copy_time(reply);
+        if (copy_ask(run, is_default ? FETCH_TTL : FETCH_VALUE))
+            return false;
+    } else if (line_end && reply.data[0] == '$') {
+        size_t rest = reply.size - (size_t)(line_end + 1 - reply.data);
+
+        key->copy = redis_copy_new(slice_of(line_end + 1, rest > 2 ? rest - 2 : 0), run->expiry,
+                                   run->wall_ms, run->default_expiry);
+    }
+    key->has_no_copy = !key->copy;
+    run->fetch = FETCH_NONE;
+    return true;
+}
+
+/* --- commands */
+
+enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply)
+{
+    struct run_key *key = &run->keys[run->asked];
+    struct script *top = run->stack[run->depth - 1];
+    bool may_be_undone = run->depth > 1 && run->are_ours[run->depth - 1];
+    uint64_t work;
+
+    if (key->copy && !key->has_no_copy) {
+        if (redis_copy_run(key->copy, slice_of(run->step.data, run->step.size), reply, &work) &&
+            (resp_run_note(run, key, *reply) ||
+             (!may_be_undone && copy_compact(key, RESTORE_MAX)))) {
+            script_spend(top, work);
+            return RESP_DONE;
+        }
+        key->has_no_copy = true; /* too large: the question fails with the proper error */
+    }
+    resp_run_drop_copy(key);
+    script_spend(top, RUN_ASK_WORK + 2 * key->changes + key->steps.size / 256);
+    if (!key->has_no_copy &&
+        (key->changes >= COPY_CHANGES || (key->changes > 1 && key->steps.size > COPY_STEPS_SIZE)))
+        (void)copy_ask(run, FETCH_DEFAULT_TTL);
+    return RESP_OP;
+}

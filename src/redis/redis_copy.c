@@ -1,0 +1,149 @@
+/* redis_copy.c: a private copy of one key, on which a long script runs its commands at the entry
+ * peer. A collection stays decoded between commands, as it does in a script at the owner. */
+#include <stdlib.h>
+
+#include "ensure.h"
+#include "redis_room.h"
+
+#define GARBAGE_MAX (8u << 20) /* bytes that commands may leave, beyond twice the value */
+
+struct copy_block {
+    struct copy_block *next;
+    max_align_t bytes[];
+};
+
+struct redis_copy {
+    struct redis_edit edit;
+    struct redis_value value;
+    struct redis_call call;
+    struct buffer reply;
+    struct copy_block *blocks; /* all that the value may point into */
+    size_t size, size_max;     /* of the blocks; at which the value moves to a new one */
+};
+
+static void *copy_allocate(void *context, size_t size)
+{
+    struct redis_copy *copy = context;
+    struct copy_block *block = malloc(sizeof *block + size);
+
+    ensure(block);
+    block->next = copy->blocks;
+    copy->blocks = block;
+    copy->size += 2 * sizeof *block + size;
+    return block->bytes;
+}
+
+static void copy_free(struct copy_block *block)
+{
+    for (struct copy_block *next; block; block = next) {
+        next = block->next;
+        free(block);
+    }
+}
+
+static struct slice copy_bytes(struct redis_copy *copy, struct slice bytes)
+{
+    uint8_t *data = copy_allocate(copy, bytes.size);
+
+    if (bytes.size > 0)
+        memcpy(data, bytes.data, bytes.size);
+    return slice_of(data, bytes.size);
+}
+
+/* Moves the value into one new block, and frees all others. */
+static void copy_collect(struct redis_copy *copy)
+{
+    struct copy_block *old;
+
+    redis_shut(&copy->call);
+    old = copy->blocks;
+    copy->blocks = NULL;
+    copy->size = 0;
+    copy->value.body = copy_bytes(copy, copy->value.body);
+    copy->size_max = 2 * copy->size + GARBAGE_MAX;
+    copy_free(old);
+}
+
+struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
+                                  uint64_t ends)
+{
+    struct redis_copy *copy = calloc(1, sizeof *copy);
+
+    if (!copy)
+        return NULL;
+    copy->edit = (struct redis_edit){
+        .wall_ms = wall_ms, .seed = wall_ms, .ends = ends, .room = copy_allocate, .context = copy};
+    copy->call =
+        (struct redis_call){.edit = &copy->edit, .value = &copy->value, .reply = &copy->reply};
+    buffer_init(&copy->reply, VALUE_SIZE_MAX);
+    if (dump.size > 0) {
+        copy->value.type = redis_dumped(&copy->call, &dump);
+        copy->value.body = dump;
+        copy->value.expires = expires;
+        if (copy->value.type == REDIS_NONE) {
+            redis_copy_delete(copy);
+            return NULL;
+        }
+    }
+    copy_collect(copy);
+    return copy;
+}
+
+bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply, uint64_t *work)
+{
+    struct reader in = reader_over(step);
+    struct edit_step command = edit_take(&in);
+    size_t before;
+
+    if (copy->size > copy->size_max)
+        copy_collect(copy);
+    before = copy->size;
+    copy->reply.size = 0;
+    copy->call.is_resp3 = (command.flags & EDIT_RESP3) != 0;
+    redis_call_read(&copy->call, copy_bytes(copy, command.text));
+    *work = redis_call_measure(&copy->call);
+    *work += (copy->size - before) / 64;
+    *reply = slice_of(copy->reply.data, copy->reply.size);
+    return !copy->call.is_too_long;
+}
+
+bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *steps)
+{
+    uint8_t digits[REDIS_NUMBER_ROOM];
+    struct slice args[] = {slice_text("restore"),
+                           key,
+                           redis_digits((int64_t)copy->value.expires, digits),
+                           SLICE_NONE,
+                           slice_text("replace"),
+                           slice_text("absttl")};
+    struct buffer dump;
+    bool is_good;
+
+    if (copy->value.type == REDIS_NONE)
+        return redis_step_put(steps, EDIT_CALL, false, (struct slice[]){slice_text("del"), key}, 2);
+    copy_collect(copy);
+    buffer_init(&dump, VALUE_SIZE_MAX);
+    is_good = buffer_append(&dump, (uint8_t[]){'G', '1', (uint8_t)copy->value.type}, 3) &&
+              buffer_append(&dump, copy->value.body.data, copy->value.body.size);
+    args[3] = slice_of(dump.data, dump.size);
+    is_good = is_good && redis_step_put(steps, EDIT_CALL, false, args, 6);
+    buffer_close(&dump);
+    if (!is_good || copy->value.expires || !copy->edit.ends)
+        return is_good;
+    args[0] = slice_text("persist"); /* RESTORE has applied the TTL of the namespace */
+    return redis_step_put(steps, EDIT_CALL, false, args, 2);
+}
+
+size_t redis_copy_size(const struct redis_copy *copy)
+{
+    return copy ? copy->size + copy->reply.capacity : 0;
+}
+
+void redis_copy_delete(struct redis_copy *copy)
+{
+    if (!copy)
+        return;
+    copy_free(copy->blocks);
+    buffer_close(&copy->reply);
+    free(copy);
+}

@@ -1,0 +1,80 @@
+/* resp_run_copy_test.c: scripts that write one key many times run on a copy of it. */
+#include "resp_owner.h"
+
+#define EVAL "EVAL local~c=redis.call~"
+
+TEST(test_many_writes_cost_few_questions_and_are_all_made)
+{
+    static const char *const ROWS[][4] = {
+        {"600", ":601\r\n", "LINDEX l -1", "$3\r\n600\r\n"},
+        {"20000", ":20001\r\n", "LINDEX l -1", "$5\r\n20000\r\n"}};
+
+    for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {
+        struct owner *owner = owner_open();
+        char words[256];
+
+        owner_says(owner, "RPUSH l first", ":1\r\n");
+        owner_says(owner, "EXPIRE l 100", ":1\r\n");
+        (void)snprintf(words, sizeof words,
+                       EVAL "for~i=1,%s~do~c('rpush','l',i)~end~return~c('llen','l') 0",
+                       ROWS[i][0]);
+        owner_says(owner, words, ROWS[i][1]);
+        assert_true(owner->ops < 270);
+        owner_says(owner, ROWS[i][2], ROWS[i][3]);
+        owner_says(owner, "LINDEX l 0", "$5\r\nfirst\r\n");
+        owner_says(owner, "LLEN l", ROWS[i][1]);
+        owner_says(owner, "TTL l", ":100\r\n");
+        owner_close(owner);
+    }
+}
+
+TEST(test_a_key_that_ends_up_deleted)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "SET k 1", "+OK\r\n");
+    owner_says(owner, EVAL "for~i=1,5000~do~c('incr','k')~end~return~c('getdel','k') 0",
+               "$4\r\n5001\r\n");
+    owner_says(owner, "EXISTS k", ":0\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_failed_command_of_several_keys_is_undone_in_the_copy)
+{
+    struct owner *owner = owner_open();
+
+    owner_says(owner, "SET text x", "+OK\r\n");
+    owner_says(owner,
+               EVAL "for~i=1,600~do~c('rpush','l',i)~end~redis.pcall('rpoplpush','l','text')~"
+                    "return~c('llen','l') 0",
+               ":600\r\n");
+    owner_says(owner, "LLEN l", ":600\r\n");
+    owner_close(owner);
+}
+
+TEST(test_SPOP_removes_the_member_that_the_script_was_given)
+{
+    struct owner *owner = owner_open();
+    char words[64];
+
+    (void)snprintf(
+        words, sizeof words, "SISMEMBER s %.4s",
+        owner_ask(owner,
+                  EVAL "for~i=1000,1599~do~c('sadd','s',1000+i%50)~end~return~c('spop','s') 0") +
+            4);
+    owner_says(owner, words, ":0\r\n");
+    owner_says(owner, "SCARD s", ":49\r\n");
+    owner_close(owner);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_many_writes_cost_few_questions_and_are_all_made),
+        cmocka_unit_test(test_a_key_that_ends_up_deleted),
+        cmocka_unit_test(test_a_failed_command_of_several_keys_is_undone_in_the_copy),
+        cmocka_unit_test(test_SPOP_removes_the_member_that_the_script_was_given),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
