@@ -56,8 +56,15 @@ bool resp_may_hear(const struct edge_conn *conn)
     return edge_auth_permits(SCOPE_READ, resp_scopes(conn, &token), &conn->edge->fault);
 }
 
+/* Returns whether a call is this command. A NULL subcommand stands for all. */
+static bool auth_is(const struct resp_call *call, const char *command, const char *subcommand)
+{
+    return strcmp(call->command->name, command) == 0 &&
+           (!subcommand || (call->count > 1 && resp_is_word(call->args[1], subcommand)));
+}
+
 /* Commands that need no token: those that authenticate or end a connection, and those that health
- * checks and Sentinel clients send without a password. A NULL subcommand stands for all. */
+ * checks and Sentinel clients send without a password. */
 static bool auth_is_public(const struct resp_call *call)
 {
     static const struct {
@@ -68,8 +75,7 @@ static bool auth_is_public(const struct resp_call *call)
                 {"client", "setname"}, {"client", "setinfo"}};
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
-        if (strcmp(call->command->name, rows[i].command) == 0 &&
-            (!rows[i].subcommand || resp_is_word(call->args[1], rows[i].subcommand)))
+        if (auth_is(call, rows[i].command, rows[i].subcommand))
             return true;
     return false;
 }
@@ -97,18 +103,16 @@ bool resp_may(struct resp_call *call)
         return true;
     if (scopes == 0)
         return auth_is_public(call) || resp_may_also(call, SCOPE_READ);
-    if (command->render == resp_published)
+    if (auth_is(call, "publish", NULL) || auth_is(call, "spublish", NULL) ||
+        auth_is(call, "script", "flush"))
         return resp_may_for_all(call, SCOPE_WRITE);
-    if (command->render == resp_script) /* both EVALSHA and EVALSHA_RO need loaded scripts */
-        return resp_is_word(call->args[1], "flush")
-                   ? resp_may_for_all(call, SCOPE_WRITE)
-                   : (scopes & TOKEN_WRITE) || resp_may_also(call, SCOPE_READ);
-    if (command->render == resp_client && resp_is_word(call->args[1], "tracking") &&
+    if (auth_is(call, "config", "set") && !resp_may_for_all(call, SCOPE_WRITE))
+        return false;
+    if (auth_is(call, "script", NULL)) /* both EVALSHA and EVALSHA_RO need loaded scripts */
+        return (scopes & TOKEN_WRITE) || resp_may_also(call, SCOPE_READ);
+    if (auth_is(call, "client", "tracking") &&
         !(call->count == 3 && resp_is_word(call->args[2], "off")))
         return resp_may_for_all(call, SCOPE_READ);
-    if (command->render == resp_config && resp_is_word(call->args[1], "set") &&
-        !resp_may_for_all(call, SCOPE_WRITE))
-        return false;
     return edge_auth_permits(command->scope, scopes, call->fault);
 }
 
@@ -116,8 +120,6 @@ bool resp_may_in_script(struct resp_call *call)
 {
     if (!call->command) /* perhaps one of the internal commands of programs.lua */
         return resp_may_also(call, redis_writes(call->args[0]) ? SCOPE_WRITE : SCOPE_READ);
-    if (call->count < 2) /* resp_may relies on a subcommand, where the command has some */
-        return resp_may_also(call, call->command->scope);
     return resp_may(call);
 }
 
@@ -147,7 +149,7 @@ bool resp_reaches(struct resp_call *call)
 
     if (!call->resp->token)
         return true; /* what its rights come from names no keys */
-    if (resp_scopes(call->conn, &token) == 0 && call->command->render != resp_reset)
+    if (resp_scopes(call->conn, &token) == 0 && strcmp(call->command->name, "reset") != 0)
         return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
     if (edge_op_is_pause(op))
         return true;
