@@ -69,10 +69,10 @@ static bool auth_is_public(const struct resp_call *call)
 {
     static const struct {
         const char *command, *subcommand;
-    } rows[] = {{"auth", NULL},        {"hello", NULL},      {"quit", NULL},
-                {"reset", NULL},       {"ping", NULL},       {"role", NULL},
-                {"sentinel", NULL},    {"client", "id"},     {"client", "getname"},
-                {"client", "setname"}, {"client", "setinfo"}};
+    } rows[] = {{"auth", NULL},        {"hello", NULL},       {"quit", NULL},
+                {"reset", NULL},       {"ping", NULL},        {"echo", NULL},
+                {"role", NULL},        {"sentinel", NULL},    {"client", "id"},
+                {"client", "getname"}, {"client", "setname"}, {"client", "setinfo"}};
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         if (auth_is(call, rows[i].command, rows[i].subcommand))

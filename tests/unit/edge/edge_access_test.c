@@ -188,7 +188,7 @@ static bool attempt_run(struct attempt *attempt)
 static bool is_public(const struct attempt *attempt)
 {
     return attempt->way <= WAY_MULTI &&
-           (is_listed(" auth hello quit reset ping role sentinel ", attempt->command->name) ||
+           (is_listed(" auth hello quit reset ping echo role sentinel ", attempt->command->name) ||
             strcmp(attempt->words, "client SETNAME x") == 0);
 }
 
