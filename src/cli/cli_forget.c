@@ -133,18 +133,29 @@ static void risk_preview(const struct forget_risk *risk)
         fputs("    ... --dry-run lists all\n", stderr);
 }
 
+/* Writes the peer's reply (NULL: it was not asked) with the risk added to it. */
+static int forget_report_json(const struct forget_risk *risk, const struct cli_reply *reply)
+{
+    json_t *json =
+        reply ? json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL) : NULL;
+
+    json = json ? json : json_object();
+    (void)json_object_update_new(json, json_pack("{s:I, s:I, s:O, s:b}", "lost_partitions",
+                                                 risk->ownerless, "lost_keys_about", risk->lost,
+                                                 "stale_keys", risk->keys, "stale_keys_complete",
+                                                 risk->is_listed));
+    return cli_put_json(json);
+}
+
 /* Writes the outcome: one JSON object, or the keys on standard output, one on each line. */
 static int forget_report(const struct cli *cli, const struct forget_risk *risk, const char *done,
-                         long status)
+                         const struct cli_reply *reply)
 {
     json_t *key;
     size_t at;
 
     if (cli->is_json)
-        return cli_put_json(json_pack("{s:s, s:i, s:I, s:I, s:O, s:b}", "done", done, "status",
-                                      (int)status, "lost_partitions", risk->ownerless,
-                                      "lost_keys_about", risk->lost, "stale_keys", risk->keys,
-                                      "stale_keys_complete", risk->is_listed));
+        return forget_report_json(risk, reply);
     json_array_foreach(risk->keys, at, key)
     {
         puts(json_string_value(key));
@@ -152,7 +163,7 @@ static int forget_report(const struct cli *cli, const struct forget_risk *risk, 
     if (fflush(stdout) != 0)
         return cli_unwritten();
     fprintf(stderr, "%s\n", done);
-    if (risk_exists(risk) && !cli->options[OPTION_DRY_RUN])
+    if (risk_exists(risk) && reply)
         fprintf(
             stderr,
             "warning: the %zu keys on standard output may be stale%s. Keep this list: it cannot "
@@ -233,7 +244,7 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
                           is_expelled ? "expelled: others are taking over its share. It still has "
                                         "the cluster's key: change that with gossamer keys"
                                       : "forgotten: others are taking over its share",
-                          reply.status);
+                          &reply);
     cli_reply_close(&reply);
     return code;
 }
@@ -252,7 +263,7 @@ int cli_forget(struct cli *cli)
     if (code == CLI_DONE && risk_exists(&risk))
         risk_warn(&risk);
     if (code == CLI_DONE && is_dry) {
-        code = forget_report(cli, &risk, "nothing was changed", 200);
+        code = forget_report(cli, &risk, "nothing was changed", NULL);
     } else if (code == CLI_DONE) {
         if (cli_is_asked(cli))
             risk_preview(&risk);

@@ -385,7 +385,7 @@ static const struct edge_refusal {
      "this peer sees less than most of the cluster, so the network may be cut and the others go on "
      "without it",
      "ask a peer that sees most of them. If they are gone for good: force=true, or gossamer forget "
-     "--force"},
+     "--force. That can lose writes: gossamer forget --dry-run lists the keys"},
     {OP_FORGET, STATUS_CONFLICT, PROBLEM_CONFLICT,
      "the peer is not dead: it answers, or it is only suspected so far",
      "who is suspected is alive again or dead within seconds: ask again then. A peer that is alive "
