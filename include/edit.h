@@ -10,7 +10,7 @@
 enum edit_kind {
     EDIT_GET = 1,    /* answers the value, or nothing */
     EDIT_SET = 2,    /* `text` takes its place; with AFTER it ends after `number` ms */
-    EDIT_DELETE = 3, /* 1, or 0 where nothing was */
+    EDIT_DELETE = 3, /* 1, or 0 where nothing was; with AFTER its tombstone stays `number` ms */
     /* Conditions: where one does not hold it answers STOP, and nothing behind it is done. */
     EDIT_IF_TEXT = 4,     /* it is `text` */
     EDIT_IF_THERE = 5,    /* there is one; with NX: there is none */
@@ -25,6 +25,8 @@ enum edit_kind {
     EDIT_IF_SAID = 11,
     EDIT_KINDS = 12,
 };
+
+#define EDIT_HOLD_MS 60000u /* for which WATCH keeps the tombstone of an absent key */
 
 #define EDIT_FLAGS_AT 2 /* byte of a step that has these: */
 #define EDIT_QUIET 1u   /* nobody wants the answer */

@@ -10,6 +10,7 @@ struct edit_work {
     struct redis_edit edit;           /* with the time as steps have it */
     struct buffer reply;              /* to the step at hand */
     struct edit_answer answer;
+    uint64_t held_until; /* wall ms up to which the tombstone is not collected; 0: no such wish */
     enum status status;
 };
 
@@ -70,7 +71,8 @@ static void edit_set(struct edit_work *work, const struct edit_step *step)
 
 static void edit_delete(struct edit_work *work, const struct edit_step *step)
 {
-    (void)step;
+    if (step->flags & EDIT_AFTER)
+        work->held_until = redis_end(&work->call, step->number);
     work->answer =
         (struct edit_answer){.kind = ANSWER_NUMBER, .number = work->value.type != REDIS_NONE};
     redis_drop(&work->call);
@@ -175,9 +177,10 @@ static struct redis_value edit_value(const struct crdt_object *object, uint64_t 
 }
 
 static enum status edit_write(struct crdt_object *object, const struct dot *dot,
-                              const struct redis_value *made)
+                              const struct edit_work *work)
 {
-    struct crdt_value value = {.kind = CRDT_TOMBSTONE};
+    const struct redis_value *made = &work->value;
+    struct crdt_value value = {.kind = CRDT_TOMBSTONE, .expires = work->held_until};
 
     if (made->type != REDIS_NONE)
         value = (struct crdt_value){.kind = made->type == REDIS_STRING ? CRDT_VALUE : CRDT_REDIS,
@@ -240,5 +243,5 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     if (work.status != STATUS_OK)
         return work.status;
     redis_shut(&work.call);
-    return work.value.is_changed ? edit_write(object, dot, &work.value) : STATUS_NOT_MODIFIED;
+    return work.value.is_changed ? edit_write(object, dot, &work) : STATUS_NOT_MODIFIED;
 }

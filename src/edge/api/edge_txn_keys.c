@@ -149,6 +149,8 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
         if (!edge_txn_number(revision, &number) || number > INT64_MAX)
             return keys_fault(call, "a revision is a number, also as text", NULL);
         step->number = (int64_t)number;
+        if (number == 0) /* absent, whether or not a tombstone is left */
+            *step = (struct edit_step){.kind = EDIT_IF_THERE, .flags = EDIT_NX};
         return true;
     }
     step->kind = EDIT_IF_TEXT;

@@ -69,6 +69,27 @@ RESP_RENDER(resp_discard)
 
 /* --- keys that must not change */
 
+/* A key without a row has revision 0, and has it again when it was set, deleted and garbage
+ * collected. So WATCH gives such a key a tombstone with a revision of its own, which never returns.
+ */
+static enum resp_verdict watch_mark(struct resp_call *call)
+{
+    static const struct edit_step steps[] = {
+        {.kind = EDIT_IF_REVISION},
+        {.kind = EDIT_SET},
+        {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
+    uint8_t bytes[sizeof steps / sizeof steps[0] * EDIT_STEP_SIZE];
+    struct writer out = writer_over(bytes, sizeof bytes);
+    struct slice kept;
+
+    for (size_t i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        edit_put(&out, &steps[i]);
+    if (!resp_text(call, writer_done(&out), &kept))
+        return RESP_FAULT;
+    resp_edit_ask(call, kept);
+    return RESP_OP;
+}
+
 RESP_BUILD(resp_watch)
 {
     if (call->resp->multi != MULTI_NONE)
@@ -76,7 +97,9 @@ RESP_BUILD(resp_watch)
     if (!resp_is_ordered(call))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
                           "WATCH needs a namespace with conflict=strong");
-    return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
+    if (!resp_key(call, call->part[0]))
+        return RESP_FAULT;
+    return call->slot->resp.step == 0 ? RESP_OP : watch_mark(call);
 }
 
 RESP_RENDER(resp_watched)
@@ -85,9 +108,13 @@ RESP_RENDER(resp_watched)
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
+    if (result->revision <= 1)
+        return call->slot->resp.step == 0
+                   ? RESP_OP
+                   : resp_fault(call, PROBLEM_OVERLOADED, "the key has no revision to watch");
     resp_args(call);
     return resp_key_name(call, call->part[0], &name) &&
-                   resp_queue_watch(call, name, result->revision > 1 ? result->revision : 0)
+                   resp_queue_watch(call, name, result->revision)
                ? RESP_DONE
                : RESP_FAULT;
 }

@@ -1,5 +1,6 @@
 /* node_gc_read.c: looking at rows for a round. Rows come in pages, as they are on the disk; what
  * was written meanwhile is told by node_gc_touch, so that a row is dropped only as it was read. */
+#include "edit.h"
 #include "node_gc_impl.h"
 #include "redis.h"
 #include "watch/node_watch.h"
@@ -167,6 +168,17 @@ static bool gc_is_done_with(struct node *node, const struct gc_round *round,
            !crdt_order_is_locked(&node->object_a) && !gc_is_queued(node, round, row);
 }
 
+/* Returns whether the row is the tombstone that WATCH has given an absent key, and its time is not
+ * up (docs/design/order.md#revisions). A hint only: collecting it makes an EXEC abort. */
+static bool gc_is_watched(const struct node *node)
+{
+    const struct crdt_value *value = node->object_a.values;
+
+    return node->object_a.value_count == 1 && value->actor == CRDT_ORDER_ACTOR &&
+           value->kind == CRDT_TOMBSTONE && value->expires > node->wall_ms &&
+           value->expires - node->wall_ms <= 2 * EDIT_HOLD_MS;
+}
+
 static bool gc_is_young(const struct node *node)
 {
     uint64_t ms = crdt_stamp_ms(crdt_object_stamp_max(&node->object_a));
@@ -224,6 +236,8 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
             gc_row_read(node, round, row);
         return true;
     }
+    if (is_over && gc_is_watched(node))
+        return true;
     if (is_over && gc_is_young(node)) {
         node_gc_note(node, round->partition, &node->object_a);
         round->young++;

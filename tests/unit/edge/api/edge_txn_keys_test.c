@@ -143,12 +143,27 @@ TEST(test_mistakes_are_named)
     }
 }
 
+/* Comparing revisions would fail while a tombstone is left, and hold again once it is collected. */
+TEST(test_revision_0_means_absent)
+{
+    struct reader in;
+    struct txn_part part;
+
+    assert_true(ask("{\"if\":[{\"name\":\"a\",\"revision\":0}],\"then\":[{\"get\":\"b\"}]}"));
+    in = reader_over(client.op.body);
+    do
+        assert_true(txn_part_take(&in, &part));
+    while (!slice_equal(part.key, slice_text("a")));
+    assert_string_equal(steps(part.then), "5/2/0/ ");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_each_key_and_table_is_asked_once, setup, teardown),
         cmocka_unit_test_setup_teardown(test_results_of_the_side_that_was_done, setup, teardown),
         cmocka_unit_test_setup_teardown(test_mistakes_are_named, setup, teardown),
+        cmocka_unit_test_setup_teardown(test_revision_0_means_absent, setup, teardown),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -250,6 +250,47 @@ TEST(test_exec_that_fails)
     client_close(&client);
 }
 
+/* Garbage collection removes the row, so the key looks as if it had never been written. */
+TEST(test_WATCH_of_an_absent_key_outlives_the_tombstone)
+{
+    static const char *const queued[] = {"SET k 2", "SET other 2", "EVAL return~1 0"};
+
+    for (size_t i = 0; i < 2 * sizeof queued / sizeof queued[0]; i++) {
+        struct owner *owner = owner_open();
+
+        owner_says(owner, "WATCH k", "+OK\r\n");
+        owner_says(owner, "EXISTS k", ":0\r\n");
+        if (i % 2) {
+            owner_other(owner, "SET k 1");
+            owner_other(owner, "DEL k");
+            crdt_object_clear(owner_object(owner, slice_text("k")));
+        }
+        owner_says(owner, "MULTI", "+OK\r\n");
+        owner_says(owner, queued[i / 2], "+QUEUED\r\n");
+        assert_memory_equal(owner_ask(owner, "EXEC"), i % 2 ? "*-1\r" : "*1\r\n", 4);
+        owner_close(owner);
+    }
+}
+
+/* Another client watches the key between the read and the write of this WATCH. */
+TEST(test_watchers_of_an_absent_key_share_its_tombstone)
+{
+    struct owner *owner = owner_open();
+    const struct crdt_object *row = owner_object(owner, slice_text("k"));
+    uint64_t revision;
+
+    assert_true(redis_ask(&owner->client, "WATCH k"));
+    assert_true(owner_answer(owner));
+    (void)owner_edit(owner, owner_object(owner, slice_text("k")), owner->client.op.body);
+    revision = crdt_object_stamp_max(row);
+    assert_int_equal(row->values[0].kind, CRDT_TOMBSTONE);
+    assert_int_equal(row->values[0].expires, CLIENT_WALL_MS + EDIT_HOLD_MS);
+    assert_false(owner_answer(owner));
+    assert_int_equal(crdt_object_stamp_max(row), revision);
+    redis_hears(&owner->client, "+OK\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -266,6 +307,8 @@ int main(void)
         cmocka_unit_test(test_a_part_that_fails),
         cmocka_unit_test(test_commands_that_are_made_of_others),
         cmocka_unit_test(test_exec_that_fails),
+        cmocka_unit_test(test_WATCH_of_an_absent_key_outlives_the_tombstone),
+        cmocka_unit_test(test_watchers_of_an_absent_key_share_its_tombstone),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

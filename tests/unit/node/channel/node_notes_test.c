@@ -1,6 +1,7 @@
 /* node_notes_test.c: changes of keys are told as Redis tells them, at the peers that want it. */
 #include "channel/node_channel.h"
 #include "channel_net.h"
+#include "edit.h"
 #include "gc_net.h"
 #include "redis.h"
 #include "watch/node_watch_impl.h"
@@ -240,6 +241,41 @@ TEST(test_a_key_that_is_collected_before_it_is_read_has_still_expired)
     net_delete(net);
 }
 
+/* Both leave a tombstone in a strong namespace. */
+TEST(test_reading_or_watching_an_absent_key_is_no_event)
+{
+    const struct edit_step steps[] = {
+        {.kind = EDIT_GET},
+        {.kind = EDIT_SET},
+        {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
+    struct op strong = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("n"),
+                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct net *net = net_formed(3, 3);
+    uint8_t bytes[3 * EDIT_STEP_SIZE];
+    struct writer out = writer_over(bytes, sizeof(bytes));
+    struct op op = net_op(OP_UPDATE, "k", "");
+    ticket listener;
+
+    assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+    listener = listen(net, 1, 1, "__keyevent@0__:*", ALL);
+    net_run(net, 3000);
+    op.type = TYPE_EDIT;
+    for (unsigned i = 0; i < 3; i++) {
+        edit_put(&out, &steps[i]);
+        op.body = writer_done(&out);
+        if (i != 1)
+            assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        net_run(net, 100);
+    }
+    assert_int_equal(channel_heard(net, listener, "__keyevent@0__:*", "k"), 0);
+    (void)net_put(net, 0, "k", "1");
+    net_run(net, 100);
+    drop(net, 0, "k");
+    assert_int_equal(channel_heard(net, listener, "__keyevent@0__:*", "k"), 2);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +290,7 @@ int main(void)
         cmocka_unit_test(test_nobody_watches_for_nobody),
         cmocka_unit_test(test_keys_of_a_namespace),
         cmocka_unit_test(test_keys_with_one_order_tell_what_has_happened),
+        cmocka_unit_test(test_reading_or_watching_an_absent_key_is_no_event),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,6 @@
 /* node_strong_edit_test.c: steps through all peers at once, repeated ones, and where they are
  * refused. */
+#include "gc_net.h"
 #include "redis.h"
 #include "strong_net.h"
 
@@ -121,6 +122,31 @@ TEST(test_who_repeats_a_pop_gets_its_element)
     net_delete(net);
 }
 
+/* What WATCH does to a key without a row. */
+TEST(test_a_held_tombstone_is_collected_late)
+{
+    struct net *net = strong_net(3);
+    struct op op = edit_op("get", "");
+    struct writer out = writer_over(steps, sizeof(steps));
+    uint64_t revision;
+
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    edit_put(&out, &(struct edit_step){.kind = EDIT_SET});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = 20000});
+    op.body = writer_done(&out);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    net_run(net, 500);
+    revision = crdt_order_revision(strong_row(net, 0));
+    assert_true(revision > 1);
+    net_run(net, 18000);
+    assert_int_equal(strong_do(net, 2, OP_GET, "")->status, STATUS_MISSING);
+    assert_int_equal(crdt_order_revision(strong_row(net, 0)), revision);
+    net_run(net, 15000);
+    assert_int_equal(strong_row(net, 0)->entry_count, 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -129,6 +155,7 @@ int main(void)
         cmocka_unit_test(test_a_lost_answer_is_unknown),
         cmocka_unit_test(test_where_it_is_refused),
         cmocka_unit_test(test_who_repeats_a_pop_gets_its_element),
+        cmocka_unit_test(test_a_held_tombstone_is_collected_late),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
