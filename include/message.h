@@ -80,15 +80,15 @@ struct self_record {
     uint32_t features; /* FEATURE_*; bits 16-31 reserved */
 };
 #define SELF_BEHIND_TAGS (4 + SIGNATURE_SIZE) /* bytes: features and signature end the record */
-#define FEATURE_LABELS 1u    /* reads placement records with labels to come: gos-place-5 */
-#define FEATURE_SERVICES 2u  /* keeps a catalog of services */
-#define FEATURE_STRONG 4u    /* knows namespaces with conflict=strong, and gos-place-6 */
-#define FEATURE_SCALES 8u    /* calls somebody when one needs more instances, or fewer */
-#define FEATURE_MESH 16u     /* answers MESH */
-#define FEATURE_CHANNELS 32u /* passes on what is published */
+#define FEATURE_LABELS 1u         /* reads placement records with labels to come: gos-place-5 */
+#define FEATURE_SERVICES 2u       /* keeps a catalog of services */
+#define FEATURE_STRONG 4u         /* knows namespaces with conflict=strong, and gos-place-6 */
+#define FEATURE_SCALES 8u         /* calls somebody when one needs more instances, or fewer */
+#define FEATURE_MESH 16u          /* answers MESH */
+#define FEATURE_CHANNELS 32u      /* passes on what is published */
 #define FEATURE_TXN_REPLICAS 256u /* finds transaction records in _txn1 to _txn7 */
-#define SELF_LEFT 1u         /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u         /* its disk takes no new values */
+#define SELF_LEFT 1u              /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u              /* its disk takes no new values */
 
 enum place_state {
     PLACE_JOINING = 1,

@@ -22,30 +22,11 @@
 #include "node_strong_impl.h"
 #include "script.h"
 
-#define HELD 65536u               /* keys whose last version was ours; any other costs a promise */
-#define TRY_US INSTANT_S(2)       /* of one round */
-#define PAUSE_MAX 6u              /* doublings of a pause between two tries */
-#define BARRED_US INSTANT_MS(50)  /* a key that a transaction has is looked at again */
-#define PARKED_US INSTANT_MS(500) /* and one that others only wait for */
+#define TRY_US INSTANT_S(2)            /* of one round */
+#define PAUSE_MAX 6u                   /* doublings of a pause between two tries */
+#define BARRED_US INSTANT_MS(50)       /* a key that a transaction has is looked at again */
+#define PARKED_US INSTANT_MS(500)      /* and one that others only wait for */
 #define BALLOT_LEFT CRDT_ONCE_MAX + 1u /* versions a ballot must have for one more round */
-
-/* A version that a quorum took from us. */
-struct strong_held {
-    uint64_t row, version, layout;
-};
-
-struct node_strong {
-    struct map rounds; /* row key -> TASK_ROUND */
-    struct strong_held held[HELD];
-    struct strong_writers writers;
-};
-
-static struct node_strong *strong_state(struct node *node)
-{
-    if (!node->strong && (node->strong = calloc(1, sizeof(*node->strong))))
-        map_init(&node->strong->rounds, node->tasks.capacity, node->founding.hash_seed);
-    return node->strong;
-}
 
 void node_strong_close(struct node *node)
 {
@@ -63,53 +44,6 @@ void node_strong_close(struct node *node)
     free(node->absent);
     node->strong = NULL;
     node->absent = NULL;
-}
-
-static struct slice strong_key(const struct node_task *task, uint8_t room[STORE_KEY_SIZE_MAX])
-{
-    return store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-}
-
-uint64_t node_strong_row_id(const struct node *node, const struct node_task *task)
-{
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-
-    return node_gc_row_id(node, strong_key(task, room));
-}
-
-static struct strong_held *strong_held(struct node *node, const struct node_task *round,
-                                       uint64_t *row)
-{
-    *row = node_strong_row_id(node, round);
-    return &node->strong->held[*row % HELD];
-}
-
-void node_strong_hold(struct node *node, const struct node_task *task, uint64_t version,
-                      uint64_t layout)
-{
-    uint64_t row;
-    struct strong_held *held = strong_state(node) ? strong_held(node, task, &row) : NULL;
-
-    if (held)
-        *held = (struct strong_held){row, version, layout};
-}
-
-struct strong_writers *node_strong_writers(struct node *node)
-{
-    return strong_state(node) ? &node->strong->writers : NULL;
-}
-
-struct node_task *node_strong_round(const struct node *node, const struct node_task *task)
-{
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-
-    return map_get(&node->strong->rounds, strong_key(task, room));
-}
-
-/* Tells whether our word counts for the row: we have forgotten nothing of it. */
-bool node_strong_votes(struct node *node, const struct node_task *task)
-{
-    return !node_lacks_prefix(node, task->hash_prefix) && !node_task_is_quarantined(node, task);
 }
 
 /* --- the tasks of a round */
@@ -281,7 +215,7 @@ static bool round_return(struct node *node, struct node_task *round)
 
 void node_strong_begin(struct node *node, struct node_task *task, uint64_t above)
 {
-    struct node_strong *strong = strong_state(node);
+    struct node_strong *strong = node_strong_state(node);
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
     struct slice row_key = strong_key(task, room);
     struct op op = {
@@ -391,7 +325,7 @@ static void round_promise(struct node *node, struct node_task *round, const stru
 static bool round_goes_on(struct node *node, struct node_task *round)
 {
     uint64_t row, version = crdt_order_version(&node->object_a);
-    const struct strong_held *held = strong_held(node, round, &row);
+    const struct strong_held *held = node_strong_held(node, round, &row);
 
     if (version == 0 || held->row != row || held->version != version ||
         !node_strong_votes(node, round) || held->layout != place_layout(node->place) ||
@@ -445,7 +379,7 @@ static void round_paged(struct node *node, struct node_task *round)
     uint64_t row;
 
     if (status == STATUS_MISSING) { /* there is a later value, which does not name it */
-        strong_held(node, round, &row)->row = 0;
+        node_strong_held(node, round, &row)->row = 0;
         status = STATUS_CORRUPT;
     }
     if (status != STATUS_OK) {
@@ -575,7 +509,7 @@ static bool round_is_tied(struct node *node, const struct node_task *round, stru
 void node_strong_done(struct node *node, struct node_task *round, const struct quorum_output *done)
 {
     uint64_t row;
-    struct strong_held *held = strong_held(node, round, &row);
+    struct strong_held *held = node_strong_held(node, round, &row);
 
     if (done->status != STATUS_OK || node->now >= round->deadline) {
         if (held->row == row)

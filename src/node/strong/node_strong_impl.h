@@ -15,18 +15,9 @@
 /* node_strong.c */
 /* node_strong_begin has a task wait for a round on its key, whose ballot is above `above`. */
 void node_strong_begin(struct node *node, struct node_task *task, uint64_t above);
-uint64_t node_strong_row_id(const struct node *node, const struct node_task *task);
-/* Notes that a version in our row is the last one, and that we may go on under its ballot. */
-void node_strong_hold(struct node *node, const struct node_task *task, uint64_t version,
-                      uint64_t layout);
-/* Who writes keys; NULL: there is no room for that. */
-struct strong_writers *node_strong_writers(struct node *node);
-bool node_strong_votes(struct node *node, const struct node_task *task);
 void node_strong_look(struct node *node, struct node_task *round, enum status status,
                       struct slice row);
 void node_strong_wrote(struct node *node, struct node_task *round, enum status status);
-/* The round that a task is in. */
-struct node_task *node_strong_round(const struct node *node, const struct node_task *task);
 
 /* node_strong_apply.c */
 struct blob *node_strong_blob(const struct crdt_object *object);
@@ -168,6 +159,40 @@ uint64_t node_strong_contended(struct node *node, const struct node_task *round)
 /* Tells whether the peer that has sent all changes in a round may go on itself from now on. It
  * hears that with its answer. */
 bool node_strong_gives(struct node *node, struct node_task *round);
+
+/* node_strong_state.c */
+#define HELD 65536u /* keys whose last version was ours; any other costs a promise */
+/* A version that a quorum accepted from this peer. */
+struct strong_held {
+    uint64_t row, version, layout;
+};
+struct node_strong {
+    struct map rounds; /* row key -> TASK_ROUND */
+    struct strong_held held[HELD];
+    struct strong_writers writers;
+};
+/* Allocates the state at its first use. NULL: out of memory. */
+struct node_strong *node_strong_state(struct node *node);
+/* Returns the slot of a round's key, which may hold another key, and the key's id in `row`. */
+struct strong_held *node_strong_held(struct node *node, const struct node_task *round,
+                                     uint64_t *row);
+uint64_t node_strong_row_id(const struct node *node, const struct node_task *task);
+/* Notes that a version in our row is the last one, and that we may go on under its ballot. */
+void node_strong_hold(struct node *node, const struct node_task *task, uint64_t version,
+                      uint64_t layout);
+/* Who writes keys; NULL: there is no room for that. */
+struct strong_writers *node_strong_writers(struct node *node);
+/* Returns whether this peer may vote on the key: it has lost no promise for it. */
+bool node_strong_votes(struct node *node, const struct node_task *task);
+/* The round that a task is in. */
+struct node_task *node_strong_round(const struct node *node, const struct node_task *task);
+
+/* The row key of a task, written into `buffer`. */
+static inline struct slice strong_key(const struct node_task *task,
+                                      uint8_t buffer[STORE_KEY_SIZE_MAX])
+{
+    return store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+}
 
 /* node_strong_absent.c */
 #define ABSENT 65536u /* places of rows that are not there, but promised */

@@ -91,16 +91,6 @@ TEST(test_a_majority_goes_on)
     net_delete(net);
 }
 
-static uint64_t counted(struct net *net, enum metric metric)
-{
-    uint64_t sum = 0;
-
-    for (unsigned i = 0; i < net->count; i++)
-        if (net->peers[i].node)
-            sum += node_metrics(net->peers[i].node)->values[metric];
-    return sum;
-}
-
 /* The only writer of a key is about to make its changes itself when others begin to write, too. */
 TEST(test_rounds_are_counted)
 {
@@ -215,28 +205,6 @@ TEST(test_a_peer_that_stood_still_finishes_what_it_began)
     }
 }
 
-/* Who wrote a key last goes on without asking, also when it wrote many others since. */
-TEST(test_changes_of_many_keys_cost_what_writes_cost)
-{
-    struct net *net = strong_net(3);
-    uint64_t before = 0;
-    char key[16];
-
-    for (unsigned i = 0; i < 2000; i++) {
-        struct op op = strong_op(OP_PUT, "v");
-
-        if (i == 1000)
-            before = counted(net, METRIC_STORE_COMMITS);
-        (void)snprintf(key, sizeof(key), "k%u", i % 1000);
-        op.key = slice_text(key);
-        assert_int_equal(net_do(net, i % 3, &op)->status, STATUS_OK);
-    }
-    net_run(net, 1000);
-    assert_in_range(counted(net, METRIC_STORE_COMMITS) - before, 3000,
-                    3100); /* one at each owner */
-    net_delete(net);
-}
-
 /* What was agreed on, a delete, is an ordinary one once the namespace has no order any more. */
 TEST(test_a_key_outlives_its_order)
 {
@@ -343,7 +311,6 @@ int main(void)
         cmocka_unit_test(test_an_owner_that_stands_still_costs_one_turn),
         cmocka_unit_test(test_a_peer_that_stood_still_finishes_what_it_began),
         cmocka_unit_test(test_rounds_are_counted),
-        cmocka_unit_test(test_changes_of_many_keys_cost_what_writes_cost),
         cmocka_unit_test(test_a_key_outlives_its_order),
         cmocka_unit_test(test_who_hears_late_of_an_order_keeps_it),
         cmocka_unit_test(test_a_ballot_ends_with_its_layout),

@@ -90,6 +90,17 @@ NET_MAYBE uint64_t strong_version(struct net *net, unsigned peer)
     return crdt_order_version(strong_row(net, peer));
 }
 
+/* The sum of a metric over all peers. */
+NET_MAYBE uint64_t counted(struct net *net, enum metric metric)
+{
+    uint64_t sum = 0;
+
+    for (unsigned i = 0; i < net->count; i++)
+        if (net->peers[i].node)
+            sum += node_metrics(net->peers[i].node)->values[metric];
+    return sum;
+}
+
 /* Finds who runs a round; -1: nobody. */
 NET_MAYBE int strong_round(struct net *net, int *phase)
 {

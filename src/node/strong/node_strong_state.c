@@ -1,0 +1,53 @@
+/* node_strong_state.c: what a proposer remembers about strong keys: the running Paxos rounds, and
+ * the versions from which it may continue without a new promise. */
+#include <stdlib.h>
+
+#include "node_strong_impl.h"
+
+struct node_strong *node_strong_state(struct node *node)
+{
+    if (!node->strong && (node->strong = calloc(1, sizeof(*node->strong))))
+        map_init(&node->strong->rounds, node->tasks.capacity, node->founding.hash_seed);
+    return node->strong;
+}
+
+uint64_t node_strong_row_id(const struct node *node, const struct node_task *task)
+{
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+
+    return node_gc_row_id(node, strong_key(task, room));
+}
+
+struct strong_held *node_strong_held(struct node *node, const struct node_task *round,
+                                     uint64_t *row)
+{
+    *row = node_strong_row_id(node, round);
+    return &node->strong->held[*row % HELD];
+}
+
+void node_strong_hold(struct node *node, const struct node_task *task, uint64_t version,
+                      uint64_t layout)
+{
+    uint64_t row;
+    struct strong_held *held = node_strong_state(node) ? node_strong_held(node, task, &row) : NULL;
+
+    if (held)
+        *held = (struct strong_held){row, version, layout};
+}
+
+struct strong_writers *node_strong_writers(struct node *node)
+{
+    return node_strong_state(node) ? &node->strong->writers : NULL;
+}
+
+struct node_task *node_strong_round(const struct node *node, const struct node_task *task)
+{
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+
+    return map_get(&node->strong->rounds, strong_key(task, room));
+}
+
+bool node_strong_votes(struct node *node, const struct node_task *task)
+{
+    return !node_lacks_prefix(node, task->hash_prefix) && !node_task_is_quarantined(node, task);
+}
