@@ -16,7 +16,8 @@
 
 #define TRY_US_MIN INSTANT_MS(50) /* an owner gets at least this long */
 #define ORDER_US INSTANT_MS(500)  /* the first owner of a key with one order gets no longer */
-#define MARGIN 8                  /* of a turn: for the way there, and clocks that run apart */
+#define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
+#define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
 
 /* Tells whether an owner that was silent must be done before the next is asked. */
 static bool forward_takes_turns(const struct op *op)
@@ -188,6 +189,23 @@ static void forward_again(struct node *node, struct node_task *task)
     node_task_begin(node, task);
 }
 
+/* On a slow network a change of a strong key can wait longer than one attempt for locks at a
+ * healthy owner. Failing over would only start a second proposer. Returns true if the attempt
+ * continues. */
+static bool forward_stays(struct node *node, struct node_task *task)
+{
+    const struct swim_view *view = swim_find(node->swim, task->away.to);
+    const struct node_peer *peer = node_peer(node, task->away.to);
+
+    if (task->op.once.stamp == 0 || !view || !peer ||
+        node->now >= peer->heard_at + ORDER_US / 2 + view->rtt_us ||
+        node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us)
+        return false;
+    task->away.turn_end = instant_min(node->now + ORDER_US / 2, task->deadline);
+    heap_set(&node->timers, &task->timer.in_timers, task->away.turn_end);
+    return true;
+}
+
 void node_forward_expired(struct node *node, struct node_task *task)
 {
     uint64_t id8 = task->away.to;
@@ -196,6 +214,8 @@ void node_forward_expired(struct node *node, struct node_task *task)
                    node->now >= peer->heard_at + ORDER_US / 2 &&
                    node->now >= task->away.sent + ORDER_US;
 
+    if (forward_stays(node, task))
+        return;
     if (is_news)
         peer->missed_at = node->now;
     forward_again(node, task);

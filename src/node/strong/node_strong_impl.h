@@ -108,7 +108,7 @@ void node_txn_help(struct node *node, const struct dot *name, struct slice ns, s
 /* The same for one whose record is still there. */
 void node_txn_left(struct node *node, struct slice ns, struct slice key);
 /* Tells whether it is time for that, when somebody has waited so long for one of its keys. */
-bool node_txn_is_stuck(const struct node *node, const struct dot *name, uint64_t waited_us);
+bool node_txn_is_stuck(struct node *node, const struct dot *name, uint64_t waited_us);
 
 /* node_txn_key.c */
 /* Does what a transaction asks of a key. OK: the row is written; NOT_MODIFIED: only told. */

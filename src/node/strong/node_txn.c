@@ -36,7 +36,8 @@ static bool txn_asks(const struct node *node, const struct node_txn *txn)
     uint32_t most = pool_used(&node->tasks) < node->tasks.capacity / 8 ? ASKED_IDLE : ASKED_MAX;
     bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_ASK;
 
-    if (txn->phase == PHASE_HOLD || (txn->phase == PHASE_LOOK && txn->status != STATUS_OK))
+    if (txn->phase == PHASE_HOLD || txn->phase == PHASE_QUEUED ||
+        (txn->phase == PHASE_LOOK && txn->status != STATUS_OK))
         return false;
     return txn->next < (is_record ? 1 : txn->count) && txn->open < most &&
            !(txn->phase == PHASE_TAKE && (txn->is_met || txn->status != STATUS_OK));
@@ -377,9 +378,15 @@ static bool txn_looked(struct node *node, struct node_txn *txn)
             txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         return false;
     }
-    if (++txn->looks > LOOKS_MAX) { /* somebody always changes one: then they have to wait */
-        txn_start(node, txn);
-        return true;
+    if (!txn->client)
+        return false;
+    /* Writers keep changing a key, so it takes the locks before its time runs out. */
+    if (++txn->looks > LOOKS_MAX ||
+        (txn->looks > 1 &&
+         node->now > txn->client->started + (txn->client->deadline - txn->client->started) / 4)) {
+        node_txn_renew(node, txn->client);
+        node_txn_enqueue(node, txn);
+        return false;
     }
     txn->is_moving = false;
     txn->is_then = true;
@@ -436,11 +443,26 @@ static bool txn_turn(struct node *node, struct node_txn *txn)
     case PHASE_ASK:
         txn_go(txn, PHASE_LET);
         return txn->status == STATUS_OK;
+    case PHASE_QUEUED:
     case PHASE_HOLD:
     case PHASE_WAIT:
         return false;
     }
     ensure_unreachable();
+}
+
+/* Starts those that have left the queue. One may finish at once and admit the next: that is left
+ * to the outermost call, so the stack does not grow with the queue. */
+static void txn_start_ready(struct node *node)
+{
+    struct list *link;
+
+    if (node->txns->is_starting)
+        return;
+    node->txns->is_starting = true;
+    while ((link = list_pop_front(&node->txns->ready)))
+        node_txn_start(node, list_entry(link, struct node_txn, in_queue));
+    node->txns->is_starting = false;
 }
 
 /* Asks what can be asked. A question that is answered at once comes back here: the loop goes on. */
@@ -456,10 +478,13 @@ static void txn_run(struct node *node, struct node_txn *txn)
     txn->is_running = false;
     if (txn->open > 0 || txn->phase == PHASE_HOLD)
         return;
-    txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED); /* if nobody has told him yet */
-    if (txn->use == USE_SCRIPTS)
-        node->txns->scripts->ended(node, txn);
-    node_txn_free(node, txn);
+    if (txn->phase != PHASE_QUEUED) {
+        txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED); /* unless the client has a reply */
+        if (txn->use == USE_SCRIPTS)
+            node->txns->scripts->ended(node, txn);
+        node_txn_dequeue(node, txn);
+    }
+    txn_start_ready(node);
 }
 
 void node_txn_start(struct node *node, struct node_txn *txn)
@@ -498,12 +523,13 @@ void node_txn_begin(struct node *node, struct node_task *task)
     node_txn_allow(node, task, txn->count);
     task->txn = txn->number;
     txn->client = task;
-    txn_start(node, txn);
-    if (task->op.wait_ms)
-        txn_go(txn, PHASE_WAIT);
-    else if (node_txn_reads(txn))
-        txn_go(txn, PHASE_LOOK);
-    txn_run(node, txn);
+    if (task->op.wait_ms || node_txn_reads(txn)) {
+        txn_start(node, txn);
+        node_txn_go(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_LOOK);
+        return;
+    }
+    node_txn_enqueue(node, txn);
+    txn_start_ready(node);
 }
 
 void node_txn_expired(struct node *node, struct node_task *task)
@@ -514,27 +540,18 @@ void node_txn_expired(struct node *node, struct node_task *task)
     if (node->txns->scripts && node->txns->scripts->expired(node, task))
         return;
     is_open = txn->phase <= PHASE_BACK || txn->phase == PHASE_LET;
+    if (node_txn_extend(node, task, txn->phase == PHASE_COMMIT || txn->phase == PHASE_DO))
+        return;
     if (is_open)
         txn->status = STATUS_DEADLINE; /* its keys are let go as soon as they have answered */
     txn_tell(node, txn, STATUS_DEADLINE, is_open ? OUTCOME_NOT_STORED : OUTCOME_UNKNOWN);
+    if (txn->phase == PHASE_QUEUED) {
+        list_remove(&txn->in_queue);
+        node_txn_free(node, txn);
+    }
 }
 
 /* --- ending what others began */
-
-#define HELPS_MAX 1024u /* at one moment; the others are met again */
-
-/* A peer that alone owns key and record needs no time for either. If the key stays taken, its round
- * would ask for help again and again within one step. */
-static bool txn_may_help(struct node *node)
-{
-    struct node_txns *txns = node_txns(node);
-
-    if (!txns)
-        return false;
-    txns->helps = txns->helped_at == node->now ? txns->helps + 1 : 0;
-    txns->helped_at = node->now;
-    return txns->helps < HELPS_MAX;
-}
 
 void node_txn_help(struct node *node, const struct dot *name, struct slice ns, struct slice key)
 {
@@ -545,7 +562,7 @@ void node_txn_help(struct node *node, const struct dot *name, struct slice ns, s
     enum status why;
     struct node_txn *txn;
 
-    if (node_txn_is_ending(node, name, &part) || !txn_may_help(node))
+    if (node_txn_is_ending(node, name, &part) || !node_txn_may_help(node))
         return;
     edit_put(&out, &step);
     part.then = writer_done(&out);

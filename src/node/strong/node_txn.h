@@ -7,6 +7,7 @@
 #define TXN_RECORD_FIXED 9u /* bytes of a record beside the request: then u8 | wall ms u64 */
 
 enum txn_phase {
+    PHASE_QUEUED, /* behind another transaction of this peer */
     PHASE_LOOK,
     PHASE_TAKE,
     PHASE_BACK, /* one key is waited for, and those behind it are let go */
@@ -46,6 +47,10 @@ struct node_txn {
     struct list scripts;     /* USE_CHECK, USE_SCRIPTS */
     uint32_t awaited;        /* HOLD: scripts that are run once more */
     struct node_task *alarm; /* HOLD: ends it */
+    struct list queue;       /* transactions that wait for this one */
+    struct list in_queue;    /* QUEUED: in such a list, or among those that are ready */
+    uint64_t awaited_key;    /* QUEUED: hash of the key that it waits for */
+    instant admitted;        /* when it left the queue */
     struct dot name;
     uint64_t above; /* the next name is */
     uint64_t wall_ms;
@@ -143,6 +148,8 @@ struct txn_scripts {
 
 #define TXNS_MAX 8192u /* at once, clients that wait for news among them */
 #define TXNS_STUCK 64u
+#define TXNS_USERS 16384u
+#define TXNS_LOCKS 1024u
 struct node_txns {
     uint64_t serial;
     uint64_t hot;                 /* hash of the key that others had last when one was taken */
@@ -154,6 +161,17 @@ struct node_txns {
     struct node_txn *all[TXNS_MAX];
     instant helped_at; /* when those of others were last taken up, */
     uint32_t helps;    /* and how many at that moment */
+    struct txn_user {
+        uint64_t hash, txn; /* a key, and the number of the latest transaction admitted for it */
+    } users[TXNS_USERS];
+    struct list ready; /* admitted, and not started yet */
+    bool is_starting;  /* the loop that starts them is on the stack */
+    struct txn_lock {
+        struct dot name; /* of a transaction */
+        instant since;   /* when a request first waited for one of its locks here */
+    } locks[TXNS_LOCKS];
+    uint64_t rtt_us;   /* to the farthest live member */
+    instant rtt_until; /* when that is computed again */
 };
 
 /* --- node_txn.c */
@@ -162,6 +180,13 @@ struct node_txns {
 void node_txn_start(struct node *node, struct node_txn *txn);
 void node_txn_look(struct node *node, struct node_txn *txn);
 void node_txn_go(struct node *node, struct node_txn *txn, enum txn_phase phase);
+
+/* --- node_txn_queue.c */
+
+/* Queues a client's transaction behind one that uses the same key, or adds it to `ready`. */
+void node_txn_enqueue(struct node *node, struct node_txn *txn);
+/* Frees a transaction that has finished, and adds those that may run now to `ready`. */
+void node_txn_dequeue(struct node *node, struct node_txn *txn);
 
 /* --- node_txn_record.c */
 
@@ -300,6 +325,15 @@ struct node_txn *node_txn_find(const struct node *node, uint64_t number);
 bool node_txn_has_room(const struct node *node);
 /* Gives a client more time for many keys, unless he has said how long he waits. */
 void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys);
+/* Restarts that time, because the client is making progress in a queue. */
+void node_txn_renew(struct node *node, struct node_task *task);
+/* The time of a client has run out. Returns true if it gets more: it uses the Redis protocol, which
+ * has no timeouts, and either this peer has just stalled or the outcome `is_pending`. */
+bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending);
+/* The time that the network adds to one transaction under contention. */
+uint64_t node_txn_latency(struct node *node);
+/* Returns whether this peer may take up one more transaction of another peer in this step. */
+bool node_txn_may_help(struct node *node);
 /* Asks about a key, or about the record. False: all tasks are taken. */
 bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
                   const struct txn_ask *ask);
@@ -310,7 +344,7 @@ bool node_txn_reads(const struct node_txn *txn);
 /* Notes that others have a key. node_txn_hot tells which key they have mostly, if that was lately;
  * the place behind all keys: none. */
 void node_txn_met(struct node *node, const struct txn_key *key);
-uint32_t node_txn_hot(const struct node *node, const struct node_txn *txn);
+uint32_t node_txn_hot(struct node *node, const struct node_txn *txn);
 /* Notes that a transaction is stuck. node_txn_is_ending tells whether this peer is at letting its
  * key go already; without a key: at doing all that it lists. */
 void node_txn_stuck(struct node *node, const struct dot *name);

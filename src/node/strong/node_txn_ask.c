@@ -12,11 +12,23 @@
 #define GONE_US INSTANT_MS(100)    /* a key is waited for whose maker is not alive */
 #define FAR_US INSTANT_MS(500)     /* or may be of another cell */
 #define SLOW_US INSTANT_S(3)       /* or is alive */
+#define TXN_RTTS 8u                /* round trips of a transaction that meets another one */
+#define CONTENDERS_MAX 8u          /* peers whose transactions one is expected to wait for */
+#define RTT_AGE_US INSTANT_S(1)    /* for which the largest round trip time is cached */
+#define PENDING_US                                                                                 \
+    INSTANT_S(10)              /* a Redis client waits so long for an outcome, plus the network    \
+                                */
+#define EXTEND_US INSTANT_S(1) /* added at a time */
+#define LOCK_NOTE_US INSTANT_MS(40) /* a lock that is waited for so long is remembered */
+#define LOCK_SLOT_US                                                                               \
+    INSTANT_S(60)       /* then locks get other slots, so that no two collide for ever             \
+                         */
+#define HELPS_MAX 1024u /* at one moment; the others are met again */
 
 struct node_txns *node_txns(struct node *node)
 {
-    if (!node->txns)
-        node->txns = calloc(1, sizeof(*node->txns));
+    if (!node->txns && (node->txns = calloc(1, sizeof(*node->txns))))
+        list_init(&node->txns->ready);
     return node->txns;
 }
 
@@ -89,6 +101,8 @@ struct node_txn *node_txn_new(struct node *node, struct slice request, enum stat
     txns->all[txn->number % TXNS_MAX] = txn;
     txns->count++;
     list_init(&txn->scripts);
+    list_init(&txn->queue);
+    list_init(&txn->in_queue);
     txn->request = blob_copy(request);
     txn->count = count;
     if (txn->request && txn_read(txn))
@@ -117,6 +131,71 @@ struct node_txn *node_txn_find(const struct node *node, uint64_t number)
     return txn && txn->number == number ? txn : NULL;
 }
 
+/* --- times. The constants are for a LAN; these functions add what a slower network needs. */
+
+uint64_t node_txn_latency(struct node *node)
+{
+    struct node_txns *txns = node->txns;
+
+    if (node->now < txns->rtt_until)
+        return TXN_RTTS * txns->rtt_us;
+    txns->rtt_until = node->now + RTT_AGE_US;
+    txns->rtt_us = 0;
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        const struct swim_view *view = swim_at(node->swim, i);
+
+        if (view->rank == RANK_ALIVE && view->rtt_us > txns->rtt_us)
+            txns->rtt_us = view->rtt_us;
+    }
+    return TXN_RTTS * txns->rtt_us;
+}
+
+/* The network's part of the time in which every peer commits one transaction on a key. */
+static uint64_t txn_slack(struct node *node)
+{
+    uint32_t peers = swim_count(node->swim);
+
+    return instant_min(node_txn_latency(node) * (peers < CONTENDERS_MAX ? peers : CONTENDERS_MAX),
+                       INSTANT_MS(REQUEST_TIMEOUT_MAX_MS) / 2);
+}
+
+/* Moves a client's deadline, but never back, and not beyond the limit for any request. */
+static void txn_postpone(struct node *node, struct node_task *task, instant deadline)
+{
+    deadline = instant_min(deadline, task->started + INSTANT_MS(REQUEST_TIMEOUT_MAX_MS));
+    if (deadline <= task->deadline)
+        return;
+    heap_set(&node->timers, &task->timer.in_timers,
+             task->timer.in_timers.when + (deadline - task->deadline));
+    task->deadline = deadline;
+}
+
+void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys)
+{
+    if (task->op.timeout_ms == 0)
+        txn_postpone(node, task, task->deadline + keys * KEY_US + txn_slack(node));
+}
+
+void node_txn_renew(struct node *node, struct node_task *task)
+{
+    if (task->op.timeout_ms == 0 && !task->is_cancelled)
+        txn_postpone(node, task,
+                     node->now + INSTANT_MS(node->config.request_timeout_ms) +
+                         node_txn_find(node, task->txn)->count * KEY_US + txn_slack(node));
+}
+
+bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
+{
+    bool has_stalled = node->woke != 0 && node->now < node->woke + EXTEND_US;
+
+    if (!task->op.is_brief || task->op.timeout_ms > 0 || task->is_cancelled ||
+        !(has_stalled || (is_pending && node->now < task->started + PENDING_US + txn_slack(node))))
+        return false;
+    task->deadline = node->now + (has_stalled ? 2 * EXTEND_US : EXTEND_US);
+    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
+    return true;
+}
+
 /* --- asking owners */
 
 bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
@@ -137,7 +216,8 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
 
     txn_ask_put(&out, ask);
     op.body = writer_done(&out);
-    child = node_own_task(node, &op, is_clients ? txn->client->deadline : node->now + END_US);
+    child = node_own_task(
+        node, &op, is_clients ? txn->client->deadline : node->now + END_US + txn_slack(node));
     if (!child)
         return false;
     child->txn = txn->number;
@@ -162,7 +242,7 @@ void node_txn_forget(struct node *node, const struct node_txn *txn)
     char name[TXN_RECORD_NAME];
     struct txn_part record = node_txn_record(&txn->name, name);
     struct op op = {.kind = OP_DELETE, .is_brief = true, .ns = record.ns, .key = record.key};
-    struct node_task *task = node_own_task(node, &op, node->now + END_US);
+    struct node_task *task = node_own_task(node, &op, node->now + END_US + node_txn_latency(node));
 
     if (!task)
         return; /* its owners see to it */
@@ -173,14 +253,6 @@ void node_txn_forget(struct node *node, const struct node_txn *txn)
 bool node_txn_has_room(const struct node *node)
 {
     return !node->txns || node->txns->count < TXNS_OWN;
-}
-
-void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys)
-{
-    if (task->op.timeout_ms > 0)
-        return;
-    task->deadline += keys * KEY_US;
-    heap_set(&node->timers, &task->timer.in_timers, task->timer.in_timers.when + keys * KEY_US);
 }
 
 static uint64_t txn_hash(const struct txn_key *key)
@@ -194,11 +266,11 @@ void node_txn_met(struct node *node, const struct txn_key *key)
     node->txns->met = node->now;
 }
 
-uint32_t node_txn_hot(const struct node *node, const struct node_txn *txn)
+uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
 {
     uint32_t place = 0;
 
-    if (node->txns->met == 0 || node->now - node->txns->met > MET_US)
+    if (node->txns->met == 0 || node->now - node->txns->met > MET_US + txn_slack(node))
         return txn->count;
     while (place < txn->count && txn_hash(&txn->keys[place]) != node->txns->hot)
         place++;
@@ -225,12 +297,17 @@ static bool txn_is_named(const struct dot *name, const struct dot *other)
     return name->stamp == other->stamp && name->actor == other->actor;
 }
 
-static size_t txn_stuck_place(const struct dot *name)
+static uint64_t txn_name_hash(const struct dot *name, uint64_t salt)
 {
     uint8_t stamp[8];
 
     bytes_store_u64(stamp, name->stamp);
-    return hash_xxh64(name->actor, stamp, sizeof(stamp)) % TXNS_STUCK;
+    return hash_xxh64(name->actor + salt, stamp, sizeof(stamp));
+}
+
+static size_t txn_stuck_place(const struct dot *name)
+{
+    return txn_name_hash(name, 0) % TXNS_STUCK;
 }
 
 void node_txn_stuck(struct node *node, const struct dot *name)
@@ -238,29 +315,60 @@ void node_txn_stuck(struct node *node, const struct dot *name)
     node->txns->stuck[txn_stuck_place(name)] = *name;
 }
 
-/* How long a key is waited for. A peer that has started anew is another actor. */
-static uint64_t txn_patience(const struct node *node, const struct dot *name)
+/* How long a lock is waited for. A peer that has restarted is another actor. */
+static uint64_t txn_patience(struct node *node, const struct dot *name)
 {
     if (node_txn_is_from(name, node->actor)) {
-        for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
+        for (uint32_t i = 0; i < TXNS_MAX; i++)
             if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
-                return SLOW_US;
+                return SLOW_US + txn_slack(node);
         return GONE_US;
     }
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
         if (node_txn_is_from(name, view->record->actor))
-            return view->rank == RANK_ALIVE ? SLOW_US : GONE_US;
+            return view->rank == RANK_ALIVE ? SLOW_US + txn_slack(node) : GONE_US;
     }
-    return node_cell_depth(node) > 0 ? FAR_US : GONE_US;
+    return node_cell_depth(node) > 0 ? FAR_US + node_txn_latency(node) : GONE_US;
+}
+
+/* How long requests have waited for a transaction here, counting those that have timed out. Without
+ * them, clients with short timeouts could retry for ever on a lock that has been abandoned. */
+static uint64_t txn_waited(struct node *node, const struct dot *name, uint64_t waited_us)
+{
+    uint64_t hash = txn_name_hash(name, node->now / LOCK_SLOT_US);
+    struct txn_lock *lock = &node->txns->locks[hash % TXNS_LOCKS];
+
+    if (!txn_is_named(&lock->name, name) && waited_us >= LOCK_NOTE_US)
+        *lock = (struct txn_lock){*name, node->now - waited_us};
+    return txn_is_named(&lock->name, name) && node->now - lock->since > waited_us
+               ? node->now - lock->since
+               : waited_us;
 }
 
 /* Its other keys are not waited for again, one after the other. */
-bool node_txn_is_stuck(const struct node *node, const struct dot *name, uint64_t waited_us)
+bool node_txn_is_stuck(struct node *node, const struct dot *name, uint64_t waited_us)
 {
-    return (node->txns && txn_is_named(&node->txns->stuck[txn_stuck_place(name)], name)) ||
-           (waited_us >= GONE_US && waited_us >= txn_patience(node, name));
+    if (!node_txns(node))
+        return false;
+    if (txn_is_named(&node->txns->stuck[txn_stuck_place(name)], name))
+        return true;
+    waited_us = txn_waited(node, name, waited_us);
+    return waited_us >= GONE_US && waited_us >= txn_patience(node, name);
+}
+
+/* A peer that alone owns key and record needs no time for either. If the key stays locked, its
+ * Paxos round would ask for help again and again within one step. */
+bool node_txn_may_help(struct node *node)
+{
+    struct node_txns *txns = node_txns(node);
+
+    if (!txns)
+        return false;
+    txns->helps = txns->helped_at == node->now ? txns->helps + 1 : 0;
+    txns->helped_at = node->now;
+    return txns->helps < HELPS_MAX;
 }
 
 bool node_txn_is_ending(const struct node *node, const struct dot *name, const struct txn_part *key)

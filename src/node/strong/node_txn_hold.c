@@ -95,7 +95,8 @@ void node_script_moved(struct node *node, struct node_txn *txn)
     txn->awaited += script_again(node, &lost, txn->number);
     txn->phase = PHASE_HOLD;
     if (txn->awaited > 0)
-        txn->alarm = node_script_alarm(node, txn->number, HOLD_US + txn->count * HOLD_KEY_US);
+        txn->alarm = node_script_alarm(
+            node, txn->number, HOLD_US + txn->count * HOLD_KEY_US + node_txn_latency(node) / 2);
     if (!txn->alarm)
         node_script_resume(node, txn);
 }

@@ -364,6 +364,8 @@ static bool script_expired(struct node *node, struct node_task *task)
 
         if (script->task != task)
             continue;
+        if (node_txn_extend(node, task, true))
+            return true;
         script->task = NULL; /* others may go by what it has changed */
         node_script_fail(node, task, STATUS_DEADLINE, OUTCOME_UNKNOWN);
         return true;

@@ -163,6 +163,7 @@ struct net {
     uint8_t replicas;
     uint32_t forget_after_ms; /* 0: never */
     instant now;
+    uint32_t delay_ms; /* added to the millisecond that every message and commit takes */
     struct effects fx;
     struct seal_keyring keyring;
     struct place_cache *tables;

@@ -27,7 +27,7 @@ struct net_item *net_push(struct net *net, enum net_kind kind, unsigned peer, st
     assert_true(net->last - net->first < NET_ITEMS);
     *item = (struct net_item){.kind = kind,
                               .number = ++net->numbers,
-                              .due = net->now + INSTANT_MS(1),
+                              .due = net->now + INSTANT_MS(1 + net->delay_ms),
                               .peer = peer,
                               .life = net->peers[peer].life,
                               .size = bytes.size};

@@ -1,0 +1,139 @@
+/* node_txn_queue_test.c: transactions on the same keys queue, also on a slow network. */
+#include "script_net.h"
+
+/* Adds 1 to the keys a and b, as a Redis client would. */
+static struct op add_to_both(uint32_t timeout_ms)
+{
+    struct op op = script_op(SCRIPT_NONE);
+    struct writer out = writer_over(script_room, sizeof(script_room));
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct buffer steps;
+
+        buffer_init(&steps, 1000);
+        script_put_add(&steps, SCRIPT_KEYS[i], "1");
+        script_put_part(&out, SCRIPT_KEYS[i], &steps);
+        buffer_close(&steps);
+    }
+    op.body = writer_done(&out);
+    op.timeout_ms = timeout_ms;
+    return op;
+}
+
+/* Three peers that have measured their distance. */
+static struct net *slow_net(uint32_t one_way_ms)
+{
+    struct net *net = strong_net(3);
+
+    for (net->delay_ms = 0; net->delay_ms < one_way_ms; net->delay_ms += 10)
+        net_run(net, 3000);
+    net_run(net, 20000);
+    return net;
+}
+
+/* Sends `count` transactions at once through all peers. Returns when the last one was committed. */
+static uint64_t burst_ms(struct net *net, unsigned count)
+{
+    struct op op = add_to_both(0);
+    ticket first = net->tickets + 1;
+    instant start = net->now, last = start;
+
+    for (unsigned i = 0; i < count; i++)
+        (void)net_ask(net, i % 3, &op);
+    net_run(net, NET_FOREVER);
+    for (unsigned i = 0; i < count; i++) {
+        instant at = net->answered[(first + i) % NET_ANSWERS];
+
+        assert_true(at > start);
+        last = at > last ? at : last;
+    }
+    return (last - start) / 1000;
+}
+
+TEST(test_contending_transactions_all_commit_on_a_slow_network)
+{
+    for (uint32_t one_way_ms = 30; one_way_ms <= 80; one_way_ms += 50) {
+        struct net *net = slow_net(one_way_ms);
+        uint64_t alone, together;
+
+        (void)burst_ms(net, 1);
+        alone = burst_ms(net, 1);
+        together = burst_ms(net, 24);
+        assert_in_range(together, 2000, 24 * alone * 3 / 2);
+        assert_int_equal(script_number(net, 0, "a"), 26);
+        assert_int_equal(script_number(net, 0, "b"), 26);
+        net_delete(net);
+    }
+}
+
+/* More arrive than can be committed, and each has a deadline of its own. */
+TEST(test_overload_with_deadlines_still_commits)
+{
+    struct net *net = slow_net(30);
+    struct op op = add_to_both(1500);
+
+    for (unsigned i = 0; i < 200; i++) {
+        (void)net_ask(net, 0, &op);
+        net_run(net, 100);
+    }
+    net_run(net, 5000);
+    assert_in_range(script_number(net, 1, "a"), 25, 199);
+    assert_int_equal(script_number(net, 1, "a"), script_number(net, 1, "b"));
+    net_delete(net);
+}
+
+/* A queue that does not move extends no deadline. */
+TEST(test_a_queue_without_a_quorum_fails_in_time)
+{
+    struct net *net = strong_net(3);
+    struct op op = add_to_both(0);
+    uint32_t replies = net->peers[0].replies;
+
+    net->peers[1].sleeps_until = net->peers[2].sleeps_until = net->now + INSTANT_S(10);
+    for (unsigned i = 0; i < 10; i++)
+        (void)net_ask(net, 0, &op);
+    net_run(net, 2500);
+    assert_int_equal(net->peers[0].replies - replies, 10);
+    assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
+    net_run(net, 30000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_int_equal(script_number(net, 1, "a"), 1);
+    net_delete(net);
+}
+
+/* The lock is in the name of a live peer that does not release it. No client waits for long. */
+TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
+{
+    struct net *net = strong_net(3);
+    struct op lock = strong_op(OP_UPDATE, NULL), put = strong_op(OP_PUT, "x");
+    uint8_t bytes[TXN_ASK_SIZE];
+    struct writer out = writer_over(bytes, sizeof(bytes));
+    unsigned tries = 0;
+
+    txn_ask_put(&out, &(struct txn_ask){
+                          .step = TXN_TRY,
+                          .type = TYPE_EDIT,
+                          .name = {net->peers[0].node->actor, net->peers[0].node->clock.last}});
+    for (unsigned peer = 0; peer < 3; peer++) {
+        lock.type = TYPE_TXN;
+        lock.body = writer_done(&out);
+        bytes_store_u64(bytes + 1, net->peers[peer].node->actor);
+        assert_int_equal(net_do(net, 0, &lock)->status, STATUS_OK);
+        put.timeout_ms = 400;
+        for (tries = 0; net_do(net, 0, &put)->status != STATUS_OK; tries++)
+            assert_true(tries < 12);
+    }
+    net_delete(net);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_contending_transactions_all_commit_on_a_slow_network),
+        cmocka_unit_test(test_overload_with_deadlines_still_commits),
+        cmocka_unit_test(test_a_queue_without_a_quorum_fails_in_time),
+        cmocka_unit_test(test_clients_with_short_timeouts_free_an_abandoned_lock),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
