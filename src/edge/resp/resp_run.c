@@ -497,12 +497,16 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
     return RESP_OP;
 }
 
-/* Tells whether nothing was changed because others had the keys for too long: then it tries again,
- * twice. */
-static bool run_was_busy(struct resp_run *run, const struct result *result)
+/* Returns whether a try has changed nothing and failed for a reason that may pass. It is repeated
+ * twice; a blocking command is repeated after every timeout until its own time is up. */
+static bool run_was_busy(const struct resp_call *call, struct resp_run *run,
+                         const struct result *result)
 {
-    return (result->status == STATUS_DEADLINE || result->status == STATUS_OVERLOAD) &&
-           (run->asked < run->key_count || result->outcome == OUTCOME_NOT_STORED) &&
+    if ((result->status != STATUS_DEADLINE && result->status != STATUS_OVERLOAD) ||
+        (run->asked >= run->key_count && result->outcome != OUTCOME_NOT_STORED))
+        return false;
+    return (result->status == STATUS_DEADLINE && run->until > call->conn->now &&
+            !call->resp->is_ended) ||
            run->busy++ < 2;
 }
 
@@ -533,7 +537,7 @@ RESP_RENDER(resp_ran)
     if (result && run->asked != RUN_SAY) {
         bool is_end = run->asked == RUN_ALL;
 
-        if (resp_wait_is_lost(run, result) || run_was_busy(run, result))
+        if (resp_wait_is_lost(run, result) || run_was_busy(call, run, result))
             return run_again(call, run);
         if (run_was_refused(run, result)) {
             run->is_direct = true;

@@ -150,6 +150,7 @@ struct node_task {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;
             bool is_cancelled;
+            bool was_unreachable;  /* an earlier attempt found no quorum: node_retry.c */
             bool is_raised;        /* its session made the read stricter than was asked */
             bool is_behind;        /* and owners that answered were behind it */
             uint8_t waits;         /* for owners that were behind, or for somebody else's claim */

@@ -406,4 +406,7 @@ struct mesh_sample node_pace_now(struct node *node, uint64_t time_us);
 /* node_picture_tell says what this peer sees and does. */
 struct slice node_picture_tell(struct node *node, const struct message_mesh *ask);
 
+/* node_retry.c: schedules another attempt of a task that is about to fail; false: it must fail. */
+bool node_retry(struct node *node, struct node_task *task, const struct node_outcome *outcome);
+
 #endif

@@ -335,7 +335,8 @@ static bool finish_woke(struct node *node, struct node_task *task,
                         const struct node_outcome *outcome)
 {
     if (node->woke == 0 || node->now >= node->woke + WAKE_US || task->kind != TASK_CLIENT ||
-        !task->op.is_brief || task->is_cancelled || task->txn || task->group || task->leads ||
+        !task->op.is_brief || task->is_cancelled || task->op.is_many || task->group ||
+        task->leads ||
         (outcome->status != STATUS_DEADLINE && outcome->status != STATUS_UNREACHABLE) ||
         (task->op.kind != OP_GET && task->op.once.stamp == 0) ||
         !node_space_is_strong(node, task->op.ns, task->op.key))
@@ -356,8 +357,10 @@ void node_work_finish(struct node *node, struct node_task *task, const struct no
     struct node_outcome kept = *outcome;
 
     ensure(node_task_runs(task));
-    if (finish_woke(node, task, outcome))
+    if (finish_woke(node, task, outcome) || node_retry(node, task, outcome))
         return;
+    if (kept.status == STATUS_DEADLINE && task->was_unreachable)
+        kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
     /* It began when nobody could be asked for the time, and others have come meanwhile. */
     if (task->kind == TASK_CLIENT && outcome->status == STATUS_OK &&
         (task->op.kind == OP_GET || task->op.kind == OP_LIST) && node->now < task->deadline &&

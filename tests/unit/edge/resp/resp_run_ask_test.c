@@ -172,10 +172,28 @@ TEST(test_pipelined_scripts_see_increasing_times)
     owner_close(owner);
 }
 
+TEST(test_a_blocking_move_outlasts_timeouts)
+{
+    const struct result late = {.status = STATUS_DEADLINE, .outcome = OUTCOME_NOT_STORED};
+    struct owner *owner = owner_open();
+
+    (void)owner_ask(owner, "RPUSH a 1");
+    assert_true(redis_ask(&owner->client, "BRPOPLPUSH a b 0"));
+    for (unsigned i = 0; i < 6; i++) {
+        edge_conn_reply(owner->client.conn, owner->client.slot, owner->now, &late);
+        assert_true(edge_conn_next(owner->client.conn, &owner->client.op, &owner->client.slot));
+    }
+    while (owner_answer(owner))
+        continue;
+    redis_hears(&owner->client, "$1\r\n1\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_keys_are_named_at_once),
+        cmocka_unit_test(test_a_blocking_move_outlasts_timeouts),
         cmocka_unit_test(test_time_is_read_after_all_keys),
         cmocka_unit_test(test_a_script_may_name_keys_after_the_time),
         cmocka_unit_test(test_pipelined_scripts_see_increasing_times),

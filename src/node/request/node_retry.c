@@ -1,0 +1,53 @@
+/* node_retry.c: an operation on a strong key that found no quorum is tried again until its
+ * deadline, as long as the cause may be temporary (docs/design/requests.md#retries). A change keeps
+ * its name, so it takes effect once however often it is sent. */
+#include "node_request_impl.h"
+
+#define PAUSE_MIN_US INSTANT_MS(5)
+#define PAUSE_MAX_US INSTANT_MS(200)
+#define SETTLE_US INSTANT_S(5) /* after a start or a stall the member list may be out of date */
+
+/* Returns whether running the task again cannot apply anything twice. */
+static bool retry_is_safe(const struct node *node, const struct node_task *task)
+{
+    return task->kind == TASK_CLIENT && !task->is_cancelled && !task->op.is_many && !task->group &&
+           !task->leads && !task->watch && !task->guest && !task->restores &&
+           task->op.idempotency.size == 0 &&
+           (task->op.kind == OP_GET || task->op.once.stamp != 0) &&
+           node_space_is_strong(node, task->op.ns, task->op.key);
+}
+
+/* Returns false if the failure detector has declared too many owners dead: then failing at once
+ * serves the client better. */
+static bool retry_may_help(struct node *node, const struct node_task *task)
+{
+    struct place_owners owners;
+    uint8_t reachable = 0;
+
+    if (node->now < node->started + SETTLE_US || (node->woke && node->now < node->woke + SETTLE_US))
+        return true;
+    place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
+    for (uint8_t i = 0; i < owners.base_count; i++)
+        if (owners.peers[i].id8 == node->self || node_peer_is_reachable(node, owners.peers[i].id8))
+            reachable++;
+    return 2 * reachable > owners.base_count;
+}
+
+bool node_retry(struct node *node, struct node_task *task, const struct node_outcome *outcome)
+{
+    uint64_t pause = instant_min(PAUSE_MIN_US + (node->now - task->started) / 2, PAUSE_MAX_US);
+
+    if ((outcome->status != STATUS_UNREACHABLE && outcome->status != STATUS_DEADLINE) ||
+        node->now + 2 * pause >= task->deadline || !retry_is_safe(node, task) ||
+        pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 || !retry_may_help(node, task))
+        return false;
+    task->was_unreachable |= outcome->status == STATUS_UNREACHABLE;
+    list_remove(&task->in_load);
+    quorum_cancel(node->quorum, task->id);
+    node_away_failed(node, task);
+    task->coord.is_sent |= node_op_is_write(&task->op) && outcome->outcome != OUTCOME_NOT_STORED;
+    task->coord.is_read_done = false;
+    task->away.tries = task->away.declines = 0;
+    node_task_pause_for(node, task, pause);
+    return true;
+}

@@ -1,0 +1,90 @@
+/* node_retry_test.c: a short loss of the quorum does not reach the clients of strong keys. */
+#include "strong/script_net.h"
+
+static void cut_off(struct net *net, bool is_cut)
+{
+    for (unsigned other = 1; other < 3; other++)
+        net->cut[0][other] = net->cut[other][0] = is_cut;
+}
+
+static bool is_answered(const struct net *net, ticket asked)
+{
+    return net->answered[asked % NET_ANSWERS] != 0;
+}
+
+TEST(test_requests_outlast_a_short_cut)
+{
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, "x"), get = strong_op(OP_GET, NULL);
+    ticket asked[2];
+
+    assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
+    net_run(net, 6000);
+    cut_off(net, true);
+    asked[0] = net_ask(net, 0, &put);
+    asked[1] = net_ask(net, 0, &get);
+    net_run(net, 300);
+    cut_off(net, false);
+    net_run(net, 1700);
+    assert_true(is_answered(net, asked[0]) && is_answered(net, asked[1]));
+    net_delete(net);
+}
+
+TEST(test_requests_fail_at_once_when_the_owners_are_dead)
+{
+    struct net *net = strong_net(3);
+    instant start;
+
+    net_kill(net, 1);
+    net_kill(net, 2);
+    net_run(net, 30000);
+    start = net->now;
+    assert_int_equal(strong_do(net, 0, OP_PUT, "x")->status, STATUS_UNREACHABLE);
+    assert_true(net->now - start < INSTANT_MS(100));
+    net_delete(net);
+}
+
+/* The peer stalls, or is cut off, at every moment of a script's transaction. The script is
+ * committed once or asked to run again; its outcome is never unknown. */
+TEST(test_a_script_learns_its_outcome)
+{
+    for (unsigned is_cut = 0; is_cut < 2; is_cut++) {
+        struct net *net = strong_net(3);
+        int64_t committed = 0;
+
+        for (unsigned ms = 0; ms < 12; ms++) {
+            uint64_t revisions[2];
+            struct op op;
+            ticket asked;
+
+            script_move(net, 0);
+            net_run(net, 100);
+            (void)script_ask(net, 0, 0, &revisions[0]);
+            (void)script_ask(net, 0, 1, &revisions[1]);
+            op = script_end(revisions);
+            asked = net_ask(net, 0, &op);
+            net_run(net, ms);
+            cut_off(net, is_cut);
+            net->peers[0].sleeps_until = is_cut ? 0 : net->now + INSTANT_S(6);
+            net_run(net, 500);
+            cut_off(net, false);
+            net_run(net, 15000);
+            assert_int_equal(net->reply.ticket, asked);
+            assert_int_equal(net->reply.status, STATUS_OK);
+            committed += 1 + net->reply.bodies[0][0];
+            assert_int_equal(script_number(net, 1, "b"), committed);
+        }
+        net_delete(net);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_requests_outlast_a_short_cut),
+        cmocka_unit_test(test_requests_fail_at_once_when_the_owners_are_dead),
+        cmocka_unit_test(test_a_script_learns_its_outcome),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
