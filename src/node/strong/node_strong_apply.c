@@ -310,7 +310,7 @@ static struct node_task *apply_next(struct node_task *round, const struct crdt_o
 /* Notes who has the key, and since when. */
 static void apply_bar(const struct node *node, struct node_task *round, const struct dot *lock)
 {
-    if (round->round.bar.stamp == lock->stamp)
+    if (round->round.bar.stamp == lock->stamp && round->round.bar.actor == lock->actor)
         return;
     round->round.bar = *lock;
     round->round.barred_since = node->now;

@@ -339,7 +339,7 @@ static void txn_took(struct node *node, struct node_txn *txn)
 
     if (txn->status == STATUS_OK && txn->is_met && !is_made) {
         txn->is_met = false;
-        node_txn_met(node, &txn->keys[txn->busy]);
+        node_txn_met(node, txn);
         txn_go(txn, PHASE_BACK);
         txn->next = txn->busy;
         return;

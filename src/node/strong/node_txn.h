@@ -341,9 +341,9 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
 struct slice node_txn_rest(struct node *node, const struct node_txn *txn);
 /* Tells whether a transaction does nothing but read strings. */
 bool node_txn_reads(const struct node_txn *txn);
-/* Notes that others have a key. node_txn_hot tells which key they have mostly, if that was lately;
+/* Notes that others have the `busy` key. node_txn_hot tells which key they have mostly, if that was lately;
  * the place behind all keys: none. */
-void node_txn_met(struct node *node, const struct txn_key *key);
+void node_txn_met(struct node *node, const struct node_txn *txn);
 uint32_t node_txn_hot(struct node *node, const struct node_txn *txn);
 /* Notes that a transaction is stuck. node_txn_is_ending tells whether this peer is at letting its
  * key go already; without a key: at doing all that it lists. */

@@ -260,9 +260,13 @@ static uint64_t txn_hash(const struct txn_key *key)
     return hash_xxh64(0, key->part.key.data, key->part.key.size);
 }
 
-void node_txn_met(struct node *node, const struct txn_key *key)
+/* Of two contended keys the earlier one stays the hot key. A transaction that began with the later
+ * one would have to release it again, and would hold up the owner of the earlier one meanwhile. */
+void node_txn_met(struct node *node, const struct node_txn *txn)
 {
-    node->txns->hot = txn_hash(key);
+    uint32_t hot = node_txn_hot(node, txn);
+
+    node->txns->hot = txn_hash(&txn->keys[hot < txn->busy ? hot : txn->busy]);
     node->txns->met = node->now;
 }
 
