@@ -78,10 +78,15 @@ struct task_coord {
     enum status verdict;   /* and what became of it, once a quorum has it */
     uint64_t given, given_in; /* version from which who asked goes on itself, and the layout */
     bool is_created;
-    bool is_quiet;    /* a change that clients see nothing of: leases of a table were renewed */
-    instant parked;   /* until when it waits for news; 0: it does not */
-    bool adds_data;   /* the change of a strong key needs free disk space (node_strong_space.c) */
-    bool takes;       /* and will take it: the next one waits on */
+    bool is_quiet;  /* a change that clients see nothing of: leases of a table were renewed */
+    instant parked; /* until when it waits for news; 0: it does not */
+    bool adds_data; /* the change of a strong key needs free disk space (node_strong_space.c) */
+    bool takes;     /* and will take it: the next one waits on */
+    struct {
+        bool is_known;
+        uint64_t revision;
+        struct dot lock;
+    } first;          /* OP_GET of a strong key: what its quorum read found (node_txn_holds_up) */
     uint64_t wall_ms; /* when it is, for a part of a transaction; 0: now */
     bool is_head_checked; /* OP_UPDATE of an element: its collection is there */
     uint16_t path_size;   /* bytes of path cut off op.key while the head is looked at */

@@ -283,6 +283,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         return;
     if (task->step == STEP_READ && done->status == STATUS_OK &&
         node_order_is_open(node, task, done)) {
+        node_order_note(node, task, done);
         node->above->agree(node, task);
         return;
     }

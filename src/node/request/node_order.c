@@ -98,3 +98,17 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
              order_is_paged(object) ||
              (!crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node)))));
 }
+
+void node_order_note(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    struct crdt_object *object = &node->object_a;
+    SCRATCH struct crdt_order order;
+
+    if (task->kind == TASK_RECORD || crdt_object_decode(done->object, object) != STATUS_OK ||
+        !crdt_order_is_closed(object))
+        return;
+    crdt_order_open(object, &order);
+    task->coord.first.is_known = true;
+    task->coord.first.revision = order.revision;
+    task->coord.first.lock = order.lock;
+}

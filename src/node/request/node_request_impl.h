@@ -202,6 +202,8 @@ enum status node_order_begin(struct node *node, struct node_task *task);
 bool node_order_is_late(const struct node *node, const struct node_task *task);
 bool node_order_is_open(struct node *node, const struct node_task *task,
                         const struct quorum_output *done);
+/* Notes the revision and the lock that a client's read found before it waits for a Paxos round. */
+void node_order_note(struct node *node, struct node_task *task, const struct quorum_output *done);
 
 /* node_owners.c */
 struct node_found *node_owners_found(struct node *node, uint32_t partition);

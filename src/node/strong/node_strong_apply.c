@@ -291,7 +291,8 @@ void node_strong_unpark(struct node_task *round, bool is_all)
 }
 
 /* The next task that no transaction holds up. The others wait until the key is let go. */
-static struct node_task *apply_next(struct node_task *round, const struct crdt_order *order)
+static struct node_task *apply_next(struct node *node, struct node_task *round,
+                                    const struct crdt_order *order)
 {
     struct list *link;
 
@@ -300,7 +301,7 @@ static struct node_task *apply_next(struct node_task *round, const struct crdt_o
     while ((link = list_pop_front(&round->round.waiting))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 
-        if (!node_txn_holds_up(task, order))
+        if (!node_txn_holds_up(node, task, &node->object_b, order))
             return task;
         list_push_back(&round->round.barred, link);
     }
@@ -397,7 +398,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
         is_new = true;
         shown = NULL;
     }
-    while (count++ < CRDT_ONCE_MAX && (task = apply_next(round, &order))) {
+    while (count++ < CRDT_ONCE_MAX && (task = apply_next(node, round, &order))) {
         list_push_back(&round->round.working, &task->in_load);
         if (!node_task_runs(task)) {
             is_new = true; /* a copy that differs is written over */

@@ -19,14 +19,32 @@ static bool key_is_taken(const struct crdt_order *order, const struct txn_ask *a
     return order->lock.stamp == ask->name.stamp && order->lock.actor == ask->name.actor;
 }
 
-bool node_txn_holds_up(const struct node_task *task, const struct crdt_order *order)
+/* Returns whether a read may return the value under the lock, because the transaction cannot have
+ * changed it before the read began (docs/design/transactions.md#reads-of-locked-keys). */
+static bool key_is_read_before(struct node *node, const struct node_task *task,
+                               const struct crdt_object *object, const struct crdt_order *order)
+{
+    const struct dot *first = &task->coord.first.lock;
+
+    if (!task->coord.first.is_known || order->revision < task->coord.first.revision)
+        return false;
+    /* The transaction may extend the life of a value that the read would report as expired. */
+    if (!crdt_object_is_dead(object, 0) &&
+        crdt_object_is_dead(object, node_wall_ms(node) + REQUEST_TIMEOUT_MAX_MS))
+        return false;
+    return order->revision > task->coord.first.revision || order->lock.stamp != first->stamp ||
+           order->lock.actor != first->actor;
+}
+
+bool node_txn_holds_up(struct node *node, const struct node_task *task,
+                       const struct crdt_object *object, const struct crdt_order *order)
 {
     struct txn_ask ask;
 
     if (order->lock.stamp == 0 || !node_task_runs(task))
         return false;
     if (task->op.kind != OP_UPDATE || task->op.type != TYPE_TXN)
-        return true;
+        return !key_is_read_before(node, task, object, order);
     return txn_ask_take(task->op.body, &ask) && (ask.step == TXN_TAKE || ask.step == TXN_LOOK) &&
            !key_is_taken(order, &ask);
 }

@@ -126,6 +126,39 @@ TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
     net_delete(net);
 }
 
+/* The locks pass from one transaction to the next, so the keys are never unlocked. Both keys always
+ * hold the same number, so no read may show less than the one before it. */
+TEST(test_reads_finish_while_transactions_queue)
+{
+    struct net *net = strong_net(5);
+    struct op op = add_to_both(0);
+    int64_t last = 0;
+    unsigned reads = 0;
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < 50; i++)
+        (void)net_ask(net, i % 5, &op);
+    for (; last < 51; reads++) {
+        int64_t value = script_number(net, reads % 5, SCRIPT_KEYS[reads % 2]);
+
+        assert_in_range(value, last > 0 ? last : 1, last + 15);
+        last = value;
+    }
+    net_delete(net);
+}
+
+/* Peers that start transactions in the same millisecond give them the same timestamp. */
+TEST(test_no_live_transaction_is_aborted)
+{
+    struct net *net = slow_net(30);
+
+    (void)burst_ms(net, 1);
+    (void)burst_ms(net, 12);
+    for (unsigned peer = 0; peer < 3; peer++)
+        assert_int_equal(net_metric(net, peer, METRIC_TXNS_HELPED), 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -133,6 +166,8 @@ int main(void)
         cmocka_unit_test(test_overload_with_deadlines_still_commits),
         cmocka_unit_test(test_a_queue_without_a_quorum_fails_in_time),
         cmocka_unit_test(test_clients_with_short_timeouts_free_an_abandoned_lock),
+        cmocka_unit_test(test_reads_finish_while_transactions_queue),
+        cmocka_unit_test(test_no_live_transaction_is_aborted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
