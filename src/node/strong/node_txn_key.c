@@ -4,8 +4,9 @@
  *   free --TRY, TAKE--> had: nobody else reads or changes it --DO--> changed, free
  *                                                          '--LET--> as before, free
  *
- * Who takes a key hears whether its tests hold, and whether either side can be done. Nothing
- * changes until it is: neither the value, nor whether it is over. So a DO cannot fail.
+ * Locking a key evaluates its conditions and tries both sides, including the checks of quota and
+ * disk space. Neither the value nor its expiry changes under the lock. DO repeats no check and may
+ * use the disk's reserve, so a committed transaction can be applied.
  *
  * The record of a transaction is a key of its own, which is decided once: COMMIT keeps what is to
  * be done as its value, ABORT nothing. The name of the transaction stays in the row, like that of

@@ -134,9 +134,47 @@ TEST(test_scripts_at_the_owner_see_different_times)
     net_delete(net);
 }
 
+/* The disks fill up at every moment of a script's transaction. It is applied to both keys or
+ * refused, and leaves no key locked. */
+TEST(test_disks_that_fill_up_cannot_stop_a_committed_transaction)
+{
+    for (uint8_t replicas = 1; replicas <= 3; replicas += 2) {
+        struct net *net = strong_net_of(3, replicas);
+        unsigned refused = 0;
+        int64_t made = 0;
+
+        for (unsigned ms = 0; ms < 12; ms++) {
+            uint64_t revisions[2];
+            struct op op;
+
+            script_move(net, 0);
+            net_run(net, 100);
+            (void)script_ask(net, 0, 0, &revisions[0]);
+            (void)script_ask(net, 0, 1, &revisions[1]);
+            op = script_end(revisions);
+            (void)net_ask(net, 0, &op);
+            net_run(net, ms);
+            for (unsigned peer = 0; peer < 3; peer++)
+                net->peers[peer].is_full = true;
+            net_run(net, 1500);
+            assert_true(net->reply.status == STATUS_OK || net->reply.status == STATUS_NO_SPACE);
+            refused += net->reply.status != STATUS_OK;
+            made += 1 + (net->reply.status == STATUS_OK);
+            assert_int_equal(script_number(net, 1, "a"), -made);
+            assert_int_equal(script_number(net, 2, "b"), made);
+            for (unsigned peer = 0; peer < 3; peer++)
+                net->peers[peer].is_full = false;
+            net_run(net, 15000);
+        }
+        assert_in_range(refused, 1, 11);
+        net_delete(net);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_disks_that_fill_up_cannot_stop_a_committed_transaction),
         cmocka_unit_test(test_scripts_at_the_owner_see_different_times),
         cmocka_unit_test(test_scripts_of_one_peer_follow_each_other),
         cmocka_unit_test(test_who_was_late_is_made_at_once_then),
