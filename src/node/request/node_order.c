@@ -75,6 +75,20 @@ enum status node_order_begin(struct node *node, struct node_task *task)
     return STATUS_OK;
 }
 
+void node_order_note(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    struct crdt_object *object = &node->object_a;
+    SCRATCH struct crdt_order order;
+
+    if (task->kind == TASK_RECORD || crdt_object_decode(done->object, object) != STATUS_OK ||
+        !crdt_order_is_closed(object))
+        return;
+    crdt_order_open(object, &order);
+    task->coord.first.is_known = true;
+    task->coord.first.revision = order.revision;
+    task->coord.first.lock = order.lock;
+}
+
 static bool order_is_paged(const struct crdt_object *object)
 {
     return object->value_count == 1 && object->values[0].kind == CRDT_REDIS &&
@@ -97,18 +111,4 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
             (crdt_order_is_locked(object) || crdt_order_is_before(object) ||
              order_is_paged(object) ||
              (!crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node)))));
-}
-
-void node_order_note(struct node *node, struct node_task *task, const struct quorum_output *done)
-{
-    struct crdt_object *object = &node->object_a;
-    SCRATCH struct crdt_order order;
-
-    if (task->kind == TASK_RECORD || crdt_object_decode(done->object, object) != STATUS_OK ||
-        !crdt_order_is_closed(object))
-        return;
-    crdt_order_open(object, &order);
-    task->coord.first.is_known = true;
-    task->coord.first.revision = order.revision;
-    task->coord.first.lock = order.lock;
 }

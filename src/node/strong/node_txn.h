@@ -341,8 +341,8 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
 struct slice node_txn_rest(struct node *node, const struct node_txn *txn);
 /* Tells whether a transaction does nothing but read strings. */
 bool node_txn_reads(const struct node_txn *txn);
-/* Notes that others have the `busy` key. node_txn_hot tells which key they have mostly, if that was lately;
- * the place behind all keys: none. */
+/* Notes that the `busy` key is contended. node_txn_hot returns the index of the key that was
+ * recently contended, or the number of keys if there is none. */
 void node_txn_met(struct node *node, const struct node_txn *txn);
 uint32_t node_txn_hot(struct node *node, const struct node_txn *txn);
 /* Notes that a transaction is stuck. node_txn_is_ending tells whether this peer is at letting its

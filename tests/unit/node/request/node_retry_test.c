@@ -1,10 +1,14 @@
 /* node_retry_test.c: a short loss of the quorum does not reach the clients of strong keys. */
 #include "strong/script_net.h"
 
-static void cut_off(struct net *net, bool is_cut)
+/* Peer 0 loses its quorum, but not for long enough to declare anybody dead. */
+static void restart_others(struct net *net)
 {
-    for (unsigned other = 1; other < 3; other++)
-        net->cut[0][other] = net->cut[other][0] = is_cut;
+    net_kill(net, 1);
+    net_kill(net, 2);
+    net_run(net, 300);
+    net_boot(net, 1);
+    net_boot(net, 2);
 }
 
 static bool is_answered(const struct net *net, ticket asked)
@@ -12,7 +16,7 @@ static bool is_answered(const struct net *net, ticket asked)
     return net->answered[asked % NET_ANSWERS] != 0;
 }
 
-TEST(test_requests_outlast_a_short_cut)
+TEST(test_requests_outlast_a_restart_of_the_others)
 {
     struct net *net = strong_net(3);
     struct op put = strong_op(OP_PUT, "x"), get = strong_op(OP_GET, NULL);
@@ -20,11 +24,9 @@ TEST(test_requests_outlast_a_short_cut)
 
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
     net_run(net, 6000);
-    cut_off(net, true);
     asked[0] = net_ask(net, 0, &put);
     asked[1] = net_ask(net, 0, &get);
-    net_run(net, 300);
-    cut_off(net, false);
+    restart_others(net);
     net_run(net, 1700);
     assert_true(is_answered(net, asked[0]) && is_answered(net, asked[1]));
     net_delete(net);
@@ -44,11 +46,11 @@ TEST(test_requests_fail_at_once_when_the_owners_are_dead)
     net_delete(net);
 }
 
-/* The peer stalls, or is cut off, at every moment of a script's transaction. The script is
+/* The peer stalls, or loses its quorum, at every moment of a script's transaction. The script is
  * committed once or asked to run again; its outcome is never unknown. */
 TEST(test_a_script_learns_its_outcome)
 {
-    for (unsigned is_cut = 0; is_cut < 2; is_cut++) {
+    for (unsigned stalls = 0; stalls < 2; stalls++) {
         struct net *net = strong_net(3);
         int64_t committed = 0;
 
@@ -64,10 +66,10 @@ TEST(test_a_script_learns_its_outcome)
             op = script_end(revisions);
             asked = net_ask(net, 0, &op);
             net_run(net, ms);
-            cut_off(net, is_cut);
-            net->peers[0].sleeps_until = is_cut ? 0 : net->now + INSTANT_S(6);
-            net_run(net, 500);
-            cut_off(net, false);
+            if (stalls)
+                net->peers[0].sleeps_until = net->now + INSTANT_S(6);
+            else
+                restart_others(net);
             net_run(net, 15000);
             assert_int_equal(net->reply.ticket, asked);
             assert_int_equal(net->reply.status, STATUS_OK);
@@ -81,7 +83,7 @@ TEST(test_a_script_learns_its_outcome)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_requests_outlast_a_short_cut),
+        cmocka_unit_test(test_requests_outlast_a_restart_of_the_others),
         cmocka_unit_test(test_requests_fail_at_once_when_the_owners_are_dead),
         cmocka_unit_test(test_a_script_learns_its_outcome),
     };

@@ -120,8 +120,10 @@ TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
         bytes_store_u64(bytes + 1, net->peers[peer].node->actor);
         assert_int_equal(net_do(net, 0, &lock)->status, STATUS_OK);
         put.timeout_ms = 400;
-        for (tries = 0; net_do(net, 0, &put)->status != STATUS_OK; tries++)
+        for (tries = 0; net_do(net, 0, &put)->status != STATUS_OK; tries++) {
             assert_true(tries < 12);
+            net_run(net, 200);
+        }
     }
     net_delete(net);
 }
