@@ -16,7 +16,7 @@ enum edit_kind {
     EDIT_IF_THERE = 5,    /* there is one; with NX: there is none */
     EDIT_IF_REVISION = 6, /* it was last changed by this revision, 0: never */
     /* Redis' (redis.h). They answer the reply as a text: */
-    EDIT_CALL = 7,   /* the command `text` */
+    EDIT_CALL = 7,   /* the command `text`; `number` seeds its random choices, unless it is 0 */
     EDIT_SCRIPT = 8, /* the script `text`; ELSE if it is about more than this key */
     EDIT_FORGET = 9, /* what was changed up to here is not: only the answers were wanted */
     EDIT_CLOCK = 10, /* from here on it is `number` wall ms, by which lots are drawn too */
@@ -28,8 +28,9 @@ enum edit_kind {
 
 #define EDIT_HOLD_MS 60000u /* for which WATCH keeps the tombstone of an absent key */
 
-#define EDIT_FLAGS_AT 2 /* byte of a step that has these: */
-#define EDIT_QUIET 1u   /* nobody wants the answer */
+#define EDIT_NUMBER_AT 3 /* where the number of a step begins */
+#define EDIT_FLAGS_AT 2  /* byte of a step that has these: */
+#define EDIT_QUIET 1u    /* nobody wants the answer */
 #define EDIT_NX 2u
 #define EDIT_AFTER 4u
 #define EDIT_RESP3 8u /* the client speaks the newer protocol */

@@ -98,6 +98,8 @@ static void edit_if_revision(struct edit_work *work, const struct edit_step *ste
 
 static void edit_call(struct edit_work *work, const struct edit_step *step)
 {
+    if (step->number != 0)
+        work->edit.seed = (uint64_t)step->number;
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
     redis_call_make(&work->call);

@@ -183,7 +183,7 @@ uint64_t redis_draw(const struct redis_call *call, uint64_t turn, uint64_t bound
 {
     struct prng prng;
 
-    prng_init(&prng, call->edit->seed + (call->changes << 32) + turn);
+    prng_init(&prng, call->edit->seed + (call->changes << 32) + (call->samples << 48) + turn);
     return prng_below(&prng, bound);
 }
 

@@ -165,6 +165,7 @@ void redis_lot(struct redis_call *call, enum redis_type type, unsigned with,
     if (!redis_open(call, type, &parts))
         return;
     left = (int64_t)seq->count;
+    call->samples++;
     if (call->count == 2 && left == 0) {
         reply_null(call);
         return;

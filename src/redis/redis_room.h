@@ -26,6 +26,7 @@ struct redis_call {
     struct buffer *reply;
     bool is_too_long; /* the reply, by now */
     uint64_t changes; /* commands that write, in these steps: each draws other lots */
+    uint64_t samples; /* SRANDMEMBER and the like so far: each draws other numbers */
 };
 
 /* --- redis_table.c: a command packed as n x (size u32 | argument) */

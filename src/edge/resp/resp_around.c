@@ -2,28 +2,54 @@
 #include "keyname.h"
 #include "resp.h"
 
-/* --- RANDOMKEY: one of the first of them, so that one page will do */
+/* --- RANDOMKEY: reservoir sampling over the pages of a listing. The slot's text holds the key that
+ * is chosen so far (resp.size bytes), and then the last key of the page before. */
 
 RESP_BUILD(resp_any_build)
 {
+    const struct buffer *text = &call->slot->text;
+    size_t size = call->slot->resp.size;
+
     call->op->kind = OP_LIST;
-    call->op->limit = 1000;
+    call->op->limit = LIST_LIMIT_MAX;
+    if (call->slot->resp.step > 0)
+        call->op->after = slice_of(text->data + size, text->size - size);
     return RESP_OP;
+}
+
+static bool any_keep(struct resp_call *call, const struct result *result)
+{
+    struct edge_resp_work *work = &call->slot->resp;
+    struct buffer *text = &call->slot->text;
+    struct slice last = result->items[result->item_count - 1].key;
+    uint64_t at;
+
+    work->number += result->item_count;
+    at = prng_below(&call->conn->edge->prng, (uint64_t)work->number);
+    text->max = VALUE_SIZE_MAX;
+    text->size = at < result->item_count ? 0 : work->size;
+    if (at < result->item_count &&
+        !buffer_append(text, result->items[at].key.data, result->items[at].key.size))
+        return false;
+    work->size = text->size;
+    return buffer_append(text, last.data, last.size);
 }
 
 RESP_RENDER(resp_any)
 {
-    uint8_t room[KEY_SIZE_MAX];
-    uint32_t at;
+    uint8_t buffer[KEY_SIZE_MAX];
 
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    if (result->item_count == 0) {
+    if (result->item_count > 0 && !any_keep(call, result))
+        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    if (result->item_count > 0 && result->is_truncated)
+        return RESP_OP;
+    if (call->slot->resp.number == 0)
         resp_put_null(call->out, call->resp);
-        return RESP_DONE;
-    }
-    at = (uint32_t)prng_below(&call->conn->edge->prng, result->item_count);
-    resp_put_bulk(call->out, keyname_key(result->items[at].key, room));
+    else
+        resp_put_bulk(call->out,
+                      keyname_key(slice_of(call->slot->text.data, call->slot->resp.size), buffer));
     return RESP_DONE;
 }
 

@@ -20,7 +20,7 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
     struct script *script;
 
     whole.wall_ms = run->wall_ms;
-    whole.seed = run->wall_ms + ((uint64_t)run->over << 48);
+    whole.seed = prng_next(&call->conn->edge->prng);
     if (!call->conn->edge->texts)
         call->conn->edge->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     whole.texts = call->conn->edge->texts;
@@ -201,8 +201,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         return RESP_DONE;
     }
     run->is_writing = redis_writes(args[0]);
-    run->is_by_lot |= resp_is_word(args[0], "spop");
-    run->keys[run->asked].has_no_copy |= resp_is_word(args[0], "spop"); /* it would draw others */
+    resp_random_seed(call->conn->edge, &run->step, args[0]);
     return resp_run_on_copy(run, reply);
 }
 
@@ -312,7 +311,7 @@ static enum resp_verdict run_publish(struct resp_call *call, struct resp_run *ru
 /* Scripts that stand behind this one go on with its keys. False: they cannot. */
 static bool run_join(struct resp_call *call, struct resp_run *run)
 {
-    while (call->command->build == resp_eval && run->asked == RUN_ALL && !run->is_by_lot) {
+    while (call->command->build == resp_eval && run->asked == RUN_ALL) {
         struct script_input input = {.is_resp3 = call->resp->is_resp3};
         enum run_next next = resp_run_next(call, run, resp_script_input, &input);
 
@@ -323,7 +322,7 @@ static bool run_join(struct resp_call *call, struct resp_run *run)
             return false;
         run_on(call, run, SLICE_NONE);
     }
-    return !run->is_by_lot; /* drafts would draw others */
+    return true;
 }
 
 /* Runs the scripts that follow in the client's input, too. False: they cannot run together.

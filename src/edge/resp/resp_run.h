@@ -46,7 +46,6 @@ struct resp_run {
     uint32_t slot, tries;
     uint8_t busy;       /* tries that ended because nobody answered in time */
     bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
-    bool is_by_lot;     /* it changes a key by lot */
     bool is_too_large;  /* it is about too many keys, and changes none */
     bool has_time;      /* a script has called TIME in this pass */
     bool is_time_early; /* and a key was first read after that */
@@ -145,6 +144,12 @@ bool resp_wait_has_failed(const struct resp_run *run, const struct result *resul
 /* resp_wait_rest makes one that is answered after a while: by lot, longer the more often others
  * were faster, so that of many who want one key somebody gets on. */
 enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *run);
+
+/* --- resp_random.c; `step` holds one command */
+/* resp_random_seed gives the step of a random command a fresh seed. */
+void resp_random_seed(struct edge *edge, struct buffer *step, struct slice name);
+/* resp_random_fix replaces an SPOP by the SREM of what it has replied; false: no memory. */
+bool resp_random_fix(struct buffer *step, struct slice reply);
 
 /* --- resp_stream.c */
 /* resp_stream_waits tells how long XREAD waits, 0: for ever; false: it does not. */

@@ -30,7 +30,8 @@ bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply
         key->kept = key->changes;
         key->kept_size = key->steps.size;
     }
-    if (!buffer_append(&key->steps, run->step.data, run->step.size))
+    if (!resp_random_fix(&run->step, reply) ||
+        !buffer_append(&key->steps, run->step.data, run->step.size))
         return false;
     key->changes++;
     copy_make_quiet(&key->steps, key->steps.size - run->step.size);

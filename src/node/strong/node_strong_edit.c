@@ -1,6 +1,7 @@
 /* node_strong_edit.c: steps that change a value with one order, at the owner that runs the round:
  * all that clients count at one moment goes into one version. The answers travel as a value. Short
  * ones are kept beside the name of the operation, so who repeats it gets them (crdt_order.c). */
+#include "hash.h"
 #include "node_strong_impl.h"
 #include "redis.h"
 #include "script.h"
@@ -23,12 +24,21 @@ void *node_strong_room(void *effects, size_t size)
     return effects_writer(effects, size).data;
 }
 
+/* The name of an operation is unique, while reads share a version. It also stays the same when the
+ * steps run again after missing pages were fetched. */
+static uint64_t edit_seed(const struct node_task *task)
+{
+    const uint64_t words[] = {task->op.once.actor, task->op.once.stamp, task->coord.next.stamp};
+
+    return hash_xxh64(0, words, sizeof(words));
+}
+
 enum status node_strong_edit(struct node *node, struct node_task *task, struct crdt_object *object)
 {
     struct redis_edit edit = {.steps = task->op.body,
                               .wall_ms =
                                   task->coord.wall_ms ? task->coord.wall_ms : node_wall_ms(node),
-                              .seed = task->coord.next.stamp,
+                              .seed = edit_seed(task),
                               .room = node_strong_room,
                               .context = node->fx};
     struct space_settings settings;

@@ -47,11 +47,34 @@ TEST(test_owners_and_databases)
     client_close(&client);
 }
 
+TEST(test_RANDOMKEY_chooses_among_the_keys_of_all_pages)
+{
+    const struct result_item items[] = {
+        {.key = slice_text("a")}, {.key = slice_text("bb")}, {.key = slice_text("c")}};
+    const struct result first = {.item_count = 2, .items = items, .is_truncated = true};
+    const struct result last = {.item_count = 1, .items = items + 2};
+    unsigned seen[3] = {0};
+    struct client client;
+
+    redis_open(&client);
+    for (unsigned i = 0; i < 300; i++) {
+        assert_true(redis_ask(&client, "RANDOMKEY"));
+        assert_true(redis_reply(&client, &first));
+        assert_slice(client.op.after, "bb");
+        assert_false(redis_reply(&client, &last));
+        seen[client_take(&client)[4] - 'a']++;
+    }
+    for (unsigned i = 0; i < 3; i++)
+        assert_in_range(seen[i], 70, 130);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_key),
         cmocka_unit_test(test_owners_and_databases),
+        cmocka_unit_test(test_RANDOMKEY_chooses_among_the_keys_of_all_pages),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -61,23 +61,6 @@ TEST(test_also_who_changes_nothing_comes_to_an_end)
     owner_close(owner);
 }
 
-/* What is drawn by lot is drawn by the owner. */
-TEST(test_lots_are_drawn_by_the_owner)
-{
-    struct owner *owner = owner_open();
-
-    (void)owner_ask(owner, "SADD s 1 2 3");
-    assert_true(redis_ask(
-        &owner->client, "EVAL return{redis.call('SPOP',KEYS[1]),redis.call('GET',KEYS[2])} 2 s t"));
-    assert_int_equal(owner->client.op.script, SCRIPT_NONE);
-    assert_false(owner->client.op.is_many);
-    while (owner_answer(owner))
-        assert_int_equal(owner->client.op.script, SCRIPT_NONE);
-    (void)client_take(&owner->client);
-    owner_says(owner, "SCARD s", ":2\r\n");
-    owner_close(owner);
-}
-
 static void other_does(struct owner *owner, const char *name, const char *key, const char *item)
 {
     const struct slice args[] = {slice_text(name), slice_text(key), slice_text(item)};
@@ -199,7 +182,6 @@ int main(void)
         cmocka_unit_test(test_pipelined_scripts_see_increasing_times),
         cmocka_unit_test(test_keys_of_one_command_are_named_at_once),
         cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
-        cmocka_unit_test(test_lots_are_drawn_by_the_owner),
         cmocka_unit_test(test_an_element_moves_while_its_lists_change),
         cmocka_unit_test(test_a_refusal_looks_at_few_keys),
     };

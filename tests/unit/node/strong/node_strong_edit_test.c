@@ -147,6 +147,24 @@ TEST(test_a_held_tombstone_is_collected_late)
     net_delete(net);
 }
 
+/* Reads do not change the version, so that cannot be their only seed. */
+TEST(test_each_request_draws_anew)
+{
+    struct net *net = strong_net(3);
+    unsigned seen = 0;
+    struct op op;
+
+    for (char member[] = "a"; member[0] <= 'd'; member[0]++) {
+        op = edit_op("sadd", member);
+        assert_int_equal(number_of(net_do(net, 0, &op)), 1);
+    }
+    op = edit_op("srandmember", "");
+    for (unsigned i = 0; i < 60; i++)
+        seen |= 1u << (answer_of(net_do(net, 0, &op)).text.data[4] - 'a');
+    assert_int_equal(seen, 15);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -156,6 +174,7 @@ int main(void)
         cmocka_unit_test(test_where_it_is_refused),
         cmocka_unit_test(test_who_repeats_a_pop_gets_its_element),
         cmocka_unit_test(test_a_held_tombstone_is_collected_late),
+        cmocka_unit_test(test_each_request_draws_anew),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
