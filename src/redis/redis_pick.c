@@ -5,8 +5,10 @@
 
 #define PIECE_LEAST 32768u    /* bytes of entries that one call looks at, if there are so many */
 #define PIECE_MOST (1u << 20) /* and whatever its COUNT is */
-#define CURSOR_BOX_BITS 16u   /* with the hash 53: some clients hold cursors in doubles */
-#define CURSOR_HASH_BITS 37u
+#define CURSOR_BOX_BITS 16u   /* 53 in all: some clients hold cursors in doubles */
+#define CURSOR_SIZE_BITS 8u
+#define CURSOR_HASH_BITS 29u
+#define CURSOR_PREFIX_MAX ((1u << CURSOR_SIZE_BITS) - 1)
 #define CURSOR_FAR (8u << 20) /* bytes around its box in which its entry is looked for */
 
 /* By the rules of strtoul: nothing is 0. */
@@ -50,25 +52,62 @@ static bool pick_options(struct redis_call *call, struct slice *match, int64_t *
     return true;
 }
 
-/* A cursor names the entry that comes next, by a hash of its key, and the box that had it. So no
- * peer has to remember one, and nothing is left out, whatever changes between two calls. Where that
- * very entry is gone the walk begins again: clients of Redis expect to meet entries twice. */
-static uint64_t pick_cursor_of(uint32_t box, struct slice key)
+/* A cursor names the prefix at which the scan continues: hash | size | box, where size 0 means a
+ * whole key. No peer has to remember it. Any entry that has the prefix reveals it again, and a call
+ * ends where that prefix is shortest, so that many entries have it. If all of them are removed, the
+ * scan restarts: Redis allows duplicates, but no omissions. */
+static uint64_t pick_cursor_of(uint32_t box, struct slice key, size_t size)
 {
-    return (hash_xxh64(0, key.data, key.size) >> (64 - CURSOR_HASH_BITS) | 1) << CURSOR_BOX_BITS |
+    uint64_t hash = hash_xxh64(0, key.data, size > 0 ? size : key.size) >> (64 - CURSOR_HASH_BITS);
+
+    return ((hash ? hash : 1) << CURSOR_SIZE_BITS | size) << CURSOR_BOX_BITS |
            (box & ((1u << CURSOR_BOX_BITS) - 1));
 }
 
+/* Looks for the cursor's prefix in a box, and sets `at` to the first entry that has it. */
 static bool pick_is_in(const struct redis_seq *seq, uint32_t box, uint64_t cursor,
                        struct redis_at *at)
 {
+    size_t size = cursor >> CURSOR_BOX_BITS & CURSOR_PREFIX_MAX;
+
     if (!redis_seq_has(seq, &seq->boxes[box]))
         return false;
     for (*at = (struct redis_at){.box = box};
-         at->index < seq->boxes[box].count && redis_seq_read(seq, at); redis_seq_next(seq, at))
-        if (pick_cursor_of((uint32_t)cursor, at->key) == cursor)
-            return true;
+         at->index < seq->boxes[box].count && redis_seq_read(seq, at); redis_seq_next(seq, at)) {
+        if (at->key.size < size || pick_cursor_of((uint32_t)cursor, at->key, size) != cursor)
+            continue;
+        if (size > 0)
+            (void)redis_seq_find(seq, slice_of(at->key.data, size), at);
+        return true;
+    }
     return false;
+}
+
+/* Returns how many entries from `at` on a call covers: those before the box `end`, and those in it
+ * up to the first that shares the fewest bytes with its predecessor. Sets `cursor` to that one. */
+static uint64_t pick_stop(const struct redis_seq *seq, struct redis_at at, uint32_t end,
+                          uint64_t *cursor)
+{
+    struct slice before = SLICE_NONE;
+    size_t shortest = SIZE_MAX;
+    uint64_t count = 0, stop = 0;
+
+    *cursor = 0;
+    for (; redis_seq_read(seq, &at) && (at.box <= end || stop == 0); redis_seq_next(seq, &at)) {
+        size_t same = 0;
+
+        while (at.box >= end && same < before.size && same < at.key.size &&
+               before.data[same] == at.key.data[same])
+            same++;
+        if (at.box >= end && count > 0 && same < shortest) {
+            shortest = same;
+            stop = count;
+            *cursor = pick_cursor_of(at.box, at.key, same < CURSOR_PREFIX_MAX ? same + 1 : 0);
+        }
+        before = at.key;
+        count++;
+    }
+    return stop > 0 ? stop : count;
 }
 
 static struct redis_at pick_resume(const struct redis_seq *seq, uint64_t cursor)
@@ -100,7 +139,7 @@ void redis_scan(struct redis_call *call, enum redis_type type,
     struct redis_at from, at;
     struct redis_parts parts;
     const struct redis_seq *seq = &parts.seqs[0];
-    uint64_t cursor, count = 0, size = 0;
+    uint64_t cursor, count = 0, size = 0, covered;
     int64_t wanted = 10, looks = 0;
     uint8_t room[REDIS_NUMBER_ROOM];
     uint32_t end;
@@ -118,13 +157,15 @@ void redis_scan(struct redis_call *call, enum redis_type type,
         size += seq->boxes[end].size;
         looks += seq->boxes[end].count;
     }
-    for (at = from; redis_seq_read(seq, &at) && at.box < end; redis_seq_next(seq, &at))
+    covered = pick_stop(seq, from, end, &cursor);
+    at = from;
+    for (uint64_t i = 0; i < covered && redis_seq_read(seq, &at); i++, redis_seq_next(seq, &at))
         count += glob_matches(match, at.key);
     reply_list(call, 2);
-    reply_bulk(call,
-               redis_digits(end < seq->box_count ? (int64_t)pick_cursor_of(end, at.key) : 0, room));
+    reply_bulk(call, redis_digits((int64_t)cursor, room));
     reply_list(call, tell ? 2 * count : count);
-    for (at = from; redis_seq_read(seq, &at) && at.box < end; redis_seq_next(seq, &at)) {
+    at = from;
+    for (uint64_t i = 0; i < covered && redis_seq_read(seq, &at); i++, redis_seq_next(seq, &at)) {
         if (!glob_matches(match, at.key))
             continue;
         reply_bulk(call, at.key);

@@ -77,7 +77,7 @@ static void remove_next(unsigned first, unsigned last)
     if (removed > 0 || first < MEMBERS / 2)
         return;
     removed = last + 1;
-    remove_met(removed, removed);
+    remove_met(removed, removed + 999);
 }
 
 TEST(test_nothing_is_left_out_when_the_next_member_goes)
@@ -85,7 +85,23 @@ TEST(test_nothing_is_left_out_when_the_next_member_goes)
     (void)walk(remove_next);
     assert_int_not_equal(removed, 0);
     for (unsigned i = 0; i < MEMBERS; i++)
-        assert_int_equal(met[i] > 0, i != removed);
+        assert_int_equal(met[i] > 0, i < removed || i > removed + 999);
+}
+
+static bool is_gone[MEMBERS];
+
+static void remove_each_next(unsigned first, unsigned last)
+{
+    (void)first;
+    is_gone[last + 1] = true;
+    remove_met(last + 1, last + 1);
+}
+
+TEST(test_the_scan_continues_when_the_next_member_goes)
+{
+    (void)walk(remove_each_next);
+    for (unsigned i = 0; i < MEMBERS; i++)
+        assert_int_equal(met[i], !is_gone[i]);
 }
 
 int main(void)
@@ -93,6 +109,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_each_member_is_met_once_in_pieces),
         cmocka_unit_test(test_nothing_is_left_out_when_the_next_member_goes),
+        cmocka_unit_test(test_the_scan_continues_when_the_next_member_goes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
