@@ -107,7 +107,7 @@ struct edge_memory {
 };
 typedef struct edge_memory edge_memory_of(void *context);
 
-/* Hears that the edge has closed a connection while it was at another one. */
+/* Called when a command on one connection has closed another one, or has given it output. */
 struct edge_conn;
 typedef void edge_closed(void *context, struct edge_conn *conn);
 

@@ -77,6 +77,7 @@ struct resp {
     struct resp_batch *batch;        /* owned; NULL unless those are pipelined commands */
     struct resp_atomic atomic;       /* of the command in flight */
     uint32_t unbatched;              /* commands that run one by one, because their batch failed */
+    bool is_unblocked;               /* CLIENT UNBLOCK has answered the command in flight */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
     uint32_t due;                    /* slots with a further step to ask */
     uint64_t number;                 /* CLIENT ID */
@@ -435,10 +436,11 @@ RESP_BUILD(resp_client_build);
 RESP_RENDER(resp_client);
 bool resp_client_name(struct resp_call *call, struct slice name);
 
-/* --- resp_clients.c: CLIENT INFO, LIST and KILL */
+/* --- resp_clients.c: CLIENT INFO, LIST, KILL and UNBLOCK */
 enum resp_verdict resp_client_info(struct resp_call *call);
 enum resp_verdict resp_clients_list(struct resp_call *call);
 enum resp_verdict resp_clients_kill(struct resp_call *call);
+enum resp_verdict resp_clients_unblock(struct resp_call *call);
 RESP_RENDER(resp_auth);
 RESP_RENDER(resp_hello);
 RESP_RENDER(resp_cluster);

@@ -70,12 +70,6 @@ static enum resp_verdict client_reply(struct resp_call *call)
     return RESP_DONE;
 }
 
-static enum resp_verdict client_unblock(struct resp_call *call)
-{
-    resp_put_number(call->out, 0);
-    return RESP_DONE;
-}
-
 static enum resp_verdict client_redirect(struct resp_call *call)
 {
     resp_put_number(call->out, call->resp->track ? 0 : -1);
@@ -104,11 +98,8 @@ static enum resp_verdict client_tracking_info(struct resp_call *call)
     static const struct {
         unsigned mode;
         const char *word;
-    } flags[] = {{TRACK_ON, "on"},
-                 {TRACK_ALL, "bcast"},
-                 {TRACK_ASKED, "optin"},
-                 {TRACK_UNLESS, "optout"},
-                 {TRACK_NOLOOP, "noloop"}};
+    } flags[] = {
+        {TRACK_ON, "on"}, {TRACK_ALL, "bcast"}, {TRACK_ASKED, "optin"}, {TRACK_UNLESS, "optout"}};
     struct slice prefixes;
     unsigned modes = resp_track_modes(call->resp, &prefixes);
     struct reader in = reader_over(prefixes), ahead = in;
@@ -160,7 +151,7 @@ static const struct client_word {
                     {"setname", 3, 3, client_set_name},
                     {"tracking", 3, UINT32_MAX, client_tracking},
                     {"trackinginfo", 2, 2, client_tracking_info},
-                    {"unblock", 3, 4, client_unblock},
+                    {"unblock", 3, 4, resp_clients_unblock},
                     {"unpause", 2, 2, client_nod}};
 
 RESP_BUILD(resp_client_build)

@@ -1,6 +1,6 @@
-/* resp_clients.c: all Redis clients of this peer, for CLIENT LIST and CLIENT KILL. Who may not
- * administer the peer sees itself alone, and ends no other. */
-#include "resp.h"
+/* resp_clients.c: all Redis clients of this peer, for CLIENT LIST, KILL and UNBLOCK. A client
+ * without the admin scope sees only itself, and is refused anything that concerns others. */
+#include "resp_run.h"
 
 #define CLIENTS_NAME_SHOWN 1024
 
@@ -177,6 +177,15 @@ static bool clients_option(struct resp_call *call, uint32_t at, struct clients_w
     return true;
 }
 
+/* Returns whether the filter can match no client but this one. */
+static bool clients_names_me(const struct clients_wish *wish, const struct resp *me)
+{
+    const struct clients_wish named = {
+        .ids = wish->ids, .id_count = wish->id_count, .address = wish->address};
+
+    return (wish->id_count > 0 || wish->address.data) && clients_fits(&named, me, me);
+}
+
 /* KILL address, KILL [ID id] [TYPE type] [USER name] [ADDR address] [LADDR address] [SKIPME yes] */
 enum resp_verdict resp_clients_kill(struct resp_call *call)
 {
@@ -193,6 +202,8 @@ enum resp_verdict resp_clients_kill(struct resp_call *call)
     for (uint32_t i = 2; !is_old && i < call->count; i += 2)
         if (!clients_option(call, i, &wish))
             return RESP_FAULT;
+    if (!clients_names_me(&wish, call->resp) && !resp_may_also(call, SCOPE_ADMIN))
+        return RESP_FAULT;
     for (resp = clients_next(call, &wish, NULL); resp; resp = next, count++) {
         next = clients_next(call, &wish, resp);
         if (resp == call->resp) {
@@ -209,5 +220,52 @@ enum resp_verdict resp_clients_kill(struct resp_call *call)
         EDGE_PUT(call->out, "+OK\r\n");
     else
         resp_put_number(call->out, count);
+    return RESP_DONE;
+}
+
+/* Answers a blocked command at once. Its op only waits for a change, so nothing is taken. The slot
+ * stays until that op returns. */
+static void clients_unblock(struct resp_call *blocked, bool is_error)
+{
+    const struct edge_config *config = &blocked->conn->edge->config;
+    struct edge_answer answer;
+
+    blocked->resp->is_unblocked = true;
+    edge_conn_answer(blocked->conn, blocked->number, &answer, REPLY_ROOM);
+    edge_put_text(&answer.out, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
+                               : blocked->resp->is_resp3 ? "_\r\n"
+                                                         : "*-1\r\n");
+    edge_conn_finish(blocked->conn, &answer, true);
+    if (config->closed)
+        config->closed(config->context, blocked->conn);
+}
+
+/* UNBLOCK id [TIMEOUT | ERROR] */
+enum resp_verdict resp_clients_unblock(struct resp_call *call)
+{
+    const struct clients_wish wish = {.ids = &call->args[2], .id_count = 1, .skips_me = true};
+    bool is_error = call->count == 4 && resp_is_word(call->args[3], "error");
+    struct resp_call blocked;
+    const struct resp_run *run = NULL;
+    struct resp *other;
+    int64_t number;
+
+    if (call->count == 4 && !is_error && !resp_is_word(call->args[3], "timeout"))
+        return resp_fault(call, PROBLEM_BAD_REQUEST,
+                          "CLIENT UNBLOCK reason should be TIMEOUT or ERROR");
+    if (!resp_number(call, call->args[2], &number) || !resp_may_also(call, SCOPE_ADMIN))
+        return RESP_FAULT;
+    other = clients_next(call, &wish, NULL);
+    if (other && !other->is_unblocked && edge_ring_count(&other->conn->ring) > 0) {
+        blocked = resp_call_of(other->conn, other->conn->ring.head);
+        run = blocked.slot->is_patient ? resp_run_of(&blocked) : NULL;
+    }
+    if (run && (run->asked != RUN_WAIT || blocked.slot->state != SLOT_OPEN))
+        return resp_fault(
+            call, PROBLEM_OVERLOADED,
+            "that client is just checking its keys and may get an element: try again");
+    if (run)
+        clients_unblock(&blocked, is_error);
+    resp_put_number(call->out, run ? 1 : 0);
     return RESP_DONE;
 }

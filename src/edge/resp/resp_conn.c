@@ -111,6 +111,17 @@ static __attribute__((noinline)) void resp_hear(struct resp_call *call, const st
         resp_render(call, RESP_DONE, result);
 }
 
+/* The op that waited for a change has returned, and its command is answered already. */
+static void resp_finish_unblocked(struct resp_call *call)
+{
+    struct edge_answer answer;
+
+    call->resp->is_unblocked = false;
+    edge_conn_answer(call->conn, call->number, &answer, 0);
+    call->out = &answer.out;
+    resp_finish(call, &answer, RESP_DONE, NULL);
+}
+
 static void resp_reply(struct edge_conn *conn, uint32_t number, const struct result *result)
 {
     struct resp_call call = resp_call_of(conn, number);
@@ -118,8 +129,10 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
     conn->ring.open--;
     if (conn->start == conn->input.size || conn->resp->batch)
         conn->since = conn->now; /* idle time counts from the answer */
-    if (!conn->resp->group &&
-        (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
+    if (conn->resp->is_unblocked)
+        resp_finish_unblocked(&call);
+    else if (!conn->resp->group &&
+             (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
         resp_hear(&call, result);
     else
         resp_render(&call, RESP_DONE, result);

@@ -245,23 +245,20 @@ unsigned resp_track_modes(const struct resp *resp, struct slice *prefixes)
     return resp->track ? resp->track->modes : 0;
 }
 
-/* ON|OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] [NOLOOP] */
+/* ON|OFF [REDIRECT id] [PREFIX prefix ...] [BCAST] [OPTIN] [OPTOUT] */
 static bool track_options(struct resp_call *call, struct resp_track *track)
 {
     static const struct {
         const char *word;
         unsigned mode;
-    } words[] = {{"bcast", TRACK_ALL},
-                 {"optin", TRACK_ASKED},
-                 {"optout", TRACK_UNLESS},
-                 {"noloop", TRACK_NOLOOP}};
+    } words[] = {{"bcast", TRACK_ALL}, {"optin", TRACK_ASKED}, {"optout", TRACK_UNLESS}};
 
     for (uint32_t i = 3; i < call->count; i++) {
         size_t at = 0;
 
-        while (at < 4 && !resp_is_word(call->args[i], words[at].word))
+        while (at < 3 && !resp_is_word(call->args[i], words[at].word))
             at++;
-        if (at < 4) {
+        if (at < 3) {
             track->modes |= words[at].mode;
         } else if (resp_is_word(call->args[i], "prefix") && i + 1 < call->count) {
             struct slice name;
@@ -277,10 +274,13 @@ static bool track_options(struct resp_call *call, struct resp_track *track)
                 return false;
             }
         } else {
-            (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                             resp_is_word(call->args[i], "redirect")
-                                 ? "changes are told to the connection that reads: HELLO 3"
-                                 : "syntax error");
+            (void)resp_fault(
+                call, PROBLEM_BAD_REQUEST,
+                resp_is_word(call->args[i], "redirect")
+                    ? "changes are told to the connection that reads: HELLO 3"
+                : resp_is_word(call->args[i], "noloop")
+                    ? "NOLOOP is not supported: a client's own changes are reported too"
+                    : "syntax error");
             return false;
         }
     }

@@ -8,7 +8,6 @@
 #define TRACK_ALL 2u    /* BCAST: all keys, or those that begin so */
 #define TRACK_ASKED 4u  /* OPTIN: what is read after CLIENT CACHING YES */
 #define TRACK_UNLESS 8u /* OPTOUT: but what is read after CLIENT CACHING NO */
-#define TRACK_NOLOOP 16u
 
 /* resp_track carries out CLIENT TRACKING, resp_track_ask has the core tell of a namespace,
  * resp_tracked hears that it does. */

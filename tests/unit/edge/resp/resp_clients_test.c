@@ -1,6 +1,5 @@
 /* resp_clients_test.c: a peer shows its Redis clients to who may administer it, and ends them. */
-#include "resp_client.h"
-#include "resp/resp.h"
+#include "resp_owner.h"
 
 #define SECRET "gos_0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"
 
@@ -126,11 +125,49 @@ TEST(test_others_are_for_who_may_administer)
     assert_false(redis_ask(&client, "CLIENT LIST"));
     assert_int_equal(lines(client_take(&client)), 1);
     assert_false(redis_ask(&client, "CLIENT KILL ID 2"));
-    redis_hears(&client, ":0\r\n");
+    assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "CLIENT UNBLOCK 2"));
+    assert_has(client_take(&client), "-NOPERM ");
+    assert_false(redis_ask(&client, "CLIENT KILL ID 1 SKIPME no"));
+    redis_hears(&client, ":1\r\n");
     assert_false(edge_conn_wants_close(other));
     edge_conn_delete(other);
     client_close(&client);
     tokens_delete(tokens);
+}
+
+static struct edge_conn *woken;
+
+static void on_output(void *context, struct edge_conn *conn)
+{
+    (void)context;
+    woken = conn;
+}
+
+TEST(test_UNBLOCK_answers_a_blocked_client_and_takes_nothing)
+{
+    struct owner *owner = owner_open();
+    struct client admin = {.edge = owner->client.edge, .conn = another(&owner->client)};
+
+    admin.edge->config.closed = on_output;
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(redis_ask(&owner->client, i ? "BLMOVE q r LEFT LEFT 0" : "BLPOP q 0"));
+        assert_false(redis_ask(&admin, "CLIENT UNBLOCK 1"));
+        redis_hears(&admin, ":0\r\n"); /* it is not blocked yet */
+        while (owner->client.op.wait_ms == 0)
+            assert_true(owner_answer(owner));
+        assert_false(redis_ask(&admin, i ? "CLIENT UNBLOCK 1 ERROR" : "CLIENT UNBLOCK 1"));
+        assert_false(redis_ask(&admin, "CLIENT UNBLOCK 1"));
+        redis_hears(&admin, ":1\r\n:0\r\n");
+        assert_ptr_equal(woken, owner->client.conn);
+        redis_hears(&owner->client,
+                    i ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n" : "*-1\r\n");
+        owner_other(owner, "RPUSH q x");
+        assert_false(owner_answer(owner));
+        owner_says(owner, "LPOP q", "$1\r\nx\r\n");
+    }
+    edge_conn_delete(admin.conn);
+    owner_close(owner);
 }
 
 int main(void)
@@ -139,6 +176,7 @@ int main(void)
         cmocka_unit_test(test_a_list_of_all_clients),
         cmocka_unit_test(test_kill),
         cmocka_unit_test(test_others_are_for_who_may_administer),
+        cmocka_unit_test(test_UNBLOCK_answers_a_blocked_client_and_takes_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

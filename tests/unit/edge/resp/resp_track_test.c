@@ -126,6 +126,7 @@ TEST(test_on_and_off)
     static const char *const wrong[] = {"",
                                         " MAYBE",
                                         " ON REDIRECT 5",
+                                        " ON NOLOOP",
                                         " ON PREFIX a",
                                         " ON OPTIN OPTOUT",
                                         " ON BCAST OPTIN",
