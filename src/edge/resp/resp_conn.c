@@ -127,8 +127,7 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
     struct resp_call call = resp_call_of(conn, number);
 
     conn->ring.open--;
-    if (conn->start == conn->input.size || conn->resp->batch)
-        conn->since = conn->now; /* idle time counts from the answer */
+    conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
     if (conn->resp->is_unblocked)
         resp_finish_unblocked(&call);
     else if (!conn->resp->group &&
@@ -512,12 +511,11 @@ static bool resp_wants_read(const struct edge_conn *conn)
 
 static instant resp_deadline(const struct edge_conn *conn)
 {
-    const struct resp_parser *parser = &conn->resp->parser;
     uint64_t paced = (conn->input.size - conn->start) * (1000000 / EDGE_BODY_RATE_MIN);
     uint64_t least = conn->edge->config.header_timeout_us;
 
-    if (conn->resp->batch || (parser->count && parser->have == parser->count))
-        return INSTANT_NEVER; /* it waits for another command */
+    if (edge_ring_count(&conn->ring) > 0)
+        return INSTANT_NEVER; /* the input waits for an earlier command, and may be complete */
     return instant_add(conn->since, paced > least ? paced : least);
 }
 

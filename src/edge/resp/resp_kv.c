@@ -59,6 +59,8 @@ enum resp_verdict resp_refused(struct resp_call *call, const struct result *resu
         return resp_fault(call, PROBLEM_QUORUM_TIMEOUT,
                           "the change may have been made: look before you repeat it");
     edge_fault_of_result(call->fault, result);
+    if (result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_PARTIAL)
+        call->fault->problem = PROBLEM_QUORUM_TIMEOUT; /* other errors mean that nothing changed */
     return RESP_FAULT;
 }
 

@@ -169,6 +169,42 @@ TEST(test_a_command_begins_when_the_one_before_it_is_answered)
     }
 }
 
+TEST(test_commands_that_wait_for_a_slow_EXEC_do_not_time_out)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_false(redis_ask(&client, "MULTI"));
+    assert_false(redis_ask(&client, "INCR k"));
+    (void)client_take(&client);
+    assert_true(redis_ask(&client, "EXEC"));
+    assert_false(client_send(&client, "*2\r\n$3\r\nGE"));
+    assert_int_equal(edge_conn_deadline(client.conn), INSTANT_NEVER);
+    edge_conn_reply(client.conn, client.slot, INSTANT_S(60),
+                    &(struct result){.status = STATUS_BAD});
+    (void)client_take(&client);
+    assert_int_equal(edge_conn_deadline(client.conn), INSTANT_S(70));
+    client_close(&client);
+}
+
+TEST(test_every_write_that_may_take_effect_is_NOQUORUM)
+{
+    static const enum status statuses[] = {STATUS_UNKNOWN_OUTCOME, STATUS_OVERLOAD,
+                                           STATUS_READ_ONLY, STATUS_NOT_OWNER};
+    struct client client;
+
+    redis_open_strong(&client);
+    for (size_t i = 0; i < sizeof statuses / sizeof statuses[0]; i++) {
+        const struct result result = {
+            .status = statuses[i], .outcome = OUTCOME_UNKNOWN, .required = 2};
+
+        assert_true(redis_ask(&client, "INCR k"));
+        assert_false(redis_reply(&client, &result));
+        assert_has(client_take(&client), "-NOQUORUM unknown ");
+    }
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -180,6 +216,8 @@ int main(void)
         cmocka_unit_test(test_an_idle_client_stays),
         cmocka_unit_test(test_a_command_above_8_MiB_leaves_the_others),
         cmocka_unit_test(test_a_command_begins_when_the_one_before_it_is_answered),
+        cmocka_unit_test(test_commands_that_wait_for_a_slow_EXEC_do_not_time_out),
+        cmocka_unit_test(test_every_write_that_may_take_effect_is_NOQUORUM),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
