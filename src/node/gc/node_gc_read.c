@@ -313,8 +313,9 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
     }
     if (!is_own)
         return true;
-    if (is_full) { /* the rest comes next, or when this partition's turn comes again */
-        node->gc->due[round->partition] = 1;
+    if (is_full) { /* the next round continues here */
+        if (node->gc->going) /* that partition is not continued, so it must be read anew */
+            node->gc->due[node->gc->going - 1] = 1;
         node->gc->going = round->partition + 1u;
         node->gc->after = round->from;
         blob_drop(&node->gc->root);

@@ -86,15 +86,18 @@ static bool gc_start(struct node *node, uint32_t partition)
     uint64_t owners[REPLICAS_MAX], absent;
     unsigned count = node_gc_owners(node, partition, owners, &absent);
     struct gc_round *round;
-    bool is_going = node->gc->going == partition + 1;
+    bool is_going = node->gc->going == partition + 1, is_turn;
 
     ensure(partition < place_partition_count(node->place));
     node->gc->going = is_going ? 0 : node->gc->going;
-    if (count == 0 || !gc_is_turn(node, partition, owners, count)) {
+    is_turn = count > 0 && (is_going || gc_is_turn(node, partition, owners, count));
+    round = is_turn ? node_gc_begin(node, partition, node->self) : NULL;
+    if (is_going && !round)
+        node->gc->due[partition] = 1; /* its rest was not read */
+    if (!is_turn) {
         node->gc->again[partition] = node->now + GC_SOON_US;
         return false;
     }
-    round = node_gc_begin(node, partition, node->self);
     if (!round)
         return true; /* enough is under way */
     round->owner_count = (uint8_t)count;

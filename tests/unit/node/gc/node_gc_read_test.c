@@ -91,6 +91,10 @@ TEST(test_a_long_partition_is_read_in_parts)
     assert_int_equal(node->gc->going, partition + 1);
     assert_true(slice_compare(slice_of(node->gc->after.bytes, node->gc->after.size), row.key) > 0);
     effects_close(&effects);
+    assert_int_equal(node_gc_due(node, partition), 1);
+    gc_on(net, 0);
+    net_run(net, 100); /* once the rest is read, the partition is not read all over again */
+    assert_int_equal(node_gc_due(node, partition), 0);
     net_delete(net);
 }
 
