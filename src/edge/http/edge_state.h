@@ -199,6 +199,7 @@ struct edge_resp_work {
     uint64_t element;     /* the same of a member or field in it */
     size_t at;            /* its place in the input; that of a part's arguments in the copy */
     uint32_t count;       /* arguments copied out of it, 0: they are still there */
+    uint32_t index;       /* of a part, among all parts of its command */
     uint32_t parts, left; /* ops it is made of; not answered yet */
     int64_t number;       /* what it counts */
     size_t size;          /* bytes its parts have written; how far its text is used */

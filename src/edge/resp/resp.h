@@ -54,8 +54,8 @@ enum resp_way {
 };
 struct resp_atomic {
     enum resp_way way;
-    uint32_t passes;         /* that are complete */
-    uint64_t digest, before; /* of the revisions that this pass has read, and the one before it */
+    uint32_t passes;  /* that are complete */
+    bool has_changed; /* this pass has found a key changed */
 };
 
 /* A client's state. */
@@ -153,8 +153,8 @@ enum resp_verdict resp_group_ask(struct resp_call *call);
 const struct slice *resp_group_replies(struct resp *resp, const struct result *result);
 
 /* --- resp_atomic.c */
-/* resp_atomic_begin chooses the way of a command that has several parts. */
-void resp_atomic_begin(struct resp_call *call);
+/* resp_atomic_begin chooses the way of a command that has several parts; false: call->fault. */
+bool resp_atomic_begin(struct resp_call *call);
 /* resp_atomic_note records the revision that a part has read. */
 void resp_atomic_note(struct resp_call *part, const struct result *result);
 /* resp_atomic_check decides what follows a complete pass. DONE: the reply; OP: a further step. */

@@ -5,42 +5,64 @@
  * parallel (resp_parts.c), and then again. If no revision has changed, all keys had those values at
  * the moment between the two passes. That locks and writes nothing. A read whose keys keep changing
  * becomes a transaction too. */
+#include <stdlib.h>
+
 #include "resp.h"
 #include "txn.h"
 
 #define ATOMIC_PASSES_MAX 3u  /* of a read, before it becomes a transaction */
 #define ATOMIC_PASSES_LAST 8u /* of a read that cannot become one */
 
-void resp_atomic_begin(struct resp_call *call)
+/* What a pass has found at a key. The command's slot owns an array of these, one for each part. */
+struct atomic_seen {
+    uint64_t revision;
+    bool is_absent;
+};
+
+bool resp_atomic_begin(struct resp_call *call)
 {
     const struct resp_command *command = call->command;
     struct resp_atomic *atomic = &call->resp->atomic;
 
     *atomic = (struct resp_atomic){.way = WAY_PARTS};
     if (!resp_is_ordered(call) || command->first != 1 || command->render == resp_watched)
-        return;
-    if (command->scope == SCOPE_READ)
-        atomic->way = WAY_COLLECT;
-    else if (command->build != resp_del || call->slot->resp.parts <= TXN_PARTS_MAX)
-        atomic->way = WAY_TXN;
+        return true;
+    if (command->scope != SCOPE_READ) {
+        if (command->build != resp_del || call->slot->resp.parts <= TXN_PARTS_MAX)
+            atomic->way = WAY_TXN;
+        return true;
+    }
+    atomic->way = WAY_COLLECT;
+    call->slot->asked_for = calloc(call->slot->resp.parts, sizeof(struct atomic_seen));
+    if (!call->slot->asked_for)
+        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    return call->slot->asked_for;
 }
 
 void resp_atomic_note(struct resp_call *part, const struct result *result)
 {
-    const uint64_t seen[] = {part->slot->resp.at, result->status,
-                             result->revision > 1 ? result->revision : 0};
+    const struct atomic_seen now = {result->revision > 1 ? result->revision : 0,
+                                    result->status == STATUS_MISSING};
+    struct atomic_seen *seen;
 
-    part->resp->atomic.digest += hash_xxh64(0, seen, sizeof seen);
+    if (part->resp->atomic.way != WAY_COLLECT)
+        return;
+    seen = edge_ring_at(&part->conn->ring, part->number - part->slot->part)->asked_for;
+    seen += part->slot->resp.index;
+    /* The garbage collection of a tombstone is no change. */
+    if (now.is_absent != seen->is_absent ||
+        (now.revision != seen->revision && !(now.is_absent && now.revision == 0)))
+        part->resp->atomic.has_changed = true;
+    *seen = now;
 }
 
 enum resp_verdict resp_atomic_check(struct resp_call *call)
 {
     struct resp_atomic *atomic = &call->resp->atomic;
 
-    if (atomic->way != WAY_COLLECT || (atomic->passes > 0 && atomic->digest == atomic->before))
+    if (atomic->way != WAY_COLLECT || (atomic->passes > 0 && !atomic->has_changed))
         return RESP_DONE;
-    atomic->before = atomic->digest;
-    atomic->digest = 0;
+    atomic->has_changed = false;
     atomic->passes++;
     if (atomic->passes == (call->resp->batch ? ATOMIC_PASSES_MAX : ATOMIC_PASSES_LAST))
         return resp_fault(call, PROBLEM_OVERLOADED,

@@ -344,9 +344,10 @@ static enum edge_step resp_begin(struct resp_call *call)
     }
     call->slot->resp.parts = parts > 1 ? parts : 0;
     resp_batch_open(call);
-    if (call->slot->resp.parts > 0)
-        resp_atomic_begin(call);
-    return resp_build(call);
+    if (call->slot->resp.parts == 0 || resp_atomic_begin(call))
+        return resp_build(call);
+    resp_render(call, RESP_FAULT, NULL);
+    return STEP_AGAIN;
 }
 
 /* Answers an error to what has not been read as a command. */

@@ -189,6 +189,7 @@ enum edge_step resp_step_part(struct edge_conn *conn)
         return STEP_AGAIN;
     }
     slot->part = ++resp->near;
+    slot->resp.index = resp->part;
     slot->resp.command = edge_ring_at(&conn->ring, aggregate)->resp.command;
     resp_args_part(conn, aggregate, number);
     if (++resp->part == resp->parts)

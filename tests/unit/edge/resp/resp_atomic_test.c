@@ -121,6 +121,27 @@ TEST(test_more_keys_than_a_transaction_takes)
     owner_close(owner);
 }
 
+TEST(test_a_collected_tombstone_is_no_change_but_a_new_one_is)
+{
+    struct owner *owner = owner_open();
+
+    for (unsigned passes = 2; passes <= 3; passes++) {
+        owner_other(owner, "SET a 1");
+        owner_other(owner, "DEL a");
+        owner->ops = 0;
+        assert_true(redis_ask(&owner->client, "EXISTS a b"));
+        assert_true(owner_answer(owner));
+        crdt_object_clear(owner_object(owner, slice_text("a")));
+        if (passes == 3) {
+            owner_other(owner, "SET a 1");
+            owner_other(owner, "DEL a");
+        }
+        assert_string_equal(finish(owner), ":0\r\n");
+        assert_int_equal(owner->ops, 2 * passes);
+    }
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -130,6 +151,7 @@ int main(void)
         cmocka_unit_test(test_a_read_of_busy_keys_becomes_a_transaction),
         cmocka_unit_test(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible),
         cmocka_unit_test(test_more_keys_than_a_transaction_takes),
+        cmocka_unit_test(test_a_collected_tombstone_is_no_change_but_a_new_one_is),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
