@@ -103,8 +103,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
         request->may_miss = (uint16_t)(request->peer_count - up_count);
 }
 
-/* A script is answered when its transaction is decided, a moment before its keys are changed. So
- * transactions that began before the listing are waited for: FLUSHDB behind RENAME finds the key.
+/* Peers of older versions answer a script at its commit point, a moment before its keys change. So
+ * transactions that began before the listing are waited for: FLUSHDB after RENAME finds the key.
  */
 static void list_awaits(struct node *node, struct node_task *task,
                         struct quorum_list_request *request)

@@ -422,8 +422,6 @@ static bool txn_turn(struct node *node, struct node_txn *txn)
         }
         if (txn->status != STATUS_OK)
             txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED);
-        else if (txn->use == USE_SCRIPTS && !txn->is_met) /* they know all answers already */
-            node->txns->scripts->tell(node, &txn->scripts, STATUS_OK, OUTCOME_NONE);
         txn_go(txn, txn->status == STATUS_OK && !txn->is_met ? PHASE_DO : PHASE_LET);
         return true;
     case PHASE_DO:

@@ -134,9 +134,6 @@ struct txn_scripts {
     void (*looked)(struct node *node, struct node_txn *txn);
     /* All are had, but some are not what the scripts have read: they run once more. */
     void (*moved)(struct node *node, struct node_txn *txn);
-    /* Their changes are made, or never will be. */
-    void (*tell)(struct node *node, struct list *scripts, enum status status,
-                 enum outcome unless_ok);
     /* The keys are free. */
     void (*ended)(struct node *node, struct node_txn *txn);
     /* The time of a task is up: that of a script, or one that looks after them. False: neither. */

@@ -195,6 +195,10 @@ void node_script_ended(struct node *node, struct node_txn *txn)
     bool is_made = txn->phase == PHASE_DO, is_undone = false;
     struct list lost;
 
+    /* The transaction still has the working copies, so the replies name no revisions: a script
+     * may have seen an earlier state than the last one of its batch. */
+    if (is_made)
+        node_script_tell(node, &txn->scripts, STATUS_OK, OUTCOME_NONE);
     list_init(&lost);
     for (uint32_t i = 0; i < txn->count; i++) {
         const struct txn_draft *draft = node_txn_draft(node, txn, i);

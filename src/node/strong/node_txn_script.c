@@ -387,7 +387,6 @@ void node_script_begin(struct node *node, struct node_task *task)
     static const struct txn_scripts scripts = {.test = node_draft_test,
                                                .looked = script_looked,
                                                .moved = node_script_moved,
-                                               .tell = node_script_tell,
                                                .ended = node_script_ended,
                                                .expired = script_expired,
                                                .news = node_draft_forget,

@@ -71,13 +71,14 @@ TEST(test_a_script_begins_when_nobody_runs)
     net_delete(net);
 }
 
-/* A script is answered before its keys are changed, and FLUSHDB behind it left them. */
+/* The listing has too little time to wait for locked keys. */
 TEST(test_a_listing_behind_a_script_finds_what_it_made)
 {
     for (unsigned peer = 0; peer < 3; peer++) {
         struct net *net = strong_net(3);
         struct op list = {.kind = OP_LIST, .ns = slice_text(LOCKS)};
 
+        list.timeout_ms = 200;
         for (unsigned i = 0; i < 3; i++)
             net->peers[i].sync_ms = 10;
         (void)script_move(net, 1);
@@ -85,6 +86,25 @@ TEST(test_a_listing_behind_a_script_finds_what_it_made)
         assert_int_equal(net->reply.items, 2);
         net_delete(net);
     }
+}
+
+/* An older peer answers a script while its keys are still locked. */
+TEST(test_a_listing_waits_for_locked_keys)
+{
+    struct net *net = strong_net(3);
+    struct op list = {.kind = OP_LIST, .ns = slice_text(LOCKS)}, op;
+    uint64_t revisions[2];
+
+    (void)script_ask(net, 1, 0, &revisions[0]);
+    (void)script_ask(net, 1, 1, &revisions[1]);
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].sync_ms = 10;
+    op = script_end(revisions);
+    (void)net_ask(net, 1, &op);
+    net_run(net, 25);
+    assert_int_equal(net_do(net, 1, &list)->status, STATUS_OK);
+    assert_int_equal(net->reply.items, 2);
+    net_delete(net);
 }
 
 TEST(test_a_script_that_goes_on_asking_keeps_its_turn)
@@ -180,6 +200,7 @@ int main(void)
         cmocka_unit_test(test_who_was_late_is_made_at_once_then),
         cmocka_unit_test(test_a_script_begins_when_nobody_runs),
         cmocka_unit_test(test_a_listing_behind_a_script_finds_what_it_made),
+        cmocka_unit_test(test_a_listing_waits_for_locked_keys),
         cmocka_unit_test(test_a_script_that_goes_on_asking_keeps_its_turn),
     };
 
