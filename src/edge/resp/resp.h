@@ -282,6 +282,8 @@ bool resp_queue_add(struct resp_call *call);
 bool resp_queue_is_mixed(const struct resp *resp);
 struct script_input;
 bool resp_queue_input(struct resp_call *call, struct script_input *input);
+bool resp_queue_watches_elsewhere(
+    const struct resp *resp); /* in a namespace that is not selected */
 bool resp_queue_watched(const struct resp *resp, uint32_t *at, struct slice *name,
                         uint64_t *revision);
 /* resp_queue_ask makes call->op of all; false: call->fault. */

@@ -260,6 +260,15 @@ bool resp_queue_watched(const struct resp *resp, uint32_t *at, struct slice *nam
     return true;
 }
 
+bool resp_queue_watches_elsewhere(const struct resp *resp)
+{
+    for (uint32_t i = 0; resp->queue && i < resp->queue->count; i++)
+        if (resp->queue->keys[i].is_watched &&
+            !slice_equal(queue_ns(&resp->queue->keys[i]), slice_of(resp->ns, resp->ns_size)))
+            return true;
+    return false;
+}
+
 bool resp_queue_add(struct resp_call *call)
 {
     const struct resp_command *command = call->command;

@@ -86,9 +86,34 @@ TEST(test_a_script_about_too_many_keys)
     owner_close(owner);
 }
 
+static bool all_are_strong(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return true;
+}
+
+/* A script is about one namespace, so it could not notice a change of that key. */
+TEST(test_a_watch_in_another_database_is_refused)
+{
+    struct owner *owner = owner_open();
+
+    owner->client.edge->config.ordered = all_are_strong;
+    owner_says(owner, "WATCH k", "+OK\r\n");
+    owner_says(owner, "SELECT other", "+OK\r\n");
+    owner_says(owner, "MULTI", "+OK\r\n");
+    owner_says(owner, "RPOPLPUSH a b", "+QUEUED\r\n");
+    assert_non_null(strstr(owner_ask(owner, "EXEC"), "another database"));
+    owner_says(owner, "MULTI", "+OK\r\n");
+    owner_says(owner, "RPOPLPUSH a b", "+QUEUED\r\n");
+    owner_says(owner, "EXEC", "*1\r\n$-1\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_watch_in_another_database_is_refused),
         cmocka_unit_test(test_commands_about_several_keys),
         cmocka_unit_test(test_others_may_be_faster),
         cmocka_unit_test(test_a_script_about_too_many_keys),
