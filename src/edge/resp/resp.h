@@ -404,8 +404,6 @@ bool resp_value_text(const struct result *result, char number[EDGE_NUMBER_TEXT],
 #define REDIS_VERSION "7.0.0" /* whose commands these are: clients ask before they use them */
 
 /* --- what handlers share. Those that return bool: false, and call->fault says why */
-/* resp_is_word compares an argument with a word in lower case. */
-bool resp_is_word(struct slice text, const char *word);
 /* resp_key checks a key and makes it that of call->op; resp_name checks a member or a field. */
 bool resp_key(struct resp_call *call, struct slice key);
 /* resp_key_name gives the name a key has in rows (keyname.h), until the next one is asked for. */

@@ -11,7 +11,7 @@
 #include "txn.h"
 
 #define FLUSH_PAGE 1000u
-#define FLUSH_TXNS_MAX 3u /* for one database: clients may go on creating keys */
+#define FLUSH_TXNS_MAX 3u /* for one database: clients may keep creating keys */
 
 enum flush_phase { FLUSH_LIST, FLUSH_TXN, FLUSH_ERASE, FLUSH_PAGES };
 

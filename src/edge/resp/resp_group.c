@@ -167,9 +167,12 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
                           "' is atomic, and a transaction has at most 8 MiB: send less");
-    resp_edit_ask(call, slice_of(text->data, text->size));
+    call->op->kind = OP_UPDATE;
+    call->op->shows = true;
     call->op->ns = group->ns;
+    call->op->body = slice_of(text->data, text->size);
     if (group->keys == 1) {
+        call->op->type = TYPE_EDIT;
         call->op->key = blob_slice(group->entries[0].key);
     } else {
         call->op->type = TYPE_TXN;

@@ -18,6 +18,18 @@
 #define PARSE_NO_LENGTH "expected '$' and the length of an argument"
 #define PARSE_TOO_LONG "a command has at most 8 MiB: send several"
 
+bool resp_is_word(struct slice text, const char *word)
+{
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t letter = (uint8_t)word[i];
+
+        if (letter == 0 || (text.data[i] != letter &&
+                            (letter < 'a' || letter > 'z' || (text.data[i] | 32u) != letter)))
+            return false;
+    }
+    return word[text.size] == 0;
+}
+
 bool resp_integer(struct slice text, int64_t *number)
 {
     bool is_negative = text.size > 0 && text.data[0] == '-';

@@ -37,6 +37,8 @@ enum status resp_parse_line(struct resp_parser *parser, struct slice bytes,
  * needed again: the caller drops them, and sets it to 0. OK: it ends there; INCOMPLETE; BAD. */
 enum status resp_parse_skip(struct resp_parser *parser, struct slice bytes) MUST_USE;
 
+/* resp_is_word compares an argument with a word in lower case. */
+bool resp_is_word(struct slice text, const char *word);
 /* resp_integer reads a whole number of 64 bits by Redis' rules: neither spaces nor a plus, no zero
  * in front, and no minus before zero. False: it is none. */
 bool resp_integer(struct slice text, int64_t *number);

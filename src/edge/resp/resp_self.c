@@ -23,18 +23,6 @@ struct resp *resp_new(struct edge_conn *conn)
     return resp;
 }
 
-bool resp_is_word(struct slice text, const char *word)
-{
-    for (size_t i = 0; i < text.size; i++) {
-        uint8_t letter = (uint8_t)word[i];
-
-        if (letter == 0 || (text.data[i] != letter &&
-                            (letter < 'a' || letter > 'z' || (text.data[i] | 32u) != letter)))
-            return false;
-    }
-    return word[text.size] == 0;
-}
-
 /* HELP is what the table says of a command. */
 static enum resp_verdict self_help(struct resp_call *call, const char *name)
 {
