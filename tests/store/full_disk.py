@@ -114,7 +114,9 @@ class Hash(Workload):
     """One Redis hash that fills the disks. Half of its fields are removed."""
 
     def write(self, unit: int) -> bool:
-        fields: list[Word] = [word for i in range(100) for word in (f"{unit:06}-{i}", os.urandom(4000))]
+        fields: list[Word] = []
+        for i in range(100):
+            fields += [f"{unit:06}-{i}", os.urandom(4000)]
         return self.redis.succeeds([["HSET", "h", *fields]])
 
     def delete(self, unit: int) -> bool:
@@ -132,8 +134,8 @@ def cluster() -> Iterator[list[str]]:
         for disk in disks:
             os.makedirs(disk)
             subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "tmpfs", disk], check=True)
-            undo.callback(subprocess.run, ["umount", disk])
-        undo.callback(subprocess.run, ["cluster-scripts/down"], env=env, capture_output=True)
+            undo.callback(subprocess.call, ["umount", disk])
+        undo.callback(lambda: subprocess.run(["cluster-scripts/down"], env=env, capture_output=True, check=False))
         up = ["cluster-scripts/up", str(len(PEERS)), "--", "--set", f"storage.min_free={MIN_FREE_MIB}MiB"]
         subprocess.run(up, env=env, check=True, capture_output=True)
         try:

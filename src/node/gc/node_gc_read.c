@@ -313,7 +313,7 @@ static bool gc_page_end(struct node *node, struct gc_round *round, bool is_full,
     }
     if (!is_own)
         return true;
-    if (is_full) { /* the next round continues here */
+    if (is_full) {           /* the next round continues here */
         if (node->gc->going) /* that partition is not continued, so it must be read anew */
             node->gc->due[node->gc->going - 1] = 1;
         node->gc->going = round->partition + 1u;
