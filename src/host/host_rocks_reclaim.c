@@ -50,7 +50,7 @@ void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *
         deleted += rows[i].replaced > size ? rows[i].replaced - size : 0;
     }
     reclaim->replaced += replaced;
-    deleted = reclaim->deleted += deleted;
+    deleted += atomic_fetch_add(&reclaim->deleted, deleted);
     if (deleted / MIB == reclaim->saved / MIB)
         return;
     reclaim->saved = deleted;
