@@ -231,6 +231,16 @@ void edge_conn_end(struct edge_conn *conn);
  * Everything the edge can answer or refuse alone is answered on the way. The op's slices live
  * until the reply to this slot, `body` until the next edge_conn_next or edge_conn_receive. */
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot);
+/* --- the memory that clients make a peer hold (docs/design/security.md#memory) */
+#define EDGE_BUDGET (256u << 20) /* bytes */
+/* edge_conn_account measures a connection, and returns how many bytes of the budget it uses. The
+ * driver calls it whenever it has flushed one. Far beyond the budget it may cut the connection. */
+size_t edge_conn_account(struct edge_conn *conn);
+/* edge_has_memory returns whether some of the budget is left. */
+bool edge_has_memory(const struct edge *edge);
+/* edge_hold counts memory that belongs to no connection, when it changes from `before` to `now`. */
+void edge_hold(struct edge *edge, size_t before, size_t now);
+
 /* The op of a script that has used up its time slice. Any result will do, but the driver should let
  * other work run, and set the wall clock, before it calls edge_conn_next for this client again. */
 #define EDGE_OP_PAUSE ((struct op){.kind = OP_SELF, .wait_ms = 1})

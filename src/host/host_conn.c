@@ -19,9 +19,7 @@
 #define LINGER_US INSTANT_S(1)        /* how long we read what a refused client is still sending */
 #define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
 #define SCRIPT_SLICE_US INSTANT_MS(4) /* for the commands of one script in one loop iteration */
-#define CLAIM_MIN (16u << 10)         /* bytes of a request that always have room */
-#define CLAIMED_MAX                                                                                \
-    (256u << 20) /* bytes: 256 unfinished values of 1 MiB, the default of the largest */
+#define CLAIM_MIN (16u << 10)         /* bytes of a request that are read even without memory */
 #define REFLUSH_SIZE (64u << 10) /* bytes: after such an output more may be waiting in the edge */
 /* Bytes the kernel holds for a client that does not read them: its memory is for all of them. */
 #define UNSENT_MAX (128 << 10)
@@ -67,45 +65,43 @@ static struct host_request *host_request_find(struct host_http *http, ticket num
     return number != 0 && request->ticket == number ? request : NULL;
 }
 
-/* --- room for what clients send */
+/* --- memory for what clients send */
 
-/* Of a client that is silent, or has asked for little, there is nothing to keep. */
-static void host_conn_unclaim(struct host_conn *conn)
+/* Lets the first waiting client check again, if it would now be read. */
+static void host_conn_wake(struct host_http *http)
 {
-    struct host_http *http = conn->http;
-
-    if (conn->room == 0)
-        return;
-    http->claimed -= conn->room;
-    conn->room = 0;
-    if (list_is_empty(&http->unread))
+    if (list_is_empty(&http->unread) || (http->overdrawn && !edge_has_memory(http->host->edge)))
         return;
     host_conn_touch(list_entry(http->unread.next, struct host_conn, in_unread));
     http->host->is_restless = true;
 }
 
-/* Unfinished requests of all clients have one bound. Who has begun a large one reads on once there
- * is room for all of it, so that those who have some come to an end. False: it waits unread. */
-static bool host_conn_claim(struct host_conn *conn)
+/* Returns whether to read from a client. Large requests wait while the memory budget is used up.
+ * One at a time may exceed it, or requests that have partly arrived would all wait for each other.
+ */
+static bool host_conn_may_read(struct host_conn *conn)
 {
     struct host_http *http = conn->http;
-    uint64_t more = http->value_max;
+    bool has_memory = edge_has_memory(http->host->edge);
+    bool is_reading = edge_conn_wants_read(conn->edge) && list_is_empty(&conn->waiter.in_waiting);
+    struct edge_client client = {.unread = 0};
+    bool is_large;
 
-    if (conn->waiter.size <= CLAIM_MIN)
-        host_conn_unclaim(conn);
-    if (conn->waiter.size <= CLAIM_MIN || conn->waiter.size < conn->room) {
-        list_remove(&conn->in_unread);
-        return true;
-    }
-    if (conn->room == 0 && http->claimed + more > CLAIMED_MAX) {
+    if (!has_memory)
+        edge_conn_show(conn->edge, &client);
+    is_large = is_reading && client.unread > CLAIM_MIN;
+    if (has_memory || (http->overdrawn == conn && !is_large && list_is_empty(&conn->requests)))
+        http->overdrawn = NULL;
+    if (is_large && !has_memory && !http->overdrawn)
+        http->overdrawn = conn;
+    if (is_large && !has_memory && http->overdrawn != conn) {
         if (list_is_empty(&conn->in_unread))
             list_push_back(&http->unread, &conn->in_unread);
         return false;
     }
     list_remove(&conn->in_unread);
-    http->claimed += more;
-    conn->room += more;
-    return true;
+    host_conn_wake(http);
+    return is_reading;
 }
 
 /* --- life of a connection */
@@ -139,14 +135,16 @@ void host_conn_free(struct host_conn *conn)
     heap_remove(&http->deadlines, &conn->in_deadlines);
     list_remove(&conn->in_guests);
     list_remove(&conn->in_unread);
-    host_conn_unclaim(conn);
     list_remove(&conn->in_conns);
     host_origin_remove(&conn->origin);
     list_remove(&conn->in_turn);
     list_remove(&conn->waiter.in_waiting);
     edge_conn_delete(conn->edge);
     host_tls_conn_delete(conn->tls);
+    if (http->overdrawn == conn)
+        http->overdrawn = NULL;
     free(conn);
+    host_conn_wake(http);
 }
 
 static void host_conn_schedule(struct host_conn *conn)
@@ -220,6 +218,7 @@ static bool host_conn_linger(struct host_conn *conn)
         return false;
     }
     conn->is_lingering = true;
+    list_remove(&conn->in_unread);
     heap_set(&conn->http->deadlines, &conn->in_deadlines,
              instant_add(conn->http->host->now, LINGER_US));
     host_conn_watch(conn, EV_READ);
@@ -269,7 +268,6 @@ bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *even
         struct host_request *request = NULL;
 
         conn->waiter.size = 0;
-        host_conn_unclaim(conn);
         if (event->request.op.script || edge_op_is_pause(&event->request.op))
             host_conn_pace(conn, &event->request.op);
         if (!is_refusing || !host_admit_counts(&event->request.op))
@@ -442,6 +440,7 @@ void host_conn_flush(struct host_conn *conn)
 
     if (conn->is_lingering || !host_conn_write(conn))
         return;
+    (void)edge_conn_account(conn->edge);
     unsent = edge_conn_output(conn->edge).size;
     if (unsent == 0 && edge_conn_wants_close(conn->edge)) {
         host_conn_linger(conn);
@@ -449,8 +448,7 @@ void host_conn_flush(struct host_conn *conn)
     }
     if (conn->tls)
         unsent += host_tls_output(conn->tls).size;
-    is_reading = edge_conn_wants_read(conn->edge) && list_is_empty(&conn->waiter.in_waiting) &&
-                 host_conn_claim(conn);
+    is_reading = host_conn_may_read(conn);
     host_conn_watch(conn, (is_reading ? EV_READ : 0) | (unsent != 0 ? EV_WRITE : 0));
     host_conn_schedule(conn);
 }

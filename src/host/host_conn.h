@@ -39,8 +39,7 @@ struct host_conn {
     struct list requests;      /* its struct host_request */
     struct list in_conns, in_turn;
     struct list in_guests; /* there was no place for it */
-    struct list in_unread; /* it waits for room */
-    uint64_t room;         /* bytes of http->claimed that are for what it sends */
+    struct list in_unread; /* it waits for memory */
     struct host_waiter waiter;
     struct address from; /* family 0: this machine, through a file */
     uint64_t client;     /* hash of it, or 0 */
@@ -84,9 +83,8 @@ struct host_http {
     instant guest_at;   /* the last one came */
     instant accept_at;  /* listeners rest until then; 0: they do not */
     char crowd[160];    /* why there are guests */
-    uint64_t value_max; /* http.value_max */
-    uint64_t claimed;   /* bytes kept for unfinished requests of all clients */
-    struct list unread; /* clients whose large requests find no room yet, the first comes first */
+    struct list unread; /* clients whose large requests wait for memory, in order of arrival */
+    struct host_conn *overdrawn; /* NULL, or the one that may exceed the memory budget */
     struct host_origins origins; /* connections by address, without guests and streams */
     struct host_h2 *h2;
     struct host_admit admit;

@@ -372,7 +372,6 @@ struct host_http *host_http_open(struct host *host, const struct host_sockets *s
     host_admit_init(&http->admit, host_config_number(host->config, SETTING_BALANCE_QUEUE_MAX));
     http->files_max = host_files_for_clients();
     http->count_fit = UINT32_MAX;
-    http->value_max = host_config_number(host->config, SETTING_HTTP_VALUE_MAX);
     list_init(&http->conns);
     list_init(&http->guests);
     list_init(&http->unread);

@@ -109,8 +109,8 @@ void script_ready_keep(struct script *script, struct slice text)
     struct ready_machine *machine = ready_place(script, text);
     size_t size = (size_t)(script->memory.fresh - script->ready->region);
 
-    if (!script->ready->is_kept || script->memory.blocks)
-        return; /* it has more than the region */
+    if (!script->ready->is_kept || script->memory.blocks || text.size > SCRIPT_REGION_SIZE)
+        return; /* it has more than the region, or its text is mostly comments */
     free(machine->copy);
     *machine = (struct ready_machine){.copy = malloc(size + text.size),
                                       .size = size,

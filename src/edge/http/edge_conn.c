@@ -24,16 +24,9 @@ struct edge_conn *edge_conn_open(struct edge *edge, const struct edge_protocol *
     return conn;
 }
 
-/* Brings up to date what is kept for all listeners together. */
-static void edge_conn_owe(struct edge_conn *conn, size_t owed)
-{
-    conn->edge->owed += owed - conn->owed;
-    conn->owed = owed;
-}
-
 void edge_conn_free(struct edge_conn *conn)
 {
-    edge_conn_owe(conn, 0);
+    edge_hold(conn->edge, conn->held, 0);
     conn->edge->listeners -= conn->is_listener;
     metric_add(conn->edge->config.metrics[0], METRIC_HTTP_CONNECTIONS, UINT64_MAX);
     edge_conn_drop_chunked(conn);
@@ -77,7 +70,8 @@ void edge_conn_cut(struct edge_conn *conn)
     conn->start = conn->sent = 0;
     buffer_clear(&conn->input, 0);
     buffer_clear(&conn->output, 0);
-    edge_conn_owe(conn, 0);
+    edge_hold(conn->edge, conn->held, 0);
+    conn->held = 0;
 }
 
 /* Moving bytes costs; it pays when more than half of them are consumed, or when room is short. */
@@ -116,11 +110,13 @@ static void edge_conn_wake(struct edge_conn *conn)
 static void edge_conn_rest(struct edge_conn *conn)
 {
     struct edge *edge = conn->edge;
-    struct edge_spare spare = {conn->input, conn->output, conn->ring.slots, conn->ring.capacity};
+    struct edge_spare spare;
 
     if (conn->phase != PHASE_HEAD || conn->protocol->lets_go || conn->start < conn->input.size ||
         conn->output.size > 0 || edge_ring_count(&conn->ring) > 0)
         return;
+    edge_budget_trim(conn);
+    spare = (struct edge_spare){conn->input, conn->output, conn->ring.slots, conn->ring.capacity};
     conn->start = 0;
     if (edge->spare_count == EDGE_SPARES_MAX) {
         buffer_close(&conn->input);
@@ -201,14 +197,14 @@ void edge_conn_answer(struct edge_conn *conn, uint32_t number, struct edge_answe
     edge_answer_begin(answer, edge_ring_target(&conn->ring, number, &conn->output), size);
 }
 
-/* Tells whether a listener has left so much unread that it costs others: as much as one may, or
- * more than its share when all together do. */
+/* Returns whether a listener has left too much unread: as much as one may, or more than its share
+ * when the memory budget is used up. */
 static bool edge_conn_is_deaf(const struct edge_conn *conn)
 {
     size_t unsent = conn->output.size - conn->sent;
 
-    return unsent > LISTENER_OUTPUT_MAX || (conn->edge->owed > LISTENERS_OUTPUT_MAX &&
-                                            unsent > LISTENERS_OUTPUT_MAX / conn->edge->listeners);
+    return unsent > LISTENER_OUTPUT_MAX ||
+           (!edge_has_memory(conn->edge) && unsent > EDGE_BUDGET / 4 / conn->edge->listeners);
 }
 
 bool edge_conn_say(struct edge_conn *conn, struct edge_out *out, size_t size)
@@ -232,7 +228,7 @@ bool edge_conn_say(struct edge_conn *conn, struct edge_out *out, size_t size)
 void edge_conn_said(struct edge_conn *conn, struct edge_out *out)
 {
     if (edge_out_end(out, conn->output.size))
-        edge_conn_owe(conn, conn->output.size - conn->sent);
+        edge_budget_update(conn);
     else
         edge_conn_cut(conn);
 }
@@ -298,7 +294,7 @@ void edge_conn_reply(struct edge_conn *conn, uint32_t slot, instant now,
     if (slot - conn->ring.head >= edge_ring_count(&conn->ring))
         return; /* the connection was cut meanwhile */
     ensure(edge_ring_at(&conn->ring, slot)->state == SLOT_OPEN);
-    conn->protocol->reply(conn, slot, result);
+    edge_budget_reply(conn, slot, result);
 }
 
 void edge_conn_end(struct edge_conn *conn)
@@ -321,8 +317,6 @@ void edge_conn_sent(struct edge_conn *conn, size_t size)
     ensure(size <= conn->output.size - conn->sent);
     conn->sent += size;
     conn->is_moved = conn->is_moved || size > 0;
-    if (conn->owed > 0)
-        edge_conn_owe(conn, conn->output.size - conn->sent);
     if (conn->sent == conn->output.size)
         buffer_clear(&conn->output, EDGE_KEEP_MAX);
     else if (conn->sent > conn->output.size / 2 && conn->sent > EDGE_OUTPUT_HIGH)

@@ -29,6 +29,10 @@ struct edge_protocol {
     bool (*lets_go)(struct edge_conn *conn, size_t coming);
     /* NULL, or takes what comes unasked. False: it is the answer to a request */
     bool (*hear)(struct edge_conn *conn, const struct result *result);
+    /* NULL, or returns the bytes of memory that it keeps for this client */
+    size_t (*held)(const struct edge_conn *conn);
+    /* NULL, or returns whether an op that is not a plain read changes nothing */
+    bool (*only_reads)(const struct edge_conn *conn, uint32_t number);
     void (*close)(struct edge_conn *conn); /* NULL, or frees what it keeps */
 };
 
@@ -61,7 +65,7 @@ struct edge_conn {
     instant stall_since;          /* since when the output waits */
     bool is_fresh;                /* no byte ever came */
     bool is_listener;             /* it hears what it did not ask for */
-    size_t owed;                  /* of a listener: bytes of edge->owed */
+    size_t held;                  /* bytes of edge->held */
     bool is_stream; /* its newest request is answered by events: nothing comes behind */
 };
 
@@ -99,5 +103,16 @@ enum edge_step edge_conn_reject(struct edge_conn *conn, enum edge_problem proble
 /* edge_conn_has_room is back-pressure: nothing new is taken while too much is unsent or unanswered,
  * after a stream, or while the next request waits for earlier ones. */
 bool edge_conn_has_room(const struct edge_conn *conn);
+
+/* --- edge_budget.c */
+/* edge_budget_update measures a connection. edge_budget_trim frees large buffers of an idle one. */
+void edge_budget_update(struct edge_conn *conn);
+void edge_budget_trim(struct edge_conn *conn);
+/* edge_budget_keeps returns whether state that outlasts a request, such as a MULTI queue, may grow
+ * from `kept` bytes by `more`. False: edge->fault says why not. */
+bool edge_budget_keeps(struct edge_conn *conn, size_t kept, size_t more);
+/* edge_budget_reply passes a result to the protocol, or a refusal if it is a large result of a read
+ * and does not fit the budget. */
+void edge_budget_reply(struct edge_conn *conn, uint32_t slot, const struct result *result);
 
 #endif

@@ -95,9 +95,10 @@ struct edge {
     uint64_t script_work;                 /* of all scripts in this loop iteration (script.h) */
     struct edge_spare spares[EDGE_SPARES_MAX]; /* owned; the last one was used last */
     uint32_t spare_count;
-    size_t owed;        /* bytes that listeners have not taken */
-    uint32_t listeners; /* connections that ever were, and are open */
-    unsigned notify;    /* NOTIFY_*: what Redis clients hear of changes of keys */
+    size_t held;         /* bytes of EDGE_BUDGET that are in use */
+    size_t script_bytes; /* of them, the texts in `scripts` */
+    uint32_t listeners;  /* connections that ever were, and are open */
+    unsigned notify;     /* NOTIFY_*: what Redis clients hear of changes of keys */
     /* appends what /metrics says of commands (resp_table.c) */
     void (*put_counts)(struct edge_out *out, const struct edge *edge);
     /* the row of a command that another one is made of (resp_table.c); NULL: there is none */

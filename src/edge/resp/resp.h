@@ -126,6 +126,8 @@ enum edge_step resp_build(struct resp_call *call);
 void resp_again(struct resp_call *call);
 
 /* --- resp_batch.c */
+/* resp_batch_writes returns whether a batch is in flight in which a command writes. */
+bool resp_batch_writes(const struct resp *resp);
 /* resp_batch_open sets resp->batch if the commands that follow `first` in the input can run with
  * it: as one op (resp->group), or as its parts. resp_batch_close frees batch and group. */
 void resp_batch_open(struct resp_call *first);
@@ -292,6 +294,8 @@ bool resp_queue_ask(struct resp_call *call);
  * resp_queue_say replies to each command then; errors stand among the replies. */
 bool resp_queue_hear(struct resp *resp, struct slice reply);
 void resp_queue_say(struct resp_call *call);
+/* resp_queue_held returns the bytes of memory that all of that takes. */
+size_t resp_queue_held(const struct resp *resp);
 /* resp_forget_all frees what is queued and watched. */
 void resp_forget_all(struct resp *resp);
 
@@ -313,6 +317,8 @@ struct resp_run;
 /* resp_run_end forgets what a command was made of, resp_run_close all of a client. */
 void resp_run_end(struct resp_call *call);
 void resp_run_close(struct resp *resp);
+/* resp_run_held returns the bytes of memory that a client's scripts take. */
+size_t resp_run_held(const struct resp *resp);
 
 /* --- resp_pubsub.c */
 /* resp_listens tells whether a client is told what others say, and nothing else: with version 2 of
@@ -334,6 +340,8 @@ void resp_track_command(struct resp_call *call);
 void resp_track_turn(struct resp *resp);
 void resp_track_late(struct edge_conn *conn);
 void resp_track_close(struct resp *resp);
+/* resp_track_held returns the bytes of memory that tracking takes for a client. */
+size_t resp_track_held(const struct resp *resp);
 
 /* --- resp_notify.c */
 /* resp_notify_text spells what resp_notify_read reads. */

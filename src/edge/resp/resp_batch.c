@@ -232,3 +232,8 @@ RESP_RENDER(resp_batched)
     resp_batch_end(call);
     return RESP_DONE;
 }
+
+bool resp_batch_writes(const struct resp *resp)
+{
+    return resp->batch && resp->batch->is_write;
+}

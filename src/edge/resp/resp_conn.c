@@ -528,6 +528,17 @@ static void resp_expire(struct edge_conn *conn)
         edge_conn_close(conn);
 }
 
+static size_t resp_held(const struct edge_conn *conn)
+{
+    return resp_queue_held(conn->resp) + resp_run_held(conn->resp) + resp_track_held(conn->resp);
+}
+
+static bool resp_only_reads(const struct edge_conn *conn, uint32_t number)
+{
+    return edge_ring_at(&conn->ring, number)->resp.command->scope == SCOPE_READ &&
+           !resp_batch_writes(conn->resp);
+}
+
 static void resp_close(struct edge_conn *conn)
 {
     resp_forget_all(conn->resp);
@@ -558,6 +569,8 @@ bool edge_conn_speak_resp(struct edge_conn *conn)
                                               .wants_read = resp_wants_read,
                                               .lets_go = resp_lets_go,
                                               .hear = resp_message,
+                                              .held = resp_held,
+                                              .only_reads = resp_only_reads,
                                               .close = resp_close};
 
     conn->resp = resp_new(conn);

@@ -11,8 +11,9 @@
 #include "script.h"
 #include "txn.h"
 
-#define HEAD_SIZE 4u /* bytes of a command: is whole u8 | join u8 | parts u16 */
-#define PART_SIZE 2u /* and of each part: key u16 */
+#define HEAD_SIZE 4u      /* bytes of a command: is whole u8 | join u8 | parts u16 */
+#define PART_SIZE 2u      /* and of each part: key u16 */
+#define KEY_OVERHEAD 512u /* bytes of memory for a key, beyond its name and its steps */
 #define QUEUE_CHAINS 256u
 
 struct queue_key {
@@ -32,6 +33,7 @@ struct resp_queue {
     struct buffer commands;
     uint32_t command_count;
     size_t size;           /* bytes of all steps */
+    size_t key_bytes;      /* of memory for the keys, without their steps */
     bool is_mixed;         /* some are made of others: all are carried out by resp_run.c */
     struct buffer words;   /* for that: arguments u32 | command, as redis.h packs it */
     struct slice *args;    /* and what `exec` in programs.lua gets of them */
@@ -56,6 +58,13 @@ void resp_forget_all(struct resp *resp)
     free(queue);
     resp->queue = NULL;
     resp->multi = MULTI_NONE;
+}
+
+size_t resp_queue_held(const struct resp *resp)
+{
+    const struct resp_queue *queue = resp->queue;
+
+    return queue ? queue->key_bytes + queue->size + queue->commands.size + queue->words.size : 0;
 }
 
 static struct slice queue_ns(const struct queue_key *key)
@@ -104,6 +113,7 @@ static struct queue_key *queue_new(struct resp_queue *queue, struct slice ns, st
     memcpy(key->name->data, ns.data, ns.size);
     memcpy(key->name->data + ns.size, name.data, name.size);
     buffer_init(&key->steps, VALUE_SIZE_MAX);
+    queue->key_bytes += KEY_OVERHEAD + key->name->size;
     queue->count++;
     return key;
 }
@@ -140,7 +150,10 @@ static struct queue_key *queue_key(struct resp_call *call, struct slice name)
 
 bool resp_queue_watch(struct resp_call *call, struct slice name, uint64_t revision)
 {
-    struct queue_key *key = queue_key(call, name);
+    struct queue_key *key =
+        edge_budget_keeps(call->conn, resp_queue_held(call->resp), KEY_OVERHEAD + name.size)
+            ? queue_key(call, name)
+            : NULL;
 
     if (key && !key->is_watched) {
         key->is_watched = true;
@@ -189,6 +202,11 @@ static bool queue_words(struct resp_call *call, struct resp_queue *queue)
     }
     for (uint32_t i = 0; i < call->count; i++)
         size += REDIS_ARG_SIZE + call->args[i].size;
+    if (!edge_budget_keeps(call->conn, resp_queue_held(call->resp), 2 * size)) {
+        resp_forget_all(call->resp); /* EXEC will be refused, so others can have the memory */
+        call->resp->multi = MULTI_REFUSED;
+        return false;
+    }
     room = buffer_reserve(&queue->words, size);
     if (!room) {
         (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction has at most 8 MiB");
@@ -285,6 +303,8 @@ bool resp_queue_add(struct resp_call *call)
                                (uint8_t)parts};
     bool is_good;
 
+    if (queue && call->resp->multi == MULTI_REFUSED && resp_run_takes(command))
+        return true; /* it will never run */
     if (!queue || !queue_words(call, queue))
         return false;
     queue->is_mixed |= command->width == 0 || redis_key_at(name) == 0 ||

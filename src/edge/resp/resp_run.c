@@ -530,7 +530,9 @@ RESP_RENDER(resp_ran)
 
     if (result && run->asked == RUN_PAUSE) {
         run->asked = RUN_RESUME;
-        return RESP_OP;
+        return resp_run_held(call->resp) <= RUN_SMALL || edge_budget_keeps(call->conn, RUN_SMALL, 0)
+                   ? RESP_OP
+                   : RESP_FAULT;
     }
     if (result && run->fetch != FETCH_NONE && run->is_direct &&
         result->status == STATUS_TOO_LARGE) {

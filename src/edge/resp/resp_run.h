@@ -22,6 +22,7 @@
 #define RUN_REST (RUN_ALL - 3)   /* others were faster: it lets them, for a moment */
 #define RUN_PAUSE (RUN_ALL - 4)  /* its time slice is over: the event loop runs next */
 #define RUN_RESUME (RUN_ALL - 5) /* the event loop has run */
+#define RUN_SMALL (256u << 10)   /* bytes of memory with which a script is never refused */
 #define RUN_ASK_WORK 300u        /* units (script.h) of a command that the core answers */
 
 struct run_key {

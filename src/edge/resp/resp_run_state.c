@@ -50,6 +50,21 @@ void resp_run_close(struct resp *resp)
     }
 }
 
+size_t resp_run_held(const struct resp *resp)
+{
+    size_t held = 0;
+
+    for (const struct resp_run *run = resp->runs; run; run = run->next) {
+        held += run->step.size + run->said.size + run->reply.size;
+        for (uint32_t i = 0; i < run->depth; i++)
+            held += script_size(run->stack[i]);
+        for (uint32_t i = 0; i < run->key_count; i++)
+            held += sizeof *run->keys + run->keys[i].name->size + run->keys[i].steps.size +
+                    redis_copy_size(run->keys[i].copy);
+    }
+    return held;
+}
+
 struct resp_run *resp_run_of(const struct resp_call *call)
 {
     struct resp_run *run = call->resp->runs;

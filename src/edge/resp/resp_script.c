@@ -8,6 +8,8 @@
 #include "resp.h"
 #include "script.h"
 
+#define TEXTS_MAX (EDGE_BUDGET / 8) /* bytes of all cached texts */
+
 /* --- those that are known */
 
 static void script_hex(const uint8_t sha[SHA1_SIZE], char text[2 * SHA1_SIZE + 1])
@@ -19,23 +21,48 @@ static void script_hex(const uint8_t sha[SHA1_SIZE], char text[2 * SHA1_SIZE + 1
 
 static struct edge_script *script_named(struct edge *edge, struct slice name)
 {
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && edge->scripts[i].text; i++)
-        if (resp_is_word(name, edge->scripts[i].sha))
+    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < edge->script_next; i++)
+        if (edge->scripts[i].text && resp_is_word(name, edge->scripts[i].sha))
             return &edge->scripts[i];
     return NULL;
 }
 
-/* Remembers a text in place of the oldest. */
+static void script_evict(struct edge *edge, struct edge_script *script)
+{
+    if (!script->text)
+        return;
+    edge->script_bytes -= script->text->size;
+    edge_hold(edge, script->text->size, 0);
+    blob_drop(&script->text);
+}
+
+static struct edge_script *script_largest(struct edge *edge)
+{
+    struct edge_script *largest = edge->scripts;
+
+    for (unsigned i = 1; i < RESP_SCRIPTS_MAX; i++)
+        if (edge->scripts[i].text &&
+            (!largest->text || edge->scripts[i].text->size > largest->text->size))
+            largest = &edge->scripts[i];
+    return largest;
+}
+
+/* Caches a text in place of the oldest. If memory is short it evicts the largest, so that huge
+ * texts do not displace ordinary scripts. */
 static struct edge_script *script_learn(struct edge *edge, struct slice text)
 {
     struct edge_script *place = &edge->scripts[edge->script_next % RESP_SCRIPTS_MAX];
     uint8_t sha[SHA1_SIZE];
 
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && edge->scripts[i].text; i++)
-        if (slice_equal(blob_slice(edge->scripts[i].text), text))
+    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < edge->script_next; i++)
+        if (edge->scripts[i].text && slice_equal(blob_slice(edge->scripts[i].text), text))
             return &edge->scripts[i];
-    blob_drop(&place->text);
+    script_evict(edge, place);
+    while (edge->script_bytes > 0 && edge->script_bytes + text.size > TEXTS_MAX)
+        script_evict(edge, script_largest(edge));
     *place = (struct edge_script){.text = blob_copy(text)};
+    edge->script_bytes += text.size;
+    edge_hold(edge, 0, text.size);
     hash_sha1(text, sha);
     script_hex(sha, place->sha);
     edge->script_next++;
@@ -45,7 +72,7 @@ static struct edge_script *script_learn(struct edge *edge, struct slice text)
 void resp_scripts_close(struct edge *edge)
 {
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
-        blob_drop(&edge->scripts[i].text);
+        script_evict(edge, &edge->scripts[i]);
     script_texts_delete(edge->texts);
     edge->texts = NULL;
 }

@@ -110,9 +110,20 @@ void resp_track_command(struct resp_call *call)
         at = redis_key_at(slice_text(command->name));
     for (uint32_t i = at ? at : 1; i < call->count && !is_one; i++) {
         is_one = command->width > 0 && (command->join == JOIN_ONE || command->first > 1);
-        if (resp_key_name(call, call->args[i], &name))
+        if (2 * track->count >= track->room && !track->is_full &&
+            !edge_budget_keeps(call->conn, resp_track_held(call->resp), track->room * 8))
+            track->is_full = true;
+        if (!track->is_full && resp_key_name(call, call->args[i], &name))
             track_note(track, track_hash(name));
     }
+}
+
+size_t resp_track_held(const struct resp *resp)
+{
+    const struct resp_track *track = resp->track;
+
+    return track ? track->room * sizeof *track->hashes + track->late.size + track->prefixes.size
+                 : 0;
 }
 
 void resp_track_turn(struct resp *resp)
@@ -345,7 +356,8 @@ enum resp_verdict resp_track(struct resp_call *call)
     buffer_init(&track->prefixes, RESP_COMMAND_MAX);
     resp_track_close(call->resp);
     call->resp->track = track;
-    if (track_options(call, track) && track_is_sound(call, track))
+    if (track_options(call, track) && track_is_sound(call, track) &&
+        edge_budget_keeps(call->conn, track->prefixes.size, 0))
         return resp_track_ask(call, ns, true);
     resp_track_close(call->resp);
     return RESP_FAULT;

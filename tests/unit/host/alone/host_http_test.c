@@ -247,19 +247,23 @@ TEST(test_no_place)
     close(busy);
 }
 
-/* A large request waits unread while others have all the room, and goes on when they are done. */
+/* Without memory one large request is read. The next waits unread until that one is gone. */
 TEST(test_large_requests_wait_for_room)
 {
     enum { SIZE = 500000 };
     static char body[SIZE];
-    int client = connect_http();
+    int first = connect_http(), client = connect_http();
     char head[200];
     size_t sent = 0;
 
     world_node.answer = answer_at_once;
-    world.http->claimed = 256u << 20;
+    edge_hold(world.http->host->edge, 0, EDGE_BUDGET);
     snprintf(head, sizeof head,
              "PUT /v1/kv/app/key HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n", SIZE);
+    say(first, head);
+    assert_int_equal(send(first, body, 30000, 0), 30000);
+    for (unsigned i = 0; i < TURNS_MAX && !world.http->overdrawn; i++)
+        world_turn();
     say(client, head);
     for (unsigned i = 0; i < 300; i++) {
         ssize_t size = send(client, body + sent, SIZE - sent, MSG_DONTWAIT);
@@ -269,8 +273,7 @@ TEST(test_large_requests_wait_for_room)
     }
     assert_int_equal(world_count(EVENT_REQUEST), 0);
     assert_false(list_is_empty(&world.http->unread));
-    world.http->claimed = 0;
-    host_conn_touch(list_entry(world.http->unread.next, struct host_conn, in_unread));
+    close(first);
     for (unsigned i = 0; i < TURNS_MAX && world_count(EVENT_REQUEST) == 0; i++) {
         ssize_t size = send(client, body + sent, SIZE - sent, MSG_DONTWAIT);
 
@@ -279,7 +282,7 @@ TEST(test_large_requests_wait_for_room)
         ev_run(world.loop, EVRUN_ONCE);
     }
     assert_int_equal(world_count(EVENT_REQUEST), 1);
-    assert_true(world.http->claimed == 0);
+    edge_hold(world.http->host->edge, EDGE_BUDGET, 0);
     close(client);
 }
 
