@@ -244,6 +244,8 @@ void edge_hold(struct edge *edge, size_t before, size_t now);
 /* The op of a script that has used up its time slice. Any result will do, but the driver should let
  * other work run, and set the wall clock, before it calls edge_conn_next for this client again. */
 #define EDGE_OP_PAUSE ((struct op){.kind = OP_SELF, .wait_ms = 1})
+/* edge_conn_may_pause returns whether the driver may also delay the commands of its script. */
+bool edge_conn_may_pause(const struct edge_conn *conn);
 /* edge_op_is_pause returns whether an op is that one. */
 static inline bool edge_op_is_pause(const struct op *op)
 {

@@ -89,6 +89,8 @@ bool script_is_read_only(const struct script *script);
 /* script_reply returns its reply as bytes for the client, once it has ended; they live as long as
  * the script. */
 struct slice script_reply(const struct script *script);
+/* script_is_over returns whether it was stopped at a bound. */
+bool script_is_over(const struct script *script);
 /* script_size returns the bytes of memory that it holds, without its stack. */
 size_t script_size(const struct script *script);
 /* script_delete frees it, ended or not. NULL is none. */

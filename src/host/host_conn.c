@@ -253,7 +253,8 @@ static void host_conn_pace(struct host_conn *conn, const struct op *op)
         conn->slice_iteration = iteration;
         conn->slice_began = now;
     }
-    if (!edge_op_is_pause(op) && now - conn->slice_began < SCRIPT_SLICE_US)
+    if (!edge_op_is_pause(op) &&
+        (now - conn->slice_began < SCRIPT_SLICE_US || !edge_conn_may_pause(conn->edge)))
         return;
     conn->is_paused = true;
     heap_set(&conn->http->deadlines, &conn->in_deadlines, conn->http->host->now);

@@ -189,6 +189,11 @@ struct slice script_reply(const struct script *script)
     return script->reply;
 }
 
+bool script_is_over(const struct script *script)
+{
+    return script->state == SCRIPT_OVER;
+}
+
 size_t script_size(const struct script *script)
 {
     return script->memory.size + (script->heard_copy ? script->heard.size : 0);

@@ -3,7 +3,7 @@
  * so nothing can be forgotten when memory is freed. */
 #include "edge_http.h"
 
-#define BUDGET_FREE (128u << 10) /* bytes of each connection that do not count */
+#define BUDGET_FREE (128u << 10) /* bytes; a connection that holds less does not count */
 #define BUDGET_SMALL (32u << 10) /* bytes of a reply, or of lasting state, that are never refused  \
                                   */
 
@@ -27,7 +27,7 @@ void edge_budget_update(struct edge_conn *conn)
 {
     size_t held = budget_measure(conn);
 
-    held = held > BUDGET_FREE ? held - BUDGET_FREE : 0;
+    held = held > BUDGET_FREE ? held : 0;
     edge_hold(conn->edge, conn->held, held);
     conn->held = held;
 }
@@ -117,6 +117,8 @@ void edge_budget_reply(struct edge_conn *conn, uint32_t slot, const struct resul
         size += result->items[i].key.size + result->items[i].value.body.size;
     if (size <= BUDGET_SMALL || result->is_more || !budget_only_read(conn, slot, result)) {
         conn->protocol->reply(conn, slot, result);
+        if (result->kind == OP_SELF && conn->held > 0)
+            edge_budget_update(conn); /* a paused script that was refused leaves space for others */
         return;
     }
     if (conn->edge->held + size <= EDGE_BUDGET)

@@ -327,6 +327,11 @@ void edge_conn_sent(struct edge_conn *conn, size_t size)
     edge_conn_rest(conn);
 }
 
+bool edge_conn_may_pause(const struct edge_conn *conn)
+{
+    return !conn->has_urgent_script;
+}
+
 bool edge_conn_wants_close(const struct edge_conn *conn)
 {
     return conn->phase == PHASE_CLOSED && edge_ring_count(&conn->ring) == 0 &&

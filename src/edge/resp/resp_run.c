@@ -24,8 +24,11 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
     if (!call->conn->edge->texts)
         call->conn->edge->texts = script_texts_new(RESP_SCRIPT_TEXTS);
     whole.texts = call->conn->edge->texts;
-    whole.slice_work = &call->conn->edge->script_work;
+    call->conn->has_urgent_script = run->losses >= URGENT_LOSSES;
+    whole.slice_work = call->conn->has_urgent_script ? NULL : &call->conn->edge->script_work;
     script = run->depth < RUN_DEPTH ? script_new(&whole, &bounds) : NULL;
+    if (script && !whole.slice_work)
+        script_allow(script, (SCRIPT_WORK_FACTOR - 1) * bounds.instructions);
     if (script) {
         run->are_ours[run->depth] = input->is_ours;
         run->stack[run->depth++] = script;
@@ -475,7 +478,12 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
 {
     if (run->asked == RUN_WAIT && call->resp->is_ended)
         return resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has gone");
+    if (run->asked == RUN_ALL && run->joined == 0 && script_is_over(run->stack[0])) {
+        edge_put_slice(call->out, script_reply(run->stack[0])); /* too slow to run again */
+        return RESP_DONE;
+    }
     run->tries += run->asked != RUN_WAIT && run->asked != RUN_REST;
+    run->losses += run->asked != RUN_WAIT && run->asked != RUN_REST;
     resp_args(call);
     if (run->is_watching && run->tries == WATCH_TRIES) {
         if (call->resp->is_resp3)

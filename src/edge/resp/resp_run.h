@@ -23,7 +23,9 @@
 #define RUN_PAUSE (RUN_ALL - 4)  /* its time slice is over: the event loop runs next */
 #define RUN_RESUME (RUN_ALL - 5) /* the event loop has run */
 #define RUN_SMALL (256u << 10)   /* bytes of memory with which a script is never refused */
-#define RUN_ASK_WORK 300u        /* units (script.h) of a command that the core answers */
+/* After so many a script no longer pauses, or writers of a busy key would always overtake it. */
+#define URGENT_LOSSES 3u
+#define RUN_ASK_WORK 300u /* units (script.h) of a command that the core answers */
 
 struct run_key {
     struct blob *name;
@@ -45,6 +47,7 @@ enum run_fetch { FETCH_NONE, FETCH_DEFAULT_TTL, FETCH_TTL, FETCH_VALUE };
 struct resp_run {
     struct resp_run *next;
     uint32_t slot, tries;
+    uint32_t losses;    /* all tries that failed; `tries` starts again with is_direct */
     uint8_t busy;       /* tries that ended because nobody answered in time */
     bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
     bool is_too_large;  /* it is about too many keys, and changes none */

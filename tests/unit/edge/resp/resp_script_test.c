@@ -90,6 +90,40 @@ TEST(test_commands_that_scan_a_value_count_as_work_at_the_owner)
     owner_close(owner);
 }
 
+/* Another client changes the key whenever the script pauses. Returns the reply. */
+static const char *run_against_a_writer(struct owner *owner, const char *words, unsigned *tries)
+{
+    const struct slice args[] = {slice_text("incr"), slice_text("k")};
+    struct buffer step;
+    bool is_open = redis_ask(&owner->client, words);
+
+    buffer_init(&step, VALUE_SIZE_MAX);
+    assert_true(redis_step_put(&step, EDIT_CALL, false, args, 2));
+    for (*tries = 0; is_open; is_open = owner_answer(owner)) {
+        *tries += owner->client.op.script == SCRIPT_FIRST;
+        if (edge_op_is_pause(&owner->client.op))
+            (void)owner_edit(owner, owner_object(owner, args[1]), slice_of(step.data, step.size));
+    }
+    buffer_close(&step);
+    return client_take(&owner->client);
+}
+
+TEST(test_a_long_script_on_a_busy_key_commits_and_an_endless_one_runs_once)
+{
+    struct owner *owner = owner_open();
+    unsigned tries;
+
+    assert_string_equal(
+        run_against_a_writer(owner, "EVAL redis.call('incr','k')~for~i=1,1e6~do~end~return~7 0",
+                             &tries),
+        ":7\r\n");
+    assert_int_equal(tries, 4);
+    assert_has(run_against_a_writer(owner, "EVAL redis.call('incr','k')~while~1~do~end 0", &tries),
+               "-ERR the script needs more than");
+    assert_int_equal(tries, 1);
+    owner_close(owner);
+}
+
 TEST(test_what_is_refused)
 {
     static const struct {
@@ -172,6 +206,7 @@ int main(void)
         cmocka_unit_test(test_loading_a_script_does_not_run_it),
         cmocka_unit_test(test_a_slow_script_leaves_its_owner_and_runs_in_slices),
         cmocka_unit_test(test_commands_that_scan_a_value_count_as_work_at_the_owner),
+        cmocka_unit_test(test_a_long_script_on_a_busy_key_commits_and_an_endless_one_runs_once),
         cmocka_unit_test(test_what_is_refused),
         cmocka_unit_test(test_nothing_passes_a_script_that_reaches_for_other_keys),
         cmocka_unit_test(test_a_script_about_one_key_names_more_in_a_command),
