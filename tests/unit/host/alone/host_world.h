@@ -137,6 +137,12 @@ void node_trace_names(const struct node *node, enum trace_code code, const uint6
 
 static bool world_is_new;
 
+bool node_is_joined(const struct node *node)
+{
+    (void)node;
+    return true;
+}
+
 bool node_is_ready(const struct node *node)
 {
     (void)node;
