@@ -4,8 +4,9 @@
 #include "edge_http.h"
 
 #define BUDGET_FREE (128u << 10) /* bytes; a connection that holds less does not count */
-#define BUDGET_SMALL (32u << 10) /* bytes of a reply, or of lasting state, that are never refused  \
-                                  */
+#define BUDGET_SMALL                                                                               \
+    (32u << 10) /* bytes of a reply, or of lasting state, that are never refused                   \
+                 */
 
 static size_t budget_measure(const struct edge_conn *conn)
 {

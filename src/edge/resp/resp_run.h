@@ -86,6 +86,8 @@ struct resp_run *resp_run_of(const struct resp_call *call);
 struct resp_run *resp_run_new(struct resp_call *call);
 /* resp_run_let_go has the scripts that run with it answered; or made, if they are not settled. */
 void resp_run_let_go(const struct resp_call *call, struct resp_run *run);
+/* resp_run_drop_copy is for a key whose writes are discarded. */
+void resp_run_drop_copy(struct run_key *key);
 /* resp_run_clear forgets its scripts and keys. */
 void resp_run_clear(struct resp_run *run);
 /* resp_run_rewind discards its scripts and their changes, but keeps the revisions that were read.
@@ -117,8 +119,6 @@ enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply);
 bool resp_run_fetched(struct resp_run *run, struct slice reply);
 /* resp_run_compact shortens long lists of writes when a script has ended. */
 void resp_run_compact(struct resp_run *run);
-/* resp_run_drop_copy is for a key whose writes are discarded. */
-void resp_run_drop_copy(struct run_key *key);
 
 /* --- resp_run_batch.c */
 /* resp_run_next keeps the reply of a script that is over, and tells whether another goes on with

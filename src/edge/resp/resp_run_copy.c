@@ -38,12 +38,6 @@ bool resp_run_note(struct resp_run *run, struct run_key *key, struct slice reply
     return true;
 }
 
-void resp_run_drop_copy(struct run_key *key)
-{
-    redis_copy_delete(key->copy);
-    key->copy = NULL;
-}
-
 /* Replaces the writes to a key with its value, if that has at most `max` bytes. */
 static bool copy_compact(struct run_key *key, size_t max)
 {

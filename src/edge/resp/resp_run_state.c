@@ -5,6 +5,12 @@
 #include "hash.h"
 #include "resp_run.h"
 
+void resp_run_drop_copy(struct run_key *key)
+{
+    redis_copy_delete(key->copy);
+    key->copy = NULL;
+}
+
 void resp_run_rewind(struct resp_run *run)
 {
     while (run->depth > 0)
