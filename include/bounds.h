@@ -160,9 +160,8 @@
 #define CHANNEL_SIZE_MAX 4096u   /* bytes of a channel's name: any key, and what stands before it */
 #define CHANNELS_ASK_MAX 200000u /* bytes of names whose listeners are counted: one message */
 #define LISTENERS_MAX 4096u      /* clients of one peer: half of the requests that can be open */
-#define LISTENER_OUTPUT_MAX (32u << 20)   /* unread bytes at which a listener is cut, as in Redis */
-#define LISTENERS_OUTPUT_MAX (256u << 20) /* of all together: above it, at its share */
-#define LISTEN_BYTES_MAX (64u << 20)      /* memory for who listens to what: 300,000 usual names */
+#define LISTENER_OUTPUT_MAX (32u << 20) /* unread bytes at which a listener is cut, as in Redis */
+#define LISTEN_BYTES_MAX (64u << 20)    /* memory for who listens to what: 300,000 usual names */
 #define PUBLISH_AHEAD_MAX                                                                          \
     (16u << 20)                /* bytes on the way to one peer: a quarter of what ends a link */
 #define EVENTS_MAX 256u        /* trace points a peer remembers for people: 10 KiB */
