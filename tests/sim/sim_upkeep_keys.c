@@ -69,7 +69,9 @@ static void keys_list_op(struct upkeep *upkeep, const struct upkeep_key *client,
                          struct buffer *steps)
 {
     struct slice args[2 + LIST_FIRST] = {slice_text("rpush"), slice_text("list")};
-    bool is_new = client->writes[client->acked].is_delete || prng_chance(&upkeep->rng, 1, 16);
+    const struct upkeep_write *last = &client->writes[client->acked];
+    bool is_new =
+        last->is_delete || (last->expires_ms && !op->ttl_ms) || prng_chance(&upkeep->rng, 1, 16);
     uint32_t count = is_new ? LIST_FIRST : (uint32_t)prng_between(&upkeep->rng, 1, 2);
     char ttl[24];
 
