@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "redis.h"
 #include "sim.h"
 
 /* Tells whether an id is among those that are not looked at: K16,D17 */
@@ -112,6 +113,8 @@ void sim_check_write(struct sim *sim, const struct store_row *rows, uint32_t cou
             uint64_t actor =
                 object.values[v].actor == CRDT_ORDER_ACTOR ? key : object.values[v].actor;
 
+            if (redis_page_of_row(name)) /* all peers restore chunks under the same actor */
+                actor ^= key;
             dots_note(sim, actor, object.values[v].stamp,
                       key ^ (value * 3u) ^ (uint64_t)object.values[v].kind);
         }
