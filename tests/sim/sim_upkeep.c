@@ -9,7 +9,6 @@
 #define SCENES 3u
 #define THINK_US INSTANT_MS(1200)
 #define SETTLE_S 90u
-#define HOUR_MS (3600ull * 1000)
 
 /* Most clusters have as many peers as replicas or one more, so that every fault hits many keys. */
 static uint8_t upkeep_draw_cluster(uint64_t seed, struct sim_plan *plan)
@@ -155,7 +154,7 @@ static void upkeep_skip_hours(struct sim *sim)
     uint64_t hours = prng_between(&upkeep->rng, 2, prng_chance(&upkeep->rng, 1, 2) ? 4 : 100);
 
     upkeep_note(sim, "skip hours:", hours);
-    sim_skip(sim, hours * HOUR_MS);
+    sim_skip(sim, hours * UPKEEP_HOUR_MS);
 }
 
 /* Crashes peers other than the first, which is the seed of the others. Usually they are a minority
@@ -307,7 +306,6 @@ static void upkeep_finish(struct sim *sim)
     struct upkeep *upkeep = sim->state;
 
     upkeep->held |= KEYS_WORKING;
-    upkeep_wait(sim, INSTANT_S(8)); /* anti-entropy spreads the writes that only one replica has */
     upkeep_check_service(sim);
     upkeep_check_empty(sim);
     upkeep_heal(sim);

@@ -15,6 +15,7 @@ extern const struct sim_profile SIM_UPKEEP, SIM_FULL;
 
 #define UPKEEP_PLAIN "plain" /* namespaces */
 #define UPKEEP_STRONG "strong"
+#define UPKEEP_HOUR_MS (3600ull * 1000)
 #define UPKEEP_WRITES_MAX 2048u /* per key */
 
 /* A set of keys has one bit per key. */
@@ -60,6 +61,8 @@ typedef void upkeep_take(void *context, const struct result *result);
 struct upkeep {
     struct prng rng;
     uint8_t replicas; /* of both namespaces */
+    bool has_restored;
+    bool is_thorough; /* requests for plain keys go to all replicas */
     uint64_t think_us;
     uint32_t held; /* keys whose clients send nothing on their own */
     struct upkeep_key keys[UPKEEP_KEYS];

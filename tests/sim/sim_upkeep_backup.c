@@ -209,9 +209,10 @@ void upkeep_check_restore(struct sim *sim)
     backup_expect(upkeep, idle & ~deleted, expected);
     upkeep_wait(sim, prng_below(&upkeep->rng, INSTANT_S(5)));
     if (prng_chance(&upkeep->rng, 1, 3))
-        sim_skip(sim, prng_between(&upkeep->rng, 1, 48) * 3600 * 1000);
+        sim_skip(sim, prng_between(&upkeep->rng, 1, 48) * UPKEEP_HOUR_MS);
     for (uint32_t key = 0; key < UPKEEP_KEYS; key++)
         upkeep->keys[key].archived = archived[key];
+    upkeep->has_restored = true;
     if (is_read && backup_restore(sim, &backup, true) && backup_restore(sim, &backup, false))
         backup_compare(sim, idle, deleted, expected);
     buffer_close(&backup.rows);

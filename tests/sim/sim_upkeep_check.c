@@ -5,8 +5,8 @@
  *   U2  a key is available while a majority of its replicas is up and has space
  *   U3  reads and deletes work on full disks
  *   U4  no key stays locked while a majority of its replicas is up
- *   U6  the chunks of an expired collection are deleted within a minute, without the scrubber
- *   U7  after everything is deleted or expired, no row, chunk or transaction record is left */
+ *   U6  the chunks of an expired collection are deleted within a minute
+ *   U7  a minute after everything is deleted or expired, no row, chunk or record is left */
 #include <stdio.h>
 
 #include "redis.h"
@@ -14,7 +14,7 @@
 
 #define REPORT_S 20u  /* until every peer reports a change of state */
 #define COLLECT_S 60u /* until deleted rows are gone */
-#define DAY_MS (25ull * 3600 * 1000)
+#define REST_US INSTANT_S(20)
 
 static const char *const VERBS[] = {"read", "written", "deleted", "given an expiry"};
 
@@ -260,10 +260,15 @@ static bool check_print_row(void *context, const struct store_row *row)
     (void)check_count_row(rows, row);
     ensure(store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
            crdt_object_decode(body, &object) == STATUS_OK);
-    fprintf(stderr, "%s: version %llx promised %llx lock %llx\n", rows->last,
+    fprintf(stderr, "%s: version %llx promised %llx lock %llx", rows->last,
             (unsigned long long)crdt_order_version(&object),
             (unsigned long long)crdt_order_promised(&object),
             (unsigned long long)crdt_order_locked(&object));
+    for (uint16_t i = 0; i < object.value_count; i++) /* clients' values begin with a number */
+        if (object.values[i].kind == CRDT_VALUE && object.values[i].body.size >= 8 &&
+            object.values[i].body.data[0] == '0')
+            fprintf(stderr, " write %.8s", (const char *)object.values[i].body.data);
+    fputc('\n', stderr);
     return true;
 }
 
@@ -299,37 +304,41 @@ static struct check_rows check_collected(struct sim *sim, struct slice key, uint
     return rows;
 }
 
+/* No list is written for a while before, or the search for orphans would find the chunks too. */
 void upkeep_check_expiry(struct sim *sim)
 {
+    struct upkeep *upkeep = sim->state;
+    uint32_t held = upkeep->held;
     char name[16];
     struct slice key = upkeep_key_name((uint32_t)__builtin_ctz(KEYS_SPARE), 0, name);
     struct check_rows rows;
 
+    upkeep->held |= KEYS_LISTS | KEYS_PAIRS;
     upkeep_require(sim, ACTION_WRITE, KEYS_SPARE);
+    upkeep_wait(sim, REST_US);
     if (check_count_rows(sim, key).chunks == 0)
         sim_fail(sim, "U6: the list is too small to have chunks");
     upkeep_require(sim, ACTION_EXPIRE, KEYS_SPARE);
     rows = check_collected(sim, key, COLLECT_S);
     if (rows.count > 0)
         sim_fail(sim, "U6: %u rows of an expired list are left, such as %s", rows.count, rows.last);
+    upkeep->held = held;
 }
 
-/* A peer that crashes while it writes or deletes chunks leaves orphans, which the scrubber finds.
- * It needs a full pass that begins after they are an hour old. */
 void upkeep_check_empty(struct sim *sim)
 {
     struct upkeep *upkeep = sim->state;
     uint32_t expiring = KEYS_WORKING & (uint32_t)prng_next(&upkeep->rng);
     struct check_rows rows;
 
+    upkeep->is_thorough = true; /* a quorum may miss a failed write that one replica has stored */
+    upkeep_require(sim, ACTION_DELETE, KEYS_PLAIN);
     upkeep_require(sim, ACTION_EXPIRE, expiring);
     upkeep_require(sim, ACTION_DELETE, KEYS_WORKING & ~expiring);
-    rows = check_collected(sim, SLICE_NONE, 15);
-    for (uint32_t day = 0; day < 3 && rows.count > 0; day++) {
-        sim_skip(sim, DAY_MS);
-        rows = check_collected(sim, SLICE_NONE, day < 2 ? 10 : COLLECT_S);
-    }
+    if (upkeep->has_restored) /* restored chunks wait an hour for their root */
+        sim_skip(sim, 2 * UPKEEP_HOUR_MS);
+    rows = check_collected(sim, SLICE_NONE, COLLECT_S);
     if (rows.count > 0)
-        sim_fail(sim, "U7: %u rows are left days after the last delete, such as %s", rows.count,
+        sim_fail(sim, "U7: %u rows are left a minute after the last delete, such as %s", rows.count,
                  rows.last);
 }

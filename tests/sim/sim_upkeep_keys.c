@@ -135,7 +135,7 @@ static void keys_write_op(struct sim *sim, uint32_t key, struct op *op, char tex
     if (!is_delete && client->action == ACTION_EXPIRE)
         op->ttl_ms = 1000;
     else if (!is_delete && key_is(key, KEYS_MORTAL))
-        op->ttl_ms = prng_chance(&upkeep->rng, 1, 2) ? 1000 : 3 * 3600 * 1000;
+        op->ttl_ms = prng_chance(&upkeep->rng, 1, 2) ? 1000 : 3 * UPKEEP_HOUR_MS;
     client->writes[client->count] =
         (struct upkeep_write){.state = WRITE_OPEN,
                               .is_delete = is_delete,
@@ -159,7 +159,9 @@ static void keys_send(struct sim *sim, uint32_t key, enum upkeep_action action,
     client->node = peer->index;
     client->action = action;
     *op = (struct op){.kind = OP_GET,
-                      .consistency = CONSISTENCY_QUORUM,
+                      .consistency = upkeep->is_thorough && key_is(key, KEYS_PLAIN)
+                                         ? CONSISTENCY_ALL
+                                         : CONSISTENCY_QUORUM,
                       .has_siblings = action == ACTION_READ,
                       .ns = upkeep_key_ns(key),
                       .key = upkeep_key_name(key, 0, name)};
