@@ -29,6 +29,8 @@ static void ask_rows(struct node *node, struct node_task *task)
             node_group_begin(node, task);
         return;
     }
+    if ((op->kind == OP_GET || node_op_is_write(op)) && node_space_is_strong(node, op->ns, op->key))
+        node_txn_allow(node, task, 0);
     node_task_hash(node, task);
     node_idempotency_name(node, task);
     node_task_begin(node, task);

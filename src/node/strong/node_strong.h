@@ -49,6 +49,9 @@ void node_leases_close(struct node *node);
 void node_txn_begin(struct node *node, struct node_task *task);
 /* A script over several keys asks something, or is over (txn.h). */
 void node_script_begin(struct node *node, struct node_task *task);
+/* Adds to the default timeout of a request the time for its `keys`, and for waiting behind the
+ * transactions of other peers on a slow network. A timeout that the client has set stays. */
+void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys);
 /* The time of such a client is up. */
 void node_txn_expired(struct node *node, struct node_task *task);
 /* An owner has answered what a transaction asked about a part. */

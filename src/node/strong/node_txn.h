@@ -320,9 +320,7 @@ void node_txn_free(struct node *node, struct node_txn *txn);
 struct node_txn *node_txn_find(const struct node *node, uint64_t number);
 /* Tells whether clients may have one more; the last places are for ending what is stuck. */
 bool node_txn_has_room(const struct node *node);
-/* Gives a client more time for many keys, unless he has said how long he waits. */
-void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys);
-/* Restarts that time, because the client is making progress in a queue. */
+/* Restarts the default timeout of a client that is making progress in a queue. */
 void node_txn_renew(struct node *node, struct node_task *task);
 /* The time of a client has run out. Returns true if it gets more: it uses the Redis protocol, which
  * has no timeouts, and either this peer has just stalled or the outcome `is_pending`. */

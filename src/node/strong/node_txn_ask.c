@@ -12,8 +12,9 @@
 #define GONE_US INSTANT_MS(100)    /* a key is waited for whose maker is not alive */
 #define FAR_US INSTANT_MS(500)     /* or may be of another cell */
 #define SLOW_US INSTANT_S(3)       /* or is alive */
-#define TXN_RTTS 8u                /* round trips of a transaction that meets another one */
-#define CONTENDERS_MAX 8u          /* peers whose transactions one is expected to wait for */
+#define TXN_RTTS 12u      /* round trips of a transaction that meets another one, with a margin */
+#define CONTENDERS_MAX 8u /* peers whose transactions one is expected to wait for */
+#define RTT_MAX_US INSTANT_MS(250) /* anything longer is a stall, not a distance */
 #define RTT_AGE_US INSTANT_S(1)    /* for which the largest round trip time is cached */
 #define PENDING_US                                                                                 \
     INSTANT_S(10)              /* a Redis client waits so long for an outcome, plus the network    \
@@ -143,9 +144,11 @@ uint64_t node_txn_latency(struct node *node)
     txns->rtt_us = 0;
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
+        /* One probe that was answered after a pause raises the deviation more than the mean. */
+        uint64_t steady = view->rtt_us > view->rtt_var_us ? view->rtt_us - view->rtt_var_us : 0;
 
-        if (view->rank == RANK_ALIVE && view->rtt_us > txns->rtt_us)
-            txns->rtt_us = view->rtt_us;
+        if (view->rank == RANK_ALIVE && steady > txns->rtt_us)
+            txns->rtt_us = instant_min(steady, RTT_MAX_US);
     }
     return TXN_RTTS * txns->rtt_us;
 }
@@ -155,8 +158,7 @@ static uint64_t txn_slack(struct node *node)
 {
     uint32_t peers = swim_count(node->swim);
 
-    return instant_min(node_txn_latency(node) * (peers < CONTENDERS_MAX ? peers : CONTENDERS_MAX),
-                       INSTANT_MS(REQUEST_TIMEOUT_MAX_MS) / 2);
+    return node_txn_latency(node) * (peers < CONTENDERS_MAX ? peers : CONTENDERS_MAX);
 }
 
 /* Moves a client's deadline, but never back, and not beyond the limit for any request. */
@@ -172,7 +174,7 @@ static void txn_postpone(struct node *node, struct node_task *task, instant dead
 
 void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys)
 {
-    if (task->op.timeout_ms == 0)
+    if (task->op.timeout_ms == 0 && node_txns(node))
         txn_postpone(node, task, task->deadline + keys * KEY_US + txn_slack(node));
 }
 

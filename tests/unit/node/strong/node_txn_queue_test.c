@@ -1,5 +1,6 @@
 /* node_txn_queue_test.c: transactions on the same keys queue, also on a slow network. */
 #include "script_net.h"
+#include "strong/node_txn.h"
 
 /* Adds 1 to the keys a and b, as a Redis client would. */
 static struct op add_to_both(uint32_t timeout_ms)
@@ -128,6 +129,21 @@ TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
     net_delete(net);
 }
 
+/* Reads a number while other requests are open; -1: another reply has overwritten this one. */
+static int64_t read_amid(struct net *net, unsigned peer, const char *key)
+{
+    struct op op = net_op(OP_GET, key, NULL);
+    ticket asked;
+
+    op.ns = slice_text(LOCKS);
+    asked = net_ask(net, peer, &op);
+    for (unsigned ms = 0; net->answered[asked % NET_ANSWERS] == 0; ms++) {
+        assert_true(ms < 250);
+        net_run(net, 1);
+    }
+    return net->reply.ticket == asked ? strtoll(net->reply.bodies[0], NULL, 10) : -1;
+}
+
 /* The locks pass from one transaction to the next, so the keys are never unlocked. Both keys always
  * hold the same number, so no read may show less than the one before it. */
 TEST(test_reads_finish_while_transactions_queue)
@@ -141,8 +157,10 @@ TEST(test_reads_finish_while_transactions_queue)
     for (unsigned i = 0; i < 50; i++)
         (void)net_ask(net, i % 5, &op);
     for (; last < 51; reads++) {
-        int64_t value = script_number(net, reads % 5, SCRIPT_KEYS[reads % 2]);
+        int64_t value = read_amid(net, reads % 5, SCRIPT_KEYS[reads % 2]);
 
+        if (value < 0)
+            continue;
         assert_in_range(value, last > 0 ? last : 1, last + 15);
         last = value;
     }
@@ -161,6 +179,43 @@ TEST(test_no_live_transaction_is_aborted)
     net_delete(net);
 }
 
+TEST(test_a_plain_write_waits_its_turn_on_a_slow_network)
+{
+    struct net *net = slow_net(80);
+    struct op op = add_to_both(0), put = net_op(OP_PUT, "a", "7");
+    ticket first;
+
+    put.ns = op.ns;
+    (void)burst_ms(net, 1);
+    for (unsigned i = 0; i < 24; i++)
+        (void)net_ask(net, i % 3, &op);
+    net_run(net, 5000);
+    first = net->tickets + 1;
+    for (unsigned i = 0; i < 20; i++) {
+        (void)net_ask(net, i % 3, &put);
+        net_run(net, 500);
+    }
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 20; i++)
+        assert_true(net->answered[(first + i) % NET_ANSWERS] != 0);
+    net_delete(net);
+}
+
+/* A probe that took seconds must not stretch the deadlines of a LAN. */
+TEST(test_one_slow_probe_does_not_count_as_distance)
+{
+    struct net *net = strong_net(3);
+    struct node *node = net->peers[0].node;
+    struct swim_view *view =
+        (struct swim_view *)(uintptr_t)swim_find(node->swim, net->peers[1].node->self);
+
+    assert_non_null(node_txns(node));
+    view->rtt_us = 500000;
+    view->rtt_var_us = 1000000;
+    assert_in_range(node_txn_latency(node), 0, INSTANT_MS(50));
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -170,6 +225,8 @@ int main(void)
         cmocka_unit_test(test_clients_with_short_timeouts_free_an_abandoned_lock),
         cmocka_unit_test(test_reads_finish_while_transactions_queue),
         cmocka_unit_test(test_no_live_transaction_is_aborted),
+        cmocka_unit_test(test_a_plain_write_waits_its_turn_on_a_slow_network),
+        cmocka_unit_test(test_one_slow_probe_does_not_count_as_distance),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
