@@ -102,7 +102,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
           readinessProbe:
-            httpGet: {path: /readyz, port: http}
+            httpGet: {path: "/readyz?exclude=quorum", port: http}
             periodSeconds: 2
           lifecycle:
             preStop:
