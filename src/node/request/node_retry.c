@@ -2,6 +2,7 @@
  * deadline, as long as the cause may be temporary (docs/design/requests.md#retries). A change keeps
  * its name, so it takes effect once however often it is sent. */
 #include "node_request_impl.h"
+#include "txn.h"
 
 #define PAUSE_MIN_US INSTANT_MS(5)
 #define PAUSE_MAX_US INSTANT_MS(200)
@@ -33,10 +34,22 @@ static bool retry_may_help(struct node *node, const struct node_task *task)
     return 2 * reachable > owners.base_count;
 }
 
+/* A request for a lock that timed out here may be queued at an owner until its deadline. If it
+ * failed earlier, the transaction's unlock would overtake it and the key would be left locked. */
+static bool retry_waits_for_lock(const struct node_task *task, const struct node_outcome *outcome)
+{
+    struct txn_ask ask;
+
+    return outcome->status == STATUS_DEADLINE && task->op.kind == OP_UPDATE &&
+           task->op.type == TYPE_TXN && txn_ask_take(task->op.body, &ask) && ask.step == TXN_TAKE;
+}
+
 bool node_retry(struct node *node, struct node_task *task, const struct node_outcome *outcome)
 {
     uint64_t pause = instant_min(PAUSE_MIN_US + (node->now - task->started) / 2, PAUSE_MAX_US);
 
+    if (retry_waits_for_lock(task, outcome))
+        pause = PAUSE_MIN_US;
     if ((outcome->status != STATUS_UNREACHABLE && outcome->status != STATUS_DEADLINE) ||
         node->now + 2 * pause >= task->deadline || !retry_is_safe(node, task) ||
         pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 || !retry_may_help(node, task))

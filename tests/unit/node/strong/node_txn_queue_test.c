@@ -129,6 +129,39 @@ TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
     net_delete(net);
 }
 
+/* If it failed earlier, an owner could grant the lock after the transaction had ended. */
+TEST(test_a_request_for_a_lock_does_not_fail_before_its_deadline)
+{
+    unsigned failed = 0;
+
+    for (unsigned peer = 0; peer < 4; peer++) {
+        struct net *net = strong_net(4);
+        const struct node *node = net->peers[peer].node;
+        struct op op = strong_op(OP_UPDATE, NULL);
+        uint8_t bytes[TXN_ASK_SIZE];
+        instant start = 0;
+
+        op.type = TYPE_TXN;
+        op.timeout_ms = 2000;
+        for (enum txn_step step = TXN_TRY; step <= TXN_TAKE; step++) {
+            struct writer out = writer_over(bytes, sizeof(bytes));
+
+            txn_ask_put(&out, &(struct txn_ask){.step = step,
+                                                .type = TYPE_EDIT,
+                                                .name = {node->actor, node->clock.last + step}});
+            op.body = writer_done(&out);
+            start = net->now;
+            (void)net_do(net, peer, &op);
+        }
+        if (net->reply.status != STATUS_OK) {
+            assert_in_range((net->now - start) / 1000, 1950, 2100);
+            failed++;
+        }
+        net_delete(net);
+    }
+    assert_true(failed > 0);
+}
+
 /* Reads a number while other requests are open; -1: another reply has overwritten this one. */
 static int64_t read_amid(struct net *net, unsigned peer, const char *key)
 {
@@ -223,6 +256,7 @@ int main(void)
         cmocka_unit_test(test_overload_with_deadlines_still_commits),
         cmocka_unit_test(test_a_queue_without_a_quorum_fails_in_time),
         cmocka_unit_test(test_clients_with_short_timeouts_free_an_abandoned_lock),
+        cmocka_unit_test(test_a_request_for_a_lock_does_not_fail_before_its_deadline),
         cmocka_unit_test(test_reads_finish_while_transactions_queue),
         cmocka_unit_test(test_no_live_transaction_is_aborted),
         cmocka_unit_test(test_a_plain_write_waits_its_turn_on_a_slow_network),
