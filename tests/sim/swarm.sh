@@ -18,7 +18,7 @@ log=$build/log/sim
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1} UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 mkdir -p "$log"
 passed=0 failed=0
-profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota day replace guests services strong early born" # that seeds do not draw by themselves
+profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota day replace guests services strong early born upkeep full" # that seeds do not draw by themselves
 
 # Adds the last line of a log to the sum and repeats what failed. No last line: the program died.
 count() { # name log
@@ -90,6 +90,7 @@ check() {
     echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
+    "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
     for profile in $profiles; do
         turn
         "$release" --reached --profile "$profile" --seeds 1-10 >"$log/release-$profile.log" 2>&1 &
@@ -104,6 +105,7 @@ check() {
     done < <(recorded)
     wait
     echo "profiles $profiles deletes and seeds.txt in $((SECONDS - seconds)) s"
+    count "profile upkeep, more seeds" "$log/release-upkeep-more.log"
     for profile in $profiles deletes; do
         count "profile $profile" "$log/release-$profile.log"
         [ "$profile" = deletes ] || count "profile $profile, sanitizers" "$log/asan-$profile.log"
