@@ -139,7 +139,8 @@ static bool settings_stay(const json_t *list, const json_t *wanted, bool is_repl
     }
     if (stay && !are_equal)
         fprintf(stderr,
-                "note: the settings of %s stay as they are (--replace takes the archive's)\n",
+                "note: the settings of %s stay as they are (--replace takes the archive's, "
+                "except for replicas)\n",
                 name);
     return stay || are_equal;
 }

@@ -111,7 +111,8 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
                    "can win the same compare-and-set",
                    (int)ns.size, (const char *)ns.data);
     (void)snprintf(next, sizeof next,
-                   "stop the programs that use Consul's keys, run gossamer namespaces convert "
+                   "upgrade all peers, stop the programs that use Consul's keys, run gossamer "
+                   "namespaces convert "
                    "%.*s " EDGE_CONSUL_NS "%s and start them again",
                    (int)ns.size, (const char *)ns.data,
                    config->consul_ns ? ", restart the peers without consul.namespace," : "");

@@ -76,6 +76,10 @@ static enum status space_check(const struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (is_strong && is_default)
         return STATUS_UNSUPPORTED;
+    /* Consul's keys move there once it is strong, but not at peers of 27d4c119 and older. */
+    if (is_strong && slice_equal(op->ns, slice_text("consul-kv")) &&
+        !node_all_have(node, FEATURE_TXN_REPLICAS))
+        return STATUS_FOREIGN;
     return is_strong && !node_all_have(node, FEATURE_STRONG) ? STATUS_FOREIGN : STATUS_OK;
 }
 

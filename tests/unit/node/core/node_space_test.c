@@ -352,6 +352,10 @@ TEST(test_nothing_is_strong_beside_an_older_peer)
     assert_int_equal(space_set(net, 0, "n", lww)->status, STATUS_OK);
     older->features |= FEATURE_STRONG;
     assert_int_equal(space_set(net, 0, "n", strong)->status, STATUS_OK);
+    older->features &= ~FEATURE_TXN_REPLICAS;
+    assert_int_equal(space_set(net, 0, "consul-kv", strong)->status, STATUS_FOREIGN);
+    older->features |= FEATURE_TXN_REPLICAS;
+    assert_int_equal(space_set(net, 0, "consul-kv", strong)->status, STATUS_OK);
     net_delete(net);
 }
 
