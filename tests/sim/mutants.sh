@@ -6,6 +6,8 @@
 # object is linked in front of libcore.a, so the archive's own member is never taken; the product
 # has no seam for this. The simulator (or the unit test that mutants.def names) must then fail.
 #
+# A bug that the product guards against twice names two files, separated by a comma.
+#
 # A killer `sim:PROFILE` runs its seeds under that profile.
 #
 # From the environment: BUILD; CC and FLAGS as the release build has them; LIBS, TEST_LIBS;
@@ -26,22 +28,26 @@ within() {
 }
 
 # Compiles one mutant and links the program its killers run in. Prints why if that fails.
-build_mutant() { # name file killer
-    local name=$1 file=$2 killer=$3 dir=$scratch/$1 copy objects libs
+build_mutant() { # name files killer
+    local name=$1 files=${2//,/ } killer=$3 dir=$scratch/$1 file objects libs
     rm -rf "$dir"
-    mkdir -p "$dir/$(dirname "$file")"
-    copy=$dir/$file
-    cp "$file" "$copy"
-    # The scratch copy alone is in $dir: a patch that touches another file finds nothing.
+    for file in $files; do
+        mkdir -p "$dir/$(dirname "$file")"
+        cp "$file" "$dir/$file"
+    done
+    # Only the scratch copies are in $dir: a patch that touches another file finds nothing.
     if ! patch -s -f -p1 -d "$dir" <"tests/sim/mutants/$name.patch" >"$dir/patch.log" 2>&1; then
         echo "the patch does not apply any more: $(tr '\n' ' ' <"$dir/patch.log")"
         return 1
     fi
-    # shellcheck disable=SC2086 # the environment gives lists of words
-    if ! $CC $FLAGS -iquote "$(dirname "$file")" -w -c "$copy" -o "$dir/mutant.o" 2>"$dir/cc.log"; then
-        echo "does not compile: $(head -3 "$dir/cc.log" | tr '\n' ' ')"
-        return 1
-    fi
+    for file in $files; do
+        # shellcheck disable=SC2086 # the environment gives lists of words
+        if ! $CC $FLAGS -iquote "$(dirname "$file")" -w -c "$dir/$file" \
+            -o "$dir/$(basename "$file" .c).o" 2>"$dir/cc.log"; then
+            echo "does not compile: $(head -3 "$dir/cc.log" | tr '\n' ' ')"
+            return 1
+        fi
+    done
     if [ "${killer%%:*}" = sim ]; then
         objects=$(ls "$release"/obj/tests/sim/*.o)
         libs=${LIBS:?}
@@ -50,7 +56,7 @@ build_mutant() { # name file killer
         libs="-Wl,--defsym,main=$(basename "$killer") $TEST_LIBS"
     fi
     # shellcheck disable=SC2086 # the environment gives lists of words
-    if ! $CC "$dir/mutant.o" $objects "$release/libtest.a" "$release/libcore.a" -pie -o "$dir/program" \
+    if ! $CC "$dir"/*.o $objects "$release/libtest.a" "$release/libcore.a" -pie -o "$dir/program" \
         $libs 2>"$dir/link.log"; then
         echo "does not link: $(head -3 "$dir/link.log" | tr '\n' ' ')"
         return 1

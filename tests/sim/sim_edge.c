@@ -3,6 +3,7 @@
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
+ *   F12 without faults no request fails in a LAN, and at most a tenth in a WAN
  *
  * The profile has shorter phases than the others and leaves the convergence of replicas to them. */
 #include "sim_edge_history.h"
@@ -214,6 +215,16 @@ static void front_recover(struct front *front)
     front_set_clients(front, true);
 }
 
+/* Clients that contend for a key take turns. Across a WAN, a turn can come after the deadline. */
+static void front_check_errors(const struct front *front)
+{
+    uint32_t allowed = front->sim->plan.network == PROFILE_WAN ? front->replies / 10 : 0;
+
+    if (front->errors > allowed)
+        sim_fail(front->sim, "F12: %u of %u replies are errors although nothing has failed",
+                 front->errors, front->replies);
+}
+
 static void front_run(struct sim *sim)
 {
     struct front *front = sim->state;
@@ -228,6 +239,8 @@ static void front_run(struct sim *sim)
     front_set_clients(front, false);
     if (!front_wait(front, front_is_idle, INSTANT_S(30)))
         sim_fail(sim, "F9: a request was never answered");
+    if (sim->plan.is_calm)
+        front_check_errors(front);
     if (sim->unknown > 0)
         sim_samples(sim, sim->now + RESOLVE_US);
     for (uint32_t i = 0; i < front->client_count && !sim->failure[0]; i++) {

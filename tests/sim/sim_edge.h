@@ -94,13 +94,14 @@ struct front {
     struct front_history *history; /* owned */
     uint64_t ticks;                /* orders invocations and completions */
     bool is_clustered;             /* clients prefer peer-1, and every fourth one peer-0 */
-    uint32_t loop_us;  /* one iteration of a peer's event loop: replies within it come together */
-    uint64_t habit;    /* of all clients; 0: each has its own */
-    uint32_t think_us; /* longest pause between two pipelines within a burst */
-    uint32_t hang_ups; /* per thousand pipelines */
-    uint32_t splits;   /* per hundred deliveries */
-    uint32_t padding;  /* bytes added to list elements, so that lists get chunked */
-    struct front_reply kept; /* by front_keep; owns its value and body */
+    uint32_t loop_us; /* one iteration of a peer's event loop: replies within it come together */
+    uint64_t habit;   /* of all clients; 0: each has its own */
+    uint32_t replies, errors; /* that clients have received */
+    uint32_t think_us;        /* longest pause between two pipelines within a burst */
+    uint32_t hang_ups;        /* per thousand pipelines */
+    uint32_t splits;          /* per hundred deliveries */
+    uint32_t padding;         /* bytes added to list elements, so that lists get chunked */
+    struct front_reply kept;  /* by front_keep; owns its value and body */
 };
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,

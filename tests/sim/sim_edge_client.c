@@ -146,6 +146,8 @@ void front_client_receive(struct front_client *client, struct slice bytes)
 
         sim->trace_hash = hash_sip64(sim->trace_key, words, sizeof(words));
         client_log(client, "<-", slice_of(client->input.data, size));
+        client->front->replies++;
+        client->front->errors += reply.outcome != FRONT_DONE;
         client_complete(client, &reply);
         front_reply_release(&reply);
         buffer_consume(&client->input, size);

@@ -138,7 +138,8 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     for (uint32_t i = 0; i < FRONT_COUNT(refusals); i++)
         if (slice_has_prefix(slice_text(error), slice_text(refusals[i])))
             return FRONT_REFUSED;
-    if (!slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")))
+    if (!slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")) &&
+        strcmp(error, "-ERR the write may or may not take effect") != 0) /* a failed sync */
         sim_fail(client->front->sim, "F8: client-%u got %s", client->index, error);
     return FRONT_UNKNOWN;
 }
@@ -172,8 +173,7 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
 
     if (status / 100 == 2 || status == 404 || status == 410 || status == 412 || status == 423)
         return FRONT_DONE;
-    if (status != 503 && status != 504 &&
-        (status != 500 || client->workload->protocol != FRONT_CONSUL))
+    if (status != 503 && status != 504 && !(status == 500 && strstr(reply->body, "storage-failed")))
         sim_fail(client->front->sim, "F8: client-%u got status %u: %s", client->index, status,
                  reply->body);
     return json_is_true(json_object_get(reply->value, "definite")) ? FRONT_REFUSED : FRONT_UNKNOWN;

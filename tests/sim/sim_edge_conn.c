@@ -45,6 +45,13 @@ static bool conn_is_ordered(void *context, struct slice ns)
     return node_is_ordered(peer->node, ns);
 }
 
+static bool conn_is_joined(void *context)
+{
+    const struct sim_node *peer = context;
+
+    return node_is_joined(peer->node);
+}
+
 static bool conn_is_awaited(void *context, struct slice ns)
 {
     return slice_equal(ns, slice_text(FRONT_NS)) && !conn_is_ordered(context, ns);
@@ -64,6 +71,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .pipeline_max = PIPELINE_MAX,
                                      .ordered = conn_is_ordered,
                                      .awaited = conn_is_awaited,
+                                     .joined = conn_is_joined,
                                      .context = peer,
                                      .resp_ns = FRONT_NS,
                                      .consul_ns = FRONT_NS,
@@ -73,7 +81,8 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
         *edge = edge_new(&config);
         ensure(*edge != NULL);
     }
-    edge_set_wall(*edge, node_wall(peer->node, sim_wall_ms(front->sim, peer)));
+    edge_set_wall_us(*edge, node_wall(peer->node, sim_wall_ms(front->sim, peer)) * 1000 +
+                                front->sim->now % 1000);
     return *edge;
 }
 

@@ -433,14 +433,18 @@ static void history_check_graph(struct front_history *history, const bool *is_ap
 void front_history_check(struct front_history *history)
 {
     struct sim *sim = history->front->sim;
-    bool *is_applied = calloc(history->txn_count + 1, sizeof(*is_applied));
     uint32_t stored = 0, explained = 0;
+    bool *is_applied;
 
-    ensure(is_applied != NULL);
     for (uint32_t i = 1; i <= history->key_count; i++) {
-        ensure(history->keys[i].is_final);
+        if (!history->keys[i].is_final) {
+            sim_fail(sim, "F9: k%u has had no final read", i);
+            return;
+        }
         stored += history->keys[i].length;
     }
+    is_applied = calloc(history->txn_count + 1, sizeof(*is_applied));
+    ensure(is_applied != NULL);
     for (uint32_t id = 1; id <= history->txn_count; id++) {
         uint32_t applied = history_check_applied(history, &history->txns[id]);
 

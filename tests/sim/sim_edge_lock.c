@@ -105,9 +105,10 @@ static void lock_next(struct front_client *client)
     } else if (how < 2) {
         front_http(client, FRONT_ON(lock_on_renew, 0), "", "PUT " LOCK_PATH "?token=%llu",
                    holder->token);
-    } else if (how < 4) {
+    } else if (how < 4) { /* to a shared key, or to one that has seen no other holder */
         front_http(client, FRONT_ON(lock_on_write, holder->token < lock->granted), "data",
-                   "PUT /v1/kv/" FRONT_NS "/guarded?fence=" FRONT_NS "/mutex:%llu", holder->token);
+                   "PUT /v1/kv/" FRONT_NS "/guarded%u?fence=" FRONT_NS "/mutex:%llu",
+                   how == 2 ? 0 : client->index + 1, holder->token);
     } else {
         holder->until = 0;
         client->step = LOCK_IDLE;

@@ -18,7 +18,7 @@ log=$build/log/sim
 export ASAN_OPTIONS=${ASAN_OPTIONS:-detect_leaks=1} UBSAN_OPTIONS=${UBSAN_OPTIONS:-print_stacktrace=1}
 mkdir -p "$log"
 passed=0 failed=0
-profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota day replace guests services strong early born upkeep full" # that seeds do not draw by themselves
+profiles="cells watch ttl spaces session move rows retry types gc churn forget rot mix hints replicas stop replay late keys sick slow relay hot sloppy quota day replace guests services strong early born upkeep full frontend" # that seeds do not draw by themselves
 
 # Adds the last line of a log to the sum and repeats what failed. No last line: the program died.
 count() { # name log
@@ -91,6 +91,8 @@ check() {
     seconds=$SECONDS
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
     "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
+    turn
+    "$release" --reached --profile frontend --seeds 11-150 >"$log/release-frontend-more.log" 2>&1 &
     for profile in $profiles; do
         turn
         "$release" --reached --profile "$profile" --seeds 1-10 >"$log/release-$profile.log" 2>&1 &
@@ -106,6 +108,7 @@ check() {
     wait
     echo "profiles $profiles deletes and seeds.txt in $((SECONDS - seconds)) s"
     count "profile upkeep, more seeds" "$log/release-upkeep-more.log"
+    count "profile frontend, more seeds" "$log/release-frontend-more.log"
     for profile in $profiles deletes; do
         count "profile $profile" "$log/release-$profile.log"
         [ "$profile" = deletes ] || count "profile $profile, sanitizers" "$log/asan-$profile.log"
