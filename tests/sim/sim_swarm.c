@@ -43,6 +43,8 @@ void sim_samples(struct sim *sim, instant until)
 
 static void swarm_warm_up(struct sim *sim)
 {
+    unsigned tries_max = sim->plan.network == PROFILE_WAN ? 180 : 60; /* its timers are slower */
+
     for (uint32_t i = 0; i < sim->node_count; i++) {
         struct sim_node *peer = &sim->nodes[i];
 
@@ -54,7 +56,7 @@ static void swarm_warm_up(struct sim *sim)
     }
     sim_ttl_clocks(sim);
     sim_samples(sim, sim->now + WARM_UP_US);
-    for (unsigned tries = 0; tries < 60 && !sim_check_is_settled(sim); tries++)
+    for (unsigned tries = 0; tries < tries_max && !sim_check_is_settled(sim); tries++)
         sim_samples(sim, sim->now + SAMPLE_US);
     if (!sim->failure[0] && !sim_check_is_settled(sim))
         sim_fail(sim, "LIVE: the cluster does not form without faults");
