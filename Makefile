@@ -83,7 +83,7 @@ LIBS_host := -lev -lnghttp2 -lrocksdb -lfyaml -lssl -lcrypto $(LIBS_core) -lpthr
 ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
 ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) -Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
 ROCKSDB_lto := $(ROCKSDB_release)
-LIBS_cli := -lcurl -lhiredis -lsmartcols -ljansson -lfyaml -lzstd -lsodium -lxxhash
+LIBS_cli := -lcurl -lhiredis -lsmartcols -ljansson -lfyaml -lzstd -lsodium -lxxhash $(LIBS_lua) -lm
 LIBS_test := -lcmocka -lm
 TESTS_VISIBLE := -Wl,--export-dynamic-symbol='*_test'
 
