@@ -306,7 +306,6 @@ static const char *key_encoding(struct redis_call *call)
 static void key_object(struct redis_call *call)
 {
     static const char *const words[] = {"encoding", "refcount", "idletime", "freq"};
-    uint64_t changed = crdt_stamp_ms(call->value->revision), now = call->edit->wall_ms;
     char why[200] = "";
     int64_t number;
     unsigned i = 0;
@@ -332,8 +331,8 @@ static void key_object(struct redis_call *call)
                                    number < 10000
                                ? INT32_MAX
                                : 1);
-    else if (i == 2) /* reading leaves no trace */
-        reply_number(call, now > changed ? (int64_t)((now - changed) / 1000) : 0);
+    else if (i == 2)
+        reply_error(call, "ERR idle time not tracked: reads of a key are not recorded");
     else
         reply_error(call, "ERR An LFU maxmemory policy is not selected, access frequency not "
                           "tracked. Please note that when switching between policies at runtime "

@@ -321,7 +321,7 @@ GROUPS: dict[str, str] = {
         PUBSUB SHARDCHANNELS @*
         COMMAND LIST FILTERBY PATTERN (get|xre*)
         MEMORY USAGE key [SAMPLES count]
-        OBJECT (FREQ|IDLETIME) key
+        OBJECT FREQ key
         DUMP key
         RESTORE key 0 value [REPLACE]
         LATENCY (LATEST|RESET)

@@ -121,6 +121,7 @@ TEST(test_object)
     SAYS("OBJECT REFCOUNT k", ":2147483647");
     encodes("SET k 012", "embstr");
     SAYS("OBJECT REFCOUNT k", ":1");
+    SAYS("OBJECT IDLETIME k", "-ERR idle time not tracked: reads of a key are not recorded");
     encodes("SET k a-text-of-45-bytes-a-text-of-45-bytes-a-text.", "raw");
     encodes("SADD k 1 2 3", "intset");
     encodes("SADD k 1 2 x", "hashtable");
