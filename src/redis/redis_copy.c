@@ -19,6 +19,9 @@ struct redis_copy {
     struct buffer reply;
     struct copy_block *blocks; /* all that the value may point into */
     size_t size, size_max;     /* of the blocks; at which the value moves to a new one */
+    size_t first_size;         /* of the value when it was copied */
+    int64_t first_number;      /* that value, if it is an integer */
+    bool was_number;
 };
 
 static void *copy_allocate(void *context, size_t size)
@@ -85,6 +88,12 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
             return NULL;
         }
     }
+    if (copy->value.type == REDIS_STRING) {
+        /* A dump has no metadata. This stub shows whether the commands would have kept it. */
+        copy->value.meta = slice_text("kept");
+        copy->first_size = dump.size;
+        copy->was_number = redis_integer(dump, &copy->first_number);
+    }
     copy_collect(copy);
     return copy;
 }
@@ -107,6 +116,30 @@ bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *re
     return !copy->call.is_too_long;
 }
 
+/* Appends steps that change the string in place, which keeps its content type and other metadata.
+ * False: no command does that, or the steps do not fit. */
+static bool copy_put_in_place(const struct redis_copy *copy, struct slice key, struct buffer *steps)
+{
+    uint8_t digits[REDIS_NUMBER_ROOM];
+    struct slice args[] = {slice_text("setrange"), key, slice_text("0"), copy->value.body};
+    uint32_t count = 4;
+    int64_t number;
+
+    if (copy->value.body.size < copy->first_size) {
+        if (!copy->was_number || !redis_integer(copy->value.body, &number) ||
+            __builtin_sub_overflow(number, copy->first_number, &number))
+            return false;
+        args[0] = slice_text("incrby");
+        args[2] = redis_digits(number, digits);
+        count = 3;
+    }
+    if (!redis_step_put(steps, EDIT_CALL, false, args, count))
+        return false;
+    args[0] = slice_text(copy->value.expires ? "pexpireat" : "persist");
+    args[2] = redis_digits((int64_t)copy->value.expires, digits);
+    return redis_step_put(steps, EDIT_CALL, false, args, copy->value.expires ? 3 : 2);
+}
+
 bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *steps)
 {
     uint8_t digits[REDIS_NUMBER_ROOM];
@@ -119,6 +152,9 @@ bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *st
     struct buffer dump;
     bool is_good;
 
+    if (copy->value.meta.size > 0)
+        return copy_put_in_place(copy, key, steps);
+    steps->size = 0;
     if (copy->value.type == REDIS_NONE)
         return redis_step_put(steps, EDIT_CALL, false, (struct slice[]){slice_text("del"), key}, 2);
     copy_collect(copy);

@@ -38,6 +38,7 @@ struct run_key {
     size_t kept_size;        /* which stay when it fails */
     uint32_t kept_at;        /* of `pushes`: when these were noted */
     struct redis_copy *copy; /* owned; NULL: commands are questions (resp_run_copy.c) */
+    size_t copied_size;      /* of `steps` when the copy was made */
     bool has_no_copy;        /* and remain so */
 };
 

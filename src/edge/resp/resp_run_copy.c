@@ -3,7 +3,7 @@
  * script fetches the key, and runs further commands on a private copy (redis.h).
  *
  * The copy is only a cache: `key->steps` still lists every write, and is what the transaction
- * commits. If that list is long, one RESTORE replaces it. */
+ * commits. If that list is long, a write of the final value replaces it. */
 #include "resp_run.h"
 
 #define COPY_CHANGES 256u
@@ -44,7 +44,8 @@ static bool copy_compact(struct run_key *key, size_t max)
     struct buffer steps;
 
     buffer_init(&steps, VALUE_SIZE_MAX);
-    if (!redis_copy_put(key->copy, blob_slice(key->name), &steps) || steps.size > max ||
+    if (!buffer_append(&steps, key->steps.data, key->copied_size) ||
+        !redis_copy_put(key->copy, blob_slice(key->name), &steps) || steps.size > max ||
         steps.size > RESTORE_MAX) {
         buffer_close(&steps);
         return false;
@@ -52,6 +53,8 @@ static bool copy_compact(struct run_key *key, size_t max)
     copy_make_quiet(&steps, 0);
     buffer_close(&key->steps);
     key->steps = steps;
+    if (key->copied_size > steps.size) /* the earlier writes are gone, and never needed again */
+        key->copied_size = 0;
     key->changes = 2; /* never 1, which may mean that it moves an element */
     return true;
 }
@@ -113,6 +116,7 @@ bool resp_run_fetched(struct resp_run *run, struct slice reply)
 
         key->copy = redis_copy_new(slice_of(line_end + 1, rest > 2 ? rest - 2 : 0), run->expiry,
                                    run->wall_ms, run->default_expiry);
+        key->copied_size = key->steps.size;
     }
     key->has_no_copy = !key->copy;
     run->fetch = FETCH_NONE;

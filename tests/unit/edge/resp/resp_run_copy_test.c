@@ -67,6 +67,36 @@ TEST(test_SPOP_removes_the_member_that_the_script_was_given)
     owner_close(owner);
 }
 
+TEST(test_many_writes_keep_metadata_and_expiry_as_few_do)
+{
+    static const struct {
+        const char *first, *each, *value, *ttl;
+        bool has_meta;
+    } ROWS[] = {
+        {"c('ttl','k')", "'incr','k'", "$5\r\n15000\r\n", ":100\r\n", true},
+        {"c('persist','k')", "'decr','k'", "$4\r\n5000\r\n", ":-1\r\n", true},
+        {"c('ttl','k')", "'expire','k',i", "$5\r\n10000\r\n", ":5000\r\n", true},
+        {"c('incrbyfloat','k',0.5)", "'incrbyfloat','k',-2", "$3\r\n0.5\r\n", ":100\r\n", true},
+        {"c('set','k',1)", "'incr','k'", "$4\r\n5001\r\n", ":-1\r\n", false},
+        {"c('ttl','k')", "'set','k',i,'keepttl'", "$4\r\n5000\r\n", ":100\r\n", false}};
+
+    for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {
+        struct owner *owner = owner_open();
+        struct crdt_value *value = owner_object(owner, slice_text("k"))->values;
+        char words[256];
+
+        owner_says(owner, "SET k 10000 EX 100", "+OK\r\n");
+        value->meta = slice_text("text/plain");
+        (void)snprintf(words, sizeof words, EVAL "%s~for~i=1,5000~do~c(%s)~end~return~1 0",
+                       ROWS[i].first, ROWS[i].each);
+        owner_says(owner, words, ":1\r\n");
+        owner_says(owner, "GET k", ROWS[i].value);
+        owner_says(owner, "TTL k", ROWS[i].ttl);
+        assert_slice(value->meta, ROWS[i].has_meta ? "text/plain" : "");
+        owner_close(owner);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -74,6 +104,7 @@ int main(void)
         cmocka_unit_test(test_a_key_that_ends_up_deleted),
         cmocka_unit_test(test_a_failed_command_of_several_keys_is_undone_in_the_copy),
         cmocka_unit_test(test_SPOP_removes_the_member_that_the_script_was_given),
+        cmocka_unit_test(test_many_writes_keep_metadata_and_expiry_as_few_do),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
