@@ -63,7 +63,7 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
 
     run->has_time = run->is_time_early = false;
     run->over = 0;
-    run->said.size = run->said_size = 0;
+    run->said.size = run->said_size = run->fed = 0;
     run->is_too_large = false;
     run->wall_ms = call->conn->edge->wall_ms;
     run->is_ours = call->command->build != resp_eval && call->command->render != resp_exec;
@@ -128,13 +128,8 @@ static bool run_here(struct resp_call *here, struct resp_run *run)
     struct edge_out out;
 
     if (!command || (command->render != resp_ping && command->render != resp_echo &&
-                     command->render != resp_time && command->render != resp_published))
+                     command->render != resp_time))
         return false;
-    if (command->render == resp_published) { /* it is said when all is made */
-        (void)run_say(run, ":0\r\n");
-        return here->count == 3 &&
-               redis_step_put(&run->said, EDIT_CALL, false, here->args, here->count);
-    }
     run->here.size = 0;
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX + (here->count > 1 ? here->args[1].size : 0));
     here->out = &out;
@@ -179,6 +174,9 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         *reply = run_say(run, "-ERR Write commands are not allowed from read-only scripts.\r\n");
         return RESP_DONE;
     }
+    if (here.command && here.command->render == resp_published)
+        return resp_run_defer(&here, run, run->depth == 1 && call->command->render == resp_exec,
+                              reply);
     if (at == 0 && run_here(&here, run)) {
         *reply = slice_of(run->here.data, run->here.size);
         return RESP_DONE;
@@ -228,6 +226,7 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
     for (;;) {
         enum script_state state = script_go(run->stack[run->depth - 1], reply);
 
+        run->fed += run->depth == 1 ? reply.size : 0;
         script_delete(over);
         over = NULL;
         if (state == SCRIPT_PAUSED) {
@@ -290,27 +289,6 @@ static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run
     return RESP_OP;
 }
 
-/* The next thing that is to be published; DONE: there is none. */
-static enum resp_verdict run_publish(struct resp_call *call, struct resp_run *run)
-{
-    struct reader in = reader_over(slice_of(run->said.data, run->said.size));
-    struct resp_call said = *call;
-    struct slice args[3];
-
-    (void)read_slice(&in, run->said_size);
-    if (reader_left(&in) == 0)
-        return RESP_DONE;
-    in = reader_over(edit_take(&in).text);
-    for (unsigned i = 0; i < 3; i++)
-        args[i] = read_slice(&in, read_u32(&in));
-    run->said_size += EDIT_STEP_SIZE + in.size;
-    run->asked = RUN_SAY;
-    said.args = args;
-    said.count = 3;
-    said.command = call->conn->edge->find_command(args[0]);
-    return resp_publish(&said);
-}
-
 /* Scripts that stand behind this one go on with its keys. False: they cannot. */
 static bool run_join(struct resp_call *call, struct resp_run *run)
 {
@@ -367,10 +345,12 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     if (run->asked == RUN_ALL) {
         enum resp_verdict verdict = run_commit(call, run);
 
-        return verdict == RESP_DONE ? run_publish(call, run) : verdict;
+        return verdict == RESP_DONE ? resp_run_publish(call, run) : verdict;
     }
     if (run->asked == RUN_SAY)
-        return run_publish(call, run);
+        return resp_run_publish(call, run);
+    if (run->asked == RUN_COUNT)
+        return resp_run_count(call, run);
     if (!run->is_direct)
         return resp_run_ask_draft(call, run);
     key = &run->keys[run->asked];
@@ -542,12 +522,18 @@ RESP_RENDER(resp_ran)
                    ? RESP_OP
                    : RESP_FAULT;
     }
+    if (result && run->asked == RUN_COUNT) {
+        run_on(call, run, resp_run_counted(run, result));
+        return RESP_OP;
+    }
     if (result && run->fetch != FETCH_NONE && run->is_direct &&
         result->status == STATUS_TOO_LARGE) {
         run_fetched(call, run, SLICE_NONE);
         return RESP_OP;
     }
-    if (result && run->asked != RUN_SAY) {
+    if (result && run->asked == RUN_SAY) {
+        resp_run_published(run, result);
+    } else if (result) {
         bool is_end = run->asked == RUN_ALL;
 
         if (resp_wait_is_lost(run, result) || run_was_busy(call, run, result))
@@ -585,6 +571,6 @@ RESP_RENDER(resp_ran)
         return resp_fault(call, PROBLEM_QUORUM_TIMEOUT, "the change may have been made");
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
         reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */
-    edge_put(call->out, reply.data, reply.size);
+    resp_run_put_reply(run, reply, call->out);
     return RESP_DONE;
 }

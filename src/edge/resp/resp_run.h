@@ -22,6 +22,7 @@
 #define RUN_REST (RUN_ALL - 3)   /* others were faster: it lets them, for a moment */
 #define RUN_PAUSE (RUN_ALL - 4)  /* its time slice is over: the event loop runs next */
 #define RUN_RESUME (RUN_ALL - 5) /* the event loop has run */
+#define RUN_COUNT (RUN_ALL - 6)  /* a script's PUBLISH waits for the number of subscribers */
 #define RUN_SMALL (256u << 10)   /* bytes of memory with which a script is never refused */
 /* After so many a script no longer pauses, or writers of a busy key would always overtake it. */
 #define URGENT_LOSSES 3u
@@ -71,7 +72,10 @@ struct resp_run {
     enum run_fetch fetch;
     uint64_t expiry, default_expiry; /* wall ms: of the key that is being copied; of a new key */
     struct buffer here;              /* a reply that needed nobody */
-    struct buffer said;              /* PUBLISH commands, as steps */
+    struct buffer said;              /* messages to publish (resp_run_publish.c) */
+    size_t fed;        /* bytes of replies that the outermost script has received in this pass */
+    size_t counted;    /* bytes of the reply of EXEC that `reply` has, with subscriber counts */
+    uint64_t count_at; /* `fed` at the PUBLISH that is out */
     uint32_t joined, over; /* scripts behind this one that run with it; of all, those that have */
     bool is_settled; /* it is one of such, and `reply` is the last word; empty: there was no memory
                       */
@@ -120,6 +124,21 @@ enum resp_verdict resp_run_on_copy(struct resp_run *run, struct slice *reply);
 bool resp_run_fetched(struct resp_run *run, struct slice reply);
 /* resp_run_compact shortens long lists of writes when a script has ended. */
 void resp_run_compact(struct resp_run *run);
+
+/* --- resp_run_publish.c */
+/* resp_run_defer keeps the PUBLISH of `call` until after the commit. `is_exec`: it is a command of
+ * a MULTI. DONE: `reply` answers it for now. OP: run->asked is RUN_COUNT. */
+enum resp_verdict resp_run_defer(const struct resp_call *call, struct resp_run *run, bool is_exec,
+                                 struct slice *reply);
+/* resp_run_count builds the op of RUN_COUNT, and resp_run_counted the reply to the script. */
+enum resp_verdict resp_run_count(struct resp_call *call, const struct resp_run *run);
+struct slice resp_run_counted(struct resp_run *run, const struct result *result);
+/* resp_run_publish builds the op of the next message. DONE: there is none. */
+enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run);
+/* resp_run_published takes the result of that op. */
+void resp_run_published(struct resp_run *run, const struct result *result);
+/* resp_run_put_reply writes the final reply, given that of the outermost script. */
+void resp_run_put_reply(const struct resp_run *run, struct slice reply, struct edge_out *out);
 
 /* --- resp_run_batch.c */
 /* resp_run_next keeps the reply of a script that is over, and tells whether another goes on with

@@ -7,6 +7,8 @@
 /* node_listen_tell tells the clients of this peer that listen, and returns how many times. */
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice channel,
                           struct slice body);
+/* node_listen_reach returns what node_listen_tell would, and sends nothing. */
+uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slice channel);
 /* node_listen_fail disconnects the clients whose channel or pattern may cover a name that begins
  * with `prefix`, because they have missed messages. */
 void node_listen_fail(struct node *node, struct slice prefix);

@@ -381,20 +381,35 @@ void node_listen_fail(struct node *node, struct slice prefix)
     }
 }
 
+/* Counts the subscriptions that cover a name, and sends them `what` unless that is NULL. */
+static uint32_t listen_match(struct node *node, enum listen_kind kind, struct slice name,
+                             struct result_heard *what)
+{
+    struct node_channels *channels = node->channels;
+    struct node_channel *channel = map_get(&channels->names[kind], name);
+    const struct map_entry *entry = NULL;
+    struct slice pattern;
+    uint32_t count = 0;
+    void *value;
+
+    if (channel)
+        count = what ? listen_hear(node, channel, what, STATUS_OK) : channel->count;
+    while (kind == LISTEN_CHANNEL &&
+           (entry = map_next(&channels->names[LISTEN_PATTERN], entry, &pattern, &value))) {
+        channel = value;
+        if (!listen_is_other(pattern, name) && glob_matches(pattern, name))
+            count += what ? listen_hear(node, channel, what, STATUS_OK) : channel->count;
+    }
+    return count;
+}
+
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice name,
                           struct slice body)
 {
-    struct node_channels *channels = node->channels;
-    struct result_heard what = {.channel = name, .body = body};
-    struct node_channel *channel = map_get(&channels->names[kind], name);
-    uint32_t heard = channel ? listen_hear(node, channel, &what, STATUS_OK) : 0;
-    const struct map_entry *entry = NULL;
-    struct slice pattern;
-    void *value;
+    return listen_match(node, kind, name, &(struct result_heard){.channel = name, .body = body});
+}
 
-    while (kind == LISTEN_CHANNEL &&
-           (entry = map_next(&channels->names[LISTEN_PATTERN], entry, &pattern, &value)))
-        if (!listen_is_other(pattern, name) && glob_matches(pattern, name))
-            heard += listen_hear(node, value, &what, STATUS_OK);
-    return heard;
+uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slice name)
+{
+    return listen_match(node, kind, name, NULL);
 }

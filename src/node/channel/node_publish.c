@@ -107,6 +107,11 @@ void node_publish(struct node *node, const struct op *op, ticket asker)
             .publish = {.kind = (uint8_t)op->listen, .channel = op->key, .body = op->body}}};
 
     ensure(op->listen != LISTEN_PATTERN && op->key.size <= CHANNEL_SIZE_MAX);
+    if (op->shows) {
+        node_reply_client(node, op, asker, &(struct node_outcome){.status = STATUS_OK})->number =
+            node_listen_reach(node, op->listen, op->key);
+        return;
+    }
     said.task = said_is_too_much(node) ? NULL : node_task_new(node, TASK_CLIENT);
     if (!said.task) {
         (void)node_reply_client(node, op, asker, &busy);

@@ -118,6 +118,21 @@ TEST(test_all_cells_hear_once)
     net_cell_max = 0;
 }
 
+TEST(test_counting_local_subscribers_sends_nothing)
+{
+    struct net *net = net_formed(2, 1);
+    ticket listener = channel_listen(net, 0, 1, LISTEN_CHANNEL, "news");
+    struct op op = {
+        .kind = OP_PUBLISH, .listen = LISTEN_CHANNEL, .shows = true, .key = slice_text("news")};
+
+    (void)channel_listen(net, 0, 2, LISTEN_PATTERN, "n*");
+    (void)channel_listen(net, 0, 3, LISTEN_PATTERN, "x*");
+    assert_int_equal(net_do(net, 0, &op)->number, 2);
+    net_run(net, 50);
+    assert_int_equal(channel_heard(net, listener, "news", ""), 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -126,6 +141,7 @@ int main(void)
         cmocka_unit_test(test_who_is_silent_is_not_waited_for),
         cmocka_unit_test(test_too_much_for_one_peer_is_refused),
         cmocka_unit_test(test_all_cells_hear_once),
+        cmocka_unit_test(test_counting_local_subscribers_sends_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

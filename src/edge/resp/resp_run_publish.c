@@ -1,0 +1,118 @@
+/* resp_run_publish.c: PUBLISH in scripts and in MULTI. Messages are sent after the commit, because
+ * a script may run more than once and subscribers must find what it wrote.
+ *
+ * A script needs its reply at once, and gets the number of subscribers at this peer, as in Redis
+ * Cluster. In the reply of EXEC, the number at all peers replaces a provisional 0 afterwards.
+ *
+ * `run->said` holds, for each message, its command as a step and a u64: `run->fed` before its
+ * reply, or IN_SCRIPT. The reply of EXEC ends with the replies to its commands, byte for byte, so
+ * `fed` locates each of them. */
+#include "resp_run.h"
+
+#define IN_SCRIPT UINT64_MAX
+#define PROVISIONAL ":0\r\n"
+
+/* Keeps a message. Returns an error reply, or NULL. */
+static const char *publish_keep(const struct resp_call *call, struct resp_run *run, bool is_exec)
+{
+    size_t before = run->said.size;
+    uint8_t bytes[sizeof(uint64_t)];
+    struct writer at = writer_over(bytes, sizeof bytes);
+
+    if (call->count != 3)
+        return "-ERR Wrong number of args calling Redis command from script\r\n";
+    if (call->args[1].size > CHANNEL_SIZE_MAX)
+        return "-ERR a channel has 4096 bytes at most\r\n";
+    write_u64(&at, is_exec ? run->fed : IN_SCRIPT);
+    if (redis_step_put(&run->said, EDIT_CALL, false, call->args, call->count) &&
+        buffer_append(&run->said, bytes, sizeof bytes))
+        return NULL;
+    run->said.size = before;
+    return "-ERR a script or transaction publishes at most 8 MiB\r\n";
+}
+
+enum resp_verdict resp_run_defer(const struct resp_call *call, struct resp_run *run, bool is_exec,
+                                 struct slice *reply)
+{
+    const char *error = publish_keep(call, run, is_exec);
+
+    *reply = slice_text(error ? error : PROVISIONAL);
+    if (error || is_exec)
+        return RESP_DONE;
+    run->asked = RUN_COUNT;
+    return RESP_OP;
+}
+
+static void publish_ask(const struct resp_call *call, const struct slice args[3])
+{
+    *call->op =
+        (struct op){.kind = OP_PUBLISH,
+                    .is_brief = true,
+                    .listen = resp_is_word(args[0], "spublish") ? LISTEN_SHARD : LISTEN_CHANNEL,
+                    .key = args[1],
+                    .body = args[2]};
+}
+
+enum resp_verdict resp_run_count(struct resp_call *call, const struct resp_run *run)
+{
+    uint32_t count;
+
+    publish_ask(call, script_call(run->stack[run->depth - 1], &count));
+    call->op->shows = true;
+    call->op->body = SLICE_NONE;
+    return RESP_OP;
+}
+
+struct slice resp_run_counted(struct resp_run *run, const struct result *result)
+{
+    struct edge_out out;
+
+    run->here.size = 0;
+    edge_out_begin(&out, &run->here, REPLY_ROOM);
+    resp_put_number(&out, result->status == STATUS_OK ? result->number : 0);
+    return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
+                                 : slice_text("-ERR no memory for this script\r\n");
+}
+
+enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
+{
+    struct reader in = reader_over(slice_of(run->said.data, run->said.size)), words;
+    struct slice args[3];
+
+    (void)read_slice(&in, run->said_size);
+    if (reader_left(&in) == 0)
+        return RESP_DONE;
+    words = reader_over(edit_take(&in).text);
+    for (unsigned i = 0; i < 3; i++)
+        args[i] = read_slice(&words, read_u32(&words));
+    run->count_at = read_u64(&in);
+    run->said_size = in.at;
+    run->asked = RUN_SAY;
+    publish_ask(call, args);
+    return RESP_OP;
+}
+
+void resp_run_published(struct resp_run *run, const struct result *result)
+{
+    struct slice reply = script_reply(run->stack[0]);
+    char text[64] = "-OVERLOADED the message was not published\r\n";
+    size_t at, before = run->reply.size;
+
+    if (run->count_at == IN_SCRIPT || reply.data[0] != '*' || run->fed - run->count_at > reply.size)
+        return;
+    at = reply.size - (run->fed - run->count_at);
+    if (result->status == STATUS_OK)
+        (void)snprintf(text, sizeof text, ":%lld\r\n", (long long)result->number);
+    if (buffer_append(&run->reply, reply.data + run->counted, at - run->counted) &&
+        buffer_append(&run->reply, text, strlen(text)))
+        run->counted = at + strlen(PROVISIONAL);
+    else
+        run->reply.size = before; /* no memory: the commit must still be reported */
+}
+
+void resp_run_put_reply(const struct resp_run *run, struct slice reply, struct edge_out *out)
+{
+    if (run->counted > 0)
+        edge_put(out, run->reply.data, run->reply.size);
+    edge_put(out, reply.data + run->counted, reply.size - run->counted);
+}

@@ -1,0 +1,83 @@
+/* resp_run_publish_test.c: PUBLISH in scripts and in MULTI. */
+#include "resp_owner.h"
+
+/* Runs commands in a MULTI. The core answers PUBLISH op number i with counts[i]; -1: it is refused.
+ */
+static const char *exec(struct owner *owner, const char *commands, const int *counts)
+{
+    bool is_open;
+
+    owner_says(owner, "MULTI", "+OK\r\n");
+    assert_false(redis_ask_all(&owner->client, commands));
+    (void)client_take(&owner->client);
+    for (is_open = redis_ask(&owner->client, "EXEC"); is_open;) {
+        struct result result = {.kind = OP_PUBLISH};
+
+        if (owner->client.op.kind != OP_PUBLISH) {
+            is_open = owner_answer(owner);
+            continue;
+        }
+        result.number = *counts++;
+        result.status = result.number < 0 ? STATUS_OVERLOAD : STATUS_OK;
+        is_open = redis_reply(&owner->client, &result);
+    }
+    return client_take(&owner->client);
+}
+
+TEST(test_EXEC_reports_the_number_of_subscribers)
+{
+    struct owner *owner = owner_open();
+
+    assert_string_equal(exec(owner, "PUBLISH c m", (const int[]){12}), "*1\r\n:12\r\n");
+    owner_says(owner, "WATCH k", "+OK\r\n");
+    assert_string_equal(exec(owner, "EXISTS k;PUBLISH c m;MSET a 1 b 2;SPUBLISH c m;MGET a b",
+                             (const int[]){345, 6}),
+                        "*5\r\n:0\r\n:345\r\n+OK\r\n:6\r\n*2\r\n$1\r\n1\r\n$1\r\n2\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit)
+{
+    struct owner *owner = owner_open();
+    const struct op *op = &owner->client.op;
+
+    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('incrby','k',"
+                                          "redis.call('publish','c','m')) 0"));
+    assert_true(op->kind == OP_PUBLISH && op->shows);
+    assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .number = 3}));
+    while (op->kind != OP_PUBLISH)
+        assert_true(owner_answer(owner));
+    assert_false(op->shows);
+    assert_slice(op->body, "m");
+    assert_slice(owner_object(owner, slice_text("k"))->values[0].body, "3");
+    assert_false(redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .number = 9}));
+    redis_hears(&owner->client, ":3\r\n");
+    assert_string_equal(exec(owner, "EVAL return~redis.call('publish','c','m') 0;PUBLISH c m",
+                             (const int[]){0, 7, 8}),
+                        "*2\r\n:0\r\n:8\r\n");
+    owner_close(owner);
+}
+
+TEST(test_a_refused_message_is_an_error_among_the_replies)
+{
+    struct owner *owner = owner_open();
+
+    assert_string_equal(exec(owner, "PUBLISH c m;INCR k", (const int[]){-1}),
+                        "*2\r\n-OVERLOADED the message was not published\r\n:1\r\n");
+    assert_has(owner_ask(owner, "EVAL redis.call('publish',('c'):rep(5000),'m')"
+                                "redis.call('incr','k') 0"),
+               "4096 bytes");
+    owner_says(owner, "GET k", "$1\r\n1\r\n");
+    owner_close(owner);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_EXEC_reports_the_number_of_subscribers),
+        cmocka_unit_test(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit),
+        cmocka_unit_test(test_a_refused_message_is_an_error_among_the_replies),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
