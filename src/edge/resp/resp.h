@@ -347,8 +347,9 @@ size_t resp_track_held(const struct resp *resp);
 /* resp_notify_text spells what resp_notify_read reads. */
 #define NOTIFY_TEXT 16u
 const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT]);
-/* resp_notify_ask adds to a SUBSCRIBE which changes of keys a name is about, if it is. */
-void resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern);
+/* resp_notify_ask adds to a SUBSCRIBE the databases whose keyspace events a name may cover; false:
+ * call->fault. */
+bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern);
 
 /* --- resp_put.c: replies */
 void resp_put_bulk(struct edge_out *out, struct slice bytes);

@@ -2,7 +2,7 @@
  * (node_notes.c); here is what their names mean, and the letters that say which are told:
  *
  *   __keyevent@3__:expired    database 3, which is the namespace db3
- *   __key*__:*                no database is named: the first one */
+ *   __key*__:*                no database is named: all from 0 to 15 */
 #include "resp.h"
 
 /* Letters of notify-keyspace-events. Those of events that are not told here are read, and mean
@@ -72,7 +72,7 @@ static bool notify_begins(struct slice name, bool is_pattern, const char *with)
     return !with[i] || (is_pattern && i < name.size && memchr("*?[\\", name.data[i], 4) != NULL);
 }
 
-/* The number between '@' and "__", "0" if there is none. */
+/* Returns the number between '@' and "_". Empty: the name does not spell out one database. */
 static struct slice notify_database(struct slice name)
 {
     const uint8_t *from = memchr(name.data, '@', name.size);
@@ -80,27 +80,31 @@ static struct slice notify_database(struct slice name)
 
     while (size < left && from[size] >= '0' && from[size] <= '9')
         size++;
-    return size == 0 || size > 9 ? slice_text("0") : slice_of(from, size);
+    return size < left && from[size] == '_' && size <= 9 ? slice_of(from, size) : SLICE_NONE;
 }
 
-void resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
+bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
 {
-    struct op *op = call->op;
-    struct slice database;
-    char *text;
+    struct buffer *list = &call->slot->text;
+    struct slice databases;
 
-    if (op->ns.size > 0 || (!notify_begins(name, is_pattern, "__keyspace@") &&
-                            !notify_begins(name, is_pattern, "__keyevent@")))
-        return;
-    database = notify_database(name);
-    op->limit = call->conn->edge->notify;
-    op->prefix = database;
-    op->ns = slice_text(call->conn->edge->config.resp_ns);
-    if (slice_equal(database, slice_text("0")) ||
-        !buffer_reserve(&call->slot->text, 2 + database.size))
-        return;
-    text = (char *)call->slot->text.data;
-    memcpy(text, "db", 2);
-    memcpy(text + 2, database.data, database.size);
-    op->ns = slice_of(text, 2 + database.size);
+    if (!notify_begins(name, is_pattern, "__keyspace@") &&
+        !notify_begins(name, is_pattern, "__keyevent@"))
+        return true;
+    databases = notify_database(name);
+    if (databases.size == 0 && !is_pattern)
+        return true;
+    if (databases.size == 0)
+        databases = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15");
+    list->size = call->op->prefix.size;
+    list->max = VALUE_SIZE_MAX;
+    if ((list->size > 0 && !buffer_append(list, " ", 1)) ||
+        !buffer_append(list, databases.data, databases.size)) {
+        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return false;
+    }
+    call->op->limit = call->conn->edge->notify;
+    call->op->ns = slice_text(call->conn->edge->config.resp_ns);
+    call->op->prefix = slice_of(list->data, list->size);
+    return true;
 }

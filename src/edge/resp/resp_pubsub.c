@@ -100,7 +100,8 @@ RESP_BUILD(resp_subscribe)
                             .token = call->resp->number,
                             .body = names};
     for (uint32_t i = 1; is_on && i < call->count; i++)
-        resp_notify_ask(call, call->args[i], kind == LISTEN_PATTERN);
+        if (kind != LISTEN_SHARD && !resp_notify_ask(call, call->args[i], kind == LISTEN_PATTERN))
+            return RESP_FAULT;
     return RESP_OP;
 }
 

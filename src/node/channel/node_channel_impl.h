@@ -12,9 +12,9 @@ uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slic
 /* node_listen_fail disconnects the clients whose channel or pattern may cover a name that begins
  * with `prefix`, because they have missed messages. */
 void node_listen_fail(struct node *node, struct slice prefix);
-/* node_notes_want publishes the changes of a namespace as the keyspace events of a database. False:
- * too many namespaces or watches. */
-bool node_notes_want(struct node *node, struct slice ns, struct slice database);
+/* node_notes_want publishes the keyspace events of `databases`, which are numbers separated by
+ * spaces. `first` is the namespace of database 0. False: too many namespaces or watches. */
+bool node_notes_want(struct node *node, struct slice first, struct slice databases);
 /* node_notes_keys has them told to LISTEN_KEYS; false: there is no room. */
 bool node_notes_keys(struct node *node, struct slice ns);
 /* node_notes_rest ends what nobody listens to. */

@@ -83,11 +83,33 @@ static bool notes_begin(struct node *node, const struct node_note *wanted, struc
     return notes_watch(node, note);
 }
 
-bool node_notes_want(struct node *node, struct slice ns, struct slice database)
+/* Watches one database. Number 0 is the namespace `first`, and number 3 is "db3". */
+static bool notes_want_one(struct node *node, struct slice first, struct slice number)
 {
-    struct node_note wanted = {.database = label_make(database)};
+    struct node_note wanted = {.database = label_make(number)};
+    uint8_t buffer[NS_SIZE_MAX];
+    struct writer ns = writer_over(buffer, sizeof(buffer));
 
-    return notes_begin(node, &wanted, ns);
+    write_slice(&ns, slice_text("db"));
+    write_slice(&ns, number);
+    return notes_begin(node, &wanted,
+                       slice_equal(number, slice_text("0")) ? first : writer_done(&ns));
+}
+
+bool node_notes_want(struct node *node, struct slice first, struct slice databases)
+{
+    struct node_channels *channels = node->channels;
+    uint32_t before = channels->note_count;
+    bool is_good = true;
+
+    for (size_t from = 0, to = 0; from < databases.size && is_good; from = ++to) {
+        while (to < databases.size && databases.data[to] != ' ')
+            to++;
+        is_good = notes_want_one(node, first, slice_of(databases.data + from, to - from));
+    }
+    while (!is_good && channels->note_count > before)
+        node_watch_stop(node, channels->notes[--channels->note_count].watch);
+    return is_good;
 }
 
 bool node_notes_keys(struct node *node, struct slice ns)

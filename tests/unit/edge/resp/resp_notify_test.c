@@ -17,14 +17,18 @@ TEST(test_letters)
     assert_false(resp_notify_read(slice_text("KEq"), &notify));
 }
 
+#define EVERY "0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"
+
 TEST(test_names_tell_which_keys)
 {
     static const struct {
         const char *words, *ns, *database;
     } rows[] = {{"SUBSCRIBE __keyevent@0__:expired", "default", "0"},
-                {"PSUBSCRIBE __keyspace@7__:user*", "db7", "7"},
-                {"PSUBSCRIBE a __key*__:*", "default", "0"},
-                {"PSUBSCRIBE *", "default", "0"},
+                {"PSUBSCRIBE __keyspace@7__:user*", "default", "7"},
+                {"SUBSCRIBE __keyevent@2__:del a __keyspace@11__:k", "default", "2 11"},
+                {"PSUBSCRIBE a __key*__:*", "default", EVERY},
+                {"PSUBSCRIBE __keyevent@1*", "default", EVERY},
+                {"PSUBSCRIBE *", "default", EVERY},
                 {"PSUBSCRIBE __keep*", "", ""},
                 {"SUBSCRIBE __key*", "", ""}};
 

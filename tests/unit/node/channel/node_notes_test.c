@@ -276,6 +276,33 @@ TEST(test_reading_or_watching_an_absent_key_is_no_event)
     net_delete(net);
 }
 
+TEST(test_one_subscription_covers_several_databases)
+{
+    struct net *net = net_formed(3, 3);
+    struct op put = net_op(OP_PUT, "cart", "1");
+    struct op op = {.kind = OP_SUBSCRIBE,
+                    .is_on = true,
+                    .listen = LISTEN_PATTERN,
+                    .token = 1,
+                    .ns = slice_text("n"),
+                    .prefix = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"),
+                    .limit = ALL,
+                    .body = channel_name("__keyspace@*")};
+    ticket listener = net_ask(net, 1, &op);
+
+    net_run(net, 3000);
+    (void)net_put(net, 0, "cart", "1");
+    put.ns = slice_text("db15");
+    assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
+    net_run(net, 50);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@*", "set"), 2);
+    op.prefix = slice_text("16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32");
+    (void)net_ask(net, 1, &op);
+    assert_int_equal(net->reply.status, STATUS_OVERLOAD);
+    assert_int_equal(net->peers[1].node->channels->note_count, 16);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -291,6 +318,7 @@ int main(void)
         cmocka_unit_test(test_keys_of_a_namespace),
         cmocka_unit_test(test_keys_with_one_order_tell_what_has_happened),
         cmocka_unit_test(test_reading_or_watching_an_absent_key_is_no_event),
+        cmocka_unit_test(test_one_subscription_covers_several_databases),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
