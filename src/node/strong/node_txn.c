@@ -18,9 +18,11 @@
 #include "field.h"
 #include "node_txn.h"
 
-#define ASKED_MAX 64u   /* keys at once */
-#define ASKED_IDLE 512u /* while few tasks are taken: they share a commit */
-#define LOOKS_MAX 5u    /* of one that only reads */
+#define ASKED_MAX 64u             /* keys at once */
+#define ASKED_IDLE 512u           /* while few tasks are taken: they share a commit */
+#define LOOKS_MAX 5u              /* of one that only reads */
+#define LOOKS_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
+#define TIMED_KEYS_MAX 1000u /* a larger read may always be slow, and locking it would time out */
 
 /* --- asking */
 
@@ -373,6 +375,10 @@ static bool txn_looked(struct node *node, struct node_txn *txn)
         txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED);
         return false;
     }
+    /* A key without a revision may have been set, deleted and collected between slow reads. */
+    if (txn->client && txn->count <= TIMED_KEYS_MAX && node->now > txn->client->started + LOOKS_US)
+        for (uint32_t i = 0; i < txn->count; i++)
+            txn->is_moving |= txn->keys[i].seen <= 2;
     if (!txn->is_moving) {
         if (txn->client && txn_reply(node, txn))
             txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);

@@ -332,6 +332,34 @@ TEST(test_the_most_keys_change_as_one)
     net_delete(net);
 }
 
+TEST(test_slow_reads_of_absent_keys_take_locks)
+{
+    for (unsigned delay_ms = 0; delay_ms <= 200; delay_ms += 200) {
+        struct net *net = strong_net(3);
+        struct op op = all_of(KEYS, 0, NULL, "");
+        struct writer out = writer_over(room, sizeof(room));
+        struct txn_part part = {.ns = op.ns, .key = slice_text("a"), .type = TYPE_EDIT};
+        bool was_locked = false;
+        uint8_t into[256];
+
+        part.then = steps(into, &(struct edit_step){.kind = EDIT_GET}, 1);
+        txn_part_put(&out, &part);
+        part.key = slice_text("k");
+        txn_part_put(&out, &part);
+        op.body = writer_done(&out);
+        op.timeout_ms = 20000;
+        net->delay_ms = delay_ms;
+        (void)net_ask(net, 0, &op);
+        for (unsigned i = 0; i < 300; i++) {
+            net_run(net, 50);
+            was_locked |= crdt_order_is_locked(strong_row(net, 0));
+        }
+        assert_int_equal(net->reply.status, STATUS_OK);
+        assert_int_equal(was_locked, delay_ms > 0);
+        net_delete(net);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -346,6 +374,7 @@ int main(void)
         cmocka_unit_test(test_answers_that_are_too_large_together_change_nothing),
         cmocka_unit_test(test_keys_of_a_dead_peer_are_waited_for_once),
         cmocka_unit_test(test_the_most_keys_change_as_one),
+        cmocka_unit_test(test_slow_reads_of_absent_keys_take_locks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
