@@ -56,6 +56,7 @@ struct resp_atomic {
     enum resp_way way;
     uint32_t passes;  /* that are complete */
     bool has_changed; /* this pass has found a key changed */
+    bool has_written; /* a part of a write has succeeded */
 };
 
 /* A client's state. */
@@ -118,6 +119,8 @@ struct resp *resp_new(struct edge_conn *conn);
 
 #define RESP_DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
 #define REPLY_ROOM 64u        /* bytes of a usual reply without its value */
+/* Ends the error of a write that is not atomic and has failed after its first change. */
+#define RESP_PARTLY_DONE " (the command may have been carried out in part)"
 
 /* --- resp_conn.c */
 /* resp_build takes a step of a command or part. WAIT: it cannot begin yet. */

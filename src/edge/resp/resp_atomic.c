@@ -4,18 +4,24 @@
  * A write is one transaction (resp_group.c). A read is a double collect: all keys are read in
  * parallel (resp_parts.c), and then again. If no revision has changed, all keys had those values at
  * the moment between the two passes. That locks and writes nothing. A read whose keys keep changing
- * becomes a transaction too. */
+ * becomes a transaction too.
+ *
+ * A key without a row has no revision, and has none again after it was set, deleted and garbage
+ * collected. Two reads of such a key agree only if there was no time for that between them. */
 #include <stdlib.h>
 
 #include "resp.h"
 #include "txn.h"
 
-#define ATOMIC_PASSES_MAX 3u  /* of a read, before it becomes a transaction */
-#define ATOMIC_PASSES_LAST 8u /* of a read that cannot become one */
+#define ATOMIC_PASSES_MAX 3u           /* of a read, before it becomes a transaction */
+#define ATOMIC_PASSES_LAST 8u          /* of a read that cannot become one */
+#define ATOMIC_GAP_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
+#define ATOMIC_TIMED_MAX 1000u         /* keys; the passes of a larger read may always be slow */
 
 /* What a pass has found at a key. The command's slot owns an array of these, one for each part. */
 struct atomic_seen {
     uint64_t revision;
+    instant asked; /* when that read began */
     bool is_absent;
 };
 
@@ -41,18 +47,21 @@ bool resp_atomic_begin(struct resp_call *call)
 
 void resp_atomic_note(struct resp_call *part, const struct result *result)
 {
-    const struct atomic_seen now = {result->revision > 1 ? result->revision : 0,
+    const struct atomic_seen now = {result->revision > 1 ? result->revision : 0, part->slot->asked,
                                     result->status == STATUS_MISSING};
+    const struct edge_slot *command;
     struct atomic_seen *seen;
 
     if (part->resp->atomic.way != WAY_COLLECT)
         return;
-    seen = edge_ring_at(&part->conn->ring, part->number - part->slot->part)->asked_for;
-    seen += part->slot->resp.index;
-    /* The garbage collection of a tombstone is no change. */
-    if (now.is_absent != seen->is_absent ||
-        (now.revision != seen->revision && !(now.is_absent && now.revision == 0)))
+    command = edge_ring_at(&part->conn->ring, part->number - part->slot->part);
+    seen = (struct atomic_seen *)command->asked_for + part->slot->resp.index;
+    if (now.is_absent != seen->is_absent)
         part->resp->atomic.has_changed = true;
+    else if (!now.is_absent || now.revision != 0)
+        part->resp->atomic.has_changed |= now.revision != seen->revision;
+    else if (command->resp.parts <= ATOMIC_TIMED_MAX)
+        part->resp->atomic.has_changed |= part->conn->now > instant_add(seen->asked, ATOMIC_GAP_US);
     *seen = now;
 }
 
@@ -92,13 +101,16 @@ RESP_BUILD(resp_atomic_ask)
     return resp_group_ask(call);
 }
 
-/* Returns whether no transaction on these keys is possible at present: one of them has a type that
- * Redis does not have, it is too large, or a disk has no space for its locks. */
-static bool atomic_is_impossible(const struct result *result)
+/* Returns whether a command whose transaction was refused continues without one: a key has a type
+ * that Redis does not have, or the transaction is too large. A read also continues if a disk has no
+ * space for locks. A deletion does not, because its transaction may use the disk's reserve. */
+static bool atomic_falls_back(const struct resp_command *command, const struct result *result)
 {
-    return result->outcome == OUTCOME_NOT_STORED &&
-           (result->status == STATUS_TYPE || result->status == STATUS_TOO_LARGE ||
-            result->status == STATUS_NO_SPACE || result->status == STATUS_READ_ONLY);
+    if (command->build == resp_mset || result->outcome != OUTCOME_NOT_STORED)
+        return false;
+    if (result->status == STATUS_NO_SPACE || result->status == STATUS_READ_ONLY)
+        return command->scope == SCOPE_READ;
+    return result->status == STATUS_TYPE || result->status == STATUS_TOO_LARGE;
 }
 
 RESP_RENDER(resp_atomic_done)
@@ -107,9 +119,9 @@ RESP_RENDER(resp_atomic_done)
     enum resp_join join = call->command->join;
     int64_t sum = 0;
 
-    if (!replies && (call->command->build == resp_mset || !atomic_is_impossible(result)))
+    if (!replies && !atomic_falls_back(call->command, result))
         return resp_refused(call, result);
-    if (!replies) { /* a deletion must always be possible */
+    if (!replies) {
         call->resp->atomic.way = call->command->build == resp_del ? WAY_PARTS : WAY_COLLECT;
         return RESP_OP;
     }

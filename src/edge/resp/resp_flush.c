@@ -163,11 +163,26 @@ RESP_BUILD(resp_flush)
     return RESP_OP;
 }
 
+/* Adds to call->fault that some keys may be deleted already. */
+static enum resp_verdict flush_fail_partly(struct resp_call *call, const struct result *result)
+{
+    const struct edge_fault cause = *call->fault;
+    bool is_quorum =
+        cause.problem == PROBLEM_QUORUM_TIMEOUT || cause.problem == PROBLEM_QUORUM_UNREACHABLE;
+
+    if (is_quorum && result->outcome != OUTCOME_UNKNOWN) /* that is the outcome of one step only */
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "-NOQUORUM unknown 0/0 ", cause.detail,
+                          RESP_PARTLY_DONE);
+    return resp_fault(call, cause.problem, cause.detail, RESP_PARTLY_DONE);
+}
+
 RESP_RENDER(resp_flushed)
 {
     struct resp_flush *flush = call->slot->asked_for;
     enum resp_verdict verdict = flush_hear(call, flush, result);
 
+    if (verdict == RESP_FAULT && (flush->phase != FLUSH_LIST || flush->txns > 0 || flush->next > 0))
+        return flush_fail_partly(call, result);
     if (verdict != RESP_DONE)
         return verdict;
     if (flush_advance(call, flush))

@@ -50,6 +50,26 @@ static bool parts_repeat(struct resp_call *call)
     return true;
 }
 
+/* Writes the error of a command. If some parts of a write succeeded, the error says so, and does
+ * not claim that nothing was stored. */
+static void parts_put_error(const struct resp_call *call, struct edge_out *out)
+{
+    const struct slice not_stored = slice_text("-NOQUORUM not-stored");
+    struct slice error = slice_of(call->slot->text.data, call->slot->text.size);
+    size_t from = 0;
+
+    if (!call->resp->atomic.has_written || error.size < 2) {
+        edge_put_slice(out, error);
+        return;
+    }
+    if (slice_has_prefix(error, not_stored)) {
+        EDGE_PUT(out, "-NOQUORUM unknown");
+        from = not_stored.size;
+    }
+    edge_put(out, error.data + from, error.size - from - 2);
+    EDGE_PUT(out, RESP_PARTLY_DONE "\r\n");
+}
+
 /* All parts have answered. */
 static void parts_end(struct edge_conn *conn, uint32_t number)
 {
@@ -63,7 +83,7 @@ static void parts_end(struct edge_conn *conn, uint32_t number)
         parts_forget(conn, number);
     edge_conn_answer(conn, number, &answer, REPLY_ROOM + call.slot->text.size);
     if (work->is_failed) {
-        edge_put(&answer.out, call.slot->text.data, call.slot->text.size);
+        parts_put_error(&call, &answer.out);
     } else if (conn->resp->batch) {
         resp_batch_end(&call); /* the replies of its commands are those of the parts */
     } else if (call.command->join == JOIN_SUM) {
@@ -102,6 +122,7 @@ void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_g
 
     if (result)
         resp_atomic_note(call, result);
+    call->resp->atomic.has_written |= is_good && call->command->scope == SCOPE_WRITE;
     aggregate->resp.number += call->slot->resp.number;
     aggregate->resp.size += edge_out_size(&answer->out) - answer->start;
     if (is_good && aggregate->resp.size > EDGE_REPLY_MAX)
@@ -189,6 +210,7 @@ enum edge_step resp_step_part(struct edge_conn *conn)
         return STEP_AGAIN;
     }
     slot->part = ++resp->near;
+    slot->asked = conn->now;
     slot->resp.index = resp->part;
     slot->resp.command = edge_ring_at(&conn->ring, aggregate)->resp.command;
     resp_args_part(conn, aggregate, number);

@@ -72,7 +72,7 @@ TEST(test_a_read_of_busy_keys_becomes_a_transaction)
 
 TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
 {
-    struct result refused = {.status = STATUS_NO_SPACE, .outcome = OUTCOME_NOT_STORED};
+    struct result refused = {.status = STATUS_TYPE, .outcome = OUTCOME_NOT_STORED};
     const struct result deleted = {.kind = OP_DELETE, .total = 3};
     struct client client;
 
@@ -84,6 +84,10 @@ TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
     assert_false(redis_reply(&client, &deleted));
     redis_hears(&client, ":2\r\n");
     assert_true(redis_ask(&client, "MSET a 1 b 2"));
+    assert_false(redis_reply(&client, &refused));
+    assert_int_equal(client_take(&client)[0], '-');
+    refused.status = STATUS_NO_SPACE;
+    assert_true(redis_ask(&client, "DEL a b"));
     assert_false(redis_reply(&client, &refused));
     assert_int_equal(client_take(&client)[0], '-');
     refused.status = STATUS_DEADLINE;
@@ -142,6 +146,26 @@ TEST(test_a_collected_tombstone_is_no_change_but_a_new_one_is)
     owner_close(owner);
 }
 
+/* One of the two keys exists at every moment, but each read of the first two passes misses it. */
+TEST(test_slow_reads_of_an_absent_key_do_not_agree)
+{
+    static const char *const moves[][3] = {
+        {"SET a 1", "DEL b", "b"}, {"SET b 1", "DEL a", "a"}, {"SET a 1", "DEL b", "b"}};
+    struct owner *owner = owner_open();
+
+    owner_other(owner, "SET b 1");
+    assert_true(redis_ask(&owner->client, "EXISTS a b"));
+    for (unsigned i = 0; i < 3; i++) {
+        assert_true(owner_answer(owner));
+        owner_other(owner, moves[i][0]);
+        owner_other(owner, moves[i][1]);
+        owner->now += INSTANT_S(2);
+        crdt_object_clear(owner_object(owner, slice_text(moves[i][2])));
+    }
+    assert_string_equal(finish(owner), ":1\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -152,6 +176,7 @@ int main(void)
         cmocka_unit_test(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible),
         cmocka_unit_test(test_more_keys_than_a_transaction_takes),
         cmocka_unit_test(test_a_collected_tombstone_is_no_change_but_a_new_one_is),
+        cmocka_unit_test(test_slow_reads_of_an_absent_key_do_not_agree),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

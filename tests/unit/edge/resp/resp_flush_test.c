@@ -85,12 +85,32 @@ TEST(test_flushall_covers_every_database)
     client_close(&client);
 }
 
+TEST(test_a_flush_that_fails_half_way_says_so)
+{
+    const struct result refused = {.status = STATUS_UNREACHABLE, .outcome = OUTCOME_NOT_STORED};
+    struct client client;
+    const char *error;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_false(redis_reply(&client, &refused));
+    assert_null(strstr(client_take(&client), "in part"));
+    assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_true(redis_reply(&client, &LISTED));
+    assert_false(redis_reply(&client, &refused));
+    error = client_take(&client);
+    assert_has(error, "-NOQUORUM unknown ");
+    assert_has(error, "carried out in part)\r\n");
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flushdb_deletes_page_by_page),
         cmocka_unit_test(test_a_strong_database_is_flushed_in_one_transaction),
         cmocka_unit_test(test_flushall_covers_every_database),
+        cmocka_unit_test(test_a_flush_that_fails_half_way_says_so),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -182,6 +182,29 @@ TEST(test_a_connection_may_end_amid_parts)
     client_close(&client);
 }
 
+TEST(test_a_write_that_fails_half_way_says_so)
+{
+    const struct result refused = {
+        .kind = OP_DELETE, .status = STATUS_UNREACHABLE, .outcome = OUTCOME_NOT_STORED};
+    struct client client;
+    const char *error;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "DEL a b"));
+    assert_true(redis_reply(&client, &refused));
+    assert_false(redis_reply(&client, &DELETED));
+    error = client_take(&client);
+    assert_has(error, "-NOQUORUM unknown 0/0 ");
+    assert_has(error, "carried out in part)\r\n");
+    assert_true(redis_ask(&client, "DEL a b"));
+    assert_true(redis_reply(&client, &refused));
+    assert_false(redis_reply(&client, &refused));
+    error = client_take(&client);
+    assert_has(error, "-NOQUORUM not-stored ");
+    assert_null(strstr(error, "in part"));
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -192,6 +215,7 @@ int main(void)
         cmocka_unit_test(test_a_late_failure_is_the_answer),
         cmocka_unit_test(test_a_list_is_bounded_in_bytes),
         cmocka_unit_test(test_a_connection_may_end_amid_parts),
+        cmocka_unit_test(test_a_write_that_fails_half_way_says_so),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
