@@ -57,12 +57,13 @@ enum op_kind {
     OP_MESH = 40,
     /* Channels (channel/node_publish.c): */
     OP_PUBLISH = 41,   /* `body` for whoever listens to `key`, `listen` being CHANNEL or SHARD; the
-                          answer is `number`, of those that heard it */
+                          answer is `number`, of those that heard it. `shows`: only count the
+                          subscribers at this peer, and send nothing */
     OP_SUBSCRIBE = 42, /* the client `token` listens to the names in `body`, n x (size u32 | name);
                           `is_on`: false: no more, no names: to none of `listen`. Its first one is
                           never over: what is said comes as OP_PUBLISH under that ticket. One about
-                          changes of keys tells in `ns` of which, as database `prefix`, and in
-                          `limit` what is told: NOTIFY_* */
+                          keyspace events lists database numbers in `prefix`, separated by spaces;
+                          `ns` is that of database 0, and `limit` has the NOTIFY_* bits */
     OP_CHANNELS = 43,  /* names of `listen` that fit `prefix`, empty: all; `shows`: how many listen
                           to each of those in `body` */
     OP_NOTIFY = 44, /* `limit` is what listeners of this peer hear of changes of keys: NOTIFY_* */

@@ -63,7 +63,8 @@ struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t 
  * is valid until the next step. False: it is too large. */
 bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply,
                     uint64_t *work) MUST_USE;
-/* redis_copy_put appends steps that make a key equal to the copy. False: they do not fit. */
+/* redis_copy_put takes in `steps` the writes from before the copy was made, and extends or replaces
+ * them so that they make the key equal to the copy. False: that is not possible, or too large. */
 bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *steps) MUST_USE;
 /* redis_copy_size returns the bytes of memory that it holds; 0 for NULL. */
 size_t redis_copy_size(const struct redis_copy *copy);
