@@ -171,6 +171,7 @@ static struct txn_script *script_take(struct node *node, struct txn_drafts *draf
     list_init(&script->in_all);
     list_push_back(&drafts->scripts, &script->in_all);
     script->task = task;
+    script->writes = task->op.is_on; /* it asks for the locks even if it only reads */
     script->memory = blob_take(task->memory);
     for (uint32_t i = 0; i < count; i++) {
         struct txn_part part;

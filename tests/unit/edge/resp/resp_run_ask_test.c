@@ -172,6 +172,24 @@ TEST(test_a_blocking_move_outlasts_timeouts)
     owner_close(owner);
 }
 
+TEST(test_a_read_only_script_that_keeps_losing_asks_for_locks)
+{
+    struct owner *owner = owner_open();
+    const struct op *op = &owner->client.op;
+
+    assert_true(redis_ask(&owner->client, "EVAL return~redis.call('exists','a','b') 0"));
+    for (unsigned losses = 0; losses <= 3; losses++) {
+        while (op->script != SCRIPT_END)
+            assert_true(owner_answer(owner));
+        assert_int_equal(op->is_on, losses == 3);
+        if (losses < 3)
+            owner_other(owner, "INCR a");
+        assert_int_equal(owner_answer(owner), losses < 3);
+    }
+    redis_hears(&owner->client, ":1\r\n");
+    owner_close(owner);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -184,6 +202,7 @@ int main(void)
         cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
         cmocka_unit_test(test_an_element_moves_while_its_lists_change),
         cmocka_unit_test(test_a_refusal_looks_at_few_keys),
+        cmocka_unit_test(test_a_read_only_script_that_keeps_losing_asks_for_locks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

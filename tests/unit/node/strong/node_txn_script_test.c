@@ -191,6 +191,45 @@ TEST(test_disks_that_fill_up_cannot_stop_a_committed_transaction)
     }
 }
 
+TEST(test_a_read_only_script_can_ask_for_the_locks)
+{
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, "7"), op;
+    uint64_t revisions[2];
+    ticket reader, writer;
+
+    put.key = slice_text("a");
+    (void)script_move(net, 0);
+    for (unsigned locks = 0; locks < 2; locks++) {
+        net_run(net, 1000);
+        (void)script_ask(net, 0, 0, &revisions[0]);
+        (void)script_ask(net, 0, 1, &revisions[1]);
+        assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
+        op = script_end_of(revisions, false);
+        op.is_on = locks;
+        assert_int_equal(net_do(net, 0, &op)->bodies[0][0], 0);
+        assert_int_equal(script_ask(net, 0, 0, &revisions[0]), 6);
+        (void)script_ask(net, 0, 1, &revisions[1]);
+        writer = net_ask(net, 1, &put); /* it waits if the keys are locked for the second try */
+        net_run(net, 20);
+        assert_int_equal(net->reply.ticket == writer, !locks);
+        op = script_end_of(revisions, false);
+        op.is_on = locks;
+        reader = net_ask(net, 0, &op);
+        net_run(net, 100);
+        assert_true(net->answered[reader % NET_ANSWERS] && net->answered[writer % NET_ANSWERS]);
+    }
+    for (unsigned tries = 0; tries == 0 || net->reply.bodies[0][0] == 0; tries++) {
+        assert_true(tries < 2);
+        (void)script_ask(net, 0, 0, &revisions[0]);
+        (void)script_ask(net, 0, 1, &revisions[1]);
+        op = script_end_of(revisions, false);
+        op.is_on = true;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +241,7 @@ int main(void)
         cmocka_unit_test(test_a_listing_behind_a_script_finds_what_it_made),
         cmocka_unit_test(test_a_listing_waits_for_locked_keys),
         cmocka_unit_test(test_a_script_that_goes_on_asking_keeps_its_turn),
+        cmocka_unit_test(test_a_read_only_script_can_ask_for_the_locks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
