@@ -1,4 +1,5 @@
 /* node_commit.c: a write has ended: who hears of it. */
+#include "edit.h"
 #include "node_room.h"
 #include "quota/node_quota.h"
 #include "watch/node_watch.h"
@@ -68,11 +69,26 @@ static void row_counts(struct node *node, const struct node_write *done)
     }
 }
 
+/* Returns whether a write only marks a strong key that was absent already. Reading such a key can
+ * leave a tombstone without a revision, and WATCH leaves one that expires far in the future. Only
+ * the replica can know this: a watch may find the same tombstones after a real deletion. */
+static bool row_stays_absent(const struct node *node, const struct node_write *write,
+                             const struct crdt_object *object)
+{
+    const struct crdt_value *value = object->values;
+
+    return (!write->had_before || write->was_dead) && object->value_count == 1 &&
+           value->actor == CRDT_ORDER_ACTOR && value->kind == CRDT_TOMBSTONE &&
+           (crdt_order_revision(object) == 0 ||
+            value->expires > node_wall_ms(node) + EDIT_HOLD_MS / 2);
+}
+
 /* A row is on its way to the disk. */
 void node_row_queued(struct node *node, struct node_write *write, struct slice row_key,
                      const struct crdt_object *object)
 {
     write->newest = node_watch_is_asked(node) ? crdt_object_stamp_max(object) : 0;
+    write->is_quiet |= row_stays_absent(node, write, object);
     node_gc_touch(node, write->partition, row_key);
     node_gc_note(node, write->partition, object);
     node_orphans_seen(node, row_key, object);

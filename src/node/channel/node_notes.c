@@ -6,7 +6,6 @@
  *
  * One watch serves all listeners of a peer, and there is none while nobody listens. When the watch
  * has missed changes, subscribers are disconnected: Redis has no other way to report a gap. */
-#include "edit.h"
 #include "keyname.h"
 #include "node_channel_impl.h"
 #include "redis.h"
@@ -195,16 +194,6 @@ static void notes_say(struct node *node, const char *what, const struct label *d
     (void)node_listen_tell(node, LISTEN_CHANNEL, writer_done(&out), texts[1]);
 }
 
-/* Returns whether a tombstone stands for no deletion, because its key was absent already. A read of
- * such a key leaves one without a revision, and WATCH one that expires far in the future. */
-static bool notes_is_no_change(const struct node *node, const struct result *result)
-{
-    const struct result_value *value = result->value_count == 1 ? result->values : NULL;
-
-    return result->event == WATCH_DELETE && value && value->is_tombstone &&
-           (result->revision == 1 || value->expires_ms > node_wall_ms(node) + EDIT_HOLD_MS / 2);
-}
-
 void node_notes_tell(struct node *node, uint64_t watch, const struct result *result)
 {
     const struct node_channels *channels = node->channels;
@@ -221,7 +210,7 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
         else if (note->watch == watch && result->event == WATCH_RESET)
             notes_fail(node, note);
         if (note->watch != watch || note->is_keys || result->key.size == 0 ||
-            (channels->notify & class) == 0 || notes_is_no_change(node, result))
+            (channels->notify & class) == 0)
             continue;
         if (channels->notify & NOTIFY_KEYSPACE)
             notes_say(node, "__keyspace@", &note->database, (struct slice[]){key, event});

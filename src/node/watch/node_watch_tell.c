@@ -5,6 +5,7 @@
  * find less than an owner has told of, or than the read before, while a write has not come to all
  * owners yet. That would be old news: the key waits for the next notice, or for the next second,
  * and then anything is taken, since stamps also go when rows are settled. */
+#include "edit.h"
 #include "node_watch_impl.h"
 
 /* What a read was about, and what came of it. */
@@ -59,7 +60,9 @@ static void watch_tell(struct node *node, struct node_watch *watch, const struct
     result->event = result->status == STATUS_MISSING ? WATCH_DELETE
                     : result->value_count > 1        ? WATCH_CONFLICT
                                                      : WATCH_PUT;
-    if ((winner && winner->is_tombstone && winner->expires_ms) ||
+    /* A tombstone that expires far in the future was left by WATCH, not by an expiry. */
+    if ((winner && winner->is_tombstone && winner->expires_ms &&
+         winner->expires_ms <= node_wall_ms(node) + EDIT_HOLD_MS / 2) ||
         (result->event == WATCH_DELETE && is_expired))
         result->reason = REASON_EXPIRED;
     result->key = op->key;
