@@ -167,13 +167,17 @@ enum status node_quota_admits(struct node *node, const struct node_task *task,
 {
     struct node_quota *quota = node_quota_of(node, task->op.ns);
     size_t name = HASH_PREFIX_SIZE + task->op.ns.size + 1 + task->op.key.size + STORE_RECORD_HEADER;
-    uint64_t before, after;
+    uint64_t before, after, data_after;
 
     if (!quota)
         return STATUS_OK;
     before = task->old.size ? name + task->old.size : 0;
     after = name + crdt_object_size(object);
-    if (task->kind != TASK_RECORD && after > before && node_quota_data(object) > data &&
+    data_after = node_quota_data(object);
+    /* A small value can take fewer bytes than the tombstone that it replaces. It still counts. */
+    if (data_after > data && after < before + (data_after - data))
+        after = before + (data_after - data);
+    if (task->kind != TASK_RECORD && data_after > data &&
         quota->used + (after - before) > quota_share(node, quota))
         return STATUS_QUOTA;
     /* Until the sum is made again: others hear of it then. */

@@ -84,9 +84,32 @@ TEST(test_every_peer_refuses_and_says_how_much)
     net_delete(net);
 }
 
+TEST(test_small_writes_to_a_full_strong_namespace_are_refused)
+{
+    struct op strong = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("n"),
+                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct op gone = net_op(OP_DELETE, "a", NULL);
+    struct net *net = net_formed(3, 3);
+
+    assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(quota_put(net, 0, "a", 100), STATUS_OK);
+    quota_set(net, 0, 1);
+    net_run(net, 3000);
+    assert_int_equal(quota_put(net, 0, "b", 0), STATUS_QUOTA);
+    assert_int_equal(quota_put(net, 0, "c", 1), STATUS_QUOTA);
+    assert_int_equal(quota_put(net, 0, "a", 101), STATUS_QUOTA);
+    assert_int_equal(quota_put(net, 0, "a", 100), STATUS_OK);
+    assert_int_equal(net_do(net, 0, &gone)->status, STATUS_OK);
+    assert_int_equal(quota_put(net, 0, "a", 1), STATUS_QUOTA);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_small_writes_to_a_full_strong_namespace_are_refused),
         cmocka_unit_test(test_what_adds_is_refused_and_nothing_else),
         cmocka_unit_test(test_a_delete_always_passes),
         cmocka_unit_test(test_members_of_a_set_count_as_keys_do),
