@@ -10,6 +10,7 @@
 #include "host_files.h"
 #include "host_socket.h"
 #include "host_sys.h"
+#include "host_tls.h"
 
 #define ACCEPTS_MAX 64u          /* per turn and listener */
 #define LAST_TURNS 64u           /* of them when it is closed: the kernel holds 1,024 clients */
@@ -147,6 +148,8 @@ static void host_http_admit_guest(struct host_http *http, struct host_conn *conn
     http->count--;
     list_push_back(&http->guests, &conn->in_guests);
     edge_conn_crowd(conn->edge, why);
+    if (conn->tls) /* the answer can only be sent over HTTP/1.1 */
+        host_tls_refuse_h2(conn->tls);
     if (++http->guest_count > GUESTS_MAX)
         host_conn_free(list_entry(http->guests.next, struct host_conn, in_guests));
 }

@@ -21,10 +21,11 @@ static const uint8_t protocols[] = "\x02h2\x08http/1.1"; /* the best first */
 static int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *size,
                                const unsigned char *offered, unsigned offered_size, void *context)
 {
-    (void)ssl;
+    unsigned skipped = SSL_get_app_data(ssl) ? sizeof "h2" : 0; /* set by host_tls_refuse_h2 */
+
     (void)context;
-    return SSL_select_next_proto((unsigned char **)(uintptr_t)chosen, size, protocols,
-                                 sizeof protocols - 1, offered,
+    return SSL_select_next_proto((unsigned char **)(uintptr_t)chosen, size, protocols + skipped,
+                                 (unsigned)sizeof protocols - 1 - skipped, offered,
                                  offered_size) == OPENSSL_NPN_NEGOTIATED
                ? SSL_TLSEXT_ERR_OK
                : SSL_TLSEXT_ERR_ALERT_FATAL;

@@ -71,6 +71,11 @@ struct host_tls_conn *host_tls_conn_new(struct host_tls *tls)
     return conn;
 }
 
+void host_tls_refuse_h2(struct host_tls_conn *conn)
+{
+    (void)SSL_set_app_data(conn->ssl, conn);
+}
+
 void host_tls_conn_delete(struct host_tls_conn *conn)
 {
     if (!conn)

@@ -215,6 +215,20 @@ TEST(test_http_1_1_is_chosen)
     chooses("\x08http/1.0\x08http/1.1", "http/1.1");
 }
 
+TEST(test_http_2_can_be_refused)
+{
+    const unsigned char *chosen;
+    unsigned size;
+
+    assert_int_equal(SSL_CTX_set_alpn_protos(context, (const uint8_t *)"\2h2\x08http/1.1", 12), 0);
+    meet("");
+    host_tls_refuse_h2(conn);
+    assert_true(shake(HOST_TLS_READ_MAX));
+    SSL_get0_alpn_selected(client, &chosen, &size);
+    assert_int_equal(size, 8);
+    assert_memory_equal(chosen, "http/1.1", 8);
+}
+
 /* As a connection does that speaks HTTP/2: what follows goes through the socket. */
 TEST(test_tls_goes_on_at_a_socket)
 {
@@ -270,6 +284,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {ANEW(test_both_hear_what_the_other_says),
                                        ANEW(test_in_small_pieces),
+                                       ANEW(test_http_2_can_be_refused),
                                        ANEW(test_ends_are_said),
                                        ANEW(test_plain_http_is_told),
                                        ANEW(test_a_broken_seal_ends_it),
