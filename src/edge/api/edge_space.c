@@ -256,7 +256,7 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                         NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "a peer runs a version that is too old for conflict=strong here", NULL);
+                       "a peer with an older version does not support conflict=strong here", NULL);
         edge_fault_hint(&fault, "update every peer first, or forget those that are gone", NULL);
     } else if (result->status == STATUS_FULL) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "256 namespaces have settings already", NULL);

@@ -62,7 +62,7 @@ TEST(test_what_a_request_may_not_ask)
 {
     static const struct table_act BAD[] = {
         {.verb = TABLE_PUT}, /* without a name */
-        {.verb = TABLE_REVOKE + 1},
+        {.verb = TABLE_REMAINING + 1},
         {.verb = TABLE_GRANT, .ttl_ms = 5000}, /* lease 0 is none */
         {.verb = TABLE_GRANT, .lease = 1, .ttl_ms = TABLE_TTL_MIN_MS - 1},
         {.verb = TABLE_GRANT, .lease = 1, .ttl_ms = TABLE_TTL_MAX_MS + 1},
