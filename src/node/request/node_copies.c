@@ -18,6 +18,11 @@ static unsigned copies_level(const struct node_copies *copies, uint32_t partitio
     return copies->levels[partition / 4] >> partition % 4 * 2 & 3;
 }
 
+static bool copies_is_up(struct node *node, uint64_t id8)
+{
+    return id8 == node->self || node_peer_is_reachable(node, id8);
+}
+
 /* Looks at the owners of a partition: who speaks for it, and how many copies are there. */
 static void copies_look(struct node *node, uint32_t partition)
 {
@@ -31,7 +36,7 @@ static void copies_look(struct node *node, uint32_t partition)
     for (uint8_t i = 0; i < owners.base_count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 
-        if (id8 != node->self && !node_peer_is_reachable(node, id8))
+        if (!copies_is_up(node, id8))
             continue;
         copies->copies++;
         if (node_available_lacks(node, id8, partition))
@@ -66,6 +71,14 @@ void node_copies_follow(struct node *node)
             copies_look(node, p);
 }
 
+static uint32_t copies_keys(struct node *node, uint32_t partition)
+{
+    uint32_t rows, dead = sync_dead(node->sync, partition);
+
+    (void)sync_fingerprint(node->sync, partition, &rows);
+    return rows > dead ? rows - dead : 0;
+}
+
 /* Counts what this peer speaks for; nothing while it does not know its rows. */
 static struct node_copies_told copies_own(struct node *node)
 {
@@ -76,12 +89,9 @@ static struct node_copies_told copies_own(struct node *node)
     own.partitions = node->copies->spoken;
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         unsigned level = copies_level(node->copies, p);
-        uint32_t rows, dead = sync_dead(node->sync, p);
 
-        if (level == 0)
-            continue;
-        (void)sync_fingerprint(node->sync, p, &rows);
-        own.keys[level - 1] += rows > dead ? rows - dead : 0;
+        if (level != 0)
+            own.keys[level - 1] += copies_keys(node, p);
     }
     return own;
 }
@@ -109,6 +119,57 @@ static uint64_t copies_scale(uint64_t part, uint64_t whole, uint64_t all)
     return whole == 0 || whole == all ? part : part / whole * all + part % whole * all / whole;
 }
 
+/* The ratio of the keys that have a reachable copy to those that have none. */
+struct copies_ratio {
+    uint64_t live, lost;
+};
+
+/* Adds the estimated keys of one replica class, using this peer's partitions as a sample. Returns
+ * false if the class has partitions but this peer counts none of them. */
+static bool copies_weigh(struct node *node, unsigned class, struct copies_ratio *ratio)
+{
+    uint32_t first = place_class_first(node->place, class);
+    uint32_t end = first + place_class_count(node->place, class);
+    uint64_t keys = 0, sampled = 0, live = 0, lost = 0;
+
+    for (uint32_t p = first; p < end; p++) {
+        struct place_owners owners;
+        bool is_live = false;
+
+        if (!place_is_ours(node->place, p))
+            continue;
+        place_owners(node->place, p, &owners);
+        for (uint8_t i = 0; i < owners.base_count && !is_live; i++)
+            is_live = copies_is_up(node, owners.peers[i].id8) &&
+                      !node_available_lacks(node, owners.peers[i].id8, p);
+        live += is_live;
+        lost += !is_live && owners.base_count + owners.gone_count > 0;
+        if (copies_level(node->copies, p) != 0) {
+            keys += copies_keys(node, p);
+            sampled++;
+        }
+    }
+    ratio->live += copies_scale(keys, sampled, live);
+    ratio->lost += copies_scale(keys, sampled, lost);
+    return sampled > 0 || live + lost == 0;
+}
+
+/* Replica classes differ in their keys per partition, so each is estimated separately. Without a
+ * sample of each class, all partitions are assumed to be equally full. */
+static struct copies_ratio copies_ratio(struct node *node)
+{
+    struct copies_ratio even = {node->copies->live, node->copies->lost}, weighed = {0};
+    const struct place *place = node->place;
+
+    if (even.lost == 0 || !place_has_classes(place) || !node_is_counted(node) ||
+        node->is_recovering)
+        return even;
+    for (unsigned i = 0; i <= place_partition_class(place, place_partition_count(place) - 1); i++)
+        if (!copies_weigh(node, i, &weighed))
+            return even;
+    return weighed.live > 0 ? weighed : even;
+}
+
 /* Adds what the others told last to what we speak for. */
 static struct node_copies_told copies_sum(struct node *node)
 {
@@ -127,9 +188,10 @@ static struct node_copies_told copies_sum(struct node *node)
 }
 
 /* How many keys there are, when so many of them are counted. Until all have told again, and while
- * nobody can tell of some, it is what it was when all was known; if it never was, the rest is as
- * full as what is counted. */
-static uint64_t copies_total(struct node *node, uint64_t counted, uint32_t partitions)
+ * nobody can tell of some, it is what it was when all was known; if it never was, the rest is
+ * estimated from what is counted. */
+static uint64_t copies_total(struct node *node, uint64_t counted, uint32_t partitions,
+                             struct copies_ratio ratio)
 {
     struct node_copies *copies = node->copies;
     bool is_late = copies->lost == 0 && node->now - copies->known > KNOWN_US;
@@ -138,7 +200,8 @@ static uint64_t copies_total(struct node *node, uint64_t counted, uint32_t parti
         copies->total = counted;
         copies->known = node->now;
     } else if (copies->known == 0 || is_late || copies->total < counted) {
-        return copies_scale(counted, partitions, copies->live + copies->lost);
+        return copies_scale(copies_scale(counted, partitions, copies->live), ratio.live,
+                            ratio.live + ratio.lost);
     }
     return copies->total;
 }
@@ -149,6 +212,7 @@ void node_copies_show(struct node *node, struct result_copies *shown)
     const struct node_copies *copies = node->copies;
     uint64_t counted = 0, live, rest;
     struct node_copies_told sum;
+    struct copies_ratio ratio;
     unsigned most = 0, cells;
 
     if (node->phase != NODE_OPEN || !node->place)
@@ -161,10 +225,10 @@ void node_copies_show(struct node *node, struct result_copies *shown)
         counted += sum.keys[i];
         most = sum.keys[i] > sum.keys[most] ? i : most;
     }
-    rest = copies_total(node, counted, sum.partitions);
-    live = sum.partitions == copies->live
-               ? counted
-               : copies_scale(rest, (uint64_t)copies->live + copies->lost, copies->live);
+    ratio = copies_ratio(node);
+    rest = copies_total(node, counted, sum.partitions, ratio);
+    live = sum.partitions == copies->live ? counted
+                                          : copies_scale(rest, ratio.live + ratio.lost, ratio.live);
     for (unsigned i = 0; i < COPIES_LEVELS; i++) {
         uint64_t keys = copies_scale(sum.keys[i], counted, live);
 

@@ -76,9 +76,32 @@ TEST(test_the_first_answer_is_about_right)
     net_delete(net);
 }
 
+TEST(test_lost_keys_are_estimated_per_replica_class)
+{
+    struct op single = {.kind = OP_SPACE_PUT,
+                        .ns = slice_text("n"),
+                        .space = {.set = SPACE_REPLICAS, .replicas = 1}};
+    struct result_copies shown;
+    struct net *net;
+
+    net_cell_max = 16; /* gives the cluster 64 partitions, and each other class 8 */
+    net = net_formed(3, 3);
+    net_cell_max = 0;
+    assert_int_equal(net_do(net, 0, &single)->status, STATUS_OK);
+    net_run(net, 10000);
+    net_fill(net, 3, 600);
+    net_kill(net, 2);
+    net_run(net, NET_FOREVER);
+    shown = copies(net, 0);
+    assert_true(shown.is_about);
+    assert_in_range(shown.none, (600 - shown.full) * 3 / 4, (600 - shown.full) * 5 / 4);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_lost_keys_are_estimated_per_replica_class),
         cmocka_unit_test(test_keys_are_counted_once_whoever_has_them),
         cmocka_unit_test(test_copies_that_are_away_are_told),
         cmocka_unit_test(test_the_first_answer_is_about_right),
