@@ -50,10 +50,15 @@ struct resp_queue;
 enum resp_way {
     WAY_PARTS,   /* each on its own */
     WAY_COLLECT, /* all are read until two passes agree */
+    WAY_SIZES,   /* a deletion reads the sizes of the values, then takes one of the other ways */
     WAY_TXN      /* in one transaction */
 };
+/* A transaction rewrites each value to lock its key. A deletion is therefore a transaction only if
+ * the values have at most this many bytes in total. */
+#define RESP_DELETE_TXN_BYTES (1u << 20)
 struct resp_atomic {
     enum resp_way way;
+    uint64_t bytes;   /* WAY_SIZES: the sum of the sizes so far */
     uint32_t passes;  /* that are complete */
     bool has_changed; /* this pass has found a key changed */
     bool has_written; /* a part of a write has succeeded */
@@ -164,6 +169,9 @@ bool resp_atomic_begin(struct resp_call *call);
 void resp_atomic_note(struct resp_call *part, const struct result *result);
 /* resp_atomic_check decides what follows a complete pass. DONE: the reply; OP: a further step. */
 enum resp_verdict resp_atomic_check(struct resp_call *call);
+/* resp_atomic_size_ask and resp_atomic_size_done build and render a part of WAY_SIZES. */
+enum resp_verdict resp_atomic_size_ask(struct resp_call *part);
+enum resp_verdict resp_atomic_size_done(struct resp_call *part, const struct result *result);
 /* resp_atomic_ask and resp_atomic_done build and render the transaction of WAY_TXN. */
 enum resp_verdict resp_atomic_ask(struct resp_call *call);
 enum resp_verdict resp_atomic_done(struct resp_call *call, const struct result *result);

@@ -6,15 +6,20 @@
  * the moment between the two passes. That locks and writes nothing. A read whose keys keep changing
  * becomes a transaction too.
  *
+ * A deletion first reads the sizes of its values, because locking a key rewrites its value. If they
+ * are large, or if the transaction certainly failed, the keys are deleted one by one.
+ *
  * A key without a row has no revision, and has none again after it was set, deleted and garbage
  * collected. Two reads of such a key agree only if there was no time for that between them. */
 #include <stdlib.h>
 
+#include "redis.h"
 #include "resp.h"
 #include "txn.h"
 
 #define ATOMIC_PASSES_MAX 3u           /* of a read, before it becomes a transaction */
 #define ATOMIC_PASSES_LAST 8u          /* of a read that cannot become one */
+#define ATOMIC_PASSES_BATCH 2u         /* of pipelined GETs, before they run one by one */
 #define ATOMIC_GAP_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
 #define ATOMIC_TIMED_MAX 1000u         /* keys; the passes of a larger read may always be slow */
 
@@ -34,8 +39,10 @@ bool resp_atomic_begin(struct resp_call *call)
     if (!resp_is_ordered(call) || command->first != 1 || command->render == resp_watched)
         return true;
     if (command->scope != SCOPE_READ) {
-        if (command->build != resp_del || call->slot->resp.parts <= TXN_PARTS_MAX)
+        if (command->build != resp_del)
             atomic->way = WAY_TXN;
+        else if (call->slot->resp.parts <= TXN_PARTS_MAX)
+            atomic->way = WAY_SIZES;
         return true;
     }
     atomic->way = WAY_COLLECT;
@@ -69,17 +76,76 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
 {
     struct resp_atomic *atomic = &call->resp->atomic;
 
+    if (atomic->way == WAY_SIZES) {
+        atomic->way = atomic->bytes <= RESP_DELETE_TXN_BYTES ? WAY_TXN : WAY_PARTS;
+        return RESP_OP;
+    }
     if (atomic->way != WAY_COLLECT || (atomic->passes > 0 && !atomic->has_changed))
         return RESP_DONE;
     atomic->has_changed = false;
     atomic->passes++;
-    if (atomic->passes == (call->resp->batch ? ATOMIC_PASSES_MAX : ATOMIC_PASSES_LAST))
+    if (atomic->passes == (call->resp->batch ? ATOMIC_PASSES_BATCH : ATOMIC_PASSES_LAST))
         return resp_fault(call, PROBLEM_OVERLOADED,
                           "others keep changing these keys, and they do not fit into a "
                           "transaction: try again, or read fewer at once");
     if (atomic->passes == ATOMIC_PASSES_MAX && call->slot->resp.parts <= TXN_PARTS_MAX)
         atomic->way = WAY_TXN;
     return RESP_OP;
+}
+
+enum resp_verdict resp_atomic_size_ask(struct resp_call *part)
+{
+    const struct slice args[] = {slice_text("memory"), slice_text("usage"), part->part[0]};
+    struct buffer *text = &part->slot->text;
+
+    if (!resp_key(part, part->part[0]))
+        return RESP_FAULT;
+    if (part->resp->atomic.bytes > RESP_DELETE_TXN_BYTES)
+        return RESP_DONE;
+    buffer_clear(text, EDGE_KEEP_MAX);
+    text->max = VALUE_SIZE_MAX;
+    if (!redis_step_put(text, EDIT_CALL, false, args, 3))
+        return resp_fault(part, PROBLEM_OVERLOADED, "no memory");
+    resp_edit_ask(part, slice_of(text->data, text->size));
+    return RESP_OP;
+}
+
+/* Returns the size in the result of a MEMORY USAGE. An unknown size counts as too large. */
+static uint64_t atomic_size(const struct result *result)
+{
+    struct reader in;
+    struct slice reply;
+    uint64_t size = 0;
+
+    if (result->status != STATUS_OK || result->value_count == 0)
+        return RESP_DELETE_TXN_BYTES + 1;
+    in = reader_over(result->values[0].body);
+    reply = edit_take_answer(&in).text;
+    if (slice_equal(reply, slice_text("$-1\r\n")))
+        return 0;
+    if (!slice_has_prefix(reply, slice_text(":")))
+        return RESP_DELETE_TXN_BYTES + 1;
+    for (size_t i = 1; i + 2 < reply.size && size <= RESP_DELETE_TXN_BYTES; i++)
+        size = 10 * size + (reply.data[i] & 15u);
+    return size;
+}
+
+/* Returns whether a failure shows that no transaction is possible: a key has a type that Redis does
+ * not have, the transaction is too large, or a disk has no space for locks. */
+static bool atomic_is_impossible(const struct result *result)
+{
+    return result->status == STATUS_TYPE || result->status == STATUS_TOO_LARGE ||
+           result->status == STATUS_NO_SPACE || result->status == STATUS_READ_ONLY;
+}
+
+enum resp_verdict resp_atomic_size_done(struct resp_call *part, const struct result *result)
+{
+    if (!result || part->resp->atomic.bytes > RESP_DELETE_TXN_BYTES)
+        return RESP_DONE;
+    if (result->status != STATUS_OK && !atomic_is_impossible(result))
+        return resp_refused(part, result);
+    part->resp->atomic.bytes += atomic_size(result);
+    return RESP_DONE;
 }
 
 RESP_BUILD(resp_atomic_ask)
@@ -101,16 +167,12 @@ RESP_BUILD(resp_atomic_ask)
     return resp_group_ask(call);
 }
 
-/* Returns whether a command whose transaction was refused continues without one: a key has a type
- * that Redis does not have, or the transaction is too large. A read also continues if a disk has no
- * space for locks. A deletion does not, because its transaction may use the disk's reserve. */
+/* Returns whether a command whose transaction failed continues without one. */
 static bool atomic_falls_back(const struct resp_command *command, const struct result *result)
 {
     if (command->build == resp_mset || result->outcome != OUTCOME_NOT_STORED)
         return false;
-    if (result->status == STATUS_NO_SPACE || result->status == STATUS_READ_ONLY)
-        return command->scope == SCOPE_READ;
-    return result->status == STATUS_TYPE || result->status == STATUS_TOO_LARGE;
+    return command->build == resp_del || atomic_is_impossible(result);
 }
 
 RESP_RENDER(resp_atomic_done)

@@ -1,7 +1,7 @@
 /* resp_batch.c: pipelined single-key commands in a strong namespace. A connection runs one command
- * at a time, so each would cost a Paxos round. Consecutive ones therefore run atomically as one op
- * (resp_group.c), which is one of the executions that Redis allows as well. Consecutive GETs of
- * different keys are read like the keys of an MGET (resp_atomic.c), which costs no Paxos round.
+ * at a time, so each would cost a Paxos round. Consecutive commands on the same key therefore run
+ * as one change (resp_group.c). Consecutive GETs of different keys are read like the keys of an
+ * MGET (resp_atomic.c), unless the values are large or changing. A pipeline never locks keys.
  *
  * Only the first command has a slot. The others stay in the input until the result is known. If the
  * op changed nothing and failed, they run one by one, and each gets its own reply. */
@@ -12,10 +12,7 @@
 
 #define BATCH_COMMANDS_MAX 128u
 #define BATCH_SIZE_MOST 65536u /* bytes of input, after which no further command is added */
-/* A transaction takes three Paxos rounds in a row and locks its keys, so it is used only if it
- * replaces this many. */
-#define BATCH_ROUNDS_MIN 6u
-#define BATCH_GETS_MIN 4u /* each key is read twice */
+#define BATCH_GETS_MIN 4u      /* each key is read twice */
 
 /* The commands of the op that is in flight. */
 struct resp_batch {
@@ -85,22 +82,18 @@ static bool batch_read(struct resp_call *next, size_t *at)
     return true;
 }
 
-/* Returns how many commands should run as one op, the first included. */
+/* Returns how many consecutive commands on `key` can run as one op, the first included. */
 static uint32_t batch_length(const struct resp_call *first, struct slice key)
 {
     struct resp_call next = *first;
-    uint32_t count = 1, same_key = 1, rounds = 1;
+    uint32_t count = 1;
     struct slice other;
     size_t at = 0;
 
     while (count < BATCH_COMMANDS_MAX && at < BATCH_SIZE_MOST && batch_read(&next, &at) &&
-           batch_takes(&next, &other)) {
-        rounds += !slice_equal(other, key);
-        same_key += rounds == 1;
-        key = other;
+           batch_takes(&next, &other) && slice_equal(other, key))
         count++;
-    }
-    return rounds < BATCH_ROUNDS_MIN ? same_key : count;
+    return count;
 }
 
 static bool batch_fill(const struct resp_call *first, uint32_t count)

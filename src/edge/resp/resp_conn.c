@@ -80,6 +80,8 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         resp_put_count(call->out, 1);
     if (verdict != RESP_FAULT && call->resp->batch && !call->slot->part)
         verdict = resp_batched(call, result);
+    else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_SIZES)
+        verdict = resp_atomic_size_done(call, result);
     else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_TXN)
         verdict = resp_atomic_done(call, result);
     else if (verdict != RESP_FAULT)
@@ -130,7 +132,7 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
     conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
     if (conn->resp->is_unblocked)
         resp_finish_unblocked(&call);
-    else if (!conn->resp->group &&
+    else if (!conn->resp->group && conn->resp->atomic.way != WAY_SIZES &&
              (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
         resp_hear(&call, result);
     else
@@ -191,6 +193,8 @@ enum edge_step resp_build(struct resp_call *call)
         verdict = resp_hollow_build(call);
     else if (call->resp->batch && !call->slot->part)
         verdict = resp_group_ask(call);
+    else if (call->resp->atomic.way == WAY_SIZES)
+        verdict = resp_atomic_size_ask(call);
     else if (call->resp->atomic.way == WAY_TXN)
         verdict = resp_atomic_ask(call);
     else if (call->slot->resp.is_edit)

@@ -1,6 +1,6 @@
 /* resp_flush.c: FLUSHDB, and FLUSHALL, which flushes one database after the other.
  *
- *   LIST --strong, and few keys--> TXN deletes all atomically --> LIST, for keys made meanwhile
+ *   LIST --strong, and little data--> TXN deletes all atomically --> LIST, for keys made meanwhile
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
  * Keys that are written after the reply stay. */
@@ -97,9 +97,13 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
 /* Prepares the transaction that deletes the listed keys. False: there can be none. */
 static bool flush_group(struct resp_call *call, struct slice ns, const struct result *result)
 {
-    bool is_good = !result->is_truncated && edge_is_strong(call->conn->edge, ns) &&
-                   resp_group_open(call, ns, result->item_count);
+    uint64_t bytes = 0;
+    bool is_good;
 
+    for (uint32_t i = 0; i < result->item_count; i++)
+        bytes += result->items[i].value.size;
+    is_good = !result->is_truncated && bytes <= RESP_DELETE_TXN_BYTES &&
+              edge_is_strong(call->conn->edge, ns) && resp_group_open(call, ns, result->item_count);
     for (uint32_t i = 0; is_good && i < result->item_count; i++) {
         uint8_t buffer[KEY_SIZE_MAX];
         const struct slice args[] = {slice_text("del"), keyname_key(result->items[i].key, buffer)};

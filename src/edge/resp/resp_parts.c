@@ -11,6 +11,8 @@
 #include "resp.h"
 
 #define PARTS_NEAR 256u /* that have slots */
+/* Bytes of replies above which pipelined GETs run one by one, so that values are not read twice. */
+#define PARTS_BATCH_SIZE_MAX (128u << 10)
 
 /* What parts have written is not wanted any more. */
 static void parts_forget(struct edge_conn *conn, uint32_t number)
@@ -122,10 +124,12 @@ void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_g
 
     if (result)
         resp_atomic_note(call, result);
-    call->resp->atomic.has_written |= is_good && call->command->scope == SCOPE_WRITE;
+    call->resp->atomic.has_written |=
+        is_good && call->command->scope == SCOPE_WRITE && call->resp->atomic.way != WAY_SIZES;
     aggregate->resp.number += call->slot->resp.number;
     aggregate->resp.size += edge_out_size(&answer->out) - answer->start;
-    if (is_good && aggregate->resp.size > EDGE_REPLY_MAX)
+    if (is_good &&
+        aggregate->resp.size > (call->resp->batch ? PARTS_BATCH_SIZE_MAX : EDGE_REPLY_MAX))
         is_good = resp_too_large(call) == RESP_DONE;
     if (!is_good && !aggregate->resp.is_failed) {
         is_first = true;
@@ -197,7 +201,7 @@ enum edge_step resp_step_part(struct edge_conn *conn)
 
     if (parts_are_full(conn, work))
         return STEP_WAIT;
-    if (work->is_failed && work->command->join == JOIN_LIST) {
+    if (work->is_failed && (work->command->join == JOIN_LIST || resp->batch)) {
         parts_leave_rest(conn, aggregate, work);
         return STEP_AGAIN;
     }

@@ -19,7 +19,7 @@ TEST(test_a_write_is_one_transaction)
     owner->ops = 0;
     owner_says(owner, "DEL a none b a", ":2\r\n");
     owner_says(owner, "UNLINK c c", ":1\r\n");
-    assert_int_equal(owner->ops, 2);
+    assert_int_equal(owner->ops, 4 + 1 + 2 + 1); /* the sizes, then the transaction */
     owner_close(owner);
 }
 
@@ -70,31 +70,67 @@ TEST(test_a_read_of_busy_keys_becomes_a_transaction)
     owner_close(owner);
 }
 
+/* Sends DEL a b and answers the reads of both sizes. */
+static void begin_del(struct owner *owner)
+{
+    assert_true(redis_ask(&owner->client, "DEL a b"));
+    assert_true(owner_answer(owner));
+    assert_true(owner_answer(owner));
+}
+
+static void expect_single_deletes(struct client *client)
+{
+    const struct result deleted = {.kind = OP_DELETE, .total = 3};
+
+    assert_int_equal(client->op.kind, OP_DELETE);
+    assert_true(redis_reply(client, &deleted));
+    assert_false(redis_reply(client, &deleted));
+    redis_hears(client, ":2\r\n");
+}
+
 TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
 {
-    struct result refused = {.status = STATUS_TYPE, .outcome = OUTCOME_NOT_STORED};
-    const struct result deleted = {.kind = OP_DELETE, .total = 3};
-    struct client client;
+    static const enum status causes[] = {STATUS_TYPE, STATUS_NO_SPACE, STATUS_DEADLINE};
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
 
-    redis_open_strong(&client);
-    assert_true(redis_ask(&client, "DEL a b"));
-    assert_true(redis_reply(&client, &refused));
-    assert_int_equal(client.op.kind, OP_DELETE);
-    assert_true(redis_reply(&client, &deleted));
-    assert_false(redis_reply(&client, &deleted));
-    redis_hears(&client, ":2\r\n");
-    assert_true(redis_ask(&client, "MSET a 1 b 2"));
-    assert_false(redis_reply(&client, &refused));
-    assert_int_equal(client_take(&client)[0], '-');
-    refused.status = STATUS_NO_SPACE;
-    assert_true(redis_ask(&client, "DEL a b"));
-    assert_false(redis_reply(&client, &refused));
-    assert_int_equal(client_take(&client)[0], '-');
-    refused.status = STATUS_DEADLINE;
-    assert_true(redis_ask(&client, "DEL a b"));
-    assert_false(redis_reply(&client, &refused));
-    assert_int_equal(client_take(&client)[0], '-');
-    client_close(&client);
+    for (size_t i = 0; i < sizeof causes / sizeof causes[0]; i++) {
+        const struct result refused = {.status = causes[i], .outcome = OUTCOME_NOT_STORED};
+
+        begin_del(owner);
+        assert_int_equal(client->op.type, TYPE_TXN);
+        assert_true(redis_reply(client, &refused));
+        expect_single_deletes(client);
+        assert_true(redis_ask(client, "DEL a b")); /* the first size cannot be read */
+        assert_true(redis_reply(client, &refused));
+        if (causes[i] == STATUS_DEADLINE)
+            assert_has(finish(owner), "-NOQUORUM not-stored");
+        else
+            expect_single_deletes(client);
+        assert_true(redis_ask(client, "MSET a 1 b 2"));
+        assert_false(redis_reply(client, &refused));
+        assert_int_equal(client_take(client)[0], '-');
+    }
+    begin_del(owner);
+    assert_false(redis_reply(
+        client, &(struct result){.status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN}));
+    assert_has(client_take(client), "-NOQUORUM unknown");
+    owner_close(owner);
+}
+
+TEST(test_large_values_are_deleted_one_by_one)
+{
+    struct owner *owner = owner_open();
+
+    owner_other(owner, "SETRANGE a 600000 x");
+    begin_del(owner);
+    assert_int_equal(owner->client.op.type, TYPE_TXN);
+    assert_string_equal(finish(owner), ":1\r\n");
+    owner_other(owner, "SETRANGE a 600000 x");
+    owner_other(owner, "SETRANGE b 600000 x");
+    begin_del(owner);
+    expect_single_deletes(&owner->client);
+    owner_close(owner);
 }
 
 /* Sends a command with `count` arguments, all of them different. */
@@ -174,6 +210,7 @@ int main(void)
         cmocka_unit_test(test_a_read_never_sees_half_of_a_write),
         cmocka_unit_test(test_a_read_of_busy_keys_becomes_a_transaction),
         cmocka_unit_test(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible),
+        cmocka_unit_test(test_large_values_are_deleted_one_by_one),
         cmocka_unit_test(test_more_keys_than_a_transaction_takes),
         cmocka_unit_test(test_a_collected_tombstone_is_no_change_but_a_new_one_is),
         cmocka_unit_test(test_slow_reads_of_an_absent_key_do_not_agree),

@@ -1,4 +1,4 @@
-/* resp_batch_test.c: consecutive commands of a pipeline run as one op. */
+/* resp_batch_test.c: consecutive pipelined commands on one key run as one op. */
 #include "bounds.h"
 #include "resp_owner.h"
 
@@ -78,17 +78,34 @@ TEST(test_a_counter_is_counted_in_order)
     client_close(&client);
 }
 
-TEST(test_commands_on_many_keys_are_one_transaction)
+TEST(test_commands_on_different_keys_run_one_after_the_other)
 {
     struct owner *owner = owner_open();
 
-    says_all(owner, "SET b 1;INCR a;GET b;RPUSH b x;DEL b;GET b;INCR a;TTL c;INCR a;LPOP l", 2,
+    says_all(owner, "SET b 1;INCR a;GET b;RPUSH b x;DEL b;GET b;INCR a;TTL c;INCR a;LPOP l", 7,
              "+OK\r\n:1\r\n$1\r\n1\r\n"
              "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n"
              ":1\r\n$-1\r\n:2\r\n:-2\r\n:3\r\n$-1\r\n");
-    says_all(owner, "TTL f;GET e;GET a;GET d;GET c;TTL b", 1,
-             ":-2\r\n$-1\r\n$1\r\n3\r\n$-1\r\n$-1\r\n:-2\r\n");
     says_all(owner, "INCR a;SET a 7 GET", 2, ":4\r\n$1\r\n4\r\n");
+    owner_close(owner);
+}
+
+TEST(test_GETs_of_large_values_run_one_by_one)
+{
+    static const uint8_t large[200000];
+    const struct result_value value = {.type = TYPE_VALUE, .body = {large, sizeof large}};
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask_all(&owner->client, "GET a;GET b;GET c;GET d;GET e"));
+    assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_GET,
+                                                             .types = 1u << TYPE_VALUE,
+                                                             .value_count = 1,
+                                                             .values = &value}));
+    assert_slice(owner->client.op.key, "a");
+    while (owner_answer(owner))
+        continue;
+    assert_int_equal(owner->ops, 5);
+    redis_hears(&owner->client, "$-1\r\n$-1\r\n$-1\r\n$-1\r\n$-1\r\n");
     owner_close(owner);
 }
 
@@ -96,16 +113,15 @@ TEST(test_a_refused_batch_runs_one_by_one)
 {
     struct owner *owner = owner_open();
 
-    assert_true(redis_ask_all(&owner->client, "INCR a;INCR b;INCR c;INCR d;INCR e;INCR a"));
-    assert_int_equal(owner->client.op.type, TYPE_TXN);
+    assert_true(redis_ask_all(&owner->client, "INCR a;INCR a;INCR a"));
     assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_UPDATE,
                                                              .status = STATUS_QUOTA,
                                                              .outcome = OUTCOME_NOT_STORED}));
     while (owner_answer(owner))
         assert_int_equal(owner->client.op.type, TYPE_EDIT);
-    assert_int_equal(owner->ops, 6);
-    redis_hears(&owner->client, ":1\r\n:1\r\n:1\r\n:1\r\n:1\r\n:2\r\n");
-    says_all(owner, "INCR b;INCR b", 1, ":2\r\n:3\r\n");
+    assert_int_equal(owner->ops, 3);
+    redis_hears(&owner->client, ":1\r\n:2\r\n:3\r\n");
+    says_all(owner, "INCR b;INCR b", 1, ":1\r\n:2\r\n");
     owner_close(owner);
 }
 
@@ -140,7 +156,7 @@ TEST(test_GETs_are_read_until_two_passes_agree)
     owner_other(owner, "SET a 1");
     says_all(owner, "GET a;GET b;GET c;GET d;PING", 8, "$1\r\n1\r\n$-1\r\n$-1\r\n$-1\r\n+PONG\r\n");
     assert_true(redis_ask_all(&owner->client, "GET a;GET b;GET c;GET d"));
-    for (unsigned i = 0; i < 3 * 4; i++) { /* then they run one by one */
+    for (unsigned i = 0; i < 2 * 4; i++) { /* then they run one by one */
         owner_other(owner, "INCR d");
         assert_true(owner_answer(owner));
     }
@@ -149,7 +165,7 @@ TEST(test_GETs_are_read_until_two_passes_agree)
     redis_hears(&owner->client, "$1\r\n1\r\n");
     while (owner_answer(owner))
         continue;
-    redis_hears(&owner->client, "$-1\r\n$-1\r\n$2\r\n12\r\n");
+    redis_hears(&owner->client, "$-1\r\n$-1\r\n$1\r\n8\r\n");
     owner_close(owner);
 }
 
@@ -160,7 +176,8 @@ int main(void)
         cmocka_unit_test(test_errors_stand_where_they_belong),
         cmocka_unit_test(test_each_is_told_that_all_failed),
         cmocka_unit_test(test_a_counter_is_counted_in_order),
-        cmocka_unit_test(test_commands_on_many_keys_are_one_transaction),
+        cmocka_unit_test(test_commands_on_different_keys_run_one_after_the_other),
+        cmocka_unit_test(test_GETs_of_large_values_run_one_by_one),
         cmocka_unit_test(test_a_refused_batch_runs_one_by_one),
         cmocka_unit_test(test_a_batch_survives_more_input),
         cmocka_unit_test(test_GETs_are_read_until_two_passes_agree),

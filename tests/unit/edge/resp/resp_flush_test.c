@@ -65,6 +65,20 @@ TEST(test_a_strong_database_is_flushed_in_one_transaction)
     owner_close(owner);
 }
 
+TEST(test_large_values_are_not_flushed_in_a_transaction)
+{
+    const struct result_item items[] = {{.key = slice_text("a"), .value.size = 600000},
+                                        {.key = slice_text("b"), .value.size = 600000}};
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_true(
+        redis_reply(&client, &(struct result){.kind = OP_LIST, .item_count = 2, .items = items}));
+    assert_int_equal(client.op.kind, OP_ERASE);
+    client_close(&client);
+}
+
 TEST(test_flushall_covers_every_database)
 {
     struct client client;
@@ -109,6 +123,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flushdb_deletes_page_by_page),
         cmocka_unit_test(test_a_strong_database_is_flushed_in_one_transaction),
+        cmocka_unit_test(test_large_values_are_not_flushed_in_a_transaction),
         cmocka_unit_test(test_flushall_covers_every_database),
         cmocka_unit_test(test_a_flush_that_fails_half_way_says_so),
     };

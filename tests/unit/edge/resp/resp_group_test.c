@@ -6,12 +6,11 @@ TEST(test_each_key_is_one_part_with_its_commands_in_order)
 {
     struct owner *owner = owner_open();
 
-    assert_true(redis_ask_all(
-        &owner->client, "RPUSH z 1;RPUSH y 1;RPUSH z 2;RPUSH x 1;RPUSH z 3;LRANGE z 0 -1;LLEN y"));
+    assert_true(redis_ask(&owner->client, "MSET z 1 y 1 z 2 x 1 z 3"));
     assert_int_equal(txn_count(owner->client.op.body), 3);
     assert_false(owner_answer(owner));
-    redis_hears(&owner->client, ":1\r\n:1\r\n:2\r\n:1\r\n:3\r\n"
-                                "*3\r\n$1\r\n1\r\n$1\r\n2\r\n$1\r\n3\r\n:1\r\n");
+    redis_hears(&owner->client, "+OK\r\n");
+    owner_says(owner, "MGET z y", "*2\r\n$1\r\n3\r\n$1\r\n1\r\n");
     owner_close(owner);
 }
 
