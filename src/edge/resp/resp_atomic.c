@@ -7,7 +7,7 @@
  * becomes a transaction too.
  *
  * A deletion first reads the sizes of its values, because locking a key rewrites its value. If they
- * are large, or if the transaction certainly failed, the keys are deleted one by one.
+ * are large, or if a transaction of many keys certainly failed, the keys are deleted one by one.
  *
  * A key without a row has no revision, and has none again after it was set, deleted and garbage
  * collected. Two reads of such a key agree only if there was no time for that between them. */
@@ -17,9 +17,10 @@
 #include "resp.h"
 #include "txn.h"
 
-#define ATOMIC_PASSES_MAX 3u           /* of a read, before it becomes a transaction */
-#define ATOMIC_PASSES_LAST 8u          /* of a read that cannot become one */
-#define ATOMIC_PASSES_BATCH 2u         /* of pipelined GETs, before they run one by one */
+#define ATOMIC_PASSES_MAX 3u   /* of a read, before it becomes a transaction */
+#define ATOMIC_PASSES_LAST 8u  /* of a read that cannot become one */
+#define ATOMIC_PASSES_BATCH 2u /* of pipelined GETs, before they run one by one */
+#define ATOMIC_DELETE_FEW 100u /* keys; a transaction with more may fail because of its size */
 #define ATOMIC_GAP_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
 #define ATOMIC_TIMED_MAX 1000u         /* keys; the passes of a larger read may always be slow */
 
@@ -167,12 +168,16 @@ RESP_BUILD(resp_atomic_ask)
     return resp_group_ask(call);
 }
 
-/* Returns whether a command whose transaction failed continues without one. */
-static bool atomic_falls_back(const struct resp_command *command, const struct result *result)
+/* Returns whether a command whose transaction failed continues without one. A deletion of a few
+ * keys stays atomic during faults, and its transaction may use the reserve of a full disk. */
+static bool atomic_falls_back(const struct resp_call *call, const struct result *result)
 {
-    if (command->build == resp_mset || result->outcome != OUTCOME_NOT_STORED)
+    if (call->command->build == resp_mset || result->outcome != OUTCOME_NOT_STORED)
         return false;
-    return command->build == resp_del || atomic_is_impossible(result);
+    if (call->command->build != resp_del)
+        return atomic_is_impossible(result);
+    return call->slot->resp.parts > ATOMIC_DELETE_FEW || result->status == STATUS_TYPE ||
+           result->status == STATUS_TOO_LARGE;
 }
 
 RESP_RENDER(resp_atomic_done)
@@ -181,7 +186,7 @@ RESP_RENDER(resp_atomic_done)
     enum resp_join join = call->command->join;
     int64_t sum = 0;
 
-    if (!replies && !atomic_falls_back(call->command, result))
+    if (!replies && !atomic_falls_back(call, result))
         return resp_refused(call, result);
     if (!replies) {
         call->resp->atomic.way = call->command->build == resp_del ? WAY_PARTS : WAY_COLLECT;

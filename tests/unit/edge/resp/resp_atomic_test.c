@@ -99,8 +99,11 @@ TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
 
         begin_del(owner);
         assert_int_equal(client->op.type, TYPE_TXN);
-        assert_true(redis_reply(client, &refused));
-        expect_single_deletes(client);
+        assert_int_equal(redis_reply(client, &refused), causes[i] == STATUS_TYPE);
+        if (causes[i] == STATUS_TYPE)
+            expect_single_deletes(client);
+        else
+            assert_int_equal(client_take(client)[0], '-');
         assert_true(redis_ask(client, "DEL a b")); /* the first size cannot be read */
         assert_true(redis_reply(client, &refused));
         if (causes[i] == STATUS_DEADLINE)
@@ -144,6 +147,19 @@ static bool ask_many(struct owner *owner, const char *name, unsigned count)
         snprintf(text, sizeof text, "$6\r\nk%05u\r\n", i);
     }
     return client_send(&owner->client, text);
+}
+
+TEST(test_many_keys_are_deleted_one_by_one_after_a_failed_transaction)
+{
+    const struct result refused = {.status = STATUS_DEADLINE, .outcome = OUTCOME_NOT_STORED};
+    struct owner *owner = owner_open();
+
+    assert_true(ask_many(owner, "DEL", 101));
+    while (owner->client.op.type != TYPE_TXN)
+        assert_true(owner_answer(owner));
+    assert_true(redis_reply(&owner->client, &refused));
+    assert_int_equal(owner->client.op.kind, OP_DELETE);
+    owner_close(owner);
 }
 
 TEST(test_more_keys_than_a_transaction_takes)
@@ -211,6 +227,7 @@ int main(void)
         cmocka_unit_test(test_a_read_of_busy_keys_becomes_a_transaction),
         cmocka_unit_test(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible),
         cmocka_unit_test(test_large_values_are_deleted_one_by_one),
+        cmocka_unit_test(test_many_keys_are_deleted_one_by_one_after_a_failed_transaction),
         cmocka_unit_test(test_more_keys_than_a_transaction_takes),
         cmocka_unit_test(test_a_collected_tombstone_is_no_change_but_a_new_one_is),
         cmocka_unit_test(test_slow_reads_of_an_absent_key_do_not_agree),
