@@ -169,8 +169,7 @@ struct op {
      * path | type u8 | argument length u32 | argument), changes of rows of `key`; from a client
      * only. */
     bool is_many;
-    bool is_on;     /* OP_DRAIN; OP_KEYS: forced; OP_FORGET: expelled; OP_SCAN: one row;
-                       SCRIPT_END: lock the keys even if the script only reads */
+    bool is_on;     /* OP_DRAIN; OP_KEYS: forced; OP_FORGET: expelled; OP_SCAN: one row; txn.h */
     bool is_forced; /* OP_FORGET: without a majority too; OP_SCAN: degraded partitions only */
     bool is_watch;  /* OP_MEMBERS, OP_EVENTS: more follows the answer, until the ticket is cancelled
                      */

@@ -65,7 +65,8 @@ enum script_step {
        unless they have to wait for something. */
     SCRIPT_FIRST,
     /* All steps of all parts are made, or none of them where a draft has changed. The answer of a
-       key is its revision at the owners u64, or nothing: nobody knows yet. */
+       key is its revision at the owners u64, or nothing: nobody knows yet. `is_on`: lock the
+       keys even if the script only reads. */
     SCRIPT_END,
 };
 

@@ -4,6 +4,7 @@
 Each peer has a small tmpfs of its own, so run this in a mount namespace: `make full-disk`.
 Arguments name the workloads to run; the default is all of them.
 """
+
 import contextlib
 import http.client
 import os
@@ -39,7 +40,9 @@ class Redis:
         """Returns the replies, each with its type byte in front."""
         for command in commands:
             words = [w if isinstance(w, bytes) else str(w).encode() for w in command]
-            self.link.sendall(b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words))
+            self.link.sendall(
+                b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+            )
         return [self.read() for _ in commands]
 
     def succeeds(self, commands: list[list[Word]]) -> bool:
@@ -66,7 +69,9 @@ class Plain(Workload):
     """Values of 256 KiB in an ordinary namespace. They are stored in blob files."""
 
     def ask(self, method: str, unit: int, body: bytes | None = None) -> int:
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", BASE + 1 + unit % 3, timeout=60)) as link:
+        with contextlib.closing(
+            http.client.HTTPConnection("127.0.0.1", BASE + 1 + unit % 3, timeout=60)
+        ) as link:
             link.request(method, f"/v1/kv/plain/k{unit}", body)
             reply = link.getresponse()
             reply.read()
@@ -86,24 +91,35 @@ class Strong(Workload):
     """Strong keys of 8 KiB, 32 to a unit. They are stored in tables."""
 
     def write(self, unit: int) -> bool:
-        return self.redis.succeeds([["SET", f"k{unit}-{i}", os.urandom(8 << 10)] for i in range(32)])
+        return self.redis.succeeds(
+            [["SET", f"k{unit}-{i}", os.urandom(8 << 10)] for i in range(32)]
+        )
 
     def delete(self, unit: int) -> bool:
         return self.redis.succeeds([["DEL", *(f"k{unit}-{i}" for i in range(32))]])
 
     def is_there(self, unit: int) -> bool:
-        return all(len(reply) > 8 << 10 for reply in self.redis.pipe([["GET", f"k{unit}-{i}"] for i in range(32)]))
+        return all(
+            len(reply) > 8 << 10
+            for reply in self.redis.pipe([["GET", f"k{unit}-{i}"] for i in range(32)])
+        )
 
 
 class Lists(Workload):
     """Redis lists of 2 MB, stored in chunks. Half of them are deleted or expire."""
 
     def write(self, unit: int) -> bool:
-        push: list[list[Word]] = [["RPUSH", f"l{unit}", *(os.urandom(1000) for _ in range(250))] for _ in range(8)]
-        return self.redis.succeeds([["DEL", f"l{unit}"]]) and all(self.redis.succeeds([p]) for p in push)
+        push: list[list[Word]] = [
+            ["RPUSH", f"l{unit}", *(os.urandom(1000) for _ in range(250))] for _ in range(8)
+        ]
+        return self.redis.succeeds([["DEL", f"l{unit}"]]) and all(
+            self.redis.succeeds([p]) for p in push
+        )
 
     def delete(self, unit: int) -> bool:
-        return self.redis.succeeds([["DEL", f"l{unit}"] if unit % 4 else ["PEXPIRE", f"l{unit}", 1]])
+        return self.redis.succeeds(
+            [["DEL", f"l{unit}"] if unit % 4 else ["PEXPIRE", f"l{unit}", 1]]
+        )
 
     def is_there(self, unit: int) -> bool:
         length, item = self.redis.pipe([["LLEN", f"l{unit}"], ["LINDEX", f"l{unit}", 1000]])
@@ -128,15 +144,31 @@ class Hash(Workload):
 
 @contextlib.contextmanager
 def cluster() -> Iterator[list[str]]:
-    with tempfile.TemporaryDirectory(prefix="gossamer-full-") as run, contextlib.ExitStack() as undo:
+    with (
+        tempfile.TemporaryDirectory(prefix="gossamer-full-") as run,
+        contextlib.ExitStack() as undo,
+    ):
         env = dict(os.environ, GOSSAMER_RUN=run, GOSSAMER_PORT_BASE=str(BASE))
         disks = [f"{run}/peer-{peer}/data" for peer in PEERS]
         for disk in disks:
             os.makedirs(disk)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "tmpfs", disk], check=True)
+            subprocess.run(
+                ["mount", "-t", "tmpfs", "-o", f"size={DISK_MIB}m,mode=700", "tmpfs", disk],
+                check=True,
+            )
             undo.callback(subprocess.call, ["umount", disk])
-        undo.callback(lambda: subprocess.run(["cluster-scripts/down"], env=env, capture_output=True, check=False))
-        up = ["cluster-scripts/up", str(len(PEERS)), "--", "--set", f"storage.min_free={MIN_FREE_MIB}MiB"]
+        undo.callback(
+            lambda: subprocess.run(
+                ["cluster-scripts/down"], env=env, capture_output=True, check=False
+            )
+        )
+        up = [
+            "cluster-scripts/up",
+            str(len(PEERS)),
+            "--",
+            "--set",
+            f"storage.min_free={MIN_FREE_MIB}MiB",
+        ]
         subprocess.run(up, env=env, check=True, capture_output=True)
         try:
             yield disks
@@ -146,7 +178,9 @@ def cluster() -> Iterator[list[str]]:
                         sys.exit(f"RocksDB ran out of space at peer {peer}")
                 Redis(peer).pipe([["PING"]])
         except BaseException:
-            subprocess.run(["tail", "-n", "8", *(f"{run}/peer-{peer}/log" for peer in PEERS)], check=False)
+            subprocess.run(
+                ["tail", "-n", "8", *(f"{run}/peer-{peer}/log" for peer in PEERS)], check=False
+            )
             raise
 
 
@@ -160,14 +194,20 @@ def retry(action: Callable[[int], bool], unit: int, until: float) -> bool:
 
 def run(kind: type[Workload]) -> None:
     with cluster() as disks:
+
         def free() -> str:
             return "/".join(str(shutil.disk_usage(disk).free >> 20) for disk in disks)
 
         load, count = kind(), 0
-        while retry(load.write, count, time.monotonic() + 5):  # a compaction takes space for a moment
+        while retry(
+            load.write, count, time.monotonic() + 5
+        ):  # a compaction takes space for a moment
             count += 1
         full, began = free(), time.monotonic()
-        if count < 20 or sorted(shutil.disk_usage(disk).free >> 20 for disk in disks)[1] > MIN_FREE_MIB + 4:
+        if (
+            count < 20
+            or sorted(shutil.disk_usage(disk).free >> 20 for disk in disks)[1] > MIN_FREE_MIB + 4
+        ):
             sys.exit(f"{kind.__name__}: writes failed after {count} units with {full} MiB free")
         for unit in range(0, count, 2):
             if not retry(load.delete, unit, began + LIMIT_S):
@@ -180,8 +220,11 @@ def run(kind: type[Workload]) -> None:
         took = time.monotonic() - deleted
         if not all(load.is_there(unit) for unit in range(1, count, 2)):
             sys.exit(f"{kind.__name__}: data that was not deleted cannot be read")
-        print(f"{kind.__name__}: full after {count} units ({full} MiB free); deleting half took "
-              f"{deleted - began:.1f} s; {count // 3} more were written within {took:.1f} s", flush=True)
+        print(
+            f"{kind.__name__}: full after {count} units ({full} MiB free); deleting half took "
+            f"{deleted - began:.1f} s; {count // 3} more were written within {took:.1f} s",
+            flush=True,
+        )
 
 
 def main() -> None:

@@ -135,6 +135,7 @@ TEST(test_a_batch_survives_more_input)
     memset(word, 'x', sizeof word - 1);
     snprintf(echo, sizeof echo, "SET b %s GET", word);
     assert_true(redis_ask(client, echo));
+    client->op.key = slice_text("b"); /* as the core would copy it before more input arrives */
     for (unsigned i = 0; i < 2 * EDGE_KEEP_MAX / sizeof word; i++)
         assert_false(redis_ask(client, echo));
     assert_false(redis_ask_all(client, "INCR first;INCR first"));
