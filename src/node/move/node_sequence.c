@@ -143,6 +143,8 @@ static void sequence_check(struct node *node, uint64_t seen)
         return;
     if (seen > own->last)
         own->last = seen;
+    if (node_place_state(node) == 0)
+        return; /* an empty disk: its recovery starts when the placement list arrives */
     own->is_rolled_back = own->is_dirty = true;
     node_outdated(node, 0);
     node_move_wake(node);
