@@ -17,7 +17,9 @@
 
 struct slice h2_lane_unread(const struct h2_lane *lane)
 {
-    return slice_of(lane->down.data + lane->taken, lane->down.size - lane->taken);
+    return lane->down.size == 0
+               ? SLICE_NONE
+               : slice_of(lane->down.data + lane->taken, lane->down.size - lane->taken);
 }
 
 bool h2_lane_is_blocked(const struct h2_lane *lane)
