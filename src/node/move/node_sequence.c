@@ -155,8 +155,8 @@ void node_sequence_recovered(struct node *node)
 {
     struct node_sequence *own = node->sequence;
 
-    if (!node_has_strong(node) && !own->is_rolled_back)
-        return;
+    if (own->last == 0)
+        return; /* no sequence of this peer is known */
     sequence_advance(node);
     own->gap_count = 0; /* the other owners have supplied whatever was lost in them */
     own->is_rolled_back = false;
