@@ -26,10 +26,10 @@ static void sequence_encode(struct node *node, struct writer *out)
         write_u64(out, own->gaps[i].from);
         write_u64(out, own->gaps[i].to);
     }
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct node_peer *peer = node_peer(node, id_prefix(&swim_at(node->swim, i)->id));
+    list_for_each (&node->peer_list, at) {
+        const struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
 
-        if (peer && peer->sequence) {
+        if (peer->sequence && swim_find(node->swim, peer->id8)) {
             write_u64(out, peer->id8);
             write_u64(out, peer->sequence);
         }
@@ -123,10 +123,10 @@ void node_sequence_stored(struct node *node, uint64_t write_ticket, enum status 
     if (status != STATUS_OK || own->announced == own->saved)
         return;
     own->announced = own->saved;
-    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
-        const struct node_peer *peer = node_peer(node, id_prefix(&swim_at(node->swim, i)->id));
+    list_for_each (&node->peer_list, at) {
+        const struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
 
-        if (peer && peer->link && peer->link->state == LINK_READY)
+        if (peer->link && peer->link->state == LINK_READY)
             (void)node_send_plain(node, peer->id8, &message);
     }
 }
@@ -176,7 +176,7 @@ void node_sequence_linked(struct node *node, struct node_link *link)
 
 void node_sequence_booted(struct node *node)
 {
-    for (struct list *at = node->peer_list.next; at != &node->peer_list; at = at->next) {
+    list_for_each (&node->peer_list, at) {
         struct node_peer *peer = list_entry(at, struct node_peer, in_peers);
 
         sequence_check(node, peer->sequence_seen);

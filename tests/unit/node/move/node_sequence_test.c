@@ -139,9 +139,24 @@ TEST(test_crashes_are_no_rollbacks)
     net_delete(net);
 }
 
+/* Anti-entropy would wait for a reply from it, and compare with no other peer meanwhile. */
+TEST(test_a_peer_does_not_list_itself)
+{
+    struct net *net = strong_net();
+
+    for (unsigned i = 0; i < 3; i++) {
+        const struct node *node = net->peers[i].node;
+
+        list_for_each (&node->peer_list, at)
+            assert_true(list_entry(at, struct node_peer, in_peers)->id8 != node->self);
+    }
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_peer_does_not_list_itself),
         cmocka_unit_test(test_a_returning_peer_proves_the_rollback),
         cmocka_unit_test(test_later_writes_and_restarts_do_not_hide_it),
         cmocka_unit_test(test_a_restart_does_not_end_the_recovery),
