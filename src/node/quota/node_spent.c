@@ -107,10 +107,10 @@ static void spent_send_changes(struct node *node)
 
     for (uint32_t i = 0; version > 0 && i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
-        struct node_peer *peer = node_peer(node, id_prefix(&view->id));
+        uint64_t id8 = id_prefix(&view->id);
+        struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
 
-        if (!peer || peer->id8 == node->self || view->rank >= RANK_DEAD ||
-            peer->cache_acked == version ||
+        if (!peer || view->rank >= RANK_DEAD || peer->cache_acked == version ||
             (peer->cache_sent == version && node->now < peer->cache_resend_at))
             continue;
         peer->cache_sent = version;
