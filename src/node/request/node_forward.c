@@ -17,6 +17,7 @@
 #define TRY_US_MIN INSTANT_MS(50) /* an owner gets at least this long */
 #define ORDER_US INSTANT_MS(500)  /* the first owner of a key with one order gets no longer */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
+#define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
 #define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
 
 /* Tells whether an owner that was silent must be done before the next is asked. */
@@ -152,6 +153,13 @@ bool node_forward_returns(struct node *node, const struct node_task *task)
 
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     rank = place_owners_find(&owners, node->self);
+    /* A forwarded request that waits for a lock would keep outbidding the first owner. */
+    if (task->kind == TASK_OP)
+        return rank > 0 && forward_queues(&task->op) && !task->coord.is_sent &&
+               node_forward_all_own(node, &owners) &&
+               node->above->agree_writer(node, task) != node->self &&
+               node_peer_is_reachable(node, owners.peers[0].id8) &&
+               !node_peer_is_silent(node, owners.peers[0].id8) && task->started < node->now;
     return rank >= 0 && node_forward_is_first(node, task, &owners, (uint8_t)rank);
 }
 
@@ -198,7 +206,7 @@ static bool forward_stays(struct node *node, struct node_task *task)
     const struct node_peer *peer = node_peer(node, task->away.to);
 
     if (task->op.once.stamp == 0 || !view || !peer ||
-        node->now >= peer->heard_at + ORDER_US / 2 + view->rtt_us ||
+        node->now >= peer->heard_at + ORDER_US / 2 + QUIET_RTTS * (uint64_t)view->rtt_us ||
         node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us)
         return false;
     task->away.turn_end = instant_min(node->now + ORDER_US / 2, task->deadline);

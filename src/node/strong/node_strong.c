@@ -208,8 +208,14 @@ static bool round_return(struct node *node, struct node_task *round)
     }
     if (list_is_empty(&back))
         return false;
-    while ((link = list_pop_front(&back)))
-        node_task_begin(node, list_entry(link, struct node_task, in_load));
+    while ((link = list_pop_front(&back))) {
+        struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (task->kind == TASK_OP)
+            node_task_fail(node, task, STATUS_NOT_OWNER); /* its entry peer sends it again */
+        else
+            node_task_begin(node, task);
+    }
     return true;
 }
 
