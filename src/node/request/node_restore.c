@@ -14,6 +14,8 @@
 #include "table.h"
 #include "txn.h"
 
+#define MOVE_WAIT_MS 5000u /* after a change of replicas, rows wait at most so long */
+#define MOVE_PAUSE_US INSTANT_MS(20)
 #define KEPT_NAMED_MAX 1000u /* differing rows that one answer names */
 
 /* Returns whether a row is not a client's: a chunk, or a record of a transaction or of an
@@ -391,6 +393,26 @@ static enum status restore_write(struct node *node, struct node_task *child)
     return STATUS_OK;
 }
 
+/* After a change of replicas, a tombstone may still be on its way from the namespace's former
+ * partitions. Returns true if the row waits for that; if it cannot wait, it will get new dots. */
+static bool restore_awaits_move(struct node *node, struct node_task *child)
+{
+    const struct space_record *space =
+        node->spaces ? place_spaces_find(node->spaces, child->op.ns) : NULL;
+
+    if (!space || !space->replicas_stamp || node_is_ordered(node, child->op.ns) ||
+        node_classes_are_settled(node))
+        return false;
+    if (node_wall_ms(node) < crdt_stamp_ms(space->replicas_stamp) + MOVE_WAIT_MS &&
+        2 * node->now < child->started + child->deadline) {
+        node_task_pause_for(node, child, MOVE_PAUSE_US);
+        return true;
+    }
+    if (child->gc == 0)
+        child->gc = 1;
+    return false;
+}
+
 static void restore_row(struct node *node, struct node_task *child)
 {
     bool is_decided = child->row.is_carried || child->row.is_read;
@@ -403,7 +425,7 @@ static void restore_row(struct node *node, struct node_task *child)
         restore_propose(node, child);
         return;
     }
-    if (!node_rows_located(node, child))
+    if ((!is_decided && restore_awaits_move(node, child)) || !node_rows_located(node, child))
         return;
     status = is_decided ? restore_write(node, child) : restore_read(node, child);
     if (status == STATUS_OVERLOAD)
@@ -449,6 +471,8 @@ static uint64_t restore_epoch(const struct node *node, const struct node_task *c
     const struct space_record *space =
         node->spaces ? place_spaces_find(node->spaces, child->op.ns) : NULL;
 
+    if (child->gc == 0)
+        return 0;
     return (space ? space->replicas_stamp : 0) + child->gc * UINT64_C(0x9e3779b97f4a7c15);
 }
 
