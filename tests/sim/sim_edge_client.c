@@ -138,8 +138,10 @@ void front_client_receive(struct front_client *client, struct slice bytes)
     struct front_reply reply;
     size_t size;
 
-    if (!buffer_append(&client->input, bytes.data, bytes.size))
+    if (!buffer_append(&client->input, bytes.data, bytes.size) ||
+        !buffer_append(&client->input, "", 1))
         ensure_unreachable();
+    client->input.size--; /* the terminator stays, for the parser's string functions */
     while (client->head != client->tail &&
            (size = front_parse(client, slice_of(client->input.data, client->input.size), &reply))) {
         uint64_t words[2] = {sim->trace_hash, hash_xxh64(0, client->input.data, size)};

@@ -199,8 +199,10 @@ static size_t codec_http(struct front_client *client, struct slice bytes, struct
         reply->etag[i] = etag[i];
     if (slice_has_prefix(head, slice_text("HTTP/1.1 ")))
         reply->status = (unsigned)strtoul(start + strlen("HTTP/1.1 "), NULL, 10);
-    reply->body = strndup(body + 4, size);
-    ensure(reply->body != NULL);
+    char *copy = calloc(size + 1, 1);
+
+    ensure(copy);
+    reply->body = memcpy(copy, body + 4, size);
     reply->value = json_loads(reply->body, JSON_DECODE_ANY, NULL);
     reply->outcome = codec_http_outcome(client, reply);
     return head.size + size;
