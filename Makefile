@@ -72,13 +72,13 @@ extra_flags = $(if $(filter src/node/% src/edge/%,$(1)),-Isrc/$(word 2,$(subst /
 	$(if $(filter tests/unit/%,$(1)),$(foreach d,src tests/unit,-I$(d)/$(word 3,$(subst /, ,$(1))))) \
 	$(if $(filter tests/store/%,$(1)),-Isrc/host)
 
-# Lua is linked statically, so that src/script can intercept calls inside it (docs/design/scripts.md#counting-work).
+# Lua is linked statically, so that src/script can intercept calls inside it (docs/internals/scripts.md#counting-work).
 LUA_WRAPPED := luaS_newlstr luaH_next luaH_set luaH_setnum luaD_precall luaC_step luaC_fullgc luaL_pushresult \
 	lua_rawgeti lua_checkstack lua_lessthan lua_isnumber lua_tonumber lua_tointeger luaK_concat luaK_infix
 LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:liblua5.1.a
 LIBS_core := -lsodium -lxxhash -lmsgpackc -ljansson -lzstd -lz $(LIBS_lua) -lm
 LIBS_host := -lev -lnghttp2 -lrocksdb -lfyaml -lssl -lcrypto $(LIBS_core) -lpthread
-# RocksDB is a part of the daemon (docs/design/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
+# RocksDB is a part of the daemon (docs/internals/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
 # Its checksum is replaced by host_rocks_crc.c.
 ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
 ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) -Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm

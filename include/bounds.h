@@ -4,7 +4,7 @@
 #ifndef GOSSAMER_BOUNDS_H
 #define GOSSAMER_BOUNDS_H
 
-/* --- keys and values (docs/LIMITS.md) */
+/* --- keys and values (docs/reference/limits.md) */
 #define NS_SIZE_MAX 64     /* bytes; a namespace is a label, not a path */
 #define KEY_SIZE_MAX 1024  /* bytes; fits one index row and one log line */
 #define PATH_SIZE_MAX 2304 /* bytes of a path in a collection: a field and a member of 1 KiB */
@@ -114,7 +114,7 @@
 #define BALANCE_HOT_ABOVE 4    /* requests in flight a peer may have and still be cold */
 #define BALANCE_FAILURES_MAX 5 /* failures in a row that eject a peer (Envoy's figure) */
 
-/* --- the edge (docs/LIMITS.md) */
+/* --- the edge (docs/reference/limits.md) */
 #define EDGE_LINE_MAX                                                                              \
     8192                    /* bytes of a request line: a key of 1 KiB all in escapes, and a query \
                              */

@@ -1,6 +1,6 @@
 /* crdt.h: what a key holds and how copies of it become one: dotted version vector sets with values
  * and tombstones, causal contexts, and the hybrid clock that stamps writes. Pure functions over
- * plain structs, no allocation, no I/O (docs/design/versions.md).
+ * plain structs, no allocation, no I/O (docs/internals/versions.md).
  *
  * A decoded object points into the bytes it was read from: keep those as long as the object. The
  * result of a write or merge points into the bytes of everything that went into it. */
@@ -13,7 +13,7 @@
 #include "status.h"
 #include "types.h"
 
-/* --- hybrid clock (crdt_clock.c), docs/design/versions.md#clock */
+/* --- hybrid clock (crdt_clock.c), docs/internals/versions.md#clock */
 
 #define CRDT_CLOCK_AHEAD_MS 60000u /* a stamp further ahead than this does not move our clock */
 #define CRDT_STAMP_MAX (INT64_MAX) /* largest stamp an object or a context may name */
@@ -39,7 +39,7 @@ uint64_t crdt_stamp_of(uint64_t ms);
 /* --- objects (crdt_object.c): the state of one key */
 
 /* What a value is. The kinds from SET on are CRDT types: other readings of the same set of values,
- * merged by one rule (docs/design/types.md). Numbers are on disk and on the wire; below 0x80. */
+ * merged by one rule (docs/internals/types.md). Numbers are on disk and on the wire; below 0x80. */
 enum crdt_kind {
     CRDT_VALUE = 1, /* bytes of a client; with an empty body also: this element is in its set */
     CRDT_TOMBSTONE = 2,
@@ -107,7 +107,7 @@ size_t crdt_object_size(const struct crdt_object *object);
  * OK; TOO_LARGE when it does not fit, then `out` is as it was. */
 enum status crdt_object_encode(const struct crdt_object *object, struct writer *out) MUST_USE;
 
-/* --- keys with one order (crdt_order.c), docs/design/order.md. A row of such a key holds one
+/* --- keys with one order (crdt_order.c), docs/internals/order.md. A row of such a key holds one
  * version and, for as long as somebody else may write the next, a promise. */
 
 #define CRDT_SHOWN_ACTOR UINT64_C(0xFFFFFFFFFFFD)   /* what clients see of a version */
@@ -186,8 +186,8 @@ void crdt_order_note(struct crdt_order *order, const struct crdt_once *once);
  * actor would have to make room for that. */
 void crdt_order_over(struct crdt_order *order, uint64_t actor, uint64_t below);
 
-/* --- expiry (crdt_expire.c), docs/design/deletion.md#expiry. The writer sets a wall clock time in
- * ms once; every owner applies the same rule, so an expiry changes no dot, no fingerprint, no
+/* --- expiry (crdt_expire.c), docs/internals/deletion.md#expiry. The writer sets a wall clock time
+ * in ms once; every owner applies the same rule, so an expiry changes no dot, no fingerprint, no
  * digest. */
 
 /* crdt_object_end finds the CRDT_END that counts, the newest; NULL: there is none. */
@@ -209,7 +209,7 @@ uint64_t crdt_object_gone(const struct crdt_object *object);
  * goes through this; rows on disk keep the bytes until they are collected. */
 uint16_t crdt_object_expire(struct crdt_object *object, uint64_t wall_ms);
 
-/* --- rules (crdt_dvv.c), docs/design/versions.md#dots */
+/* --- rules (crdt_dvv.c), docs/internals/versions.md#dots */
 
 struct crdt_context;
 
@@ -240,7 +240,7 @@ enum status crdt_object_write(struct crdt_object *object, const struct crdt_cont
  * alone. OK; TOO_LARGE: no room to remember what is discarded, siblings stay. */
 enum status crdt_object_newest(struct crdt_object *object) MUST_USE;
 
-/* --- CRDT types (crdt_type.c): docs/design/types.md#readings. A type is a rule for making a
+/* --- CRDT types (crdt_type.c): docs/internals/types.md#readings. A type is a rule for making a
  * write and a rule for reading the values; crdt_object_merge knows nothing of it. */
 
 /* One change of a typed row. `arg` is, by type:
@@ -310,7 +310,7 @@ bool crdt_hll_is_sound(struct slice body);
  * integers alone: every peer computes the same number. */
 uint64_t crdt_hll_estimate(const struct crdt_hll *hll);
 
-/* --- what is over (crdt_settle.c), docs/design/versions.md#settling */
+/* --- what is over (crdt_settle.c), docs/internals/versions.md#settling */
 
 #define CRDT_TOTALS_MAX 8u   /* of a counter: with more, those of ended actors are folded */
 #define CRDT_COUNTER_ROOM 20 /* bytes: two varints */
@@ -361,7 +361,7 @@ uint64_t crdt_etag(uint64_t actor, uint64_t stamp);
 
 /* crdt_object_fingerprint is XXH3-128, seeded with the hash seed, of the row key and the
  * dots of all values and tombstones; zero for an object without any. `row_key` is at most
- * CRDT_ROW_KEY_MAX bytes (ensured). docs/design/repair.md#comparing adds these up. */
+ * CRDT_ROW_KEY_MAX bytes (ensured). docs/internals/repair.md#comparing adds these up. */
 #define CRDT_ROW_KEY_MAX (8 + NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX)
 struct hash16 crdt_object_fingerprint(const uint8_t seed[HASH_SEED_SIZE], struct slice row_key,
                                       const struct crdt_object *object);
@@ -369,7 +369,7 @@ struct hash16 crdt_object_fingerprint(const uint8_t seed[HASH_SEED_SIZE], struct
  * equal objects; for GET_OBJ. Zero for an empty object. The same for an object and its head. */
 struct hash16 crdt_object_digest(const struct crdt_object *object);
 
-/* --- contexts (crdt_context.c), docs/design/versions.md#contexts */
+/* --- contexts (crdt_context.c), docs/internals/versions.md#contexts */
 
 /* What somebody was shown. Applied to a write it discards: of each actor in `vector` everything up
  * to the stamp, and exactly the writes in `dots`. */
@@ -412,7 +412,7 @@ enum status crdt_context_decode(struct slice text, const struct crdt_scope *scop
 enum status crdt_context_guard(const struct crdt_context *context, const struct crdt_object *object,
                                uint64_t now_stamp) MUST_USE;
 
-/* --- sessions (crdt_session.c), docs/design/versions.md#sessions */
+/* --- sessions (crdt_session.c), docs/internals/versions.md#sessions */
 
 /* How strictly rows must be read that a session does not list by name. */
 enum crdt_strength {

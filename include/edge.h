@@ -231,7 +231,7 @@ void edge_conn_end(struct edge_conn *conn);
  * Everything the edge can answer or refuse alone is answered on the way. The op's slices live
  * until the reply to this slot, `body` until the next edge_conn_next or edge_conn_receive. */
 bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot);
-/* --- the memory that clients make a peer hold (docs/design/security.md#memory) */
+/* --- the memory that clients make a peer hold (docs/internals/security.md#memory) */
 #define EDGE_BUDGET (256u << 20) /* bytes */
 /* edge_conn_account measures a connection, and returns how many bytes of the budget it uses. The
  * driver calls it whenever it has flushed one. Far beyond the budget it may cut the connection. */

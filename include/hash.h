@@ -1,5 +1,5 @@
 /* hash.h: hashes and identifier arithmetic. All of them are libsodium's and xxhash's; this door
- * fixes which one is used for what (docs/design/storage.md#hashes). */
+ * fixes which one is used for what (docs/internals/storage.md#hashes). */
 #ifndef GOSSAMER_HASH_H
 #define GOSSAMER_HASH_H
 
@@ -13,7 +13,7 @@ struct hash16 hash_sip128(const uint8_t key[HASH_SEED_SIZE], const void *data, s
 /* hash_xxh64 is XXH3-64 with a seed: finds accidents at the speed of memory, keeps no secret. */
 uint64_t hash_xxh64(uint64_t seed, const void *data, size_t size);
 /* hash_xxh128 is XXH3-128 under the first 8 bytes of a key: fingerprints of rows, which nobody
- * outside the cluster sees (docs/design/repair.md#fingerprints). */
+ * outside the cluster sees (docs/internals/repair.md#fingerprints). */
 struct hash16 hash_xxh128(const uint8_t key[HASH_SEED_SIZE], const void *data, size_t size);
 /* hash_key gives H of a key: SipHash-2-4-128 keyed with the hash seed over ns, 0, key.
  * A row name (key | 0 | path) hashes as its key: all rows of a key lie side by side. */

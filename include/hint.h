@@ -1,4 +1,4 @@
-/* hint.h: which owner lacks what, and for how long (docs/design/absence.md#hints). A hint is a
+/* hint.h: which owner lacks what, and for how long (docs/internals/absence.md#hints). A hint is a
  * reference: owner and row, no value. When the owner is back it is given what the row holds then,
  * so a hint is never out of date, and giving it twice does no harm.
  *

@@ -3,7 +3,7 @@
 #ifndef GOSSAMER_HOST_H
 #define GOSSAMER_HOST_H
 
-/* How the daemon ends (docs/COMMANDS.md#exit-codes). */
+/* How the daemon ends (docs/reference/commands.md#exit-codes). */
 enum host_exit {
     HOST_EXIT_OK = 0,
     HOST_EXIT_FAILURE = 1,

@@ -144,7 +144,7 @@ enum balance_policy {
 #undef BALANCE
     BALANCE_POLICIES
 };
-/* Whether others may stand in for owners in a write (docs/design/absence.md#stand-ins). */
+/* Whether others may stand in for owners in a write (docs/internals/absence.md#stand-ins). */
 enum sloppy_policy { SLOPPY_DEFAULT, SLOPPY_NO, SLOPPY_YES };
 struct space_settings {
     uint8_t set;         /* SPACE_* bits */
@@ -171,7 +171,8 @@ struct space_record {
                                 never changed */
 };
 
-/* Fixed at a cluster's birth (docs/design/membership.md#founding): least (stamp, founder) wins. */
+/* Fixed at a cluster's birth (docs/internals/membership.md#founding): least (stamp, founder) wins.
+ */
 struct founding_record {
     uint64_t stamp;
     struct node_id founder;

@@ -77,7 +77,7 @@ enum op_kind {
     OP_SPACE_PUT = 16,    /* replaces its settings by `space`; ABSENT: if it has none */
     OP_SPACE_LIST = 17,   /* all that have settings of their own; `shows`: or keys */
     OP_SPACE_DELETE = 18, /* back to the defaults; only while no key is in it */
-    /* CRDT types (docs/design/types.md#readings): */
+    /* CRDT types (docs/internals/types.md#readings): */
     OP_COLLECTION = 20, /* what a typed key holds, of a set or map a page: elements with a path
                            behind `after`, or behind the member or field `body`, that begins with
                            `prefix`; `limit` of them */
@@ -230,7 +230,7 @@ struct op {
     struct hash16 trace;         /* id of the trace it belongs to; zero: none */
 };
 
-/* What a watcher is told (docs/WATCHING.md). */
+/* What a watcher is told (docs/reference/watching.md). */
 enum watch_event {
     WATCH_OPEN,     /* the stream stands, nothing is promised yet */
     WATCH_READY,    /* every change from here on is told */
@@ -257,7 +257,7 @@ enum meta_tag {
     META_USER = 4, /* "name: value" of one Gossamer-Meta-* field, name without the prefix */
 };
 
-/* What is known of a write that did not succeed (docs/CLIENTS.md#errors-and-retries). */
+/* What is known of a write that did not succeed (docs/reference/clients.md#errors-and-retries). */
 enum outcome {
     OUTCOME_NONE = 0,       /* not a write, or it succeeded */
     OUTCOME_NOT_STORED = 1, /* certainly not applied, now or later */
@@ -487,7 +487,7 @@ struct result_cell {
 
 /* One element of a set or map. */
 struct result_element {
-    struct slice path; /* docs/design/types.md#collections */
+    struct slice path; /* docs/internals/types.md#collections */
     unsigned types;    /* what its row holds, as in a result */
     bool is_true;
     int64_t number;

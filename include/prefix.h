@@ -1,7 +1,7 @@
 /* prefix.h: the number a row key begins with, its top 40 bits, and the numbers of partitions made
- * of them (docs/design/namespaces.md#classes). A class is a number of replicas: class 0 holds the
- * namespaces with the cluster's own, class n those with n. A row's prefix says its class for ever,
- * whatever its namespace is set to later, so a partition stays one contiguous range of rows:
+ * of them (docs/internals/namespaces.md#classes). A class is a number of replicas: class 0 holds
+ * the namespaces with the cluster's own, class n those with n. A row's prefix says its class for
+ * ever, whatever its namespace is set to later, so a partition stays one contiguous range of rows:
  *
  *   class 0   key hash 40                                   2^bits partitions
  *   class n   all ones 16 | n 3 | key hash 21               2^(bits - 3) partitions each

@@ -1,5 +1,5 @@
 /* quorum.h: operations in flight at the owner that coordinates them: whom to ask, who has answered,
- * when it is enough, and what may be said when it is not (docs/design/requests.md#quorums). It
+ * when it is enough, and what may be said when it is not (docs/internals/requests.md#quorums). It
  * knows no store and no placement: the node hands it owners and local state and does the outputs.
  *
  *              quorum_put / quorum_get / quorum_list / quorum_scan
@@ -29,7 +29,7 @@ struct quorum_owner {
     bool is_new;       /* PUT: it may hold nothing of the partition yet; told with SEND_PUT */
     bool is_self;      /* this peer; always reachable */
     /* PUT: no owner, but stands in for one that fails or is slow: counts in both sets, and only
-     * beside a copy of this peer's own (docs/design/absence.md#stand-ins). The best first. */
+     * beside a copy of this peer's own (docs/internals/absence.md#stand-ins). The best first. */
     bool is_fallback;
 };
 

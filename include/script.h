@@ -12,7 +12,7 @@
  *
  * A script knows its input and nothing else: equal input and equal replies make equal commands. It
  * waits where it stands, also inside of pcall, an iterator, a comparison of table.sort or a
- * coroutine, and can be deleted at any time (docs/design/scripts.md). */
+ * coroutine, and can be deleted at any time (docs/internals/scripts.md). */
 #ifndef GOSSAMER_SCRIPT_H
 #define GOSSAMER_SCRIPT_H
 

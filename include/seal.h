@@ -1,5 +1,5 @@
 /* seal.h: who a peer is, and that nobody else can read, forge or repeat what peers say to each
- * other (docs/design/security.md). Pure: entropy is injected, nothing
+ * other (docs/internals/security.md). Pure: entropy is injected, nothing
  * waits, nothing is static. The driver calls sodium_init once before anything here. */
 #ifndef GOSSAMER_SEAL_H
 #define GOSSAMER_SEAL_H
@@ -136,7 +136,7 @@ bool seal_peer_known(const struct seal *seal, uint64_t id8);
 /* seal_peer_key returns the peer's Ed25519 key, valid until the peer is removed, or NULL. */
 const uint8_t *seal_peer_key(const struct seal *seal, uint64_t id8);
 
-/* --- datagrams (docs/design/security.md#datagrams) */
+/* --- datagrams (docs/internals/security.md#datagrams) */
 
 /* seal_datagram appends one sealed packet to `to_id8` with the sender's hybrid clock `stamp` and
  * the messages `plain`. OK; UNKNOWN_PEER; FULL when `plain` is longer than DATAGRAM_SIZE_MAX -
@@ -178,7 +178,7 @@ uint64_t seal_cookie(struct seal *seal, uint64_t to_id8);
 bool seal_cookie_echoed(struct seal *seal, uint64_t from_id8, uint64_t epoch, uint64_t cookie,
                         uint64_t counter);
 
-/* --- streams (docs/design/security.md#streams) */
+/* --- streams (docs/internals/security.md#streams) */
 
 struct seal_stream;
 

@@ -1,6 +1,7 @@
 /* store.h: what a peer remembers. The core sees a store through five functions (`struct store`);
  * the memory engine behind them lives here, the RocksDB engine in `host`. Row keys and the
- * checksummed record around every value are made here and nowhere else (docs/design/storage.md). */
+ * checksummed record around every value are made here and nowhere else (docs/internals/storage.md).
+ */
 #ifndef GOSSAMER_STORE_H
 #define GOSSAMER_STORE_H
 
@@ -90,7 +91,7 @@ struct store {
 /* --- row keys (store_key.c) */
 
 /* A row name says which row of a namespace: a key, or `key | 0 | path` for an element of the
- * collection at that key (docs/design/types.md#collections): see keyname.h. */
+ * collection at that key (docs/internals/types.md#collections): see keyname.h. */
 /* store_name_key returns the key in a row name, the part before the first zero byte. */
 struct slice store_name_key(struct slice name);
 /* store_name_is_element tells whether a row name has a path. */

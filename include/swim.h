@@ -116,9 +116,9 @@ void swim_receive(struct swim *swim, instant now, const struct swim_from *from,
 void swim_receive_record(struct swim *swim, instant now, const struct swim_from *from,
                          const struct self_record *record, struct slice signed_bytes);
 /* swim_refused: the kernel says nobody listens at `address`. Who lives there is probed out of turn,
- * and relays are asked at once instead of after the timeout (docs/design/membership.md#refusals).
- * It is no accusation: only a member that as many witnesses are refused by as there can be has less
- * than the usual time to object. */
+ * and relays are asked at once instead of after the timeout
+ * (docs/internals/membership.md#refusals). It is no accusation: only a member that as many
+ * witnesses are refused by as there can be has less than the usual time to object. */
 void swim_refused(struct swim *swim, instant now, const struct address *address);
 /* swim_doubt: a connection to the member broke, which an end of its process would explain. It is
  * probed out of turn, at most once a period. */

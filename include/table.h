@@ -1,5 +1,5 @@
 /* table.h: a value of a strong namespace that holds many entries, which change together: what etcd
- * keeps in a cluster, one key of ours keeps in a row (docs/design/tables.md). Locks, elections,
+ * keeps in a cluster, one key of ours keeps in a row (docs/internals/tables.md). Locks, elections,
  * transactions and the listener for etcd's clients are requests to a table. Pure functions over
  * plain structs: a request and the old value make the new value and a reply.
  *
@@ -69,8 +69,9 @@ size_t table_room(struct table *table);
 void table_write(struct table *table, struct writer *out);
 /* table_weight returns the bytes of a value that its leases and entries take, without events. */
 size_t table_weight(struct slice value);
-/* table_is_lock tells whether a value is a lock that somebody holds (docs/design/tables.md#locks):
- * an entry hangs on the lease of the request that made it, and has its name. */
+/* table_is_lock tells whether a value is a lock that somebody holds
+ * (docs/internals/tables.md#locks): an entry hangs on the lease of the request that made it, and
+ * has its name. */
 bool table_is_lock(struct slice value);
 /* table_find returns the place of the first entry not below `name`; `is_there`: it has that name.
  */

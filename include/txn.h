@@ -1,6 +1,6 @@
 /* txn.h: a transaction over several keys with one order, in the words that clients and owners
  * share: what is asked of each key, and what each has answered. How it is made one change is told
- * in docs/design/transactions.md.
+ * in docs/internals/transactions.md.
  *
  *   request   n x part
  *   reply     then u8 | n x answer        highest bit: an earlier try was made, without answers

@@ -8,7 +8,8 @@
 #include <stdint.h>
 
 /* A large buffer that is filled before it is read. Release builds clear every other variable
- * (P1 of docs/INVARIANTS.md); for these that would cost more than what is done in them. */
+ * (P1 of docs/internals/invariants.md); for these that would cost more than what is done in them.
+ */
 #define SCRATCH __attribute__((uninitialized))
 
 /* Monotonic time in microseconds since some start of the driver's choosing. */
@@ -60,7 +61,7 @@ struct address {
     uint16_t port;  /* host byte order */
 };
 
-/* A dot names one write of one clock actor, for ever (docs/design/versions.md#dots). */
+/* A dot names one write of one clock actor, for ever (docs/internals/versions.md#dots). */
 struct dot {
     uint64_t actor; /* 0 is reserved */
     uint64_t stamp; /* hybrid clock: 48 bits of milliseconds, 16 bits of counter */

@@ -83,7 +83,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value | humanizePercentage }} of requests fail"
-          description: docs/TROUBLESHOOTING.md begins with the questions to ask.
+          description: docs/how-to/troubleshoot.md begins with the questions to ask.
       - alert: GossamerSlow
         expr: gossamer:http_request_seconds:p99 > 0.5
         for: 10m

@@ -5,7 +5,7 @@
  * Summing load and latency into one figure loses to looking at them one after the other (Prequal,
  * section 4.2): while a peer is not busy its latency says all, once it is busy its latency lags
  * behind its queue. So both are kept apart here, and queues count only where they are longer than
- * most (docs/design/requests.md#choosing-an-owner).
+ * most (docs/internals/requests.md#choosing-an-owner).
  *
  * Four things keep the loop from feeding on itself.
  *  - Our own unanswered requests count at once, so that many requests in one millisecond do not all

@@ -1,5 +1,5 @@
-/* cli_lock.h: a lock that this program holds for another one (docs/LOCKS.md): asked for, renewed
- * and given back at whichever peer answers. */
+/* cli_lock.h: a lock that this program holds for another one (docs/reference/locks.md): asked for,
+ * renewed and given back at whichever peer answers. */
 #ifndef GOSSAMER_CLI_LOCK_H
 #define GOSSAMER_CLI_LOCK_H
 

@@ -1,4 +1,4 @@
-/* cli_locks.c: gossamer lock, elect and locks (docs/LOCKS.md#commands). */
+/* cli_locks.c: gossamer lock, elect and locks (docs/reference/locks.md#commands). */
 #include "cli_lock.h"
 
 #include <signal.h>

@@ -1,4 +1,4 @@
-/* The hybrid clock: 48 bits of milliseconds, 16 bits of counter (docs/design/versions.md#clock;
+/* The hybrid clock: 48 bits of milliseconds, 16 bits of counter (docs/internals/versions.md#clock;
  * Kulkarni et al., "Logical Physical Clocks", 2014, with the two parts in one integer).
  *
  * A write must be above every stamp of its key, even if a peer whose clock was a year ahead wrote

@@ -1,6 +1,6 @@
 /* Causal contexts: what a client was shown, carried by it as an opaque token
- * (docs/design/versions.md#contexts). A token discards, so nobody but the cluster may make one, and
- * only for its key:
+ * (docs/internals/versions.md#contexts). A token discards, so nobody but the cluster may make one,
+ * and only for its key:
  *
  *   version u8 | n u8 | n x (actor u64, stamp u64) | m u8 | m x (actor u64, stamp u64) | check u64
  *

@@ -1,5 +1,5 @@
-/* The rules of dotted version vector sets (docs/design/versions.md#dots; Almeida, Baquero et al.,
- * "Scalable and Accurate Causality Tracking", 2014).
+/* The rules of dotted version vector sets (docs/internals/versions.md#dots; Almeida, Baquero et
+ * al., "Scalable and Accurate Causality Tracking", 2014).
  *
  * The idea: per actor one number `seen` says how far a copy knows what the actor wrote, and the
  * values that are still there are listed. What is not listed up to there was discarded. So of two
@@ -16,11 +16,11 @@
  * Where we differ: Garage's K2V keeps a second number below which all is
  * discarded, and lists every discarded dot above it. A value that nobody resolves then holds that
  * list open, and it grows with every write beside it until the key is full
- * (docs/design/versions.md#dots).
+ * (docs/internals/versions.md#dots).
  *
  * All of this rests on one property: who has seen (A, t) has met every write of A up to t. Whole
  * objects travel, a coordinator writes on top of all it holds, and an actor ends when its owner may
- * have lost a row (docs/design/versions.md#actors).
+ * have lost a row (docs/internals/versions.md#actors).
  *
  * A context is an object too: for each actor a seen without values, the shown dots as gone. So a
  * write is a merge with its context, and one more value. */

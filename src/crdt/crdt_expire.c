@@ -1,4 +1,4 @@
-/* crdt_expire.c: values with a time to live (docs/design/deletion.md#expiry).
+/* crdt_expire.c: values with a time to live (docs/internals/deletion.md#expiry).
  *
  * The idea: an expiry is no event. The writer puts an absolute wall clock reading beside the value,
  * under the same dot, and from then on whoever looks decides by looking at his clock. So nothing
@@ -12,7 +12,7 @@
  * sibling or a late copy of an older value from coming back, exactly as a tombstone does.
  *
  * A counter is written by all its owners, and each of them may replace its own totals only. So the
- * time of a typed row stands beside its values (docs/design/types.md#ends), as a removal with a
+ * time of a typed row stands beside its values (docs/internals/types.md#ends), as a removal with a
  * date:
  *
  *      totals of A, totals of B, END 12:00

@@ -1,4 +1,4 @@
-/* crdt_order.c: keys with one order of changes (docs/design/order.md). Their versions are agreed
+/* crdt_order.c: keys with one order of changes (docs/internals/order.md). Their versions are agreed
  * on before they are written, so there is one at a time and nothing to merge. What copies do with
  * each other needs no second rule for that: all versions stand under one actor, and of two states
  * that have seen the same actor a merge keeps what was seen last.

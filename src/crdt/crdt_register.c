@@ -1,6 +1,6 @@
 /* What a register shows of its object: the winner, the siblings, tags, and the two hashes that
  * stand for it between peers. The winner only decides what a plain GET shows; it discards nothing
- * (docs/design/versions.md#contexts). */
+ * (docs/internals/versions.md#contexts). */
 #include "crdt_room.h"
 #include "ensure.h"
 #include "hash.h"

@@ -1,4 +1,4 @@
-/* host_admit.c: admission control (docs/design/requests.md#admission).
+/* host_admit.c: admission control (docs/internals/requests.md#admission).
  *
  * While the thread always has something to do, a peer has as many requests in work as it completes
  * in SPAN_US: they take about that long, however slow the machine is (Little's law). While it has

@@ -1,7 +1,7 @@
 /* host_commit.c: requests come as jobs of a worker, one batch at a time goes to the engine. After
  * one failed write nothing is written any more: the same clock actor must not commit again
- * (docs/design/storage.md#commits). Memory for a batch is bounded by the batch; when there is none,
- * we stop. */
+ * (docs/internals/storage.md#commits). Memory for a batch is bounded by the batch; when there is
+ * none, we stop. */
 #include "host_commit.h"
 
 #include <sched.h>
@@ -225,7 +225,7 @@ static void host_commit_keep(struct store_row *kept, const struct store_row *row
     kept->value = row->blob ? row->value : host_commit_copy(at, row->value);
 }
 
-/* Returns the free space below which a row is refused (docs/design/storage.md#full-disks). */
+/* Returns the free space below which a row is refused (docs/internals/storage.md#full-disks). */
 static uint64_t host_commit_floor(const struct host_commit *commit, const struct store_row *row)
 {
     uint64_t min_free = commit->config.min_free;

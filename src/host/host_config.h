@@ -1,5 +1,6 @@
 /* host_config.h: every setting of the daemon, from one table (proto/config.def). Later sources
- * replace earlier ones: default < file < conf.d < environment < flags (docs/CONFIGURATION.md). */
+ * replace earlier ones: default < file < conf.d < environment < flags (docs/reference/settings.md).
+ */
 #ifndef GOSSAMER_HOST_CONFIG_H
 #define GOSSAMER_HOST_CONFIG_H
 

@@ -1,5 +1,5 @@
 /* host_identity.h: the data directory and who the peer is: lock, identity key, boot record. Order
- * of a start (docs/design/storage.md#opening): lock -> key -> boot record -> store -> everything
+ * of a start (docs/internals/storage.md#opening): lock -> key -> boot record -> store -> everything
  * else. No packet and no write before the boot record is durable. */
 #ifndef GOSSAMER_HOST_IDENTITY_H
 #define GOSSAMER_HOST_IDENTITY_H

@@ -1,6 +1,6 @@
 /* host_mark.h: the file `mark`, a second memory of how far the store has come. RocksDB opens a
- * truncated MANIFEST without a word and with whole files missing (docs/design/storage.md#opening);
- * what the mark remembers shows it. */
+ * truncated MANIFEST without a word and with whole files missing
+ * (docs/internals/storage.md#opening); what the mark remembers shows it. */
 #ifndef GOSSAMER_HOST_MARK_H
 #define GOSSAMER_HOST_MARK_H
 

@@ -1,5 +1,5 @@
 /* host_peers.c: one configuration made into those of N peers on one host
- * (docs/OPERATING.md#several-peers-on-one-machine).
+ * (docs/how-to/operate.md#several-peers-on-one-machine).
  *
  *                  peer 1            peer 2            peer 3
  *   http, resp, dns, proxy -------- one port, SO_REUSEPORT ----------------

@@ -42,7 +42,7 @@ void host_peers_drop(struct host_flags *flags);
 int host_peers_key(const struct host_config *config, struct host_log *log);
 /* host_peers_has_formed tells whether the peers were once together and remember it: the others are
  * first started when host_peers_is_ready says that peer 1 serves, which it is asked. So only peer 1
- * may found a cluster; two that did would part (docs/design/membership.md#founding). */
+ * may found a cluster; two that did would part (docs/internals/membership.md#founding). */
 bool host_peers_has_formed(const struct host_config *config);
 bool host_peers_is_ready(const struct host_config *config, unsigned number);
 

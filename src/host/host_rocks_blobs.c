@@ -1,8 +1,8 @@
 /* host_rocks_blobs.c: a large value that was replaced stays in its blob file until all values in
  * there are, or until those still wanted are copied to a new file. The library would copy a quarter
  * of all files at each compaction, garbage or not, and so write 15 bytes for each that came into a
- * store of 2 GB (docs/design/storage.md#large-values). Here it copies while there is much to gain,
- * and never so much at once that writes would have to wait for it. */
+ * store of 2 GB (docs/internals/storage.md#large-values). Here it copies while there is much to
+ * gain, and never so much at once that writes would have to wait for it. */
 #include "host_rocks_blobs.h"
 
 #include <dirent.h>

@@ -1,4 +1,4 @@
-/* host_rocks_open.c: the two-step open (docs/design/storage.md#opening):
+/* host_rocks_open.c: the two-step open (docs/internals/storage.md#opening):
  *
  *   absolute consistency --refused--> point in time --refused--> set aside, start empty
  *            |                              |                            |

@@ -1,6 +1,6 @@
 /* host_rocks_reclaim.c: RocksDB frees the space of a deleted row only in a compaction, and starts
  * compactions only when new data arrives. A full disk takes no new data. So this thread starts them
- * when enough was deleted (docs/design/storage.md#reclaiming-space).
+ * when enough was deleted (docs/internals/storage.md#reclaiming-space).
  *
  * A compaction writes its output before it deletes its input. The thread therefore also scales all
  * compactions, RocksDB's own included, to the free space that is left. */

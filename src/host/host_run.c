@@ -1,6 +1,6 @@
 /* host_run.c: the life of one peer, from settings to exit status. The order of a start is that of
- * docs/design/storage.md#opening: lock -> identity -> boot record -> store -> everything else; no
- * packet and no write before the boot record is durable. */
+ * docs/internals/storage.md#opening: lock -> identity -> boot record -> store -> everything else;
+ * no packet and no write before the boot record is durable. */
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>

@@ -1,5 +1,5 @@
 /* node_join.c: finding the others and belonging to one cluster
- * (docs/design/membership.md#founding).
+ * (docs/internals/membership.md#founding).
  *
  *   seeds --RESOLVE--> addresses --dial, JOIN--> JOINED --> founding adopted, tables compared
  *

@@ -1,6 +1,6 @@
 /* node_overlay.c: the overlay's part in a node: contacts for the buckets, the lookup after a join,
  * lookups for people, and finding owners whose cell our view does not cover
- * (docs/design/overlay.md). */
+ * (docs/internals/overlay.md). */
 #include "node_room.h"
 #include "request/node_request.h"
 

@@ -1,7 +1,7 @@
 /* GET: ask as many owners as are needed, the best first, and merge what they hold
- * (docs/design/requests.md#digests; Dynamo, DeCandia et al. 2007, section 4.5). Questions carry the
- * digest of the local copy, and an owner with the same state answers with a word, so the usual read
- * moves no value at all.
+ * (docs/internals/requests.md#digests; Dynamo, DeCandia et al. 2007, section 4.5). Questions carry
+ * the digest of the local copy, and an owner with the same state answers with a word, so the usual
+ * read moves no value at all.
  *
  *   local copy --digest--> owners --NOT_MODIFIED-----------------> R reached: DONE
  *                             |----object----> merge, R reached: DONE, then repair who is stale

@@ -1,6 +1,6 @@
 /* PUT: the coordinator's new state goes to every reachable owner at once, the local commit runs
  * beside it, and 2xx waits for W durable acknowledgements, whoever gives them
- * (docs/design/requests.md#quorums). Nothing is taken back when W is not reached: the state is
+ * (docs/internals/requests.md#quorums). Nothing is taken back when W is not reached: the state is
  * merged wherever it arrived and spreads. So what counts afterwards is what can be said about it:
  *
  *      some owner acknowledged                      -> PARTIAL: it will spread
@@ -16,7 +16,7 @@
  * the state when owners fail so that the rest is not enough, or when they are slow. What fallbacks
  * hold counts only beside a durable copy of this peer's own: it is an owner, keeps hints for those
  * that lack the write, and lets nobody collect before they have it
- * (docs/design/absence.md#stand-ins).
+ * (docs/internals/absence.md#stand-ins).
  */
 #include "ensure.h"
 #include "quorum_room.h"

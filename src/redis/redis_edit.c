@@ -1,5 +1,5 @@
 /* redis_edit.c: steps that change one value, made as one (edit.h). They are for keys with one
- * order: one value, and nobody else who changes it meanwhile (docs/design/order.md#edits). The
+ * order: one value, and nobody else who changes it meanwhile (docs/internals/order.md#edits). The
  * value is read where it lies; what a step writes lies in room of the caller's. */
 #include "ensure.h"
 #include "redis_room.h"

@@ -1,5 +1,5 @@
 /* script_cost.c: counts the work that Lua does within one instruction or one library call
- * (docs/design/scripts.md#counting-work). Every loop in Lua's libraries calls one of a few
+ * (docs/internals/scripts.md#counting-work). Every loop in Lua's libraries calls one of a few
  * primitives, such as luaH_next or lua_rawgeti. The linker redirects those calls here, so a script
  * can be paused or stopped in the middle of any library function. One unit is about 10 ns. */
 #include "script_lua.h"

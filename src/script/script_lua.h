@@ -1,6 +1,6 @@
 /* script_lua.h: the memory layout of the few Lua 5.1.5 structures that script_cost.c and
  * script_intern.c read. Debian installs no header for them. Lua 5.1 is frozen, and the unit tests
- * of those two files fail if a layout differs (docs/design/scripts.md#counting-work). */
+ * of those two files fail if a layout differs (docs/internals/scripts.md#counting-work). */
 #ifndef GOSSAMER_SCRIPT_LUA_H
 #define GOSSAMER_SCRIPT_LUA_H
 

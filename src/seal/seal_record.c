@@ -1,5 +1,5 @@
 /* seal_record.c: records that travel by gossip are believed for their signature, not for the peer
- * that passed them on (W12 of docs/INVARIANTS.md). What is signed is the fixed layout of
+ * that passed them on (W12 of docs/internals/invariants.md). What is signed is the fixed layout of
  * wire_record, which names its own kind and the cluster, so that one record cannot stand for
  * another. */
 #include "seal.h"

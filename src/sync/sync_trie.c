@@ -1,6 +1,6 @@
 /* sync_trie.c: the sum over a partition. Fingerprints are added modulo 2^128 rather than XORed, so
- * that an even number of equal differences does not cancel (docs/design/repair.md#comparing). Sums
- * know no order, so commits may be reported in any. */
+ * that an even number of equal differences does not cancel (docs/internals/repair.md#comparing).
+ * Sums know no order, so commits may be reported in any. */
 #include "sync_private.h"
 
 static void sum_add(struct hash16 *sum, const struct hash16 *fingerprint)

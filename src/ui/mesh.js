@@ -1,7 +1,7 @@
 /* mesh.js: the picture of the cluster. Peers are links in the page, so that a keyboard and a screen reader
  * find them. What runs between them is painted on two canvases: one that changes with the news, and one
  * for the beads on the threads, 30 times a second and only while something flows and somebody looks:
- * they rest when nobody has touched the page for a minute. docs/PAGE.md tells what each line means. */
+ * they rest when nobody has touched the page for a minute. docs/reference/web-ui.md tells what each line means. */
 import { draw, el, many, pace, percent, to, toneOf } from "./dom.js";
 import { along, distance, placesOf, RING_MAX, thread } from "./places.js";
 

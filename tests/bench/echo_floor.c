@@ -1,7 +1,7 @@
-/* echo_floor.c: the calibration floor (docs/TESTING.md#benchmarks): a single-threaded epoll server
- * that does nothing but read and write. Every `request` bytes that come in are answered with one
- * fixed HTTP reply of `reply` bytes, 100 of them body; nothing is parsed. A server cannot cost less
- * than this.
+/* echo_floor.c: the calibration floor (docs/internals/testing.md#benchmarks): a single-threaded
+ * epoll server that does nothing but read and write. Every `request` bytes that come in are
+ * answered with one fixed HTTP reply of `reply` bytes, 100 of them body; nothing is parsed. A
+ * server cannot cost less than this.
  *
  *   echo_floor PORT REQUEST_BYTES REPLY_BYTES
  *

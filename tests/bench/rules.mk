@@ -1,4 +1,4 @@
-# `make bench`: ratios to the echo floor and to etcd on this machine (docs/TESTING.md#benchmarks). Its own client,
+# `make bench`: ratios to the echo floor and to etcd on this machine (docs/internals/testing.md#benchmarks). Its own client,
 # its own ports and directories; nothing of it runs in `make check`.
 BENCH_PROGRAMS := $(addprefix $(BUILD)/bench/,load echo_floor large_floor)
 PROVIDES += bench bench-balance bench-elastic bench-sync bench-membership
@@ -16,9 +16,9 @@ bench: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## GET and PUT against floor, etcd, 
 
 PROVIDES += bench-docs
 .PHONY: bench-docs
-bench-docs: ## make the report of the last `make bench` docs/BENCHMARKS.md
-	sed 's/(report.svg)/(benchmarks.svg)/' run/bench/latest/report.md >docs/BENCHMARKS.md
-	cp run/bench/latest/report.svg docs/benchmarks.svg
+bench-docs: ## make the report of the last `make bench` docs/explanation/benchmarks.md
+	sed 's/(report.svg)/(benchmarks.svg)/' run/bench/latest/report.md >docs/explanation/benchmarks.md
+	cp run/bench/latest/report.svg docs/explanation/benchmarks.svg
 
 bench-balance: $(BUILD)/gossamerd $(BUILD)/bench/load ## one of five peers slow or killed, and overload
 	@tests/bench/balance.py $(BUILD)

@@ -83,7 +83,7 @@ static const char *worker_why(const json_t *problem)
     return slug ? slug + 1 : NULL;
 }
 
-/* What is known of a write (docs/CLIENTS.md#errors-and-retries). */
+/* What is known of a write (docs/reference/clients.md#errors-and-retries). */
 static enum history_outcome worker_outcome(const struct client_reply *reply, const json_t *problem)
 {
     if (reply->status / 100 == 2)

@@ -1,6 +1,6 @@
 /* fault_test.c: one peer and what may be wrong around it: its directory, its identity, its keys,
  * its configuration, its clients. Each has a message and an exit status of its own
- * (docs/COMMANDS.md#exit-codes). */
+ * (docs/reference/commands.md#exit-codes). */
 #include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -195,7 +195,7 @@ TEST(test_a_frozen_holder_writes_nothing)
     cluster_await(has_file, wrote, 20, "it has tried to write");
     assert_int_equal(client_get(client, "/v1/kv/strong/ice-age").status, 404);
     assert_int_equal(kill(warden, SIGCONT) | kill(holder, SIGCONT), 0);
-    assert_int_equal(proc_wait(holder, 10000), 123); /* docs/COMMANDS.md#exit-codes */
+    assert_int_equal(proc_wait(holder, 10000), 123); /* docs/reference/commands.md#exit-codes */
 }
 
 static int lock_up(void **state)

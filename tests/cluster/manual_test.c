@@ -2,7 +2,7 @@
  *
  * A page becomes a shell script, one step for each command:
  *
- *   ```sh                                          AT='docs/TOUR.md:12'
+ *   ```sh                                          AT='docs/tutorial/first-cluster.md:12'
  *   gossamer get app/note     # prints hello  -->  { gossamer get app/note     # prints hello
  *   ```                                            } >"$SAID" 2>&1
  *                                                  grep -qF -- 'hello' "$SAID"
@@ -180,17 +180,17 @@ TEST(test_the_first_screen)
 
 TEST(test_the_tour)
 {
-    follow("docs/TOUR.md", NULL);
+    follow("docs/tutorial/first-cluster.md", NULL);
 }
 
 TEST(test_clients)
 {
-    follow("docs/CLIENTS.md", NULL);
+    follow("docs/reference/clients.md", NULL);
 }
 
 TEST(test_locks)
 {
-    follow("docs/LOCKS.md", NULL);
+    follow("docs/reference/locks.md", NULL);
 }
 
 int main(void)

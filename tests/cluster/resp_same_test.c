@@ -1,6 +1,6 @@
 /* resp_same_test.c: what Redis 7.0.15 answers, and so do three peers here: each row is a command
  * and the reply of redis-server to it, in this order, in an empty database. The commands of a row
- * may go to any peer. What differs on purpose stands in docs/REDIS.md. */
+ * may go to any peer. What differs on purpose stands in docs/reference/redis.md. */
 #include "redis.h"
 
 #define PEERS 3u

@@ -16,7 +16,7 @@
 #define VICTIM 1u
 #define PATH "/v1/kv/strong/number"
 #define GIVE_UP_MS 60000u
-#define EXIT_CONFLICT 4 /* docs/COMMANDS.md#exit-codes */
+#define EXIT_CONFLICT 4 /* docs/reference/commands.md#exit-codes */
 
 static atomic_uint made, unknown; /* increments of all clients */
 

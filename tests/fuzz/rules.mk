@@ -37,7 +37,7 @@ $(BUILD)/asan/fuzz/%_fuzz: $(BUILD)/fuzz/obj/tests/fuzz/%_fuzz.o $(BUILD)/asan/l
 	$(call link_fuzz,$(LIBS_core))
 
 # One input may take 5 s and one allocation 64 MiB: a decoder that reserves what a length claims
-# fails here (W9 of docs/INVARIANTS.md).
+# fails here (W9 of docs/internals/invariants.md).
 FUZZ_BOUNDS := -timeout=5 -malloc_limit_mb=64 -max_len=$(FUZZ_LEN) -print_final_stats=0
 # What a short run finds goes to a directory that is emptied first, so that each run is the same.
 # $(call fuzz_call,target,flavor)

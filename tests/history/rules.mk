@@ -1,4 +1,4 @@
-# Checkers of histories (docs/TESTING.md#histories) and their own tests; tests/chaos records the histories.
+# Checkers of histories (docs/internals/testing.md#histories) and their own tests; tests/chaos records the histories.
 # `$(BUILD)/asan/test/history/judge FILE` judges one that was kept.
 HISTORY_LIB := $(call objects,$(FLAVOR),$(filter-out %_test.c %/judge.c,$(wildcard tests/history/*.c)))
 HISTORY_TESTS := $(call test_programs,tests/history/*_test.c)

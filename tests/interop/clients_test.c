@@ -1,6 +1,7 @@
 /* clients_test.c: software that people run finds services through a peer, with the settings of
- * docs/CONSUL.md and docs/DNS.md, and follows them as they come and go. The instances are the API
- * ports of the two peers; registrations go to the first, each client asks the second. */
+ * docs/reference/consul.md and docs/reference/dns.md, and follows them as they come and go. The
+ * instances are the API ports of the two peers; registrations go to the first, each client asks the
+ * second. */
 #include <signal.h>
 
 #include "test.h"

@@ -1,6 +1,6 @@
 /* patroni_test.c: Patroni keeps PostgreSQL highly available through peers, with the configuration
- * of docs/ETCD.md: a peer dies, and nothing happens; the primary's machine dies, and the other
- * server takes over. */
+ * of docs/reference/etcd.md: a peer dies, and nothing happens; the primary's machine dies, and the
+ * other server takes over. */
 #include <pwd.h>
 #include <signal.h>
 #include <sys/stat.h>
@@ -70,7 +70,7 @@ static void replace(char *text, size_t room, const char *from, const char *to)
 /* The configuration that the page shows. */
 static void read_page(char *text, size_t room)
 {
-    FILE *page = fopen("docs/ETCD.md", "re");
+    FILE *page = fopen("docs/reference/etcd.md", "re");
     char *begin, *end;
 
     assert_non_null(page);

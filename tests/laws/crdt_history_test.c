@@ -4,7 +4,8 @@
  * of and the set of writes that somebody who was shown them discarded. Values are heard
  * \ discarded; merging is union. The implementation must hold exactly the same values after every
  * action (D7), a token must cover exactly what was shown (D8), and an owner that loses its last
- * write (a crash before the commit) goes on under a new actor (docs/design/versions.md#actors). */
+ * write (a crash before the commit) goes on under a new actor (docs/internals/versions.md#actors).
+ */
 #include "test.h"
 #include "crdt.h"
 #include "prng.h"

@@ -1,4 +1,4 @@
-# The simulator in `make check`, its tests of itself, and the planted bugs (docs/SIMULATOR.md).
+# The simulator in `make check`, its tests of itself, and the planted bugs (docs/internals/simulator.md).
 #
 #   SIM_SEEDS=1-300   SIM_ASAN_SEEDS=301-375   what sim-check runs
 #   SOAK_HOURS=8      MUTANT_SECONDS=200       lengths of `make soak` and, per mutant, `make mutants`

@@ -1,6 +1,6 @@
 /* sim.h: a deterministic world for the real core. One thread, one seed: time, network, disks,
  * clocks, crashes and clients are drawn from it, and every peer runs the very node_step that the
- * daemon runs. Equal seeds give equal traces (docs/SIMULATOR.md).
+ * daemon runs. Equal seeds give equal traces (docs/internals/simulator.md).
  *
  *   sim_main   the command line; sim_plan turns a seed into a configuration and lists the profiles
  *   sim_swarm  the phases of a run: warm-up, safety, heal, checks; sim_fault injects the faults
@@ -114,7 +114,7 @@ struct sim_batch {
     struct sim_batch *next;
 };
 
-/* How much free space a disk has (docs/design/storage.md#full-disks). */
+/* How much free space a disk has (docs/internals/storage.md#full-disks). */
 enum sim_space_left {
     SPACE_AMPLE,
     SPACE_RESERVE,   /* below storage.min_free: only writes that may use the reserve */

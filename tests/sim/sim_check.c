@@ -1,5 +1,5 @@
-/* sim_check.c: what must hold (docs/INVARIANTS.md), checked from outside: after steps, at samples,
- * and at the end of a run when everything is healed. */
+/* sim_check.c: what must hold (docs/internals/invariants.md), checked from outside: after steps, at
+ * samples, and at the end of a run when everything is healed. */
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>

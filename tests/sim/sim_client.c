@@ -142,7 +142,7 @@ static void client_check_read(struct sim *sim, const struct sim_client *client,
 {
     const struct sim_register *reg = &sim->registers[client->key];
     /* With one owner there is nobody to ask twice while two sides of a cut move it
-     * (docs/design/ownership.md#owner-sets). */
+     * (docs/internals/ownership.md#owner-sets). */
     bool is_lone = sim->plan.elastic && sim->plan.replicas == 1;
     uint32_t newest = 0;
 

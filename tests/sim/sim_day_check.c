@@ -21,7 +21,8 @@
 
 /* --- membership */
 
-/* M1 of docs/INVARIANTS.md, doubled because datagrams may be lost: each peer finds it by itself. */
+/* M1 of docs/internals/invariants.md, doubled because datagrams may be lost: each peer finds it by
+ * itself. */
 static uint64_t day_detect_us(const struct sim *sim)
 {
     const struct profile_numbers *numbers = profile_numbers(sim->plan.network);

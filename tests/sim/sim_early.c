@@ -1,6 +1,6 @@
 /* sim_early.c: profile `early`: namespaces are made strong while clients write to them through all
  * peers, under the faults of `store`. Such a write is refused, or the key keeps it
- * (docs/design/order.md#the-first-version):
+ * (docs/internals/order.md#the-first-version):
  *
  *   L11  what was acknowledged is shown after heal, what was refused is not, and a counter holds
  *        each count that was acknowledged once

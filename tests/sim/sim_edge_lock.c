@@ -4,7 +4,8 @@
  *   F10  two clients never hold the lock at the same time, and the tokens of its holders increase
  *   F11  a write with a token is refused once a greater token has been granted
  *
- * As docs/LOCKS.md prescribes, a holder counts the TTL from when it sent its last good request. */
+ * As docs/reference/locks.md prescribes, a holder counts the TTL from when it sent its last good
+ * request. */
 #include "sim_edge.h"
 
 #define LOCK_PATH "/v1/locks/" FRONT_NS "/mutex"

@@ -1,6 +1,6 @@
 /* sim_gc.c: the profile gc: clients that delete much and write again, peers that are away, lose
- * their disk, come back with an older one, come late and leave. What must hold (docs/INVARIANTS.md,
- * D4, D5):
+ * their disk, come back with an older one, come late and leave. What must hold
+ * (docs/internals/invariants.md, D4, D5):
  *
  *   D5  when a row is dropped, no owner's disk holds anything live that the row's state covers
  *   D4  no value that was deleted is read again (sim_client.c), or is on any owner's disk at the

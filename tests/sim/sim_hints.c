@@ -1,6 +1,6 @@
 /* sim_hints.c: profile `hints`: owners die and return, restarted, wiped, or not at all, while
  * others write, and comparing is rarer than elsewhere. What must hold, in every profile
- * (docs/INVARIANTS.md, D12):
+ * (docs/internals/invariants.md, D12):
  *
  *   a hint's row goes from a disk only when its owner's disk has the row it stood for, when it owns
  *   the partition no more or does so in another cell, or when the hint is too old

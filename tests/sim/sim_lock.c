@@ -1,7 +1,7 @@
-/* sim_lock.c: contenders for one lock in profile `strong` (docs/design/tables.md#locks), beside the
- * clients of sim_strong.c and under the same faults. Each takes its place in the queue, renews it,
- * holds the lock for a while, and gives it back, or stands still until it is over. A reader follows
- * the events of the table.
+/* sim_lock.c: contenders for one lock in profile `strong` (docs/internals/tables.md#locks), beside
+ * the clients of sim_strong.c and under the same faults. Each takes its place in the queue, renews
+ * it, holds the lock for a while, and gives it back, or stands still until it is over. A reader
+ * follows the events of the table.
  *
  *   L6  never do two believe that they hold the lock
  *   L7  tokens rise from holder to holder

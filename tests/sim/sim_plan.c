@@ -1,5 +1,5 @@
 /* sim_plan.c: turns a seed into a plan: the configuration, which faults are on, and how often they
- * occur (docs/SIMULATOR.md). */
+ * occur (docs/internals/simulator.md). */
 #include "sim_day.h"
 #include "sim_quota.h"
 #include "sim_services.h"

@@ -1,4 +1,4 @@
-/* sim_strong.c: profile `strong`: keys with one order (docs/design/order.md), written and read
+/* sim_strong.c: profile `strong`: keys with one order (docs/internals/order.md), written and read
  * through every peer while peers crash, lose their disk, are cut off, come and go, tombstones are
  * collected and clocks jump. Each change writes a number of its own, and each answer names the
  * revision it is about. So every answer can be judged at once:

@@ -1,5 +1,5 @@
 /* sim_swarm.c: the phases of a run: warm-up without faults, safety with them, then heal, after
- * which all peers must agree (docs/SIMULATOR.md). */
+ * which all peers must agree (docs/internals/simulator.md). */
 #include "sim_day.h"
 #include "sim_quota.h"
 #include "sim_replace.h"

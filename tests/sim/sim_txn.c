@@ -1,8 +1,8 @@
-/* sim_txn.c: money on its way in profile `strong` (docs/design/transactions.md), beside the clients
- * of sim_strong.c and under the same faults. Each client moves something from one account to
- * another and counts that at two keys of its own, in one transaction. Whether a test holds decides
- * how much, at all keys alike. An auditor reads all accounts, in one transaction too, and a reader
- * the two counts one after the other.
+/* sim_txn.c: money on its way in profile `strong` (docs/internals/transactions.md), beside the
+ * clients of sim_strong.c and under the same faults. Each client moves something from one account
+ * to another and counts that at two keys of its own, in one transaction. Whether a test holds
+ * decides how much, at all keys alike. An auditor reads all accounts, in one transaction too, and a
+ * reader the two counts one after the other.
  *
  *   J1  who reads all accounts at once finds that nothing is lost or made
  *   J2  each transfer that was acknowledged counts once, no other that was refused

@@ -1,7 +1,7 @@
 /* sim_watch.c: clients that watch keys while others write them (profile `watch`). A watcher does
- * what docs/WATCHING.md tells: it lists when it is live and after each `reset`, applies the events
- * on top, and when its peer dies it goes on at another one from its last cursor, or begins anew.
- * Some list first, and watch from where the listing began.
+ * what docs/reference/watching.md tells: it lists when it is live and after each `reset`, applies
+ * the events on top, and when its peer dies it goes on at another one from its last cursor, or
+ * begins anew. Some list first, and watch from where the listing began.
  *
  *   E1  when all is quiet, what a watcher believes of every key is what there is to read
  *

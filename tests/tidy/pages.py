@@ -2,7 +2,7 @@
 file and function that a page names?
 
   [text](OPERATING.md#ports)      in a page: from the folder of the page
-  docs/design/storage.md#rows     anywhere: from the root of the repository, or the file's folder
+  docs/internals/storage.md#rows     anywhere: from the root of the repository, or the file's folder
   `place_owners` in `place.c`     in a page: files go by their names, whatever folder they are in
 """
 import functools
@@ -79,7 +79,7 @@ def line_faults(path: str, line: str) -> Iterator[str]:
             continue
         yield from filter(None, [fault(path, target, heading, [here, ""])])
     if record := RECORD.search(line):
-        yield f"\"{record[0]}\" names no page: docs/design/ has them by topic"
+        yield f"\"{record[0]}\" names no page: docs/internals/ has them by topic"
 
 
 def cited_pages() -> Iterator[tuple[str, int, str]]:

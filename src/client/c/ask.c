@@ -1,4 +1,5 @@
-/* ask.c: one request, through whichever peer answers. docs/CLIENTS.md says what may be repeated. */
+/* ask.c: one request, through whichever peer answers. docs/reference/clients.md says what may be
+ * repeated. */
 #include "ask.h"
 
 #include <stdio.h>

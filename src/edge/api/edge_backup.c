@@ -1,4 +1,4 @@
-/* edge_backup.c: rows out and rows in (docs/design/storage.md#backups). A page of a backup is
+/* edge_backup.c: rows out and rows in (docs/internals/storage.md#backups). A page of a backup is
  * packed rows (rows.h) and a cursor for the next one; whoever asks page after page until no cursor
  * comes has read every row that was acknowledged before the first question, each at a quorum of its
  * owners. What comes in is checked as a whole and merged. */

@@ -1,6 +1,7 @@
-/* edge_batch.c: POST /v1/batch (docs/design/edge.md#batches). An operation of a batch becomes the
- * head of the request it stands for, is routed, permitted and checked as that one, and is given out
- * to the core in a slot of its own, like pipelined requests. Answers leave in order, a chunk each:
+/* edge_batch.c: POST /v1/batch (docs/internals/edge.md#batches). An operation of a batch becomes
+ * the head of the request it stands for, is routed, permitted and checked as that one, and is given
+ * out to the core in a slot of its own, like pipelined requests. Answers leave in order, a chunk
+ * each:
  *
  *   body    {"ops":[{...}, {...}, {...}]}          parsed one operation at a time
  *   slots   [200 {"results":[] [{...}] [,{...}] [,{...}] []}]

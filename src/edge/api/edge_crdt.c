@@ -1,4 +1,4 @@
-/* edge_crdt.c: requests for keys of CRDT types become ops (docs/CLIENTS.md#types). */
+/* edge_crdt.c: requests for keys of CRDT types become ops (docs/reference/clients.md#types). */
 #include "edge_crdt.h"
 
 /* ?ttl= makes an op of its own, which gives the key a time to live; with a change it is a part of

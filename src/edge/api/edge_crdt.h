@@ -1,11 +1,12 @@
-/* edge_crdt.h: CRDT types over HTTP (docs/CLIENTS.md#types), shared by the files edge_crdt*.c. */
+/* edge_crdt.h: CRDT types over HTTP (docs/reference/clients.md#types), shared by the files
+ * edge_crdt*.c. */
 #ifndef GOSSAMER_EDGE_CRDT_H
 #define GOSSAMER_EDGE_CRDT_H
 
 #include "edge_api_impl.h"
 
-/* Where in a collection a change goes: the path of its row name (docs/design/types.md#collections),
- * while a body is walked. `fields` names it for people. */
+/* Where in a collection a change goes: the path of its row name
+ * (docs/internals/types.md#collections), while a body is walked. `fields` names it for people. */
 struct edge_place {
     size_t size;
     unsigned depth; /* levels of maps */

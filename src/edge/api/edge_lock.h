@@ -1,5 +1,5 @@
-/* edge_lock.h: locks, semaphores and elections (docs/design/tables.md#locks): who wants one puts an
- * entry into a table, and is served in the order of arrival. What an entry says, requests that
+/* edge_lock.h: locks, semaphores and elections (docs/internals/tables.md#locks): who wants one puts
+ * an entry into a table, and is served in the order of arrival. What an entry says, requests that
  * change the table, and the list of those who are in it. */
 #ifndef GOSSAMER_EDGE_LOCK_H
 #define GOSSAMER_EDGE_LOCK_H

@@ -1,5 +1,5 @@
-/* edge_mesh.c: GET /v1/mesh: what all peers see and do, for whoever draws it (docs/MESH.md). Peers
- * go by their places in the list of peers. */
+/* edge_mesh.c: GET /v1/mesh: what all peers see and do, for whoever draws it
+ * (docs/reference/mesh.md). Peers go by their places in the list of peers. */
 #include <stddef.h>
 
 #include "edge_api_impl.h"

@@ -1,7 +1,7 @@
-/* edge_space.c: settings of namespaces (docs/NAMESPACES.md): GET, PUT and DELETE of one, and the
- * list. A PUT names all that shall differ from the defaults; what it leaves out or gives as null is
- * a default again, but for the replicas: they say where keys lie, and stay until they are named.
- * Only what this version acts on is taken: a setting without effect would be a promise. */
+/* edge_space.c: settings of namespaces (docs/reference/namespaces.md): GET, PUT and DELETE of one,
+ * and the list. A PUT names all that shall differ from the defaults; what it leaves out or gives as
+ * null is a default again, but for the replicas: they say where keys lie, and stay until they are
+ * named. Only what this version acts on is taken: a setting without effect would be a promise. */
 #include "edge_api_impl.h"
 
 #define SPACE_DEFAULT "_default"

@@ -1,5 +1,5 @@
 /* edge_txn.c: POST /v1/txn/{ns}/{table...}: entries of a table are looked at and changed in one
- * step (docs/TABLES.md). The document becomes a request as table.h spells them:
+ * step (docs/reference/tables.md). The document becomes a request as table.h spells them:
  *
  *   {"if":   [{"name":"stock", "version":3}],
  *    "then": [{"put":"stock", "data":"9"}, {"delete":"cart/7/", "prefix":true}],

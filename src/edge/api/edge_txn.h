@@ -1,4 +1,4 @@
-/* edge_txn.h: tables over HTTP (docs/TABLES.md): what the files of it share. */
+/* edge_txn.h: tables over HTTP (docs/reference/tables.md): what the files of it share. */
 #ifndef GOSSAMER_EDGE_TXN_H
 #define GOSSAMER_EDGE_TXN_H
 

@@ -1,5 +1,5 @@
 /* edge_txn_keys.c: POST /v1/txn/{ns}: keys of a strong namespace, and entries of its tables, change
- * in one step (docs/TRANSACTIONS.md):
+ * in one step (docs/reference/transactions.md):
  *
  *   {"if":   [{"name":"a", "data":"10"}, {"table":"orders", "name":"7", "exists":false}],
  *    "then": [{"put":"a", "data":"9"}, {"table":"orders", "put":"7", "data":"chair"}],

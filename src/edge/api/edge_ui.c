@@ -9,7 +9,7 @@
 #include "hash.h"
 
 /* What the page may do, and nothing else: names and keys in it come from strangers (H8 of
- * docs/INVARIANTS.md). Pictures that are values it has read, and makes into a blob. */
+ * docs/internals/invariants.md). Pictures that are values it has read, and makes into a blob. */
 #define UI_POLICY                                                                                  \
     "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' blob:; "              \
     "frame-ancestors 'none'; base-uri 'none'; form-action 'none'; connect-src 'self'"

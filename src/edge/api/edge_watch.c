@@ -1,4 +1,5 @@
-/* edge_watch.c: changes of keys as they happen (docs/WATCHING.md), as events or as lines of JSON:
+/* edge_watch.c: changes of keys as they happen (docs/reference/watching.md), as events or as lines
+ * of JSON:
  *
  *   event: put                                   {"event":"put","id":"w1.AAGX…","key":"img/7",…}
  *   id: w1.AAGX…
@@ -54,7 +55,8 @@ static bool edge_watch_cursor(struct edge_call *call)
     return true;
 }
 
-/* Values that were replaced are in no copy, unless it is a table (docs/design/edge.md#watching). */
+/* Values that were replaced are in no copy, unless it is a table (docs/internals/edge.md#watching).
+ */
 static bool edge_watch_latest(struct edge_call *call)
 {
     int every = edge_query_choice(call, "every", "true false");

@@ -380,7 +380,7 @@ bool consul_filter_check(struct edge_fault *fault, struct slice text, const char
         return true;
     edge_fault_set(fault, PROBLEM_BAD_REQUEST, "the filter cannot be evaluated: ", filter.why,
                    filter.about, NULL);
-    edge_fault_hint(fault, "docs/CONSUL.md lists fields and operators", NULL);
+    edge_fault_hint(fault, "docs/reference/consul.md lists fields and operators", NULL);
     return false;
 }
 

@@ -1,5 +1,5 @@
-/* consul_route.c: which routes of Consul's HTTP API there are. docs/CONSUL.md tells which software
- * gets along with them. */
+/* consul_route.c: which routes of Consul's HTTP API there are. docs/reference/consul.md tells which
+ * software gets along with them. */
 #include "consul_impl.h"
 
 #define READ ((unsigned)EDGE_GET | EDGE_HEAD)
@@ -45,8 +45,9 @@ static const struct edge_route routes[] = {
 
 void edge_conn_speak_consul(struct edge_conn *conn)
 {
-    static const struct edge_site site = {
-        .routes = routes, .count = sizeof routes / sizeof routes[0], .page = "docs/CONSUL.md"};
+    static const struct edge_site site = {.routes = routes,
+                                          .count = sizeof routes / sizeof routes[0],
+                                          .page = "docs/reference/consul.md"};
 
     conn->site = &site;
 }

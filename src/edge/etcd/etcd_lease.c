@@ -1,5 +1,5 @@
 /* etcd_lease.c: /v3/lease: leases of the table. An owner ends one that was not renewed for its
- * whole time (docs/design/tables.md#leases). */
+ * whole time (docs/internals/tables.md#leases). */
 #include "etcd_impl.h"
 
 /* Begins a request that names a lease; NULL: call->fault. */

@@ -1,5 +1,6 @@
-/* etcd_route.c: which routes of etcd's JSON gateway there are. docs/ETCD.md tells which software
- * gets along with them. Each stands at /v3, /v3beta and /v3alpha: clients choose by the version. */
+/* etcd_route.c: which routes of etcd's JSON gateway there are. docs/reference/etcd.md tells which
+ * software gets along with them. Each stands at /v3, /v3beta and /v3alpha: clients choose by the
+ * version. */
 #include "etcd_impl.h"
 
 /* pattern, methods, scope, body, build, finish, reply */
@@ -41,7 +42,7 @@ void edge_conn_speak_etcd(struct edge_conn *conn)
 {
     static const struct edge_site site = {.routes = routes,
                                           .count = sizeof routes / sizeof routes[0],
-                                          .page = "docs/ETCD.md",
+                                          .page = "docs/reference/etcd.md",
                                           .put_fault = etcd_put_fault,
                                           .has_plain_token = true};
 

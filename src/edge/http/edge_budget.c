@@ -1,6 +1,6 @@
 /* edge_budget.c: one budget for the memory that all clients make a peer hold
- * (docs/design/security.md#memory). A connection is measured, rather than each allocation counted,
- * so nothing can be forgotten when memory is freed. */
+ * (docs/internals/security.md#memory). A connection is measured, rather than each allocation
+ * counted, so nothing can be forgotten when memory is freed. */
 #include "edge_http.h"
 
 #define BUDGET_FREE (128u << 10) /* bytes; a connection that holds less does not count */

@@ -1,6 +1,6 @@
 /* edge_parse.c: a complete, scanned head goes through llhttp in one call; its callbacks pick out
  * the fields the edge knows. Then the rules of framing: how long the body is must have exactly one
- * reading (RFC 9112 section 6.3, docs/design/security.md#requests). */
+ * reading (RFC 9112 section 6.3, docs/internals/security.md#requests). */
 #include <llhttp.h>
 #include <stdlib.h>
 #include <string.h>

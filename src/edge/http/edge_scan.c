@@ -2,7 +2,7 @@
  * accepts things that two servers in a row may read differently: a line that continues the one
  * before (obs-fold), a bare LF at the end, runs of spaces, a missing version. Whatever two readers
  * could split differently is refused here, line by line, so that the answer is the same however
- * the bytes arrive (docs/design/security.md#requests, RFC 9112 sections 2.2, 3 and 5). */
+ * the bytes arrive (docs/internals/security.md#requests, RFC 9112 sections 2.2, 3 and 5). */
 #include "edge_http.h"
 #include <string.h>
 

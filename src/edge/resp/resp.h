@@ -1,6 +1,6 @@
-/* resp.h: commands of Redis clients as ops, results as their replies (docs/REDIS.md). One table, in
- * resp_table.c, says for each command how it is called, who may use it, how it becomes an op
- * (build) and how the result becomes a reply (render). */
+/* resp.h: commands of Redis clients as ops, results as their replies (docs/reference/redis.md). One
+ * table, in resp_table.c, says for each command how it is called, who may use it, how it becomes an
+ * op (build) and how the result becomes a reply (render). */
 #ifndef GOSSAMER_EDGE_RESP_RESP_H
 #define GOSSAMER_EDGE_RESP_RESP_H
 

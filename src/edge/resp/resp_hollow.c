@@ -1,8 +1,8 @@
 /* resp_hollow.c: sets and hashes that hold nothing. With Redis a key goes with its last member.
  * Here the head of a collection stays when its elements are removed: an add that is under way at
- * another peer counts on it (docs/design/types.md#collections). So before a Redis client is told of
- * such a key, it is looked at whether anything is in it; if not, there is no key for whoever reads,
- * and room for who writes.
+ * another peer counts on it (docs/internals/types.md#collections). So before a Redis client is told
+ * of such a key, it is looked at whether anything is in it; if not, there is no key for whoever
+ * reads, and room for who writes.
  *
  *    EXISTS s   GET s: a set  -->  what is in it?  --nothing-->  there is no such key
  *    SET s v    PUT s: a set is there  -->  what is in it?  --nothing-->  DELETE s  -->  PUT s

@@ -1,5 +1,6 @@
 /* resp_table.c: the commands. What they are called with, who may use them, how they become ops and
- * replies, what COMMAND tells, what is counted and what docs/REDIS.md lists: all from these rows.
+ * replies, what COMMAND tells, what is counted and what docs/reference/redis.md lists: all from
+ * these rows.
  */
 #include <strings.h>
 

@@ -1,5 +1,5 @@
 /* resp_type.c: commands about counters, sets and estimates: what /v1/crdt holds. A
- * member is a row of its own (docs/design/types.md#collections), so adding one is one op however
+ * member is a row of its own (docs/internals/types.md#collections), so adding one is one op however
  * large the set is. */
 #include "ensure.h"
 #include "resp.h"

@@ -1,8 +1,8 @@
-/* node_expire.c: what time it is for values that expire (docs/design/deletion.md#wall-clock): the
- * wall clock of most peers (node_clock.c). Not the hybrid clock: after a start that begins up to
- * ten seconds ahead, and it follows whoever is ahead by up to a minute, so that every restart would
- * shorten lives everywhere. Peers whose clocks differ by less than a second disagree about a value
- * for as long. */
+/* node_expire.c: what time it is for values that expire (docs/internals/deletion.md#wall-clock):
+ * the wall clock of most peers (node_clock.c). Not the hybrid clock: after a start that begins up
+ * to ten seconds ahead, and it follows whoever is ahead by up to a minute, so that every restart
+ * would shorten lives everywhere. Peers whose clocks differ by less than a second disagree about a
+ * value for as long. */
 #include "node_core_impl.h"
 
 const struct crdt_object *node_seen(struct node *node, const struct op *op,

@@ -1,5 +1,5 @@
 /* node_late.h: how late a link's records come, so that a deadline holds where it was set and not
- * where it arrives (docs/design/requests.md#deadlines).
+ * where it arrives (docs/internals/requests.md#deadlines).
  *
  *      sender's clock      s0      s1            s2
  *      receiver's clock      r0      r1                     r2      r - s is their distance and the

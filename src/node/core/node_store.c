@@ -62,8 +62,8 @@ static bool write_is_promise(const struct node_task *task)
            (task->kind == TASK_ROUND && task->round.phase == ROUND_PROMISE);
 }
 
-/* Decides how much of the disk's reserve a row may use (docs/design/storage.md#full-disks). Deletes
- * and what they depend on get the most, or a full cluster could not be emptied. */
+/* Decides how much of the disk's reserve a row may use (docs/internals/storage.md#full-disks).
+ * Deletes and what they depend on get the most, or a full cluster could not be emptied. */
 static void write_reserve(const struct node_task *task, const struct crdt_object *object,
                           struct store_row *row)
 {

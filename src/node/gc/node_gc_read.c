@@ -169,7 +169,7 @@ static bool gc_is_done_with(struct node *node, const struct gc_round *round,
 }
 
 /* Returns whether the row is the tombstone that WATCH has given an absent key, and its time is not
- * up (docs/design/order.md#revisions). A hint only: collecting it makes an EXEC abort. */
+ * up (docs/internals/order.md#revisions). A hint only: collecting it makes an EXEC abort. */
 static bool gc_is_watched(const struct node *node)
 {
     const struct crdt_value *value = node->object_a.values;

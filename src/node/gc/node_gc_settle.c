@@ -1,6 +1,6 @@
 /* node_gc_settle.c: rows that live on lose what is over of them (crdt_settle.c,
- * docs/design/versions.md#settling). A round that asks for dead rows asks for parts of live ones as
- * well, by marks:
+ * docs/internals/versions.md#settling). A round that asks for dead rows asks for parts of live ones
+ * as well, by marks:
  *
  *   no value of actor A is here     the entry of A goes, from every owner
  *   A holds these totals here, and   who asked adds them to its own under a new dot, which discards

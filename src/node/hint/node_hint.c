@@ -1,5 +1,5 @@
 /* node_hint.c: what owners miss is remembered, and given to them when they are back
- * (docs/design/absence.md#hints).
+ * (docs/internals/absence.md#hints).
  *
  *   quorum: SPREAD  -> node_hint_spread -> books (hint.h) -> a row on the disk (node_hint_keep.c)
  *   owner is back   -> node_hint_give.c: PUT_OBJ of what the row holds now -> PUT_ACK -> both go

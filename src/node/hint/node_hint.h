@@ -1,5 +1,5 @@
 /* node_hint.h: the door of hint: what owners lack that were away, as this node keeps it beside the
- * books of room hint (docs/design/absence.md#hints). */
+ * books of room hint (docs/internals/absence.md#hints). */
 #ifndef GOSSAMER_NODE_HINT_H
 #define GOSSAMER_NODE_HINT_H
 

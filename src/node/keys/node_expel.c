@@ -1,7 +1,7 @@
-/* node_expel.c: peers whose key no member talks to any more (docs/design/security.md#api-tokens):
- * lost, stolen or copied machines. An id is the hash of a public key, so it stands in the list of
- * tokens as a revoked one that permits nothing: that list is with every peer, on every disk, and
- * only grows.
+/* node_expel.c: peers whose key no member talks to any more
+ * (docs/internals/security.md#api-tokens): lost, stolen or copied machines. An id is the hash of a
+ * public key, so it stands in the list of tokens as a revoked one that permits nothing: that list
+ * is with every peer, on every disk, and only grows.
  *
  *   operator -- DELETE /v1/members/{id}?revoke=true --> any peer
  *     tells everybody, the expelled peer as well: it stops, and does not start again

@@ -1,5 +1,5 @@
 /* node_invite.c: newcomers without a cluster key are let in by an invite
- * (docs/design/security.md#invites).
+ * (docs/internals/security.md#invites).
  *
  *   guest                               any member                     owners of the row
  *     |-- ticket, proof of its secret -->|                                |

@@ -1,5 +1,5 @@
 /* node_keys.c: the keys of the cluster: one ring of at most four, the same at all members, changed
- * as a whole (docs/design/security.md#cluster-keys).
+ * as a whole (docs/internals/security.md#cluster-keys).
  *
  *   whoever is asked      every member                          its disk
  *     |---- KEYRING -------->| newer than ours? then it is ours -->|

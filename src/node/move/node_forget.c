@@ -1,5 +1,5 @@
 /* node_forget.c: giving up a peer that stays dead, and making its copies anew
- * (docs/design/ownership.md#forgetting).
+ * (docs/internals/ownership.md#forgetting).
  *
  *   ACTIVE --dead for forget_after, and a majority agrees--> GONE --new owners have pulled--> OUT
  *

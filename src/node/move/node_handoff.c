@@ -13,7 +13,7 @@
  * the offer is made anew and what was told before counts no more. So nothing is dropped on an
  * assumption, and a crash anywhere only means to begin again: what is held is found by the scan of
  * the next start. Needed not only for room: where two sides of a cut moved the same partition, a
- * former owner may hold the only copy (docs/design/ownership.md#handoff). */
+ * former owner may hold the only copy (docs/internals/ownership.md#handoff). */
 #include "node_move_impl.h"
 
 #define HANDOFF_TICK_US INSTANT_MS(200)

@@ -6,7 +6,7 @@
  *
  * What it promised about strong keys went too, and nobody can give that back. So where there are
  * any, this peer begins another life: that is of the layout, and owners count answers of one layout
- * only (docs/design/ownership.md#lost-promises).
+ * only (docs/internals/ownership.md#lost-promises).
  *
  *   rows lost --> life + 1 on the list, on disk, told --> pulled under that layout --> counts again
  *

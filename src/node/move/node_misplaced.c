@@ -1,5 +1,5 @@
 /* node_misplaced.c: carries rows to the partitions their namespace is kept in now
- * (docs/design/namespaces.md#classes).
+ * (docs/internals/namespaces.md#classes).
  *
  * A namespace changes its number of replicas while it is empty, but a coordinator that has not
  * heard of it may acknowledge writes a moment longer, tombstones of before are still there, and

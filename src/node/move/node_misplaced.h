@@ -1,5 +1,5 @@
 /* node_misplaced.h: classes of replicas at this node, and rows of another class than the present
- * one of their namespace: misplaced rows (docs/design/namespaces.md#classes). */
+ * one of their namespace: misplaced rows (docs/internals/namespaces.md#classes). */
 #ifndef GOSSAMER_NODE_MISPLACED_H
 #define GOSSAMER_NODE_MISPLACED_H
 

@@ -1,7 +1,7 @@
 /* node_move.c: coming, going, and being made whole. A peer that joins pulls its partitions from the
  * base owners and turns ACTIVE; one that leaves stays an owner until the target owners have pulled
  * from it; one in recovery is compared before its copies count
- * (docs/design/ownership.md#owner-sets).
+ * (docs/internals/ownership.md#owner-sets).
  *
  *   JOINING --pulled every partition from N-W+1 base owners, stable--> ACTIVE
  *   LEAVING --W target owners pulled every partition from us---------> OUT, stop

@@ -1,6 +1,6 @@
 /* node_owed.c: what may be missing here after a disk was lost. Who is refilled has what the other
  * owners have. A sloppy write may lie with a fallback alone then
- * (docs/design/absence.md#stand-ins), which is no owner and perhaps away. It could not bring its
+ * (docs/internals/absence.md#stand-ins), which is no owner and perhaps away. It could not bring its
  * copy home any more once a drop has made that old. So this peer, without whose vote nothing is
  * dropped, gives none before every peer of the placement list has told that it has nothing left of
  * our partitions:

@@ -1,5 +1,5 @@
 /* node_sequence.c: detects that this peer's disk was rolled back to a snapshot of the running peer,
- * which the boot counter does not show (docs/design/storage.md#rollbacks).
+ * which the boot counter does not show (docs/internals/storage.md#rollbacks).
  *
  * The commit sequence is an HLC timestamp that a peer stores together with its writes and announces
  * once it is durable. Other peers store what was announced and send it back on every new link. A

@@ -1,5 +1,5 @@
 /* node_swept.c: whether everybody has followed a change of classes
- * (docs/design/namespaces.md#classes).
+ * (docs/internals/namespaces.md#classes).
  *
  * A peer that learns of a change has rows in the partitions of before, and node_misplaced.c carries
  * them over. A copy of before that somebody still has could bring back what was deleted, and

@@ -1,8 +1,8 @@
 /* node_quota.c: the namespaces that have a quota, and what it refuses: a write that adds data where
  * there is no room for it. Whoever coordinates the write asks. Nothing else is ever refused for it:
  * not deletes, not smaller values, not what merges, repairs and moves bring, for that was
- * acknowledged before. So a quota is a soft limit; docs/NAMESPACES.md says how far it may be
- * passed. */
+ * acknowledged before. So a quota is a soft limit; docs/reference/namespaces.md says how far it may
+ * be passed. */
 #include <stdlib.h>
 
 #include "node_quota_impl.h"

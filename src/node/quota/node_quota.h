@@ -1,5 +1,5 @@
 /* node_quota.h: the door of quota: what namespaces with a quota hold and take
- * (docs/design/namespaces.md#quotas).
+ * (docs/internals/namespaces.md#quotas).
  *
  *   rows of this peer   node_quota_count.c  counted once after a start, then kept up by commits
  *   rows of the cell    node_quota_sum.c    each partition told by one of its owners, each second

@@ -1,5 +1,5 @@
 /* node_available.c: in which partitions requests fail, as /v1/cluster and /readyz report it
- * (docs/design/requests.md#reported-availability). Replicas are counted as requests count them,
+ * (docs/internals/requests.md#reported-availability). Replicas are counted as requests count them,
  * with the replicas and the default consistency of each namespace:
  *
  *   replica       read   write   strong write

@@ -1,6 +1,6 @@
 /* node_coord.c: this peer is an owner and runs the operation: quorum read, condition, dot, quorum
- * write (docs/design/requests.md#quorums). The counting is quorum's, the merging crdt's; here they
- * meet. */
+ * write (docs/internals/requests.md#quorums). The counting is quorum's, the merging crdt's; here
+ * they meet. */
 #include "node_request_impl.h"
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"

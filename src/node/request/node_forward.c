@@ -5,8 +5,8 @@
  *
  * A write without a context discards whatever it finds when it takes effect, so one owner must be
  * done with it before the next begins: it is told the end of its turn, less MARGIN, as the deadline
- * and what comes after that is dropped (docs/design/requests.md#deadlines). Until then nobody else
- * is asked, also when the link breaks.
+ * and what comes after that is dropped (docs/internals/requests.md#deadlines). Until then nobody
+ * else is asked, also when the link breaks.
  *
  * Changes of a key with one order have names, and may go on at any time. So when one of them has
  * waited in vain for an owner that says nothing else either, all leave it, and it is asked last
@@ -38,7 +38,7 @@ static bool forward_queues(const struct op *op)
 
 /* How long an owner gets of the time that is left, in microseconds. All changes of a key with one
  * order go to its first owner; when that stands still they need not wait for long, because the next
- * one knows what was made (docs/design/order.md#repeated-changes). */
+ * one knows what was made (docs/internals/order.md#repeated-changes). */
 static uint64_t forward_turn(const struct node_task *task, uint64_t left)
 {
     const struct op *op = &task->op;

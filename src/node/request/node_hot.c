@@ -1,7 +1,7 @@
 /* node_hot.c: a key that all the world reads keeps three peers busy, its owners, however many there
  * are. So a peer that owns no copy gives the answer of an owner again, for a second from when it
  * asked; then each of N peers asks once a second, whatever its clients do
- * (docs/design/requests.md#hot-keys).
+ * (docs/internals/requests.md#hot-keys).
  *
  *   consistency=one    from the copy: what was acknowledged a second ago is in it
  *   anything stronger, a session, Cache-Control: no-cache      an owner is asked, always

@@ -1,5 +1,5 @@
 /* node_idempotency.c: a write with an Idempotency-Key takes effect once, through whichever peers it
- * is retried (docs/design/requests.md#idempotency). Its record is a row beside the key, `key 0 0
+ * is retried (docs/internals/requests.md#idempotency). Its record is a row beside the key, `key 0 0
  * 'I' op16`, an object like any other in the same partition. Coordinators agree in it without an
  * election:
  *

@@ -1,5 +1,5 @@
 /* node_replace.c: what a restore makes of a row of an eventually consistent namespace
- * (docs/design/storage.md#backups). A merge cannot bring back a deleted or overwritten value,
+ * (docs/internals/storage.md#backups). A merge cannot bring back a deleted or overwritten value,
  * because its dot stays discarded. So the archived values are written under new actors, and the
  * present ones are discarded:
  *

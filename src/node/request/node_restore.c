@@ -1,5 +1,5 @@
-/* node_restore.c: restores the rows of an archive (docs/design/storage.md#backups). Any peer does
- * this for any row: hash, partition and owners are those of this cluster.
+/* node_restore.c: restores the rows of an archive (docs/internals/storage.md#backups). Any peer
+ * does this for any row: hash, partition and owners are those of this cluster.
  *
  *   request  rows r1 r2 r3 ...    validated as a whole before the first is written
  *      |---- TASK_ROW r1: quorum read, decide (node_replace.c), quorum write

@@ -1,6 +1,6 @@
 /* node_retry.c: an operation on a strong key that found no quorum is tried again until its
- * deadline, as long as the cause may be temporary (docs/design/requests.md#retries). A change keeps
- * its name, so it takes effect once however often it is sent. */
+ * deadline, as long as the cause may be temporary (docs/internals/requests.md#retries). A change
+ * keeps its name, so it takes effect once however often it is sent. */
 #include "node_request_impl.h"
 #include "txn.h"
 

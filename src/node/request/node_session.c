@@ -1,6 +1,6 @@
-/* node_session.c: the coordinator's side of sessions (docs/design/versions.md#sessions). The token
- * arrives with the request, tells how the read must be made and above which stamp a write goes, and
- * leaves with the answer, richer by what the client was shown.
+/* node_session.c: the coordinator's side of sessions (docs/internals/versions.md#sessions). The
+ * token arrives with the request, tells how the read must be made and above which stamp a write
+ * goes, and leaves with the answer, richer by what the client was shown.
  *
  *   Gossamer-Session --edge--> OP, field 12 --owner--> wanted dots, strength --> quorum read
  *                                                        |  owners that answer are behind

@@ -1,5 +1,5 @@
 /* node_strong.c: changes of keys with one order, at the owner that proposes them: CASPaxos (Rystsov
- * 2018) with the quorums, rows and messages of ordinary writes (docs/design/order.md). The other
+ * 2018) with the quorums, rows and messages of ordinary writes (docs/internals/order.md). The other
  * side is node_strong_vote.c, what a change does to the value node_strong_apply.c.
  *
  *   LOOK --we wrote the version that is here--------------------------------.

@@ -1,5 +1,5 @@
 /* node_strong.h: the door of strong: keys with one order of changes, on which their owners agree
- * (docs/design/order.md). What a request is, and how it is answered, is known below. */
+ * (docs/internals/order.md). What a request is, and how it is answered, is known below. */
 #ifndef GOSSAMER_NODE_STRONG_H
 #define GOSSAMER_NODE_STRONG_H
 

@@ -1,4 +1,4 @@
-/* node_strong_lease.c: when a lease of a table ends (docs/design/tables.md#leases).
+/* node_strong_lease.c: when a lease of a table ends (docs/internals/tables.md#leases).
  *
  *   holder    renews at t0 --.                                       t0 + ttl: he stops
  *   register                  '-> version n, with renewal r                       |

@@ -1,5 +1,5 @@
 /* node_strong_orphans.c: finds chunks that their collection does not reference
- * (docs/design/order.md#orphaned-chunks). They remain when a peer dies or a delete fails in the
+ * (docs/internals/order.md#orphaned-chunks). They remain when a peer dies or a delete fails in the
  * middle of a change (node_strong_pages.c).
  *
  * Storing a chunk schedules a GC round for its partition. That round reads a collection's root and

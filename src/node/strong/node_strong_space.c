@@ -1,4 +1,4 @@
-/* node_strong_space.c: strong keys on full disks (docs/design/order.md#full-disks).
+/* node_strong_space.c: strong keys on full disks (docs/internals/order.md#full-disks).
  *
  * Reading or deleting a strong key may take a Paxos round, and a round writes. So a version may use
  * the disk's reserve unless a change in it makes the value larger. Such changes are refused before

@@ -1,6 +1,6 @@
 /* node_txn.c: changes of several keys as one, at the peer that a client asked, or at one that ends
- * what another began (docs/design/transactions.md). Each key has its own owners and its own order;
- * what is done at a key is node_txn_key.c.
+ * what another began (docs/internals/transactions.md). Each key has its own owners and its own
+ * order; what is done at a key is node_txn_key.c.
  *
  *   TAKE every key --all had--> COMMIT the record --> DO it at every key --> told, record deleted
  *        |                           |

@@ -1,5 +1,5 @@
 /* node_txn_key.c: a key's part in transactions, run by the owner that proposes like any other
- * change of it (docs/design/transactions.md).
+ * change of it (docs/internals/transactions.md).
  *
  *   free --TRY, TAKE--> had: nobody else reads or changes it --DO--> changed, free
  *                                                          '--LET--> as before, free
@@ -21,7 +21,7 @@ static bool key_is_taken(const struct crdt_order *order, const struct txn_ask *a
 }
 
 /* Returns whether a read may return the value under the lock, because the transaction cannot have
- * changed it before the read began (docs/design/transactions.md#reads-of-locked-keys). */
+ * changed it before the read began (docs/internals/transactions.md#reads-of-locked-keys). */
 static bool key_is_read_before(struct node *node, const struct node_task *task,
                                const struct crdt_object *object, const struct crdt_order *order)
 {

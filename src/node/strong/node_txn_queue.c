@@ -1,6 +1,6 @@
 /* node_txn_queue.c: client transactions that want the same key wait for each other at their
- * coordinator (docs/design/transactions.md#contention). The owners then see one contender for each
- * peer, however many clients there are.
+ * coordinator (docs/internals/transactions.md#contention). The owners then see one contender for
+ * each peer, however many clients there are.
  *
  * This is only scheduling: the locks at the owners provide the isolation. A transaction waits for a
  * single key, and only behind a transaction that is running, so it cannot deadlock or starve here.

@@ -1,4 +1,4 @@
-/* node_txn_record.c: where the record of a transaction is stored (docs/design/transactions.md).
+/* node_txn_record.c: where the record of a transaction is stored (docs/internals/transactions.md).
  *
  * A peer that finds a locked key knows only the transaction's name, so the name says where the
  * record is. A plain name means the namespace `_txn`, which has the cluster's number of replicas.

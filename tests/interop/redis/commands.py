@@ -390,14 +390,14 @@ def names_of(groups: Iterable[str]) -> set[str]:
     return {line.split()[0] for group in groups for line in GROUPS[group].strip().splitlines()}
 
 
-# What a peer takes alone, and not between MULTI and EXEC: docs/REDIS.md names it.
+# What a peer takes alone, and not between MULTI and EXEC: docs/reference/redis.md names it.
 ALONE = (
     "KEYS SCAN SELECT RESET ROLE HELLO ACL CLIENT CONFIG PUBSUB COMMAND MEMORY LATENCY SLOWLOG "
     "SCRIPT UNWATCH"
 )
 
 
-# What only one of the two takes for a change of a key that is watched: docs/REDIS.md names it.
+# What only one of the two takes for a change of a key that is watched: docs/reference/redis.md names it.
 UNLIKE_CHANGES = "PFCOUNT XGROUP XACK XREADGROUP XCLAIM XAUTOCLAIM"
 
 

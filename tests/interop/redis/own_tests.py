@@ -22,7 +22,7 @@ FILES = ["commands", "encoding", "keyspace_notifications", "lock", "pipeline", "
 FILES += ["scripting"]
 # What a peer says of a command, or of a part of one, that it does not have.
 LACK = re.compile(r"unknown (sub)?command '([^']*)'(?:\. Try (\w+) HELP)?")
-# What it refuses, and why: docs/REDIS.md says so of each under "What differs".
+# What it refuses, and why: docs/reference/redis.md says so of each under "What differs".
 REFUSED = {
     "users are API tokens here": "ACL SETUSER",
     "MONITOR is not possible": "MONITOR",

@@ -10,7 +10,7 @@ TEST(test_commands)
     const struct cli_command *command;
     struct page page;
 
-    page_begin(&page, "docs/COMMANDS.md", "| gossamer | does | options |");
+    page_begin(&page, "docs/reference/commands.md", "| gossamer | does | options |");
     for (unsigned i = 0; (command = cli_command_at(i)); i++) {
         char words[128], options[512] = "";
 
@@ -29,7 +29,7 @@ TEST(test_options)
 {
     struct page page;
 
-    page_begin(&page, "docs/COMMANDS.md", "| option | meaning |");
+    page_begin(&page, "docs/reference/commands.md", "| option | meaning |");
     for (unsigned at = 0; at < OPTION_COUNT; at++) {
         const struct cli_option_row *option = &cli_options[at];
         char words[80], letter[8] = "";
@@ -48,7 +48,7 @@ static void page_facts(const char *head, const struct cli_fact *facts)
     struct page page;
     char name[40];
 
-    page_begin(&page, "docs/COMMANDS.md", head);
+    page_begin(&page, "docs/reference/commands.md", head);
     for (; facts->name; facts++) {
         snprintf(name, sizeof name, isupper((unsigned char)facts->name[0]) ? "`%s`" : "%s",
                  facts->name);

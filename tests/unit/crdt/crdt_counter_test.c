@@ -96,8 +96,9 @@ TEST(test_a_delete_takes_what_it_saw)
     assert_int_equal(crdt_object_types(&a), 0);
     assert_int_equal(add(&b, 2, 1), STATUS_OK);
     assert_int_equal(crdt_object_merge(&a, &b), STATUS_OK);
-    assert_int_equal(value_of(&a),
-                     11); /* docs/design/types.md#removals: it comes back with that peer's counts */
+    assert_int_equal(
+        value_of(&a),
+        11); /* docs/internals/types.md#removals: it comes back with that peer's counts */
     assert_int_equal(add(&a, 2, 1), STATUS_OK);
     assert_int_equal(a.value_count, 1); /* the tombstone is not needed beside a value */
     assert_int_equal(value_of(&a), 12);

@@ -194,7 +194,8 @@ TEST(test_no_older_value_returns)
     assert_int_equal(owner.value_count, 1);
 }
 
-/* --- typed rows: a removal with a date stands beside their values (docs/design/types.md#ends) */
+/* --- typed rows: a removal with a date stands beside their values (docs/internals/types.md#ends)
+ */
 
 static struct crdt_object rows[3];
 static uint8_t rooms[16][CRDT_UPDATE_ROOM];

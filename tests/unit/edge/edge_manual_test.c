@@ -35,7 +35,7 @@ TEST(test_routes)
     const struct edge_route *route;
     struct page page;
 
-    page_begin(&page, "docs/API.md", "| route | does | parameters | scope |");
+    page_begin(&page, "docs/reference/api.md", "| route | does | parameters | scope |");
     for (size_t i = 0; (route = edge_route_at(i)); i++) {
         char target[160], params[256] = "";
 
@@ -151,7 +151,7 @@ TEST(test_metrics)
     assert_true(client_ask(&client, "GET /metrics", ""));
     edge_conn_reply(client.conn, client.slot, 0, &result);
     line = strstr(client_take(&client), "\r\n\r\n") + 4;
-    page_begin(&page, "docs/METRICS.md", "| name | type | labels | meaning |");
+    page_begin(&page, "docs/reference/metrics.md", "| name | type | labels | meaning |");
     for (char *end; (end = strchr(line, '\n')); line = end + 1) {
         *end = 0;
         if (!strncmp(line, "# HELP ", 7)) {
@@ -221,7 +221,7 @@ TEST(test_settings)
     char name[32];
 
     assert_non_null(names);
-    page_begin(&page, "docs/NAMESPACES.md", "| setting | is | meaning |");
+    page_begin(&page, "docs/reference/namespaces.md", "| setting | is | meaning |");
     for (names += 5; sscanf(names, "%31[a-z_]", name) == 1; names += strspn(names, ", ")) {
         char body[64], cell[40];
         json_t *detail;
@@ -244,7 +244,7 @@ TEST(test_policies)
 {
     struct page page;
 
-    page_begin(&page, "docs/BALANCING.md", "| policy | the owner asked first is |");
+    page_begin(&page, "docs/reference/balancing.md", "| policy | the owner asked first is |");
 #define BALANCE(NAME, name, help) page_row(&page, "`" #name "`", help, NULL);
 #include "balance.def"
 #undef BALANCE
@@ -258,7 +258,7 @@ TEST(test_redis_commands)
     const struct resp_command *command;
     struct page page;
 
-    page_begin(&page, "docs/REDIS.md", "| command | group | does | here |");
+    page_begin(&page, "docs/reference/redis.md", "| command | group | does | here |");
     for (size_t i = 0; (command = resp_command_at(i)); i++) {
         char name[32];
 
@@ -289,7 +289,7 @@ TEST(test_limits)
 {
     struct page page;
 
-    page_begin(&page, "docs/LIMITS.md", "| in a request | at most | beyond it |");
+    page_begin(&page, "docs/reference/limits.md", "| in a request | at most | beyond it |");
     limit(&page, "request line", page_size(EDGE_LINE_MAX), "414");
     limit(&page, "request line and fields", page_size(EDGE_HEAD_MAX), "431");
     limit(&page, "fields", page_count(EDGE_FIELDS_MAX), "431");
@@ -311,7 +311,7 @@ TEST(test_limits)
     limit(&page, "arguments of a Redis command", page_count(RESP_ARGS_MAX), "closed");
     page_end(&page);
 
-    page_begin(&page, "docs/LIMITS.md", "| bytes or number | at most | beyond it |");
+    page_begin(&page, "docs/reference/limits.md", "| bytes or number | at most | beyond it |");
     limit(&page, "key", page_count(KEY_SIZE_MAX), "414");
     limit(&page, "member of a set, field of a map", page_count(KEY_SIZE_MAX), "413");
     limit(&page, "namespace", page_count(NS_SIZE_MAX), "400");
@@ -320,7 +320,8 @@ TEST(test_limits)
     limit(&page, "replicas", page_count(REPLICAS_MAX), "400");
     page_end(&page);
 
-    page_begin(&page, "docs/LIMITS.md", "| of a peer or a cluster | at most | beyond it |");
+    page_begin(&page, "docs/reference/limits.md",
+               "| of a peer or a cluster | at most | beyond it |");
     limit(&page, "requests in work on one connection", page_count(EDGE_PIPELINE_MAX), "wait");
     limit(&page, "streams and waiting requests of a peer", page_count(NODE_WATCHERS_MAX), "503");
     limit(&page, "keys that wait for a slow watcher", page_count(WATCH_KEYS_MAX), "one `reset`");

@@ -68,7 +68,8 @@ TEST(test_settings)
 {
     struct page page;
 
-    page_begin(&page, "docs/CONFIGURATION.md", "| key | default | may be | changes | meaning |");
+    page_begin(&page, "docs/reference/settings.md",
+               "| key | default | may be | changes | meaning |");
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         const struct host_setting *setting = host_setting((enum host_setting_id)i);
         char key[80], initial[80] = "";
@@ -93,7 +94,8 @@ TEST(test_command_line)
 {
     struct page page;
 
-    page_begin(&page, "docs/COMMANDS.md", "Example: two peers of one cluster on this machine.");
+    page_begin(&page, "docs/reference/commands.md",
+               "Example: two peers of one cluster on this machine.");
     host_args_help(page.out);
     page_end(&page);
 }

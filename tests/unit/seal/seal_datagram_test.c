@@ -1,4 +1,4 @@
-/* Packets: W1 to W4 and W8 of docs/INVARIANTS.md in short form. */
+/* Packets: W1 to W4 and W8 of docs/internals/invariants.md in short form. */
 #include "pair.h"
 #include <stdlib.h>
 

@@ -1,7 +1,8 @@
 /* swim_test.c: whole networks of membership rooms in simulated time. */
 #include "network.h"
 
-/* (2n-1) T + T_max + 4 ceil(log10(n+1)) T of the profile `local` (M1 of docs/INVARIANTS.md), in us.
+/* (2n-1) T + T_max + 4 ceil(log10(n+1)) T of the profile `local` (M1 of
+ * docs/internals/invariants.md), in us.
  */
 static uint64_t completeness_bound_us(unsigned n)
 {

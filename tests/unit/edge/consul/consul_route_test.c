@@ -22,7 +22,7 @@ TEST(test_other_routes)
     assert_false(client_ask(&consul.client, "GET /v1/session/list", ""));
     assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
     assert_false(client_ask(&consul.client, "GET /v1/members", "")); /* Gossamer's own */
-    assert_has(client_take(&consul.client), "docs/CONSUL.md");
+    assert_has(client_take(&consul.client), "docs/reference/consul.md");
 }
 
 int main(void)
