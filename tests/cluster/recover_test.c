@@ -9,7 +9,7 @@
 #include "proc.h"
 
 #define KEYS 180u
-#define BEHIND "older than peers remember"
+#define BEHIND "older than the state that other peers have seen"
 
 static unsigned written;
 

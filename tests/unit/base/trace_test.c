@@ -53,16 +53,16 @@ TEST(test_numbers_that_stand_for_words)
     char text[160];
 
     trace_words(TRACE_FORGOTTEN, told, NULL, text, sizeof text);
-    assert_string_equal(text, "00000000000000ab is forgotten: an operator said so");
+    assert_string_equal(text, "00000000000000ab was forgotten at an operator's request");
     trace_words(TRACE_FORGOTTEN, odd, NULL, text, sizeof text); /* no word of a later version */
-    assert_string_equal(text, "00000000000000ab is forgotten: 77");
+    assert_string_equal(text, "00000000000000ab was forgotten 77");
     trace_words(TRACE_INVITE_SHOWN, refused, NULL, text, sizeof text);
-    assert_string_equal(text + 16, " asks to be let in by an invite: the invite has expired; a "
+    assert_string_equal(text + 16, " asked to join with an invite: the invite has expired; a "
                                    "member makes another: gossamer invite");
     trace_words(TRACE_KEYRING_CHANGED, key, NULL, text, sizeof text);
-    assert_string_equal(text, "the keys of the cluster changed: 3 of them, 07c2 seals");
+    assert_string_equal(text, "the cluster keys changed: 3 installed, the primary key is 07c2");
     trace_words(TRACE_NODE_OPENED, plain, NULL, text, sizeof text); /* a word may be empty */
-    assert_string_equal(text, "the store is open; it writes as clock actor 00000000000000ab");
+    assert_string_equal(text, "the store is open; its clock actor is 00000000000000ab");
 }
 
 static void collect(void *context, enum trace_code code, uint64_t a, uint64_t b, uint64_t c)
