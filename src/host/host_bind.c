@@ -14,8 +14,10 @@
 #define SOCKET_DEFAULT "/run/gossamer/api.sock"
 #define PORT_TRIES 16 /* a free TCP port may be taken for UDP: another one is drawn */
 
-bool host_bind_has_tls(const struct host_config *config)
+bool host_bind_has_tls(const struct host_config *config, enum host_speech speech)
 {
+    if (speech == SPEECH_RESP && host_config_number(config, SETTING_RESP_TLS) == 0)
+        return false;
     return host_config_text(config, SETTING_HTTP_TLS_CERT_FILE)[0] != 0;
 }
 
@@ -44,11 +46,10 @@ static struct host_endpoint host_bind_endpoint(const struct host_value *value, u
 static const struct {
     enum host_setting_id id;
     const char *room;
-    bool has_tls; /* if there is a certificate */
-} host_rooms[] = {[SPEECH_HTTP] = {SETTING_HTTP_LISTEN, "http", true},
-                  [SPEECH_RESP] = {SETTING_RESP_LISTEN, "resp", false},
-                  [SPEECH_CONSUL] = {SETTING_CONSUL_LISTEN, "consul", true},
-                  [SPEECH_ETCD] = {SETTING_ETCD_LISTEN, "etcd", true}};
+} host_rooms[] = {[SPEECH_HTTP] = {SETTING_HTTP_LISTEN, "http"},
+                  [SPEECH_RESP] = {SETTING_RESP_LISTEN, "resp"},
+                  [SPEECH_CONSUL] = {SETTING_CONSUL_LISTEN, "consul"},
+                  [SPEECH_ETCD] = {SETTING_ETCD_LISTEN, "etcd"}};
 #define ROOM_COUNT (sizeof host_rooms / sizeof host_rooms[0])
 
 const char *host_bind_room(enum host_speech speech)
@@ -64,7 +65,7 @@ static int host_bind_guard(const struct host_config *config, enum host_speech sp
     const struct host_value *listen = &config->values[id];
     const char *key = host_setting(id)->key;
     bool is_plain_allowed = host_config_number(config, SETTING_HTTP_ALLOW_PLAINTEXT) != 0;
-    bool has_tls = host_rooms[speech].has_tls && host_bind_has_tls(config);
+    bool has_tls = host_bind_has_tls(config, speech);
 
     for (unsigned i = 0; i < listen->count; i++) {
         struct host_endpoint endpoint = host_bind_endpoint(listen, i);
@@ -86,10 +87,8 @@ static int host_bind_guard(const struct host_config *config, enum host_speech sp
         if (!has_tls && !is_plain_allowed) {
             host_log(log, LEVEL_ERROR,
                      "refused for safety: %s %s reaches beyond this machine without TLS. Set "
-                     "%shttp.allow_plaintext: true",
-                     key, listen->items[i],
-                     host_rooms[speech].has_tls ? "http.tls.cert_file and http.tls.key_file, or "
-                                                : "");
+                     "%shttp.tls.cert_file and http.tls.key_file, or http.allow_plaintext: true",
+                     key, listen->items[i], speech == SPEECH_RESP ? "resp.tls: true, " : "");
             return HOST_EXIT_CONFIG;
         }
     }
@@ -159,6 +158,11 @@ int host_bind_check(const struct host_config *config, bool has_token, struct hos
                      "http.admin_token_file");
             return HOST_EXIT_CONFIG;
         }
+    }
+    if (host_config_number(config, SETTING_RESP_TLS) != 0 &&
+        !host_bind_has_tls(config, SPEECH_RESP)) {
+        host_log(log, LEVEL_ERROR, "resp.tls requires http.tls.cert_file and http.tls.key_file");
+        return HOST_EXIT_CONFIG;
     }
     status = host_bind_check_mesh(config, log);
     if (status == HOST_EXIT_OK)

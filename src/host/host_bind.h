@@ -45,9 +45,9 @@ int host_bind_with(struct host_sockets *sockets, const struct host_config *confi
                    const char *admin_path, struct host_log *log);
 /* host_bind_close closes what nobody has taken over: set the counts to 0 when they are. */
 void host_bind_close(struct host_sockets *sockets);
-/* host_bind_has_tls tells whether a certificate is configured: then every address of http.listen,
- * consul.listen and etcd.listen speaks TLS, and only Unix sockets do not. */
-bool host_bind_has_tls(const struct host_config *config);
+/* host_bind_has_tls returns whether the TCP listeners of a protocol use TLS: a certificate is
+ * configured and, for Redis, resp.tls is set. Unix sockets never use TLS. */
+bool host_bind_has_tls(const struct host_config *config, enum host_speech speech);
 /* host_bind_room returns the first part of the setting that makes listeners of a kind: "http". */
 const char *host_bind_room(enum host_speech speech);
 /* host_bind_text writes an endpoint for people into `text` (128 bytes) and returns it; `scheme` is

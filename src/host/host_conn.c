@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "hash.h"
+#include "host_bind.h"
 #include "host_clock.h"
 #include "host_proxy.h"
 #include "host_socket.h"
@@ -479,8 +480,8 @@ void host_conn_expire(struct host_conn *conn)
 static bool host_conn_init(struct host_conn *conn, struct host *host,
                            const struct host_http_listener *listener, bool is_loopback)
 {
-    bool is_tls =
-        host->tls && !listener->is_unix && !listener->is_lane && listener->speech != SPEECH_RESP;
+    bool is_tls = host->tls && !listener->is_unix && !listener->is_lane &&
+                  host_bind_has_tls(host->config, listener->speech);
 
     conn->tls = is_tls ? host_tls_conn_new(host->tls) : NULL;
     if (is_tls && !conn->tls)

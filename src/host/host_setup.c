@@ -420,8 +420,8 @@ static struct slice host_setup_tags(struct host *host, const struct host_sockets
         write_u8(&out, (uint8_t)strlen(tags->items[i]));
         write_slice(&out, slice_text(tags->items[i]));
     }
-    host_tag_listener(sockets, SPEECH_ETCD, host_bind_has_tls(host->config) ? "https" : "http",
-                      &out);
+    host_tag_listener(sockets, SPEECH_ETCD,
+                      host_bind_has_tls(host->config, SPEECH_ETCD) ? "https" : "http", &out);
     host_tag_listener(sockets, SPEECH_RESP, "redis", &out);
     return writer_done(&out);
 }

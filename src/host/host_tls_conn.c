@@ -16,6 +16,7 @@
 static const char not_tls[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n"
                               "Content-Type: text/plain\r\nContent-Length: 35\r\n\r\n"
                               "This port speaks TLS: use https://\n";
+static const char not_tls_resp[] = "-ERR this port requires TLS: use rediss://\r\n";
 
 struct host_tls_conn {
     struct host_tls *tls;
@@ -93,6 +94,8 @@ enum status host_tls_receive(struct host_tls_conn *conn, struct slice *bytes)
 
     if (!SSL_in_before(conn->ssl) || bytes->data[0] == RECORD_HANDSHAKE)
         in = BIO_new_mem_buf(bytes->data, (int)bytes->size);
+    else if (bytes->data[0] == '*') /* a Redis command */
+        (void)buffer_append(&conn->output, not_tls_resp, sizeof not_tls_resp - 1);
     else
         (void)buffer_append(&conn->output, not_tls, sizeof not_tls - 1);
     *bytes = slice_of(room, 0);

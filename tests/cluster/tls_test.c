@@ -11,10 +11,12 @@
 #include "cert.h"
 #include "cluster.h"
 #include "proc.h"
+#include "redis.h"
 
 #define BIG (1u << 20)
 
 static struct peer *peer;
+static uint16_t redis_port;
 static char certs[SCRATCH_SIZE], ca_setting[SCRATCH_SIZE + 64];
 
 /* --- a connection with TLS */
@@ -37,9 +39,9 @@ static const char *file(const char *name)
 
 /* Connects and shakes hands, trusting `trusted`.crt alone; `own` is the pair we show, NULL: none.
  */
-static struct line line_open(const char *trusted, const char *own)
+static struct line line_open_at(uint16_t port, const char *trusted, const char *own)
 {
-    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(peer->http)};
+    struct sockaddr_in address = {.sin_family = AF_INET, .sin_port = htons(port)};
     const struct timeval limit = {15, 0};
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     struct line line = {.fd = socket(AF_INET, SOCK_STREAM, 0)};
@@ -65,6 +67,11 @@ static struct line line_open(const char *trusted, const char *own)
         line.ssl = NULL;
     }
     return line;
+}
+
+static struct line line_open(const char *trusted, const char *own)
+{
+    return line_open_at(peer->http, trusted, own);
 }
 
 static void line_close(struct line *line)
@@ -125,10 +132,21 @@ static bool trusts_served(void *trusted)
 
 static void start(const char *client_ca)
 {
-    char cert[SCRATCH_SIZE + 64], key[SCRATCH_SIZE + 64];
-    const char *const extras[] = {"--set",    cert, "--set", key, client_ca ? "--set" : NULL,
-                                  ca_setting, NULL};
+    char cert[SCRATCH_SIZE + 64], key[SCRATCH_SIZE + 64], listen[48];
+    const char *const extras[] = {"--set",
+                                  cert,
+                                  "--set",
+                                  key,
+                                  "--set",
+                                  listen,
+                                  "--set",
+                                  "resp.tls=true",
+                                  client_ca ? "--set" : NULL,
+                                  ca_setting,
+                                  NULL};
 
+    redis_port = proc_port();
+    (void)snprintf(listen, sizeof listen, "resp.listen=127.0.0.1:%u", redis_port);
     (void)snprintf(cert, sizeof cert, "http.tls.cert_file=%s", file("peer.crt"));
     (void)snprintf(key, sizeof key, "http.tls.key_file=%s", file("peer.key"));
     if (client_ca)
@@ -258,6 +276,23 @@ TEST(test_plain_http_is_answered)
     client_close(&peer->client);
 }
 
+TEST(test_redis_over_tls)
+{
+    static const char ping[] = "*1\r\n$4\r\nPING\r\n";
+    struct line line = line_open_at(redis_port, "first", NULL);
+    int plain = redis_connect(redis_port);
+    char reply[16] = "";
+
+    assert_non_null(line.ssl);
+    assert_int_equal(SSL_write(line.ssl, ping, sizeof ping - 1), sizeof ping - 1);
+    assert_true(SSL_read(line.ssl, reply, sizeof reply - 1) > 0);
+    assert_string_equal(reply, "+PONG\r\n");
+    line_close(&line);
+    redis_send(plain, ping, sizeof ping - 1);
+    assert_string_equal(redis_read(plain, NULL), "-ERR this port requires TLS: use rediss://\r\n");
+    close(plain);
+}
+
 static bool has_refused_a_pair(void *context)
 {
     FILE *log = fopen(peer->log, "re");
@@ -321,6 +356,7 @@ int main(void)
                                        cmocka_unit_test(test_the_tool_trusts_whom_it_is_told),
                                        cmocka_unit_test(test_curl_speaks_http2),
                                        cmocka_unit_test(test_plain_http_is_answered),
+                                       cmocka_unit_test(test_redis_over_tls),
                                        cmocka_unit_test(test_the_certificate_is_replaced),
                                        cmocka_unit_test(test_a_certificate_is_demanded)};
 

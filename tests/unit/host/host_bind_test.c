@@ -2,7 +2,7 @@
 #include "host_bind.h"
 #include "scratch.h"
 
-static const char *cert = "", *redis = "", *dns = "", *domain = "consul";
+static const char *cert = "", *redis = "", *dns = "", *domain = "consul", *redis_tls = "false";
 
 static int check(const char *listen, const char *hosts, bool is_plain, bool has_token)
 {
@@ -14,6 +14,7 @@ static int check(const char *listen, const char *hosts, bool is_plain, bool has_
     host_log_init(&log, nowhere, LEVEL_ERROR, HOST_LOG_LOGFMT);
     host_config_set(config, SETTING_HTTP_LISTEN, listen, "test");
     host_config_set(config, SETTING_RESP_LISTEN, redis, "test");
+    host_config_set(config, SETTING_RESP_TLS, redis_tls, "test");
     host_config_set(config, SETTING_DNS_LISTEN, dns, "test");
     host_config_set(config, SETTING_DNS_DOMAIN, domain, "test");
     host_config_set(config, SETTING_HTTP_HOSTS, hosts, "test");
@@ -39,7 +40,7 @@ TEST(test_safety)
     assert_int_equal(check("127.0.0.1:1", "*", false, true), HOST_EXIT_OK);
 }
 
-/* Redis' protocol has no TLS, so beyond this machine it must be allowed. */
+/* Beyond loopback, the Redis listener needs resp.tls or permission for plaintext. */
 TEST(test_safety_of_redis_clients)
 {
     static const struct {
@@ -57,7 +58,11 @@ TEST(test_safety_of_redis_clients)
         assert_int_equal(check("127.0.0.1:1", "", rows[i].is_plain, rows[i].has_token),
                          rows[i].exit);
     }
+    redis_tls = "true";
+    assert_int_equal(check("127.0.0.1:1", "", false, true), HOST_EXIT_OK);
     cert = redis = "";
+    assert_int_equal(check("127.0.0.1:1", "", true, true), HOST_EXIT_CONFIG);
+    redis_tls = "false";
 }
 
 TEST(test_pairs_and_failures)
