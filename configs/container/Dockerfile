@@ -2,7 +2,7 @@
 #
 #   docker build -f configs/container/Dockerfile -t gossamer .
 #
-# compose.yaml beside it starts three of them.
+# compose.yaml in this directory starts three peers.
 FROM debian:12-slim AS build
 WORKDIR /src
 COPY . .
@@ -14,12 +14,12 @@ RUN apt-get update \
 
 FROM debian:12-slim
 COPY --from=build /gossamer/ /usr/local/
-# Group 0 may write as well, for clusters that draw the user.
+# Group 0 can write too, for platforms that assign a random user id.
 RUN useradd --uid 10001 --gid 0 --home-dir /var/lib/gossamer gossamer \
     && install -d -o 10001 -g 0 -m 770 /var/lib/gossamer /run/gossamer /etc/gossamer
 USER 10001
 VOLUME /var/lib/gossamer
-# Clients beyond the container need a token (http.admin_token_file); see compose.yaml.
+# Clients outside the container need a token (http.admin_token_file); see compose.yaml.
 EXPOSE 7440/tcp 7440/udp 7480 7490
 ENV GOSSAMER_ADDR=unix:/run/gossamer/api.sock \
     GOSSAMER_HTTP__LISTEN=127.0.0.1:7480,unix:/run/gossamer/api.sock

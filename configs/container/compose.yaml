@@ -1,11 +1,11 @@
-# Three equal peers on one machine. In this folder:
+# Three peers on one machine. In this directory, run:
 #
 #   docker compose up -d
 #   docker compose exec peer-1 gossamer set app/greeting hello
 #   docker compose exec peer-3 gossamer get app/greeting
 #
-# Peer i listens at 127.0.0.1, port 7480+i, for clients with the token that
-# `docker compose exec peer-1 cat /etc/gossamer/token` prints; Redis clients at port 7490+i.
+# On 127.0.0.1, the peers accept HTTP on ports 7481 to 7483 and Redis clients on ports 7491 to 7493.
+# Clients need the token that `docker compose exec peer-1 cat /etc/gossamer/token` prints.
 x-peer: &peer
   image: gossamer
   restart: unless-stopped
@@ -13,7 +13,7 @@ x-peer: &peer
   depends_on:
     keys: {condition: service_completed_successfully}
 x-settings: &settings
-  # Each names all three: whichever starts first, they found one cluster.
+  # Every peer lists all three seeds, so they form one cluster regardless of the start order.
   GOSSAMER_MESH__SEEDS: peer-1,peer-2,peer-3
   GOSSAMER_MESH__SECRET_FILE: /etc/gossamer/cluster.key
   GOSSAMER_HTTP__LISTEN: 0.0.0.0:7480,unix:/run/gossamer/api.sock
@@ -25,7 +25,7 @@ x-settings: &settings
   GOSSAMER_RESP__CONFLICT: strong
 
 services:
-  # Makes what the peers share, at the first start.
+  # Creates the cluster key and the admin token on the first start.
   keys:
     image: gossamer
     build: {context: ../.., dockerfile: configs/container/Dockerfile}

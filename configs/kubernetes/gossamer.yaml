@@ -1,4 +1,4 @@
-# Where peers find each other, before they are ready too.
+# Lets peers find each other, even before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,7 +12,7 @@ spec:
     - {name: mesh, port: 7440, protocol: TCP}
     - {name: mesh-udp, port: 7440, protocol: UDP}
 ---
-# Where programs ask, with the token as Authorization: Bearer. Any peer answers.
+# The Service for applications. They send the token as Authorization: Bearer.
 apiVersion: v1
 kind: Service
 metadata:
@@ -24,7 +24,7 @@ spec:
     - {name: http, port: 7480, targetPort: http}
     - {name: redis, port: 7490, targetPort: redis}
 ---
-# Every key has three copies, two of which have to answer.
+# Every key has three replicas, and two of them must be available.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -42,7 +42,7 @@ metadata:
 spec:
   serviceName: gossamer-mesh
   replicas: 3
-  # The first three found a cluster when all of them have met.
+  # The cluster forms only when the first three pods are all running, so start them together.
   podManagementPolicy: Parallel
   selector:
     matchLabels: {app.kubernetes.io/name: gossamer}
@@ -74,7 +74,7 @@ spec:
           image: gossamer
           imagePullPolicy: IfNotPresent
           env:
-            # Copies of a key go to different machines.
+            # Places the replicas of a key on different nodes.
             - name: GOSSAMER_NODE__HOST
               valueFrom: {fieldRef: {fieldPath: spec.nodeName}}
             - name: GOSSAMER_MESH__SEEDS
@@ -82,7 +82,7 @@ spec:
             - {name: GOSSAMER_MESH__SECRET_FILE, value: /etc/gossamer/cluster.key}
             - {name: GOSSAMER_HTTP__LISTEN, value: "0.0.0.0:7480,unix:/run/gossamer/api.sock"}
             - {name: GOSSAMER_HTTP__ADMIN_TOKEN_FILE, value: /etc/gossamer/token}
-            # Better: a certificate, by GOSSAMER_HTTP__TLS__CERT_FILE and KEY_FILE.
+            # For TLS, set GOSSAMER_HTTP__TLS__CERT_FILE and KEY_FILE instead, and GOSSAMER_RESP__TLS.
             - {name: GOSSAMER_HTTP__ALLOW_PLAINTEXT, value: "true"}
             - {name: GOSSAMER_HTTP__HOSTS, value: gossamer}
             - {name: GOSSAMER_RESP__LISTEN, value: "0.0.0.0:7490"}
@@ -106,7 +106,7 @@ spec:
             periodSeconds: 2
           lifecycle:
             preStop:
-              # The other peers coordinate from now on, and the service forgets this one, before it stops.
+              # Moves traffic to the other peers before this one stops.
               exec: {command: [sh, -c, gossamer drain && sleep 5]}
           resources:
             requests: {cpu: 250m, memory: 256Mi}

@@ -1,4 +1,4 @@
-# Three peers in the namespace you are in. In a checkout:
+# Three peers in the current namespace. In a checkout, run:
 #
 #   gossamerd keygen configs/kubernetes/cluster.key
 #   openssl rand -hex 24 >configs/kubernetes/token

@@ -3,10 +3,12 @@
 #   rule_files: [gossamer.rules.yml]
 #   scrape_configs:
 #     - job_name: gossamer
+#       scheme: https # these two lines only if the peers use TLS
+#       tls_config: {ca_file: gossamer-ca.crt}
 #       authorization: {credentials_file: gossamer.token} # gossamer token add prometheus metrics
 #       static_configs: [{targets: ["n1:7480", "n2:7480", "n3:7480"]}]
 #
-# severity critical: somebody should get up; warning: it can wait until morning.
+# Critical alerts need immediate action. Warnings can wait until working hours.
 groups:
   - name: gossamer
     rules:
@@ -20,61 +22,61 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: Keys cannot reach their quorum
-          description: "{{ $value }} partitions have too few live owners. `gossamer status` names who is missing."
+          summary: Some keys have no quorum
+          description: "{{ $value }} partitions have too few live replicas. `gossamer status` shows which peers are down."
       - alert: GossamerPeerSilent
         expr: up{job="gossamer"} == 0
         for: 3m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} does not answer"
-          description: Its keys have two more copies. The next peer that fails takes some of them out of reach.
+          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          description: If the peer is down, one more failure can make some keys unavailable. If it is up, check the token and certificate.
       - alert: GossamerPeerDead
         expr: max by (job) (gossamer_members{state="dead"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} peers are dead for the others"
-          description: Start them again, or `gossamer forget PEER` lets the others take over their share.
+          summary: "{{ $value }} peers are marked dead"
+          description: Restart them, or run `gossamer forget PEER` so that the other peers take over their data.
       - alert: GossamerFewerCopies
         expr: max by (job) (gossamer_partitions{state="under_replicated"}) > 0
         for: 1h
         labels: {severity: warning}
         annotations:
-          summary: Some keys have had fewer copies than they should for an hour
-          description: "{{ $value }} partitions. `gossamer jobs` shows whether data is on its way."
+          summary: Some keys have been under-replicated for an hour
+          description: "{{ $value }} partitions are affected. `gossamer jobs` shows whether their data is being copied."
       - alert: GossamerReadOnly
         expr: gossamer_store_read_only == 1
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $labels.instance }} takes no writes"
-          description: Mostly its disk is nearly full. The log says why.
+          summary: "{{ $labels.instance }} is read-only"
+          description: The usual cause is a nearly full disk. The peer's log gives the reason.
       - alert: GossamerDiskLosesBits
         expr: increase(gossamer_store_corrupt_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} has found damaged rows"
-          description: They are mended from other copies. Look at the disk, and replace it.
+          summary: "{{ $labels.instance }} has found corrupt data"
+          description: The peer repairs the data from other replicas. Check the disk, and replace it if it is failing.
       - alert: GossamerIncident
         expr: increase(gossamer_incidents_total[15m]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} reports an incident"
-          description: "`gossamer events` and the log say what."
+          summary: "{{ $labels.instance }} has reported an incident"
+          description: "See `gossamer events` and the peer's log for details."
       - alert: GossamerClockWrong
         expr: gossamer_clock_wrong_seconds >= 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: The clock of {{ $labels.instance }} is {{ $value | humanizeDuration }} off
-          description: Set it, and let chrony or systemd-timesyncd keep it.
+          summary: The clock of {{ $labels.instance }} is off by {{ $value | humanizeDuration }}
+          description: Synchronize the clock with chrony or systemd-timesyncd.
       - alert: GossamerForeignKey
         expr: increase(gossamer_security_drops_total{reason="unknown_key"}[15m]) > 10
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} hears somebody with another cluster key"
-          description: A peer that missed a rotation, or one of another cluster. `gossamer keys list` shows who has which.
+          summary: "{{ $labels.instance }} is receiving packets with an unknown cluster key"
+          description: The sender missed a key rotation or belongs to another cluster. Check `gossamer keys list`.
       - alert: GossamerErrors
         expr: >
           sum by (job) (gossamer:http_requests:rate5m{code="5xx"})
@@ -82,33 +84,33 @@ groups:
         for: 5m
         labels: {severity: critical}
         annotations:
-          summary: "{{ $value | humanizePercentage }} of requests fail"
-          description: docs/how-to/troubleshoot.md begins with the questions to ask.
+          summary: "{{ $value | humanizePercentage }} of HTTP requests are failing"
+          description: Run `gossamer status`, and see docs/how-to/troubleshoot.md.
       - alert: GossamerSlow
         expr: gossamer:http_request_seconds:p99 > 0.5
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: One request in a hundred takes {{ $value | humanizeDuration }} at {{ $labels.instance }}
-          description: "`gossamer trace` shows where the time goes, `gossamer top` which keys are hot."
+          summary: The p99 latency of {{ $labels.instance }} is {{ $value | humanizeDuration }}
+          description: "`gossamer trace` shows where requests spend their time, and `gossamer top` shows hot keys."
       - alert: GossamerTooMuchToDo
         expr: rate(gossamer_admission_rejected_total[5m]) > 1
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests a second"
-          description: Add a peer, or let clients ask all of them.
+          summary: "{{ $labels.instance }} is overloaded and rejects {{ $value | humanize }} requests per second"
+          description: Add a peer, or spread the clients across all peers.
       - alert: GossamerWritesLag
         expr: max by (job) (gossamer_unconfirmed_age_seconds) > 900
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: An owner has lacked a write for {{ $value | humanizeDuration }}
-          description: The write is safe on others. `gossamer members` shows for whom hints wait.
+          summary: A replica has been missing a write for {{ $value | humanizeDuration }}
+          description: Other replicas have the write. The HINTS column of `gossamer members` shows which peer is behind.
       - alert: GossamerServiceDown
         expr: max by (job) (gossamer_service_instances{state="critical"}) > 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} instances of services fail their checks"
-          description: "`gossamer services` names them."
+          summary: "{{ $value }} service instances are failing their health checks"
+          description: "Run `gossamer services` to see which services are affected."
