@@ -70,7 +70,8 @@ void edge_metrics_put(struct edge_out *out, const struct edge_config *config)
 {
     struct slice last = SLICE_NONE;
 
-    EDGE_PUT(out, "# HELP gossamer_build_info what runs\n# TYPE gossamer_build_info gauge\n"
+    EDGE_PUT(out, "# HELP gossamer_build_info The version of this peer.\n"
+                  "# TYPE gossamer_build_info gauge\n"
                   "gossamer_build_info{version=\"");
     edge_put_text(out, config->version);
     EDGE_PUT(out, "\"} 1\n");
@@ -105,15 +106,15 @@ static const struct {
     const char *name, *kind, *result, *help;
 } SERVICE_METRIC_ROWS[SERVICE_METRICS] = {
     [SERVICE_ANSWERED] = {"gossamer_proxy_service_requests_total", COUNTER, "answered",
-                          "requests by service"},
+                          "Proxy requests by service and result."},
     [SERVICE_FAILED] = {"gossamer_proxy_service_requests_total", COUNTER, "failed", ""},
     [SERVICE_SECONDS] = {"gossamer_proxy_service_seconds_total", COUNTER, "",
-                         "until answers began, all together"},
+                         "Total time that proxy requests waited for a response to start."},
     [SERVICE_WAITS] = {"gossamer_service_waits", GAUGE, "",
-                       "requests that wait because every instance has max_requests"},
+                       "Proxy requests queued because every instance is at max_requests."},
     [SERVICE_LOADS] = {"gossamer_service_load", GAUGE, "",
-                       "per cent, the mean of what the instances that get requests say; of the "
-                       "first 100 services that say it"},
+                       "Mean load in percent reported by the instances in service. Covers the "
+                       "first 100 services that report a load."},
 };
 #define LOADS_MAX 100u
 

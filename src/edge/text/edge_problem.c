@@ -138,9 +138,9 @@ static const char *edge_absent_text(enum edge_problem problem, enum member_rank 
     if (problem == PROBLEM_STORAGE_FULL)
         return " has less free disk than its storage.min_free";
     if (problem == PROBLEM_READ_ONLY)
-        return " takes no writes now";
+        return " is temporarily read-only";
     if (problem == PROBLEM_OVERLOADED)
-        return " has too much work in flight";
+        return " is overloaded";
     switch (rank) {
     case RANK_ALIVE:
         return " did not answer in time";
@@ -165,7 +165,7 @@ static void edge_fault_count(struct edge_fault *fault, const struct result *resu
 
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT && result->acks >= result->required &&
         result->required > 0) {
-        edge_fault_set(fault, fault->problem, "enough owners answer, but it takes longer than ",
+        edge_fault_set(fault, fault->problem, "enough owners are responding, but took longer than ",
                        edge_text_number(took, result->took_ms), " ms", NULL);
         return;
     }
@@ -204,10 +204,10 @@ static bool edge_fault_lock(struct edge_fault *fault, const struct result *resul
         result->value_count == 0 || result->values[0].type != TYPE_TABLE ||
         !table_is_lock(result->values[0].body))
         return false;
-    edge_fault_set(fault, PROBLEM_LOCKED, "the key is a lock that somebody holds", NULL);
+    edge_fault_set(fault, PROBLEM_LOCKED, "the key is a lock that is currently held", NULL);
     edge_fault_hint(fault,
                     "gossamer locks NS shows its token; DELETE /v1/locks/NS/KEY?token=TOKEN "
-                    "ends it",
+                    "releases it",
                     NULL);
     return true;
 }
@@ -225,17 +225,17 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT || fault->problem == PROBLEM_QUORUM_UNREACHABLE) {
         const char *repeat = result->kind == OP_PUT      ? "repeat the same PUT, or write"
                              : result->kind == OP_DELETE ? "repeat the same DELETE, or delete"
-                                                         : "ask again, or read";
+                                                         : "retry, or read";
         bool is_rows = result->kind == OP_SCAN || result->kind == OP_RESTORE;
 
-        edge_fault_hint(fault,
-                        is_rows ? "gossamer status shows who is away; then ask again" : repeat,
-                        is_rows ? "" : " with consistency=one", NULL);
+        edge_fault_hint(
+            fault, is_rows ? "run gossamer status to see which peers are down, then retry" : repeat,
+            is_rows ? "" : " with consistency=one", NULL);
     }
     if (fault->problem == PROBLEM_QUOTA_EXCEEDED)
         edge_fault_quota(fault, result);
     if (fault->problem == PROBLEM_PRECONDITION_FAILED)
-        edge_fault_hint(fault, "read the key, decide again and write with its new ETag", NULL);
+        edge_fault_hint(fault, "read the key again, then retry with its current ETag", NULL);
     if (fault->problem == PROBLEM_SIBLING_LIMIT)
         edge_fault_hint(fault, "read with siblings=all, merge, write with that context", NULL);
 }

@@ -57,8 +57,8 @@ TEST(test_numbers_that_stand_for_words)
     trace_words(TRACE_FORGOTTEN, odd, NULL, text, sizeof text); /* no word of a later version */
     assert_string_equal(text, "00000000000000ab was forgotten 77");
     trace_words(TRACE_INVITE_SHOWN, refused, NULL, text, sizeof text);
-    assert_string_equal(text + 16, " asked to join with an invite: the invite has expired; a "
-                                   "member makes another: gossamer invite");
+    assert_string_equal(text + 16, " asked to join with an invite: the invite has expired; run "
+                                   "gossamer invite on a member for a new one");
     trace_words(TRACE_KEYRING_CHANGED, key, NULL, text, sizeof text);
     assert_string_equal(text, "the cluster keys changed: 3 installed, the primary key is 07c2");
     trace_words(TRACE_NODE_OPENED, plain, NULL, text, sizeof text); /* a word may be empty */

@@ -35,7 +35,7 @@ TEST(test_routes)
     const struct edge_route *route;
     struct page page;
 
-    page_begin(&page, "docs/reference/api.md", "| route | does | parameters | scope |");
+    page_begin(&page, "docs/reference/api.md", "| Route | Description | Parameters | Scope |");
     for (size_t i = 0; (route = edge_route_at(i)); i++) {
         char target[160], params[256] = "";
 
@@ -48,7 +48,7 @@ TEST(test_routes)
                      params[0] ? " " : "", (int)strcspn(word, " "), word);
         }
         page_row(&page, target, route->summary, params,
-                 route->is_local_only ? "admin, here" : scopes[route->scope], NULL);
+                 route->is_local_only ? "admin, local clients only" : scopes[route->scope], NULL);
     }
     page_end(&page);
 }
@@ -59,7 +59,7 @@ TEST(test_errors)
 {
     struct page page;
 
-    page_begin(&page, "docs/problems/README.md", "| status | problem | title | again |");
+    page_begin(&page, "docs/problems/README.md", "| Status | Problem | Title | Retry can help |");
     for (enum edge_problem i = PROBLEM_NONE + 1; i < PROBLEM_COUNT; i++) {
         const struct edge_problem_row *row = edge_problem_row(i);
         char link[128];
@@ -80,9 +80,10 @@ TEST(test_pages_of_errors)
 
         snprintf(path, sizeof path, "docs/problems/%s.md", row->slug);
         snprintf(words, sizeof words, "%s", row->text);
-        snprintf(text, sizeof text, "# %s\n\n`/problems/%s`, status %u, %s.\n\n%s\n", row->title,
+        snprintf(text, sizeof text, "# %s\n\n`/problems/%s`, status %u. %s.\n\n%s\n", row->title,
                  row->slug, row->status,
-                 row->is_retryable ? "trying again can help" : "the same request fails again",
+                 row->is_retryable ? "Retrying can help"
+                                   : "Retrying the same request will not help",
                  page_fill(words));
         page_top(path, text);
     }
@@ -151,7 +152,7 @@ TEST(test_metrics)
     assert_true(client_ask(&client, "GET /metrics", ""));
     edge_conn_reply(client.conn, client.slot, 0, &result);
     line = strstr(client_take(&client), "\r\n\r\n") + 4;
-    page_begin(&page, "docs/reference/metrics.md", "| name | type | labels | meaning |");
+    page_begin(&page, "docs/reference/metrics.md", "| Name | Type | Labels | Description |");
     for (char *end; (end = strchr(line, '\n')); line = end + 1) {
         *end = 0;
         if (!strncmp(line, "# HELP ", 7)) {
@@ -192,18 +193,13 @@ static json_t *setting_refused(const char *body, const char *name)
 static const char *setting_meaning(const char *name)
 {
     static const char *const meanings[][2] = {
-        {"replicas", "owners of each key; a majority of them makes a quorum. Can be set while the "
-                     "namespace is empty, else 409: fill a new namespace, or back up, delete and "
-                     "restore"},
-        {"consistency", "of requests that name none"},
-        {"conflict", "`lww`: of concurrent writes only the newest stays, by the clocks of the "
-                     "peers that took them; the others are lost. A delete counts like a value. "
-                     "`strong`: there are none ([below](#one-order))"},
-        {"ttl", "of values written without one from now on"},
-        {"balance", "which owner is asked first"},
-        {"sloppy",
-         "of writes that do not say: peers that own no copy may stand in for owners that are away"},
-        {"quota_bytes", "what the keys of the namespace may take; not for `_default`"},
+        {"replicas", "The number of copies of each key. A quorum is a majority of them."},
+        {"consistency", "The consistency level of requests that do not specify one."},
+        {"conflict", "How [concurrent writes](#concurrent-writes) to a key are handled."},
+        {"ttl", "The default TTL of new writes. Existing values keep their expiry."},
+        {"balance", "The [policy](balancing.md) that chooses which replica to contact first."},
+        {"sloppy", "Whether writes use a [sloppy quorum](balancing.md) by default."},
+        {"quota_bytes", "The [size limit](#quotas) of the namespace. Not allowed for `_default`."},
     };
 
     for (size_t i = 0; i < sizeof meanings / sizeof meanings[0]; i++)
@@ -221,7 +217,7 @@ TEST(test_settings)
     char name[32];
 
     assert_non_null(names);
-    page_begin(&page, "docs/reference/namespaces.md", "| setting | is | meaning |");
+    page_begin(&page, "docs/reference/namespaces.md", "| Setting | Values | Description |");
     for (names += 5; sscanf(names, "%31[a-z_]", name) == 1; names += strspn(names, ", ")) {
         char body[64], cell[40];
         json_t *detail;
@@ -244,7 +240,7 @@ TEST(test_policies)
 {
     struct page page;
 
-    page_begin(&page, "docs/reference/balancing.md", "| policy | the owner asked first is |");
+    page_begin(&page, "docs/reference/balancing.md", "| Policy | How it chooses a replica |");
 #define BALANCE(NAME, name, help) page_row(&page, "`" #name "`", help, NULL);
 #include "balance.def"
 #undef BALANCE
@@ -258,7 +254,7 @@ TEST(test_redis_commands)
     const struct resp_command *command;
     struct page page;
 
-    page_begin(&page, "docs/reference/redis.md", "| command | group | does | here |");
+    page_begin(&page, "docs/reference/redis.md", "| Command | Group | Description | Notes |");
     for (size_t i = 0; (command = resp_command_at(i)); i++) {
         char name[32];
 
@@ -289,52 +285,57 @@ TEST(test_limits)
 {
     struct page page;
 
-    page_begin(&page, "docs/reference/limits.md", "| in a request | at most | beyond it |");
+    page_begin(&page, "docs/reference/limits.md", "| Part of a request | Limit | If exceeded |");
     limit(&page, "request line", page_size(EDGE_LINE_MAX), "414");
-    limit(&page, "request line and fields", page_size(EDGE_HEAD_MAX), "431");
-    limit(&page, "fields", page_count(EDGE_FIELDS_MAX), "431");
-    limit(&page, "`Gossamer-Meta-*` fields", page_count(EDGE_USER_MAX), "431");
-    limit(&page, "their names and values", page_size(EDGE_USER_SIZE_MAX), "431");
-    limit(&page, "`Content-Type` and others that are stored", page_size(EDGE_TYPE_SIZE_MAX), "431");
-    limit(&page, "value", page_size(VALUE_SIZE_MAX), "413; `http.value_max` sets less");
-    limit(&page, "JSON body of administration", page_size(EDGE_JSON_SIZE_MAX), "413");
-    limit(&page, "levels of a JSON body", page_count(EDGE_JSON_DEPTH_MAX), "400");
+    limit(&page, "request line and headers", page_size(EDGE_HEAD_MAX), "431");
+    limit(&page, "number of headers", page_count(EDGE_FIELDS_MAX), "431");
+    limit(&page, "number of `Gossamer-Meta-*` headers", page_count(EDGE_USER_MAX), "431");
+    limit(&page, "total size of `Gossamer-Meta-*` names and values", page_size(EDGE_USER_SIZE_MAX),
+          "431");
+    limit(&page, "`Content-Type` and other stored headers", page_size(EDGE_TYPE_SIZE_MAX), "431");
+    limit(&page, "value, with the highest `http.value_max`", page_size(VALUE_SIZE_MAX), "413");
+    limit(&page, "JSON body of an admin request", page_size(EDGE_JSON_SIZE_MAX), "413");
+    limit(&page, "nesting depth of a JSON body", page_count(EDGE_JSON_DEPTH_MAX), "400");
     limit(&page, "body of a batch", page_size(BATCH_SIZE_MAX), "413");
-    limit(&page, "operations of a batch", page_count(BATCH_OPS_MAX), "413");
-    limit(&page, "members and fields that an update names", page_count(CRDT_CHANGES_MAX), "413");
-    limit(&page, "keys of a page", page_count(LIST_LIMIT_MAX), "400");
-    limit(&page, "value that comes along with its key", page_size(WATCH_VALUE_MAX), "left out");
+    limit(&page, "operations in a batch", page_count(BATCH_OPS_MAX), "413");
+    limit(&page, "members or fields in one CRDT update", page_count(CRDT_CHANGES_MAX), "413");
+    limit(&page, "keys per page of a listing", page_count(LIST_LIMIT_MAX), "400");
+    limit(&page, "value included in a listing or watch event", page_size(WATCH_VALUE_MAX),
+          "the value is omitted");
     limit(&page, "`Idempotency-Key`", page_size(IDEMPOTENCY_SIZE_MAX), "400");
     limit(&page, "`timeout`", page_time(REQUEST_TIMEOUT_MAX_MS), "400");
     limit(&page, "`wait`", page_time(WAIT_MAX_MS), "400");
     limit(&page, "`ttl`", between(page_time(TTL_MIN_MS), page_time(TTL_MAX_MS)), "400");
-    limit(&page, "arguments of a Redis command", page_count(RESP_ARGS_MAX), "closed");
+    limit(&page, "arguments of a Redis command", page_count(RESP_ARGS_MAX),
+          "the connection is closed");
     page_end(&page);
 
-    page_begin(&page, "docs/reference/limits.md", "| bytes or number | at most | beyond it |");
-    limit(&page, "key", page_count(KEY_SIZE_MAX), "414");
-    limit(&page, "member of a set, field of a map", page_count(KEY_SIZE_MAX), "413");
-    limit(&page, "namespace", page_count(NS_SIZE_MAX), "400");
+    page_begin(&page, "docs/reference/limits.md", "| Stored data | Limit | If exceeded |");
+    limit(&page, "bytes in a key", page_count(KEY_SIZE_MAX), "414");
+    limit(&page, "bytes in a CRDT set member or map field name", page_count(KEY_SIZE_MAX), "413");
+    limit(&page, "bytes in a namespace name", page_count(NS_SIZE_MAX), "400");
     limit(&page, "concurrent values of a key", page_count(SIBLINGS_MAX), "409 `sibling-limit`");
-    limit(&page, "maps inside maps", page_count(CRDT_LEVELS_MAX), "400");
-    limit(&page, "replicas", page_count(REPLICAS_MAX), "400");
+    limit(&page, "nesting depth of maps", page_count(CRDT_LEVELS_MAX), "400");
+    limit(&page, "replicas of a key", page_count(REPLICAS_MAX), "400");
     page_end(&page);
 
-    page_begin(&page, "docs/reference/limits.md",
-               "| of a peer or a cluster | at most | beyond it |");
-    limit(&page, "requests in work on one connection", page_count(EDGE_PIPELINE_MAX), "wait");
-    limit(&page, "streams and waiting requests of a peer", page_count(NODE_WATCHERS_MAX), "503");
-    limit(&page, "keys that wait for a slow watcher", page_count(WATCH_KEYS_MAX), "one `reset`");
-    limit(&page, "changes a watcher can go on from", page_count(WATCH_LOG_MAX), "one `reset`");
+    page_begin(&page, "docs/reference/limits.md", "| Resource | Limit | If exceeded |");
+    limit(&page, "requests in flight per connection", page_count(EDGE_PIPELINE_MAX),
+          "further requests wait");
+    limit(&page, "watch streams and long polls per peer", page_count(NODE_WATCHERS_MAX), "503");
+    limit(&page, "changed keys queued for a slow watcher", page_count(WATCH_KEYS_MAX),
+          "a `reset` event");
+    limit(&page, "changes kept for resuming a watch", page_count(WATCH_LOG_MAX), "a `reset` event");
     limit(&page, "namespaces with settings", page_count(NAMESPACES_MAX), "409");
-    limit(&page, "newcomers of one invite", page_count(INVITE_USES_MAX), "400");
-    limit(&page, "life of an invite", page_time(INVITE_TTL_MAX_MS), "400");
-    limit(&page, "cursors of Redis' SCAN at a peer", page_count(RESP_CURSORS_MAX), "refused");
-    limit(&page, "instances of services", page_count(CATALOG_INSTANCES_MAX), "409");
-    limit(&page, "routes of the proxy", page_count(CATALOG_ROUTES_MAX), "409");
-    limit(&page, "checks of an instance", page_count(SERVICE_CHECKS_MAX), "400");
-    limit(&page, "peers that know each other", page_count(CELL_MAX),
-          "the cluster splits into cells");
+    limit(&page, "uses of one invite", page_count(INVITE_USES_MAX), "400");
+    limit(&page, "lifetime of an invite", page_time(INVITE_TTL_MAX_MS), "400");
+    limit(&page, "Redis `SCAN` cursors per peer", page_count(RESP_CURSORS_MAX),
+          "an old cursor becomes invalid");
+    limit(&page, "service instances per cluster", page_count(CATALOG_INSTANCES_MAX), "409");
+    limit(&page, "proxy routes per cluster", page_count(CATALOG_ROUTES_MAX), "409");
+    limit(&page, "health checks per instance", page_count(SERVICE_CHECKS_MAX), "400");
+    limit(&page, "peers per cell (a group in which all peers know each other)",
+          page_count(CELL_MAX), "the cluster splits into cells");
     page_end(&page);
 }
 

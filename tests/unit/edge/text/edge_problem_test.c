@@ -94,7 +94,7 @@ TEST(test_words_of_too_much_work)
     struct edge_fault fault;
 
     edge_fault_of_result(&fault, &result);
-    assert_string_equal(fault.detail, "enough owners answer, but it takes longer than 2000 ms");
+    assert_string_equal(fault.detail, "enough owners are responding, but took longer than 2000 ms");
 }
 
 TEST(test_words_of_a_full_disk)
