@@ -120,11 +120,15 @@ void page_top(const char *path, const char *text)
     struct page page = {.path = path, .text = (char *)(uintptr_t)text, .size = strlen(text)};
     char *old = page_read(path), *end = old;
 
-    for (const char *at = text; (at = strchr(at, '\n')) && *end; at++)
-        end += strcspn(end, "\n") + 1;
+    /* Finds the end of as many paragraphs as `text` has; their line counts may differ. */
+    for (const char *at = text; at && *end; at = strstr(at + 1, "\n\n")) {
+        char *gap = strstr(end, "\n\n");
+
+        end = gap ? gap + 1 : end + strlen(end);
+    }
     if (page_is_written())
         page_write(&page, old, old, end);
-    else if (strncmp(old, text, page.size) != 0)
+    else if ((size_t)(end - old) != page.size || memcmp(old, text, page.size) != 0)
         fail_msg("%s does not begin with (make manual):\n%s", path, text);
     free(old);
 }

@@ -23,7 +23,7 @@ void page_row(struct page *page, const char *cell, ...) __attribute__((sentinel)
 /* page_end fails the test where page and code differ, and tells the first line that does. */
 void page_end(struct page *page);
 
-/* page_top compares the first lines of a page. */
+/* page_top compares the first paragraphs of a page. */
 void page_top(const char *path, const char *text);
 /* page_fill breaks a paragraph into lines as pages have them; `text` is changed. */
 char *page_fill(char *text);
