@@ -160,10 +160,10 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
         return true;
     wanted = space_set(&call->op->space, name, value);
     if (call->op->space.quota && slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
-        wanted = "for one namespace at a time, not for all";
+        wanted = "allowed for one namespace at a time, not for _default";
     if (call->op->space.conflict == CONFLICT_STRONG &&
         slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
-        wanted = "\"strong\" for one namespace at a time, not for all";
+        wanted = "allowed to be \"strong\" for one namespace at a time, not for _default";
     if (wanted)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the setting \"", text, "\" is ", wanted);
     return wanted == NULL;
@@ -240,19 +240,20 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_MISSING) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the namespace has no settings of its own", NULL);
-        edge_fault_hint(&fault, "what holds for it is at /v1/namespaces/_default", NULL);
+        edge_fault_hint(&fault, "it uses the settings at /v1/namespaces/_default", NULL);
     } else if (result->status == STATUS_CONFLICT) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "there are keys in the namespace", NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "strong and replicas change while it is empty: fill a new one, or "
-                              "back up first"
-                            : "PUT {} gives up its other settings and keeps the keys and replicas",
+                            ? "conflict=strong and replicas can change only while it is empty: "
+                              "use a new namespace, or back up and delete the keys"
+                            : "PUT {} resets its other settings and keeps the keys and replicas",
                         NULL);
     } else if (result->status == STATUS_UNSUPPORTED) {
         edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
                        "the replicas of the cluster are fixed when it is founded", NULL);
-        edge_fault_hint(&fault, "name them for a namespace (a cluster of 65536 partitions cannot)",
+        edge_fault_hint(&fault,
+                        "set replicas on a namespace instead (not possible with 65536 partitions)",
                         NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,

@@ -235,7 +235,7 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     if (fault->problem == PROBLEM_QUOTA_EXCEEDED)
         edge_fault_quota(fault, result);
     if (fault->problem == PROBLEM_PRECONDITION_FAILED)
-        edge_fault_hint(fault, "read the key again, then retry with its current ETag", NULL);
+        edge_fault_hint(fault, "read the key again, then write with its new ETag", NULL);
     if (fault->problem == PROBLEM_SIBLING_LIMIT)
         edge_fault_hint(fault, "read with siblings=all, merge, write with that context", NULL);
 }
