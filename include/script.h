@@ -83,6 +83,9 @@ const struct slice *script_call(const struct script *script, uint32_t *count);
 /* script_call_is_resp3 tells how that command is to be answered: as for a client that has said
  * HELLO 3 (redis.setresp), or as for any other. */
 bool script_call_is_resp3(const struct script *script);
+/* script_call_is_ignored returns whether the script discards the reply to that command, unless it
+ * is an error: the call is a statement of its own. */
+bool script_call_is_ignored(const struct script *script);
 /* script_is_read_only tells whether commands that write are to be refused: the input says so, or
  * the script's own first line (#!lua flags=no-writes). */
 bool script_is_read_only(const struct script *script);

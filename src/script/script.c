@@ -174,6 +174,11 @@ const struct slice *script_call(const struct script *script, uint32_t *count)
     return script->call;
 }
 
+bool script_call_is_ignored(const struct script *script)
+{
+    return script->is_call_ignored;
+}
+
 bool script_call_is_resp3(const struct script *script)
 {
     return script->is_call_resp3;

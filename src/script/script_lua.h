@@ -90,7 +90,9 @@ struct vm_thread {
     struct vm_value *top, *base;
     struct vm_global *global;
     const struct {
-        struct vm_value *base, *function;
+        struct vm_value *base, *function, *top;
+        const uint32_t *pc;
+        int results; /* that the caller takes; -1: all */
     } * frame;
     const uint32_t *pc; /* in a hook: just after the instruction that runs next */
 };

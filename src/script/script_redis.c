@@ -1,6 +1,6 @@
 /* script_redis.c: the table `redis`, also called `server`: commands, and what else Redis offers its
  * scripts. An error is a table {err = "CODE text"}. */
-#include "script_room.h"
+#include "script_lua.h"
 #include <stdio.h>
 #include "hash.h"
 
@@ -110,6 +110,7 @@ static bool call_send(lua_State *lua)
     script_work(script, CALL_WORK);
     script->call = words;
     script->call_size = (uint32_t)count;
+    script->is_call_ignored = vm_thread_of(lua)->frame->results == 0;
     script_wait(script, SCRIPT_CALLS);
     lua_settop(lua, 0);
     return true;

@@ -84,6 +84,7 @@ struct script {
     uint64_t random;          /* state of math.random */
     const struct slice *call; /* the command it wants */
     uint32_t call_size;
+    bool is_call_ignored;
     struct slice heard;         /* the reply to it */
     struct script_text said;    /* its own reply, while it is written */
     struct slice reply;         /* the same, when it has ended */

@@ -522,7 +522,7 @@ RESP_RENDER(resp_ran)
                    ? RESP_OP
                    : RESP_FAULT;
     }
-    if (result && run->asked == RUN_COUNT) {
+    if (result && run->asked == RUN_COUNT && result->status == STATUS_OK) {
         run_on(call, run, resp_run_counted(run, result));
         return RESP_OP;
     }

@@ -1,8 +1,9 @@
 /* resp_run_publish.c: PUBLISH in scripts and in MULTI. Messages are sent after the commit, because
  * a script may run more than once and subscribers must find what it wrote.
  *
- * A script needs its reply at once, and gets the number of subscribers at this peer, as in Redis
- * Cluster. In the reply of EXEC, the number at all peers replaces a provisional 0 afterwards.
+ * A script needs its reply at once. So the subscribers at all peers are counted first, unless the
+ * script discards the reply. If the peer is overloaded then, the whole script is refused; after the
+ * commit its messages never are. In the reply of EXEC, the count replaces a provisional 0.
  *
  * `run->said` holds, for each message, its command as a step and a u64: `run->fed` before its
  * reply, or IN_SCRIPT. The reply of EXEC ends with the replies to its commands, byte for byte, so
@@ -59,6 +60,7 @@ enum resp_verdict resp_run_count(struct resp_call *call, const struct resp_run *
 
     publish_ask(call, script_call(run->stack[run->depth - 1], &count));
     call->op->shows = true;
+    call->op->is_on = !script_call_is_ignored(run->stack[run->depth - 1]);
     call->op->body = SLICE_NONE;
     return RESP_OP;
 }
@@ -69,7 +71,7 @@ struct slice resp_run_counted(struct resp_run *run, const struct result *result)
 
     run->here.size = 0;
     edge_out_begin(&out, &run->here, REPLY_ROOM);
-    resp_put_number(&out, result->status == STATUS_OK ? result->number : 0);
+    resp_put_number(&out, result->number);
     return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
                                  : slice_text("-ERR no memory for this script\r\n");
 }
@@ -89,6 +91,7 @@ enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
     run->said_size = in.at;
     run->asked = RUN_SAY;
     publish_ask(call, args);
+    call->op->is_on = run->count_at == IN_SCRIPT;
     return RESP_OP;
 }
 

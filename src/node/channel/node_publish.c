@@ -10,7 +10,12 @@
  *
  * A link keeps the order, so what comes through one peer is heard in the order in which it came.
  * Nothing is stored or sent twice: what is on its way when a link breaks is lost. Peers of other
- * cells hear of it from one of theirs, as in a listing (request/node_span.c). */
+ * cells hear of it from one of theirs, as in a listing (request/node_span.c).
+ *
+ * A script's PUBLISH takes two requests. Before the commit, op.shows checks for overload and sends
+ * no message; with op.is_on it also counts the subscribers. That count takes the way of a message,
+ * with the kind LISTEN_PATTERN, which older peers ignore, and the real kind as its body. After the
+ * commit, op.is_on alone sends the message, and is never refused. */
 #include "node_channel_impl.h"
 
 #define WAIT_US INSTANT_MS(400)     /* for all answers */
@@ -21,6 +26,15 @@ struct said {
     struct node_task *task;
     struct message message;
 };
+
+/* Delivers a message to the subscribers at this peer, or only counts them. Returns their number. */
+static uint32_t said_deliver(struct node *node, const struct message_publish *publish)
+{
+    if (publish->kind == LISTEN_PATTERN)
+        return node_listen_reach(node, publish->body.data[0] ? LISTEN_SHARD : LISTEN_CHANNEL,
+                                 publish->channel);
+    return node_listen_tell(node, (enum listen_kind)publish->kind, publish->channel, publish->body);
+}
 
 /* Bytes to a peer that it has not answered; those of a link that ended never will be. */
 static size_t said_ahead(struct node_peer *peer)
@@ -47,28 +61,32 @@ static bool said_is_too_much(struct node *node)
 
 static void said_send(struct node *node, struct said *said, uint64_t to, unsigned span)
 {
-    struct frame head = {.priority = 1, .request = said->task->id};
+    struct frame head = {.priority = 1, .request = said->task ? said->task->id : 0};
     struct node_peer *peer = node_peer(node, to);
 
     said->message.publish.span = (uint8_t)span;
     if (!peer || !node_send(node, to, &head, &said->message))
         return;
     (void)said_ahead(peer);
-    peer->told += said->task->publish.size;
-    said->task->publish.open++;
+    peer->told += said->message.publish.channel.size + said->message.publish.body.size;
+    if (said->task)
+        said->task->publish.open++;
 }
 
 /* Tells everybody whose id shares so many first bits with ours. */
 static void said_pass_on(struct node *node, struct said *said, unsigned bits)
 {
     unsigned depth = node_cell_depth(node), near = bits > depth ? bits : depth;
+    /* Peers that cannot count are also those without FEATURE_TXN_REPLICAS. */
+    uint32_t feature =
+        said->message.publish.kind == LISTEN_PATTERN ? FEATURE_TXN_REPLICAS : FEATURE_CHANNELS;
 
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
         uint64_t id8 = id_prefix(&view->id);
 
         if (id8 != node->self && id8_prefix(id8, node->self) >= near &&
-            view->record->features & FEATURE_CHANNELS && node_peer_is_reachable(node, id8))
+            view->record->features & feature && node_peer_is_reachable(node, id8))
             said_send(node, said, id8, 0);
     }
     for (unsigned bucket = bits; bucket < depth; bucket++) {
@@ -89,8 +107,7 @@ static void said_begin(struct node *node, struct said *said, unsigned bits, uint
     task->op.kind = OP_PUBLISH;
     task->op.is_brief = true;
     task->publish.size = (uint32_t)(publish->channel.size + publish->body.size);
-    task->publish.heard =
-        node_listen_tell(node, (enum listen_kind)publish->kind, publish->channel, publish->body);
+    task->publish.heard = said_deliver(node, publish);
     said_pass_on(node, said, bits);
     task->deadline = node->now + wait_us;
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
@@ -100,21 +117,33 @@ static void said_begin(struct node *node, struct said *said, unsigned bits, uint
 
 void node_publish(struct node *node, const struct op *op, ticket asker)
 {
-    static const struct node_outcome busy = {.status = STATUS_OVERLOAD};
+    static const struct node_outcome busy = {.status = STATUS_OVERLOAD},
+                                     done = {.status = STATUS_OK};
     struct said said = {
         .message = {
             .kind = MESSAGE_PUBLISH,
             .publish = {.kind = (uint8_t)op->listen, .channel = op->key, .body = op->body}}};
 
+    const uint8_t is_shard = op->listen == LISTEN_SHARD;
+    bool is_committed = op->is_on && !op->shows;
+    bool is_admitted = is_committed || !said_is_too_much(node);
+
     ensure(op->listen != LISTEN_PATTERN && op->key.size <= CHANNEL_SIZE_MAX);
-    if (op->shows) {
-        node_reply_client(node, op, asker, &(struct node_outcome){.status = STATUS_OK})->number =
-            node_listen_reach(node, op->listen, op->key);
+    if (is_admitted && op->shows && !op->is_on) {
+        (void)node_reply_client(node, op, asker, &done);
         return;
     }
-    said.task = said_is_too_much(node) ? NULL : node_task_new(node, TASK_CLIENT);
+    if (op->shows) {
+        said.message.publish.kind = LISTEN_PATTERN;
+        said.message.publish.body = effects_copy(node->fx, slice_of(&is_shard, 1));
+    }
+    said.task = is_admitted ? node_task_new(node, TASK_CLIENT) : NULL;
+    if (!said.task && is_committed) { /* it does not wait for the answers */
+        (void)said_deliver(node, &said.message.publish);
+        said_pass_on(node, &said, 0);
+    }
     if (!said.task) {
-        (void)node_reply_client(node, op, asker, &busy);
+        (void)node_reply_client(node, op, asker, is_committed ? &done : &busy);
         return;
     }
     said.task->ticket = asker;
@@ -153,13 +182,11 @@ static void said_came(struct node *node, uint64_t peer, const struct frame *fram
     struct said said = {.message = {.kind = MESSAGE_PUBLISH, .publish = *publish}};
     uint32_t size = (uint32_t)(publish->channel.size + publish->body.size);
 
-    if (publish->kind == LISTEN_PATTERN || node->phase != NODE_OPEN)
+    if ((publish->kind == LISTEN_PATTERN && publish->body.size != 1) || node->phase != NODE_OPEN)
         return;
     said.task = publish->span ? node_task_new(node, TASK_SPAN) : NULL;
     if (!said.task) {
-        said_answer(node, peer, frame->request, size,
-                    node_listen_tell(node, (enum listen_kind)publish->kind, publish->channel,
-                                     publish->body));
+        said_answer(node, peer, frame->request, size, said_deliver(node, publish));
         return;
     }
     said.task->origin = peer;

@@ -43,11 +43,11 @@ TEST(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit)
 
     assert_true(redis_ask(&owner->client, "EVAL return~redis.call('incrby','k',"
                                           "redis.call('publish','c','m')) 0"));
-    assert_true(op->kind == OP_PUBLISH && op->shows);
+    assert_true(op->kind == OP_PUBLISH && op->shows && op->is_on);
     assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .number = 3}));
     while (op->kind != OP_PUBLISH)
         assert_true(owner_answer(owner));
-    assert_false(op->shows);
+    assert_true(!op->shows && op->is_on);
     assert_slice(op->body, "m");
     assert_slice(owner_object(owner, slice_text("k"))->values[0].body, "3");
     assert_false(redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .number = 9}));
@@ -55,6 +55,22 @@ TEST(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit)
     assert_string_equal(exec(owner, "EVAL return~redis.call('publish','c','m') 0;PUBLISH c m",
                              (const int[]){0, 7, 8}),
                         "*2\r\n:0\r\n:8\r\n");
+    owner_close(owner);
+}
+
+TEST(test_an_overloaded_peer_refuses_the_whole_script)
+{
+    struct owner *owner = owner_open();
+    const struct op *op = &owner->client.op;
+
+    assert_true(
+        redis_ask(&owner->client, "EVAL redis.call('incr','k')redis.pcall('publish','c','m') 0"));
+    while (op->kind != OP_PUBLISH)
+        assert_true(owner_answer(owner));
+    assert_true(op->shows && !op->is_on); /* the script does not use the count */
+    assert_false(redis_reply(&owner->client, &(struct result){.status = STATUS_OVERLOAD}));
+    assert_has(client_take(&owner->client), "-OVERLOADED");
+    owner_says(owner, "EXISTS k", ":0\r\n");
     owner_close(owner);
 }
 
@@ -76,6 +92,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_EXEC_reports_the_number_of_subscribers),
         cmocka_unit_test(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit),
+        cmocka_unit_test(test_an_overloaded_peer_refuses_the_whole_script),
         cmocka_unit_test(test_a_refused_message_is_an_error_among_the_replies),
     };
 

@@ -95,6 +95,13 @@ TEST(test_too_much_for_one_peer_is_refused)
         assert_true(++said < 20);
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     assert_int_equal(said, PUBLISH_AHEAD_MAX / sizeof(large));
+    op = channel_say("a", "late");
+    op.shows = true; /* a script is refused before its commit, and never after it */
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OVERLOAD);
+    op.shows = false;
+    op.is_on = true;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    op.is_on = false;
     net_run(net, 3000);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
@@ -118,18 +125,26 @@ TEST(test_all_cells_hear_once)
     net_cell_max = 0;
 }
 
-TEST(test_counting_local_subscribers_sends_nothing)
+TEST(test_counting_subscribers_sends_nothing)
 {
     struct net *net = net_formed(2, 1);
-    ticket listener = channel_listen(net, 0, 1, LISTEN_CHANNEL, "news");
-    struct op op = {
-        .kind = OP_PUBLISH, .listen = LISTEN_CHANNEL, .shows = true, .key = slice_text("news")};
+    ticket listener = channel_listen(net, 1, 1, LISTEN_CHANNEL, "news");
+    struct op op = {.kind = OP_PUBLISH,
+                    .listen = LISTEN_CHANNEL,
+                    .shows = true,
+                    .is_on = true,
+                    .key = slice_text("news")};
 
     (void)channel_listen(net, 0, 2, LISTEN_PATTERN, "n*");
+    (void)channel_listen(net, 1, 2, LISTEN_PATTERN, "n*");
     (void)channel_listen(net, 0, 3, LISTEN_PATTERN, "x*");
-    assert_int_equal(net_do(net, 0, &op)->number, 2);
+    (void)channel_listen(net, 1, 4, LISTEN_SHARD, "news");
+    assert_int_equal(net_do(net, 0, &op)->number, 3);
+    op.listen = LISTEN_SHARD;
+    assert_int_equal(net_do(net, 0, &op)->number, 1);
     net_run(net, 50);
-    assert_int_equal(channel_heard(net, listener, "news", ""), 0);
+    for (unsigned i = 0; i < net->told_count; i++)
+        assert_false(net->told[i].ticket == listener && strcmp(net->told[i].key, "news") == 0);
     net_delete(net);
 }
 
@@ -141,7 +156,7 @@ int main(void)
         cmocka_unit_test(test_who_is_silent_is_not_waited_for),
         cmocka_unit_test(test_too_much_for_one_peer_is_refused),
         cmocka_unit_test(test_all_cells_hear_once),
-        cmocka_unit_test(test_counting_local_subscribers_sends_nothing),
+        cmocka_unit_test(test_counting_subscribers_sends_nothing),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
