@@ -5,6 +5,9 @@
  *   request   n x part
  *   reply     then u8 | n x answer        highest bit: an earlier try was made, without answers
  *
+ * With op.is_on and no op.wait_ms, every part must delete its key. That is a deletion without a
+ * record (node_txn_drop.c). It fails with CONFLICT if another client may have seen a part of it.
+ *
  * Pure functions; slices point into the bytes they were read from. */
 #ifndef GOSSAMER_TXN_H
 #define GOSSAMER_TXN_H
@@ -105,12 +108,13 @@ enum txn_told {
        of its answer | where they do not hold: answers to the steps of a string up to the test |
        revision u64 */
     TOLD_TAKEN = 1,
-    TOLD_BUSY, /* TRY: another one has the key */
-    TOLD_DONE, /* DO: the answer */
-    TOLD_SEEN, /* LOOK: then u8: its tests hold | revision u64 | the answer */
-    TOLD_OVER, /* DO, LET: it does not have the key. COMMIT, ABORT: it was decided before, and
-                  is over | u64: names up to this one are too old */
-    TOLD_MADE, /* COMMIT. ABORT: it is made, and this is what is left to do */
+    TOLD_BUSY,    /* TRY: another one has the key */
+    TOLD_DONE,    /* DO: the answer */
+    TOLD_SEEN,    /* LOOK: then u8: its tests hold | revision u64 | the answer */
+    TOLD_OVER,    /* DO, LET: it does not have the key. COMMIT, ABORT: it was decided before, and
+                     is over | u64: names up to this one are too old */
+    TOLD_MADE,    /* COMMIT. ABORT: it is made, and this is what is left to do */
+    TOLD_DROPPED, /* TAKE of a deletion without a record: locked and deleted | the answer */
 };
 
 #endif

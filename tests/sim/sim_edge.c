@@ -1,5 +1,6 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
- * three workloads, so that each has enough clients to race with each other.
+ * three workloads, so that each has enough clients to race with each other. Every eighth
+ * seed adds large deletions.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -130,6 +131,8 @@ static void front_start(struct sim *sim)
     for (uint32_t i = 0; i < kinds; i++)
         front_add_clients(front, front_workloads[prng_below(rng, FRONT_COUNT(front_workloads))],
                           (uint32_t)prng_between(rng, 3, kinds == 1 ? 8 : 7 - kinds));
+    if (sim->seed % 8 == 0 && front->client_count + 3 <= FRONT_CLIENTS_MAX)
+        front_add_clients(front, &FRONT_DROP, 3);
     front_make_strong(sim, FRONT_NS);
     if (!front_wait(front, front_is_strong, INSTANT_S(20)))
         sim_fail(sim, "F9: the namespace does not become strong");

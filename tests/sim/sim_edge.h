@@ -7,7 +7,7 @@
  *   sim_edge_client   when clients connect, send and hang up
  *   sim_edge_codec    requests and replies in RESP and HTTP
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
- *   sim_edge_append, _cas, _queue, _bank, _mset, _watch, _lock   the workloads */
+ *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock   the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
 
@@ -106,7 +106,7 @@ struct front {
 };
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
-    FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_WATCH, FRONT_LOCK;
+    FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK;
 
 /* --- sim_edge_conn.c */
 void front_net_open(struct front *front);

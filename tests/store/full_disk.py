@@ -105,6 +105,18 @@ class Strong(Workload):
         )
 
 
+class Large(Strong):
+    """Strong keys of 512 KiB, 4 to a unit: DEL cannot afford to rewrite them when it locks them."""
+
+    def write(self, unit: int) -> bool:
+        return self.redis.succeeds(
+            [["SET", f"k{unit}-{i}", os.urandom(512 << 10)] for i in range(4)]
+        )
+
+    def is_there(self, unit: int) -> bool:
+        return self.redis.pipe([["EXISTS", *(f"k{unit}-{i}" for i in range(4))]]) == [b":4"]
+
+
 class Lists(Workload):
     """Redis lists of 2 MB, stored in chunks. Half of them are deleted or expire."""
 
@@ -229,7 +241,7 @@ def run(kind: type[Workload]) -> None:
 
 def main() -> None:
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    kinds = {kind.__name__.lower(): kind for kind in (Plain, Strong, Lists, Hash)}
+    kinds = {kind.__name__.lower(): kind for kind in (Plain, Strong, Large, Lists, Hash)}
     for name in sys.argv[1:] or kinds:
         run(kinds[name])
 

@@ -50,16 +50,18 @@ struct resp_queue;
 enum resp_way {
     WAY_PARTS,   /* each on its own */
     WAY_COLLECT, /* all are read until two passes agree */
-    WAY_SIZES,   /* a deletion reads the sizes of the values, then takes one of the other ways */
-    WAY_TXN      /* in one transaction */
+    WAY_SIZES,   /* a deletion reads the sizes of the values, or a read marks its absent keys */
+    WAY_TXN      /* in one transaction, which may be a deletion without a record */
 };
-/* A transaction rewrites each value to lock its key. A deletion is therefore a transaction only if
- * the values have at most this many bytes in total. */
+/* A transaction rewrites each value to lock its key. A deletion of more than this many bytes
+ * therefore runs without a record (txn.h), and a failure can leave it done in part. */
 #define RESP_DELETE_TXN_BYTES (1u << 20)
 struct resp_atomic {
     enum resp_way way;
     uint64_t bytes;   /* WAY_SIZES: the sum of the sizes so far */
     uint32_t passes;  /* that are complete */
+    bool is_drop;     /* WAY_TXN: a deletion without a record */
+    bool is_slow;     /* two reads of a key without a revision were too far apart */
     bool has_changed; /* this pass has found a key changed */
     bool has_written; /* a part of a write has succeeded */
 };
@@ -175,6 +177,8 @@ enum resp_verdict resp_atomic_size_done(struct resp_call *part, const struct res
 /* resp_atomic_ask and resp_atomic_done build and render the transaction of WAY_TXN. */
 enum resp_verdict resp_atomic_ask(struct resp_call *call);
 enum resp_verdict resp_atomic_done(struct resp_call *call, const struct result *result);
+/* resp_atomic_partly makes the fault of a deletion that may have removed some of its keys. */
+enum resp_verdict resp_atomic_partly(struct resp_call *call, const struct result *result);
 
 /* --- resp_parts.c */
 /* resp_parts_begin begins a pass over all parts of a command. */
@@ -282,6 +286,8 @@ bool resp_is_early(struct resp_call *call);
 bool resp_is_in_multi(const struct resp_call *call);
 bool resp_queue(struct resp_call *call);
 void resp_refuse(struct resp *resp);
+/* resp_watch_mark makes call->op give its key a revision for a minute, if it has none. */
+enum resp_verdict resp_watch_mark(struct resp_call *call);
 
 /* --- resp_queue.c */
 /* resp_queue_watch notes which revision a key must still have, resp_queue_add the steps of a

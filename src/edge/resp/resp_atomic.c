@@ -7,10 +7,11 @@
  * becomes a transaction too.
  *
  * A deletion first reads the sizes of its values, because locking a key rewrites its value. If they
- * are large, or if a transaction of many keys certainly failed, the keys are deleted one by one.
+ * are large, or if a transaction of many keys certainly failed, it runs without a record (txn.h).
  *
  * A key without a row has no revision, and has none again after it was set, deleted and garbage
- * collected. Two reads of such a key agree only if there was no time for that between them. */
+ * collected. Two reads of such a key agree only if there was no time for that between them. A slow
+ * read that is too large for a transaction gives such keys a revision, as WATCH does. */
 #include <stdlib.h>
 
 #include "redis.h"
@@ -22,7 +23,6 @@
 #define ATOMIC_PASSES_BATCH 2u /* of pipelined GETs, before they run one by one */
 #define ATOMIC_DELETE_FEW 100u /* keys; a transaction with more may fail because of its size */
 #define ATOMIC_GAP_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
-#define ATOMIC_TIMED_MAX 1000u         /* keys; the passes of a larger read may always be slow */
 
 /* What a pass has found at a key. The command's slot owns an array of these, one for each part. */
 struct atomic_seen {
@@ -53,23 +53,30 @@ bool resp_atomic_begin(struct resp_call *call)
     return call->slot->asked_for;
 }
 
+static struct atomic_seen *atomic_seen_by(const struct resp_call *part)
+{
+    const struct edge_slot *command =
+        edge_ring_at(&part->conn->ring, part->number - part->slot->part);
+
+    return (struct atomic_seen *)command->asked_for + part->slot->resp.index;
+}
+
 void resp_atomic_note(struct resp_call *part, const struct result *result)
 {
     const struct atomic_seen now = {result->revision > 1 ? result->revision : 0, part->slot->asked,
                                     result->status == STATUS_MISSING};
-    const struct edge_slot *command;
     struct atomic_seen *seen;
 
     if (part->resp->atomic.way != WAY_COLLECT)
         return;
-    command = edge_ring_at(&part->conn->ring, part->number - part->slot->part);
-    seen = (struct atomic_seen *)command->asked_for + part->slot->resp.index;
+    seen = atomic_seen_by(part);
     if (now.is_absent != seen->is_absent)
         part->resp->atomic.has_changed = true;
     else if (!now.is_absent || now.revision != 0)
         part->resp->atomic.has_changed |= now.revision != seen->revision;
-    else if (command->resp.parts <= ATOMIC_TIMED_MAX)
-        part->resp->atomic.has_changed |= part->conn->now > instant_add(seen->asked, ATOMIC_GAP_US);
+    else if (part->resp->atomic.passes > 0 &&
+             part->conn->now > instant_add(seen->asked, ATOMIC_GAP_US))
+        part->resp->atomic.has_changed = part->resp->atomic.is_slow = true;
     *seen = now;
 }
 
@@ -77,8 +84,14 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
 {
     struct resp_atomic *atomic = &call->resp->atomic;
 
+    if (atomic->way == WAY_SIZES && atomic->is_slow) {
+        atomic->is_slow = false;
+        atomic->way = WAY_COLLECT;
+        return RESP_OP;
+    }
     if (atomic->way == WAY_SIZES) {
-        atomic->way = atomic->bytes <= RESP_DELETE_TXN_BYTES ? WAY_TXN : WAY_PARTS;
+        atomic->is_drop = atomic->bytes > RESP_DELETE_TXN_BYTES;
+        atomic->way = WAY_TXN;
         return RESP_OP;
     }
     if (atomic->way != WAY_COLLECT || (atomic->passes > 0 && !atomic->has_changed))
@@ -87,10 +100,11 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
     atomic->passes++;
     if (atomic->passes == (call->resp->batch ? ATOMIC_PASSES_BATCH : ATOMIC_PASSES_LAST))
         return resp_fault(call, PROBLEM_OVERLOADED,
-                          "others keep changing these keys, and they do not fit into a "
-                          "transaction: try again, or read fewer at once");
+                          "too many keys to read atomically: try again, or read fewer at once");
     if (atomic->passes == ATOMIC_PASSES_MAX && call->slot->resp.parts <= TXN_PARTS_MAX)
         atomic->way = WAY_TXN;
+    else if (atomic->is_slow && call->slot->resp.parts > TXN_PARTS_MAX)
+        atomic->way = WAY_SIZES;
     return RESP_OP;
 }
 
@@ -101,6 +115,8 @@ enum resp_verdict resp_atomic_size_ask(struct resp_call *part)
 
     if (!resp_key(part, part->part[0]))
         return RESP_FAULT;
+    if (part->resp->atomic.is_slow)
+        return atomic_seen_by(part)->revision == 0 ? resp_watch_mark(part) : RESP_DONE;
     if (part->resp->atomic.bytes > RESP_DELETE_TXN_BYTES)
         return RESP_DONE;
     buffer_clear(text, EDGE_KEEP_MAX);
@@ -145,7 +161,8 @@ enum resp_verdict resp_atomic_size_done(struct resp_call *part, const struct res
         return RESP_DONE;
     if (result->status != STATUS_OK && !atomic_is_impossible(result))
         return resp_refused(part, result);
-    part->resp->atomic.bytes += atomic_size(result);
+    if (!part->resp->atomic.is_slow)
+        part->resp->atomic.bytes += atomic_size(result);
     return RESP_DONE;
 }
 
@@ -165,11 +182,30 @@ RESP_BUILD(resp_atomic_ask)
         if (!resp_group_add(call, args, 1u + command->width))
             return RESP_FAULT;
     }
+    call->op->is_on = call->resp->atomic.is_drop;
     return resp_group_ask(call);
 }
 
-/* Returns whether a command whose transaction failed continues without one. A deletion of a few
- * keys stays atomic during faults, and its transaction may use the reserve of a full disk. */
+enum resp_verdict resp_atomic_partly(struct resp_call *call, const struct result *result)
+{
+    struct edge_fault cause;
+
+    if (result->status == STATUS_CONFLICT)
+        return resp_fault(call, PROBLEM_OVERLOADED,
+                          "the deletion was interrupted because other clients needed its keys",
+                          RESP_PARTLY_DONE);
+    (void)resp_refused(call, result);
+    cause = *call->fault;
+    if ((cause.problem == PROBLEM_QUORUM_TIMEOUT || cause.problem == PROBLEM_QUORUM_UNREACHABLE) &&
+        result->outcome != OUTCOME_UNKNOWN) /* that is the outcome of one step only */
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "-NOQUORUM unknown 0/0 ", cause.detail,
+                          RESP_PARTLY_DONE);
+    return resp_fault(call, cause.problem, cause.detail, RESP_PARTLY_DONE);
+}
+
+/* Returns whether a command whose transaction failed continues in another way. A deletion of a few
+ * keys stays all-or-nothing during faults, and its transaction may use the reserve of a full disk.
+ */
 static bool atomic_falls_back(const struct resp_call *call, const struct result *result)
 {
     if (call->command->build == resp_mset || result->outcome != OUTCOME_NOT_STORED)
@@ -183,13 +219,21 @@ static bool atomic_falls_back(const struct resp_call *call, const struct result 
 RESP_RENDER(resp_atomic_done)
 {
     const struct slice *replies = resp_group_replies(call->resp, result);
+    struct resp_atomic *atomic = &call->resp->atomic;
     enum resp_join join = call->command->join;
     int64_t sum = 0;
 
-    if (!replies && !atomic_falls_back(call, result))
+    if (!replies && atomic->is_drop && result->outcome != OUTCOME_NOT_STORED)
+        return resp_atomic_partly(call, result);
+    if (!replies && atomic->is_drop && result->status == STATUS_TYPE) {
+        atomic->way = WAY_PARTS; /* all arguments name one key, so there was no transaction */
+        return RESP_OP;
+    }
+    if (!replies && (atomic->is_drop || !atomic_falls_back(call, result)))
         return resp_refused(call, result);
     if (!replies) {
-        call->resp->atomic.way = call->command->build == resp_del ? WAY_PARTS : WAY_COLLECT;
+        atomic->is_drop = call->command->build == resp_del;
+        atomic->way = atomic->is_drop ? WAY_TXN : WAY_COLLECT;
         return RESP_OP;
     }
     if (join == JOIN_LIST)

@@ -1,8 +1,9 @@
 /* resp_flush.c: FLUSHDB, and FLUSHALL, which flushes one database after the other.
  *
- *   LIST --strong, and little data--> TXN deletes all atomically --> LIST, for keys made meanwhile
+ *   LIST --strong, up to 10,000 keys--> TXN deletes all atomically --> LIST, for new keys
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
+ * With large values, or after a transaction was refused, TXN runs without a record (txn.h).
  * Keys that are written after the reply stay. */
 #include <stdlib.h>
 
@@ -17,6 +18,7 @@ enum flush_phase { FLUSH_LIST, FLUSH_TXN, FLUSH_ERASE, FLUSH_PAGES };
 
 struct resp_flush {
     enum flush_phase phase;
+    bool is_drop;  /* TXN: without a record */
     unsigned txns; /* that this database has had */
     unsigned next; /* FLUSHALL: number of the next database */
     char ns[NS_SIZE_MAX + 1];
@@ -95,15 +97,18 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
 /* --- one database */
 
 /* Prepares the transaction that deletes the listed keys. False: there can be none. */
-static bool flush_group(struct resp_call *call, struct slice ns, const struct result *result)
+static bool flush_group(struct resp_call *call, struct resp_flush *flush,
+                        const struct result *result)
 {
+    struct slice ns = slice_text(flush->ns);
     uint64_t bytes = 0;
     bool is_good;
 
     for (uint32_t i = 0; i < result->item_count; i++)
         bytes += result->items[i].value.size;
-    is_good = !result->is_truncated && bytes <= RESP_DELETE_TXN_BYTES &&
-              edge_is_strong(call->conn->edge, ns) && resp_group_open(call, ns, result->item_count);
+    flush->is_drop = bytes > RESP_DELETE_TXN_BYTES;
+    is_good = !result->is_truncated && edge_is_strong(call->conn->edge, ns) &&
+              resp_group_open(call, ns, result->item_count);
     for (uint32_t i = 0; is_good && i < result->item_count; i++) {
         uint8_t buffer[KEY_SIZE_MAX];
         const struct slice args[] = {slice_text("del"), keyname_key(result->items[i].key, buffer)};
@@ -119,9 +124,17 @@ static bool flush_group(struct resp_call *call, struct slice ns, const struct re
 static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *flush,
                                     const struct result *result)
 {
-    if (flush->phase == FLUSH_TXN) {
-        flush->phase = result->status == STATUS_OK ? FLUSH_LIST : FLUSH_ERASE;
-        return result->status == STATUS_OK && ++flush->txns == FLUSH_TXNS_MAX ? RESP_DONE : RESP_OP;
+    if (flush->phase == FLUSH_TXN && result->status == STATUS_OK) {
+        flush->phase = FLUSH_LIST;
+        return ++flush->txns == FLUSH_TXNS_MAX ? RESP_DONE : RESP_OP;
+    }
+    if (flush->phase == FLUSH_TXN && !flush->is_drop && result->outcome == OUTCOME_NOT_STORED) {
+        flush->is_drop = true;
+        return RESP_OP;
+    }
+    if (flush->phase == FLUSH_TXN && result->status == STATUS_TYPE) {
+        flush->phase = FLUSH_ERASE; /* the database holds a lock of the HTTP API */
+        return RESP_OP;
     }
     if (flush->phase == FLUSH_ERASE &&
         (result->status == STATUS_CONFLICT || result->status == STATUS_OVERLOAD)) {
@@ -135,7 +148,7 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         return flush_page_hear(call, result);
     if (flush->phase == FLUSH_ERASE || (result->item_count == 0 && !result->is_truncated))
         return RESP_DONE;
-    flush->phase = flush_group(call, slice_text(flush->ns), result) ? FLUSH_TXN : FLUSH_ERASE;
+    flush->phase = flush_group(call, flush, result) ? FLUSH_TXN : FLUSH_ERASE;
     return RESP_OP;
 }
 
@@ -155,6 +168,7 @@ RESP_BUILD(resp_flush)
     call->op->ns = slice_text(flush->ns);
     if (flush->phase == FLUSH_TXN && resp_group_ask(call) != RESP_OP)
         flush->phase = FLUSH_ERASE; /* the names pass 8 MiB */
+    call->op->is_on = flush->phase == FLUSH_TXN && flush->is_drop;
     if (flush->phase == FLUSH_LIST) {
         call->op->kind = OP_LIST;
         call->op->limit = edge_is_strong(call->conn->edge, call->op->ns) ? TXN_PARTS_MAX : 1;
@@ -167,26 +181,13 @@ RESP_BUILD(resp_flush)
     return RESP_OP;
 }
 
-/* Adds to call->fault that some keys may be deleted already. */
-static enum resp_verdict flush_fail_partly(struct resp_call *call, const struct result *result)
-{
-    const struct edge_fault cause = *call->fault;
-    bool is_quorum =
-        cause.problem == PROBLEM_QUORUM_TIMEOUT || cause.problem == PROBLEM_QUORUM_UNREACHABLE;
-
-    if (is_quorum && result->outcome != OUTCOME_UNKNOWN) /* that is the outcome of one step only */
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "-NOQUORUM unknown 0/0 ", cause.detail,
-                          RESP_PARTLY_DONE);
-    return resp_fault(call, cause.problem, cause.detail, RESP_PARTLY_DONE);
-}
-
 RESP_RENDER(resp_flushed)
 {
     struct resp_flush *flush = call->slot->asked_for;
     enum resp_verdict verdict = flush_hear(call, flush, result);
 
     if (verdict == RESP_FAULT && (flush->phase != FLUSH_LIST || flush->txns > 0 || flush->next > 0))
-        return flush_fail_partly(call, result);
+        return resp_atomic_partly(call, result);
     if (verdict != RESP_DONE)
         return verdict;
     if (flush_advance(call, flush))

@@ -72,7 +72,7 @@ RESP_RENDER(resp_discard)
 /* A key without a row has revision 0, and has it again when it was set, deleted and garbage
  * collected. So WATCH gives such a key a tombstone with a revision of its own, which never returns.
  */
-static enum resp_verdict watch_mark(struct resp_call *call)
+enum resp_verdict resp_watch_mark(struct resp_call *call)
 {
     static const struct edit_step steps[] = {
         {.kind = EDIT_IF_REVISION},
@@ -99,7 +99,7 @@ RESP_BUILD(resp_watch)
                           "WATCH needs a namespace with conflict=strong");
     if (!resp_key(call, call->part[0]))
         return RESP_FAULT;
-    return call->slot->resp.step == 0 ? RESP_OP : watch_mark(call);
+    return call->slot->resp.step == 0 ? RESP_OP : resp_watch_mark(call);
 }
 
 RESP_RENDER(resp_watched)

@@ -4,7 +4,6 @@
 #include "resp_run.h"
 
 #define SOON_MAX 32u         /* keys at once */
-#define LOCKED_MAX 1000u     /* keys that a script may lock only to read them */
 #define MOVED_MAX (2u << 20) /* bytes of an element that a transaction has room for twice */
 
 static bool run_put_step(struct buffer *text, struct edit_step step)
@@ -200,6 +199,6 @@ enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *r
     run_ask_many(call, SCRIPT_END);
     /* Writers would starve a script that only reads, so it takes the locks too. A blocking command
      * does not: it needs the revisions that only a validation without locks reports. */
-    call->op->is_on = run->losses >= URGENT_LOSSES && run->until == 0 && count <= LOCKED_MAX;
+    call->op->is_on = run->losses >= URGENT_LOSSES && run->until == 0;
     return RESP_OP;
 }

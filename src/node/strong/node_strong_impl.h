@@ -117,8 +117,8 @@ enum status node_txn_key(struct node *node, struct node_task *task, struct crdt_
 /* Tells whether a task waits for news of its key, and there are none. */
 bool node_txn_waits(struct node *node, struct node_task *task, const struct crdt_object *object);
 /* Tells whether a task has to wait until a transaction has let the key go. */
-bool node_txn_holds_up(struct node *node, const struct node_task *task,
-                       const struct crdt_object *object, const struct crdt_order *order);
+bool node_txn_holds_up(struct node *node, struct node_task *task, const struct crdt_object *object,
+                       const struct crdt_order *order);
 
 /* node_txn_record.c */
 /* The HLC timestamp in the name of a transaction. */

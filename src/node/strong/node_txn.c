@@ -18,11 +18,9 @@
 #include "field.h"
 #include "node_txn.h"
 
-#define ASKED_MAX 64u             /* keys at once */
-#define ASKED_IDLE 512u           /* while few tasks are taken: they share a commit */
-#define LOOKS_MAX 5u              /* of one that only reads */
-#define LOOKS_US INSTANT_MS(1500) /* a tombstone is not collected for two seconds */
-#define TIMED_KEYS_MAX 1000u /* a larger read may always be slow, and locking it would time out */
+#define ASKED_MAX 64u   /* keys at once */
+#define ASKED_IDLE 512u /* while few tasks are taken: they share a commit */
+#define LOOKS_MAX 5u    /* of one that only reads */
 
 /* --- asking */
 
@@ -35,7 +33,8 @@ static const enum txn_step STEPS[] = {
 /* Tells whether more is to be asked now. */
 static bool txn_asks(const struct node *node, const struct node_txn *txn)
 {
-    uint32_t most = pool_used(&node->tasks) < node->tasks.capacity / 8 ? ASKED_IDLE : ASKED_MAX;
+    bool is_idle = !txn->is_drop && pool_used(&node->tasks) < node->tasks.capacity / 8;
+    uint32_t most = is_idle ? ASKED_IDLE : ASKED_MAX;
     bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_ASK;
 
     if (txn->phase == PHASE_HOLD || txn->phase == PHASE_QUEUED ||
@@ -61,6 +60,8 @@ static void txn_put_sides(struct node *node, struct node_txn *txn, struct txn_ke
     ask->then = key->part.then;
     ask->other = key->part.other;
     key->is_asked = true;
+    if (txn->is_drop && txn->phase != PHASE_DO)
+        node_drop_mark(node, ask);
     if (txn->use != USE_SCRIPTS || txn->phase == PHASE_DO)
         return;
     ask->then = node->txns->scripts->test(node, txn, (uint32_t)(key - txn->keys));
@@ -111,6 +112,12 @@ static void txn_taken(struct node *node, struct node_txn *txn, struct txn_key *k
         return;
     }
     key->is_had = true;
+    if (told == TOLD_DROPPED) {
+        key->holds = true;
+        key->answer = blob_copy(read_slice(in, reader_left(in)));
+        txn->status = key->answer ? txn->status : STATUS_OVERLOAD;
+        return;
+    }
     key->holds = read_u8(in) != 0;
     key->why[1] = status_from_wire(read_u8(in));
     key->why[0] = status_from_wire(read_u8(in));
@@ -144,14 +151,17 @@ static void txn_answered(struct txn_key *key, struct reader *in)
     key->answer = blob_copy(read_slice(in, reader_left(in)));
 }
 
-static void txn_seen(struct node_txn *txn, struct txn_key *key, struct reader *in)
+static void txn_seen(struct node_txn *txn, struct txn_key *key, struct reader *in, uint64_t absence)
 {
     bool holds = read_u8(in) != 0;
     uint64_t revision = read_u64(in) + 1;
 
     txn->is_then &= holds;
     txn->is_moving |= key->seen != revision;
+    txn->is_unproven |=
+        revision <= 2 && txn->count > 1 && (key->absence != absence || absence == 1);
     key->seen = revision;
+    key->absence = absence;
     txn->shown += 4 + reader_left(in);
     if (txn->use == USE_CLIENT && txn->shown >= VALUE_SIZE_MAX)
         txn->status = STATUS_TOO_LARGE;
@@ -235,46 +245,23 @@ void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
     in = reader_over(shown.values[0].body);
     told = (enum txn_told)read_u8(&in);
     if (txn->phase == PHASE_LOOK)
-        txn_seen(txn, key, &in);
+        txn_seen(txn, key, &in, shown.values[0].stamp);
     else if (txn->phase == PHASE_TAKE || txn->phase == PHASE_BACK)
         txn_taken(node, txn, key, told, &in);
     else if (txn->phase == PHASE_COMMIT || txn->phase == PHASE_ASK)
         txn_decided(node, txn, told, &in);
-    else if (txn->phase == PHASE_DO && told == TOLD_DONE)
+    else if (told == TOLD_DONE && !(txn->is_drop && key->answer))
         txn_answered(key, &in);
+    else if (told != TOLD_DONE && txn->is_drop)
+        txn->status = STATUS_CONFLICT; /* a waiter has broken the lock */
+    if (txn->is_drop && txn->client)
+        node_txn_renew(node, txn->client);
     if (txn->phase == PHASE_DO)
         key->seen = outcome->revision;
     txn_run(node, txn);
 }
 
 /* --- telling the client */
-
-/* The answers of all keys, in the order in which they were asked for. False: some are lost. */
-static bool txn_reply(struct node *node, struct node_txn *txn)
-{
-    struct blob **answers = effects_alloc(node->fx, txn->count * sizeof(struct blob *));
-    uint32_t count = txn->count;
-    size_t size = 1;
-    struct writer out;
-
-    for (uint32_t i = 0; i < txn->count; i++) {
-        count -= node_txn_is_once(&txn->keys[i].part); /* the last places */
-        if (node_txn_is_once(&txn->keys[i].part))
-            continue;
-        if (!txn->keys[i].answer)
-            return false;
-        answers[txn->keys[i].place] = txn->keys[i].answer;
-        size += 4 + txn->keys[i].answer->size;
-    }
-    if (size > VALUE_SIZE_MAX) /* what is drawn by lot is longer than when it was tried */
-        return false;
-    out = effects_writer(node->fx, size);
-    write_u8(&out, txn->is_then);
-    for (uint32_t i = 0; i < count; i++)
-        txn_answer_put(&out, blob_slice(answers[i]));
-    node_strong_answer(txn->client, writer_done(&out), node_txn_stamp(&txn->name));
-    return true;
-}
 
 static void txn_tell(struct node *node, struct node_txn *txn, enum status status,
                      enum outcome unless_ok)
@@ -287,7 +274,7 @@ static void txn_tell(struct node *node, struct node_txn *txn, enum status status
     if (status == STATUS_OK)
         outcome.object = blob_slice(client->object);
     else
-        outcome.outcome = unless_ok;
+        outcome.outcome = txn->is_drop ? OUTCOME_UNKNOWN : unless_ok;
     txn->client = NULL;
     client->txn = 0;
     node_finish(node, client, &outcome);
@@ -352,7 +339,9 @@ static void txn_took(struct node *node, struct node_txn *txn)
         node->txns->scripts->moved(node, txn);
         return;
     }
-    txn_go(txn, txn->status == STATUS_OK && !is_made ? PHASE_COMMIT : PHASE_LET);
+    txn_go(txn, txn->status != STATUS_OK || is_made ? PHASE_LET
+                : txn->is_drop                      ? PHASE_DO
+                                                    : PHASE_COMMIT);
     if (is_made) {
         uint8_t reply = (uint8_t)(TXN_REPEATED | txn->was_then);
 
@@ -363,10 +352,19 @@ static void txn_took(struct node *node, struct node_txn *txn)
     }
 }
 
-/* Who only reads changes nothing, and makes nobody wait: if all keys are as they were when he
- * looked before, they were so at one moment. False: it is over. */
+/* A read takes no locks: if two passes agree, all keys had these values at the moment between them.
+ * A script's first pass is its working copies, unless it read an absent key. False: it is over. */
 static bool txn_looked(struct node *node, struct node_txn *txn)
 {
+    bool is_unproven = txn->is_unproven;
+
+    txn->is_unproven = false;
+    if (txn->use == USE_CHECK && txn->status == STATUS_OK && is_unproven && !txn->is_moving &&
+        txn->looks++ == 0) {
+        txn_go(txn, PHASE_LOOK);
+        return true;
+    }
+    txn->is_moving |= is_unproven;
     if (txn->use != USE_CLIENT) {
         node->txns->scripts->looked(node, txn);
         return false;
@@ -375,12 +373,8 @@ static bool txn_looked(struct node *node, struct node_txn *txn)
         txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED);
         return false;
     }
-    /* A key without a revision may have been set, deleted and collected between slow reads. */
-    if (txn->client && txn->count <= TIMED_KEYS_MAX && node->now > txn->client->started + LOOKS_US)
-        for (uint32_t i = 0; i < txn->count; i++)
-            txn->is_moving |= txn->keys[i].seen <= 2;
     if (!txn->is_moving) {
-        if (txn->client && txn_reply(node, txn))
+        if (txn->client && node_txn_reply(node, txn))
             txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         return false;
     }
@@ -432,9 +426,11 @@ static bool txn_turn(struct node *node, struct node_txn *txn)
         return true;
     case PHASE_DO:
         metric_add(&node->metrics, METRIC_TXNS, txn->client || txn->use == USE_SCRIPTS);
-        if (txn->status == STATUS_OK)
+        if (txn->status == STATUS_OK && !txn->is_drop)
             node_txn_forget(node, txn);
-        if (txn->client && txn_reply(node, txn))
+        if (txn->status != STATUS_OK && txn->is_drop)
+            return false;
+        if (txn->client && node_txn_reply(node, txn))
             txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         else
             txn_tell(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);
@@ -527,6 +523,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     node_txn_allow(node, task, txn->count);
     task->txn = txn->number;
     txn->client = task;
+    txn->is_drop = task->op.is_on && !task->op.wait_ms;
     if (task->op.wait_ms || node_txn_reads(txn)) {
         txn_start(node, txn);
         node_txn_go(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_LOOK);

@@ -36,7 +36,8 @@ struct txn_key {
     enum status why[2]; /* a side cannot be done, `then` last */
     uint32_t sizes[2];  /* of its answer, in the same order */
     struct blob *answer;
-    uint64_t seen; /* LOOK: its revision, and 1. DO: the new one */
+    uint64_t seen;    /* LOOK: its revision, and 1. DO: the new one */
+    uint64_t absence; /* LOOK at a key without a revision: see key_look */
 };
 
 struct node_txn {
@@ -58,6 +59,8 @@ struct node_txn {
     bool is_running;     /* txn_run is on the stack */
     uint8_t looks;       /* at all keys, of one that only reads */
     bool is_moving;      /* LOOK: a key is not as it was the last time */
+    bool is_unproven;    /* LOOK: a key without a revision may have existed since the last time */
+    bool is_drop;        /* a deletion without a record (node_txn_drop.c) */
     bool is_met;         /* somebody has one of them, or has given this one up */
     bool is_lost;        /* a key may be let go at any time */
     bool is_repeated;    /* it was made before, for the same request of the client */
@@ -177,6 +180,17 @@ struct node_txns {
 void node_txn_start(struct node *node, struct node_txn *txn);
 void node_txn_look(struct node *node, struct node_txn *txn);
 void node_txn_go(struct node *node, struct node_txn *txn, enum txn_phase phase);
+
+/* --- node_txn_drop.c */
+
+/* Turns a request for a lock into that of a deletion without a record. */
+void node_drop_mark(struct node *node, struct txn_ask *ask);
+bool node_drop_is_marked(const struct txn_ask *ask);
+/* Called while the lock `holder` blocks such a request. Has the holder aborted after a while. */
+void node_drop_waits(struct node *node, const struct node_task *task, const struct dot *holder);
+/* Returns whether a task is a read by the garbage collector that would abort a running deletion. */
+bool node_drop_is_spared(struct node *node, const struct node_task *task,
+                         const struct crdt_order *order);
 
 /* --- node_txn_queue.c */
 
@@ -334,6 +348,8 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
                   const struct txn_ask *ask);
 /* What a record keeps: enough for anybody to do the rest. */
 struct slice node_txn_rest(struct node *node, const struct node_txn *txn);
+/* Gives the client the answers of all keys, in the order of its request. False: some are lost. */
+bool node_txn_reply(struct node *node, struct node_txn *txn);
 /* Tells whether a transaction does nothing but read strings. */
 bool node_txn_reads(const struct node_txn *txn);
 /* Notes that the `busy` key is contended. node_txn_hot returns the index of the key that was

@@ -12,7 +12,7 @@
  * be done as its value, ABORT nothing. The name of the transaction stays in the row, like that of
  * any operation, and so does the latest that is forgotten. */
 #include "edit.h"
-#include "node_strong_impl.h"
+#include "node_txn.h"
 #include "table.h"
 
 static bool key_is_taken(const struct crdt_order *order, const struct txn_ask *ask)
@@ -22,13 +22,18 @@ static bool key_is_taken(const struct crdt_order *order, const struct txn_ask *a
 
 /* Returns whether a read may return the value under the lock, because the transaction cannot have
  * changed it before the read began (docs/internals/transactions.md#reads-of-locked-keys). */
-static bool key_is_read_before(struct node *node, const struct node_task *task,
+static bool key_is_read_before(struct node *node, struct node_task *task,
                                const struct crdt_object *object, const struct crdt_order *order)
 {
     const struct dot *first = &task->coord.first.lock;
 
     if (!task->coord.first.is_known || order->revision < task->coord.first.revision)
         return false;
+    /* A deletion without a record may have made this tombstone when it took the lock. */
+    if (order->revision > task->coord.first.revision && crdt_object_is_dead(object, 0)) {
+        task->coord.first.revision = order->revision;
+        task->coord.first.lock = order->lock;
+    }
     /* The transaction may extend the life of a value that the read would report as expired. */
     if (!crdt_object_is_dead(object, 0) &&
         crdt_object_is_dead(object, node_wall_ms(node) + REQUEST_TIMEOUT_MAX_MS))
@@ -37,17 +42,21 @@ static bool key_is_read_before(struct node *node, const struct node_task *task,
            order->lock.actor != first->actor;
 }
 
-bool node_txn_holds_up(struct node *node, const struct node_task *task,
-                       const struct crdt_object *object, const struct crdt_order *order)
+bool node_txn_holds_up(struct node *node, struct node_task *task, const struct crdt_object *object,
+                       const struct crdt_order *order)
 {
     struct txn_ask ask;
 
     if (order->lock.stamp == 0 || !node_task_runs(task))
         return false;
     if (task->op.kind != OP_UPDATE || task->op.type != TYPE_TXN)
-        return !key_is_read_before(node, task, object, order);
-    return txn_ask_take(task->op.body, &ask) && (ask.step == TXN_TAKE || ask.step == TXN_LOOK) &&
-           !key_is_taken(order, &ask);
+        return !key_is_read_before(node, task, object, order) &&
+               !node_drop_is_spared(node, task, order);
+    if (!txn_ask_take(task->op.body, &ask) || key_is_taken(order, &ask))
+        return false;
+    if (node_drop_is_marked(&ask))
+        node_drop_waits(node, task, &order->lock);
+    return ask.step == TXN_TAKE || ask.step == TXN_LOOK;
 }
 
 static void key_tell(struct node *node, struct node_task *task, enum txn_told told,
@@ -214,7 +223,36 @@ static enum status key_take(struct node *node, struct node_task *task, struct cr
     return STATUS_OK;
 }
 
-/* Who only reads has no key, and looks twice (node_txn.c). */
+/* Locks a key and deletes its value, of whatever type, unless that is a client's lock. */
+static enum status key_drop(struct node *node, struct node_task *task, struct crdt_object *object,
+                            struct crdt_order *order, const struct txn_ask *ask)
+{
+    struct crdt_value *value = object->values;
+    enum status status;
+
+    crdt_object_copy(&node->object_a, object);
+    if (!crdt_object_is_dead(object, 0)) {
+        if (value->kind == CRDT_TABLE && table_is_lock(value->body))
+            return STATUS_TYPE;
+        value->kind = CRDT_VALUE; /* for the DEL command, which knows only the types of Redis */
+    }
+    status = key_run(node, task, object, ask, true);
+    if (status != STATUS_OK)
+        crdt_object_copy(object, &node->object_a);
+    if (status != STATUS_OK && status != STATUS_NOT_MODIFIED)
+        return status;
+    task->coord.is_quiet = status == STATUS_NOT_MODIFIED;
+    order->lock = ask->name;
+    key_tell(node, task, TOLD_DROPPED, key_answer(task));
+    return STATUS_OK;
+}
+
+/* A read without locks, which the coordinator repeats until two passes agree (node_txn.c).
+ *
+ * A key without a revision has none again after it was set, deleted and garbage collected. So the
+ * reply is stamped with `order->forgotten`. The first read leaves a row, which keeps that number,
+ * and the next row after a collection gets a higher one (node_strong_apply). The stamp 1 proves
+ * nothing: a repeated request is answered with it. */
 static enum status key_look(struct node *node, struct node_task *task, struct crdt_object *object,
                             const struct crdt_order *order, const struct txn_ask *ask)
 {
@@ -225,11 +263,12 @@ static enum status key_look(struct node *node, struct node_task *task, struct cr
     if (status != STATUS_OK)
         return status;
     answers = key_answer(task);
-    out = effects_writer(node->fx, 9 + answers.size);
+    out = effects_writer(node->fx, 10 + answers.size);
+    write_u8(&out, TOLD_SEEN);
     write_u8(&out, key_text_holds(task));
     write_u64(&out, order->revision);
     write_slice(&out, answers);
-    key_tell(node, task, TOLD_SEEN, writer_done(&out));
+    node_strong_answer(task, writer_done(&out), order->forgotten % (CRDT_STAMP_MAX - 1) + 2);
     return STATUS_NOT_MODIFIED;
 }
 
@@ -291,6 +330,8 @@ enum status node_txn_key(struct node *node, struct node_task *task, struct crdt_
     task->coord.is_created = false;
     if (ask.step == TXN_COMMIT || ask.step == TXN_ABORT) {
         status = key_decide(node, task, object, order, &ask);
+    } else if (node_drop_is_marked(&ask)) {
+        status = key_drop(node, task, object, order, &ask);
     } else if (ask.step == TXN_TRY || ask.step == TXN_TAKE) {
         status = key_take(node, task, object, order, &ask);
     } else if (ask.step == TXN_WAIT) {

@@ -78,17 +78,13 @@ static void begin_del(struct owner *owner)
     assert_true(owner_answer(owner));
 }
 
-static void expect_single_deletes(struct client *client)
+static void expect_no_record(struct owner *owner)
 {
-    const struct result deleted = {.kind = OP_DELETE, .total = 3};
-
-    assert_int_equal(client->op.kind, OP_DELETE);
-    assert_true(redis_reply(client, &deleted));
-    assert_false(redis_reply(client, &deleted));
-    redis_hears(client, ":2\r\n");
+    assert_true(owner->client.op.type == TYPE_TXN && owner->client.op.is_on);
+    assert_int_equal(finish(owner)[0], ':');
 }
 
-TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
+TEST(test_keys_are_deleted_without_a_record_if_that_is_the_only_way)
 {
     static const enum status causes[] = {STATUS_TYPE, STATUS_NO_SPACE, STATUS_DEADLINE};
     struct owner *owner = owner_open();
@@ -101,7 +97,7 @@ TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
         assert_int_equal(client->op.type, TYPE_TXN);
         assert_int_equal(redis_reply(client, &refused), causes[i] == STATUS_TYPE);
         if (causes[i] == STATUS_TYPE)
-            expect_single_deletes(client);
+            expect_no_record(owner);
         else
             assert_int_equal(client_take(client)[0], '-');
         assert_true(redis_ask(client, "DEL a b")); /* the first size cannot be read */
@@ -109,7 +105,7 @@ TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
         if (causes[i] == STATUS_DEADLINE)
             assert_has(finish(owner), "-NOQUORUM not-stored");
         else
-            expect_single_deletes(client);
+            expect_no_record(owner);
         assert_true(redis_ask(client, "MSET a 1 b 2"));
         assert_false(redis_reply(client, &refused));
         assert_int_equal(client_take(client)[0], '-');
@@ -121,18 +117,22 @@ TEST(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible)
     owner_close(owner);
 }
 
-TEST(test_large_values_are_deleted_one_by_one)
+TEST(test_large_values_are_deleted_without_a_record)
 {
     struct owner *owner = owner_open();
 
     owner_other(owner, "SETRANGE a 600000 x");
     begin_del(owner);
-    assert_int_equal(owner->client.op.type, TYPE_TXN);
+    assert_true(owner->client.op.type == TYPE_TXN && !owner->client.op.is_on);
     assert_string_equal(finish(owner), ":1\r\n");
     owner_other(owner, "SETRANGE a 600000 x");
     owner_other(owner, "SETRANGE b 600000 x");
     begin_del(owner);
-    expect_single_deletes(&owner->client);
+    assert_false(redis_reply(
+        &owner->client, &(struct result){.status = STATUS_CONFLICT, .outcome = OUTCOME_UNKNOWN}));
+    assert_has(client_take(&owner->client), "carried out in part)");
+    begin_del(owner);
+    expect_no_record(owner);
     owner_close(owner);
 }
 
@@ -149,7 +149,7 @@ static bool ask_many(struct owner *owner, const char *name, unsigned count)
     return client_send(&owner->client, text);
 }
 
-TEST(test_many_keys_are_deleted_one_by_one_after_a_failed_transaction)
+TEST(test_many_keys_are_deleted_without_a_record_after_a_failed_transaction)
 {
     const struct result refused = {.status = STATUS_DEADLINE, .outcome = OUTCOME_NOT_STORED};
     struct owner *owner = owner_open();
@@ -158,7 +158,7 @@ TEST(test_many_keys_are_deleted_one_by_one_after_a_failed_transaction)
     while (owner->client.op.type != TYPE_TXN)
         assert_true(owner_answer(owner));
     assert_true(redis_reply(&owner->client, &refused));
-    assert_int_equal(owner->client.op.kind, OP_DELETE);
+    expect_no_record(owner);
     owner_close(owner);
 }
 
@@ -218,6 +218,27 @@ TEST(test_slow_reads_of_an_absent_key_do_not_agree)
     owner_close(owner);
 }
 
+TEST(test_slow_reads_of_many_absent_keys_lock_or_mark_them)
+{
+    static const unsigned counts[] = {1001, TXN_PARTS_MAX + 1};
+
+    for (unsigned i = 0; i < 2; i++) {
+        struct owner *owner = owner_open();
+        bool is_open = ask_many(owner, "EXISTS", counts[i]);
+
+        while (is_open && owner->client.op.type != TYPE_TXN) {
+            owner->now += INSTANT_MS(2);
+            is_open = owner_answer(owner);
+        }
+        if (i == 0)
+            assert_true(is_open);
+        else
+            assert_string_equal(client_take(&owner->client), ":0\r\n");
+        assert_int_equal(owner_object(owner, slice_text("k00007"))->value_count, i);
+        owner_close(owner);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -225,12 +246,13 @@ int main(void)
         cmocka_unit_test(test_a_refused_MSET_writes_nothing),
         cmocka_unit_test(test_a_read_never_sees_half_of_a_write),
         cmocka_unit_test(test_a_read_of_busy_keys_becomes_a_transaction),
-        cmocka_unit_test(test_keys_are_deleted_one_by_one_if_no_transaction_is_possible),
-        cmocka_unit_test(test_large_values_are_deleted_one_by_one),
-        cmocka_unit_test(test_many_keys_are_deleted_one_by_one_after_a_failed_transaction),
+        cmocka_unit_test(test_keys_are_deleted_without_a_record_if_that_is_the_only_way),
+        cmocka_unit_test(test_large_values_are_deleted_without_a_record),
+        cmocka_unit_test(test_many_keys_are_deleted_without_a_record_after_a_failed_transaction),
         cmocka_unit_test(test_more_keys_than_a_transaction_takes),
         cmocka_unit_test(test_a_collected_tombstone_is_no_change_but_a_new_one_is),
         cmocka_unit_test(test_slow_reads_of_an_absent_key_do_not_agree),
+        cmocka_unit_test(test_slow_reads_of_many_absent_keys_lock_or_mark_them),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -60,12 +60,16 @@ TEST(test_a_strong_database_is_flushed_in_one_transaction)
 
     assert_true(redis_ask(&owner->client, "FLUSHDB"));
     assert_true(redis_reply(&owner->client, &LISTED));
-    assert_true(redis_reply(&owner->client, &(struct result){.status = STATUS_TYPE}));
+    for (unsigned i = 0; i < 2; i++) {
+        assert_true(owner->client.op.type == TYPE_TXN && owner->client.op.is_on == (i == 1));
+        assert_true(redis_reply(&owner->client, &(struct result){.status = STATUS_TYPE,
+                                                                 .outcome = OUTCOME_NOT_STORED}));
+    }
     assert_int_equal(owner->client.op.kind, OP_ERASE);
     owner_close(owner);
 }
 
-TEST(test_large_values_are_not_flushed_in_a_transaction)
+TEST(test_large_values_are_flushed_without_a_record)
 {
     const struct result_item items[] = {{.key = slice_text("a"), .value.size = 600000},
                                         {.key = slice_text("b"), .value.size = 600000}};
@@ -75,7 +79,10 @@ TEST(test_large_values_are_not_flushed_in_a_transaction)
     assert_true(redis_ask(&client, "FLUSHDB"));
     assert_true(
         redis_reply(&client, &(struct result){.kind = OP_LIST, .item_count = 2, .items = items}));
-    assert_int_equal(client.op.kind, OP_ERASE);
+    assert_true(client.op.type == TYPE_TXN && client.op.is_on);
+    assert_false(redis_reply(
+        &client, &(struct result){.status = STATUS_CONFLICT, .outcome = OUTCOME_UNKNOWN}));
+    assert_has(client_take(&client), "interrupted");
     client_close(&client);
 }
 
@@ -123,7 +130,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_flushdb_deletes_page_by_page),
         cmocka_unit_test(test_a_strong_database_is_flushed_in_one_transaction),
-        cmocka_unit_test(test_large_values_are_not_flushed_in_a_transaction),
+        cmocka_unit_test(test_large_values_are_flushed_without_a_record),
         cmocka_unit_test(test_flushall_covers_every_database),
         cmocka_unit_test(test_a_flush_that_fails_half_way_says_so),
     };

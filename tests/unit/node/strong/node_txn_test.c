@@ -1,5 +1,6 @@
 /* node_txn_test.c: several keys change as one, or none of them does, whoever dies on the way. */
-#include "strong_net.h"
+#include "gc_net.h"
+#include "script_net.h"
 #include "txn.h"
 
 static uint8_t room[4096];
@@ -332,32 +333,38 @@ TEST(test_the_most_keys_change_as_one)
     net_delete(net);
 }
 
-TEST(test_slow_reads_of_absent_keys_take_locks)
+/* Returns how often a script that read two absent keys must run again if its peer stalls at some
+ * point of the validation, for so long that a key could be set, deleted and collected. */
+static unsigned reruns_after_a_stall(bool collects)
 {
-    for (unsigned delay_ms = 0; delay_ms <= 200; delay_ms += 200) {
-        struct net *net = strong_net(3);
-        struct op op = all_of(KEYS, 0, NULL, "");
-        struct writer out = writer_over(room, sizeof(room));
-        struct txn_part part = {.ns = op.ns, .key = slice_text("a"), .type = TYPE_EDIT};
-        bool was_locked = false;
-        uint8_t into[256];
+    struct net *net = strong_net_of(3, 1);
+    unsigned reruns = 0;
 
-        part.then = steps(into, &(struct edit_step){.kind = EDIT_GET}, 1);
-        txn_part_put(&out, &part);
-        part.key = slice_text("k");
-        txn_part_put(&out, &part);
-        op.body = writer_done(&out);
-        op.timeout_ms = 20000;
-        net->delay_ms = delay_ms;
-        (void)net_ask(net, 0, &op);
-        for (unsigned i = 0; i < 300; i++) {
-            net_run(net, 50);
-            was_locked |= crdt_order_is_locked(strong_row(net, 0));
-        }
-        assert_int_equal(net->reply.status, STATUS_OK);
-        assert_int_equal(was_locked, delay_ms > 0);
-        net_delete(net);
+    for (unsigned i = 0; i < 3 && collects; i++)
+        gc_on(net, i);
+    for (unsigned i = 0; i < 3 * 4; i++) {
+        uint64_t revisions[2];
+        struct op op;
+
+        do { /* until the working copies are confirmed */
+            (void)script_ask(net, i % 3, 0, &revisions[0]);
+            (void)script_ask(net, i % 3, 1, &revisions[1]);
+            op = script_end_of(revisions, false);
+        } while (net_do(net, i % 3, &op)->bodies[0][0] == 0);
+        (void)net_ask(net, i % 3, &op);
+        net_run(net, i / 3);
+        net->peers[i % 3].sleeps_until = net->now + INSTANT_MS(3500);
+        net_run(net, 12000);
+        reruns += net->reply.status == STATUS_OK && net->reply.bodies[0][0] == 0;
     }
+    net_delete(net);
+    return reruns;
+}
+
+TEST(test_an_absent_key_is_not_trusted_across_a_garbage_collection)
+{
+    assert_int_equal(reruns_after_a_stall(false), 0);
+    assert_true(reruns_after_a_stall(true) > 0);
 }
 
 int main(void)
@@ -374,7 +381,7 @@ int main(void)
         cmocka_unit_test(test_answers_that_are_too_large_together_change_nothing),
         cmocka_unit_test(test_keys_of_a_dead_peer_are_waited_for_once),
         cmocka_unit_test(test_the_most_keys_change_as_one),
-        cmocka_unit_test(test_slow_reads_of_absent_keys_take_locks),
+        cmocka_unit_test(test_an_absent_key_is_not_trusted_across_a_garbage_collection),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
