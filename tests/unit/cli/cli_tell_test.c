@@ -75,7 +75,7 @@ TEST(test_hints_are_commands)
     char room[CLI_SAY_MAX];
 
     assert_string_equal(
-        cli_say("PUT {} gives up its other settings and keeps the keys and replicas", room),
+        cli_say("PUT {} resets its other settings and keeps the keys and replicas", room),
         "gossamer namespaces set NS ttl=default gives one setting up, and keeps the keys");
 }
 
