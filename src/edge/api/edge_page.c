@@ -25,7 +25,7 @@ enum edge_verdict edge_page_alive(struct edge_call *call)
 enum edge_verdict edge_page_reserved(struct edge_call *call)
 {
     return edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                           "this name is reserved for something that is not built yet");
+                           "this path is reserved and not implemented");
 }
 
 enum edge_verdict edge_page_problem(struct edge_call *call)
@@ -81,7 +81,8 @@ static void edge_fill_welcome(struct edge_out *out, const struct edge_answer *an
 {
     EDGE_PUT(out, "This is Gossamer, peer ");
     edge_put_label(out, &answer->edge->config.name);
-    EDGE_PUT(out, ". Any peer serves any key; try, with this peer's address for HERE:\n\n"
+    EDGE_PUT(out, ". Any peer serves any key. Try these commands, with this peer's address in "
+                  "place of HERE:\n\n"
                   "  curl -X PUT --data-binary 'hello' http://HERE/v1/kv/app/greeting\n"
                   "  curl http://HERE/v1/kv/app/greeting\n"
                   "  curl 'http://HERE/v1/kv/app?prefix=gr&limit=10'\n"
@@ -89,7 +90,7 @@ static void edge_fill_welcome(struct edge_out *out, const struct edge_answer *an
                   "  curl http://HERE/v1/cluster\n"
                   "  curl 'http://HERE/v1/ring/lookup?ns=app&key=greeting&verify=true'\n\n"
                   "Health: /livez /readyz?verbose   Metrics: /metrics   Errors: /problems   "
-                  "Browsers: /ui/\n");
+                  "Web UI: /ui/\n");
 }
 
 void edge_page_welcome(struct edge_answer *answer, const struct result *result)

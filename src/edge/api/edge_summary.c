@@ -20,8 +20,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
     if (!cluster->is_founded)
         return "the peer has not met its cluster yet";
     if (edge_summary_is_parted(cluster))
-        return "this peer does not reach most of its cluster: a network partition, or they are "
-               "down";
+        return "this peer cannot reach most of its cluster: the network is partitioned, or those "
+               "peers are down";
     if (cluster->outage.unwritable && !cluster->outage.unreadable)
         return "some keys cannot reach their quorum for writes";
     if (cluster->partitions_unavailable)
@@ -31,7 +31,7 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
     if (cluster->suspect || cluster->dead)
         return "every key is served; some peers are missing";
     if (cluster->full_count)
-        return "every key is served; some disks are full and take no new values";
+        return "every key is served; some disks are full and accept no new values";
     if (cluster->outage.recovering)
         return "every key is served; some peers are recovering their data";
     if (cluster->partitions_under)
@@ -61,10 +61,9 @@ static void edge_warn_parted(json_t *warnings, const struct result_cluster *c)
 
     (void)snprintf(text, sizeof text, "this peer reaches %u of the %u peers of its cluster",
                    c->alive, edge_summary_placed(c));
-    edge_warn(
-        warnings, true, "network-partition", text,
-        "look whether the others run. If they do, mend the network between them and this "
-        "peer: a partition heals by itself, and nobody is to be given up. If not, start them");
+    edge_warn(warnings, true, "network-partition", text,
+              "check whether the other peers are running, and start them if not. If they are, "
+              "repair the network and do not forget any peer: the cluster recovers automatically");
 }
 
 /* Names the peer whose wall clock is wrong, and how far. */
@@ -78,23 +77,24 @@ static void edge_warn_clock(json_t *warnings, const struct result_cluster *c)
                    (long long)(ahead < 0 ? -ahead : ahead) / 1000,
                    ahead < 0 ? "behind" : "ahead of");
     edge_warn(warnings, c->clock_of.size > 0, "clock-wrong", text,
-              "set it, by NTP say; where more than half of the clocks agree all peers go by them");
+              "correct the clock, for example with NTP; until then all peers use the time on which "
+              "a majority agrees");
 }
 
 /* Names the peers whose disks are full: each takes no new values, and what two owners of a key
  * refuse fails. */
 static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
 {
-    char text[CLUSTER_AWAY_MAX * (NAME_SIZE_MAX + 2) + 80];
+    char text[CLUSTER_AWAY_MAX * (NAME_SIZE_MAX + 2) + 96];
     int size = 0;
 
     for (uint32_t i = 0; i < c->full_count; i++)
         size += snprintf(text + size, sizeof text - (size_t)size, "%s%.*s", i ? ", " : "",
                          (int)c->full[i].size, c->full[i].text);
     (void)snprintf(text + size, sizeof text - (size_t)size,
-                   ": less disk is free than storage.min_free, no new values are taken");
+                   ": less disk is free than storage.min_free, so new values are refused");
     edge_warn(warnings, c->full_count > 0, "disk-full", text,
-              "free space there: within 10 s new values are taken again");
+              "free disk space on those peers; they accept new values again within 10 s");
 }
 
 /* Consul's compare-and-set needs a strong namespace, which older clusters do not have. */
@@ -112,8 +112,7 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
                    (int)ns.size, (const char *)ns.data);
     (void)snprintf(next, sizeof next,
                    "upgrade all peers, stop the programs that use Consul's keys, run gossamer "
-                   "namespaces convert "
-                   "%.*s " EDGE_CONSUL_NS "%s and start them again",
+                   "namespaces convert %.*s " EDGE_CONSUL_NS "%s and start them again",
                    (int)ns.size, (const char *)ns.data,
                    config->consul_ns ? ", restart the peers without consul.namespace," : "");
     edge_warn(warnings, true, "consul-not-strong", text, next);
@@ -122,7 +121,7 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
 /* The next step depends on why replicas do not count. */
 static void edge_warn_unavailable(json_t *warnings, const struct result_cluster *c)
 {
-    const char *next = "bring back the dead peers that own them";
+    const char *next = "restart the dead peers that own them";
 
     if (edge_summary_is_parted(c))
         next = "repair the network, or start the peers that own them";
@@ -135,10 +134,9 @@ static void edge_warn_unavailable(json_t *warnings, const struct result_cluster 
     edge_warn(warnings, c->partitions_unavailable > 0, "partitions-unavailable",
               c->outage.unwritable && !c->outage.unreadable
                   ? "partitions are below their quorum for writes"
-              : c->has_strong
-                  ? "partitions are below their quorum; their keys in strong namespaces, "
-                    "locks among them, can be neither read nor written"
-                  : "partitions are below their quorum",
+              : c->has_strong ? "partitions are below their quorum; their keys in strong "
+                                "namespaces, locks among them, can be neither read nor written"
+                              : "partitions are below their quorum",
               next);
 }
 
@@ -149,46 +147,49 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
 
     if (is_parted)
         edge_warn_parted(warnings, c);
-    edge_warn(
-        warnings, c->returned > 0, "returned-peers",
-        "peers that were given up are back and hand over what they hold; keys that nobody else "
-        "has are missing until then",
-        "wait until gossamer members shows them active");
-    edge_warn(warnings, c->dead > 0, "members-dead", "peers of the placement list are dead",
-              is_parted ? "they may be alive beyond a network partition: look there first"
-                        : "start them again, or mend the network if they run; who stays dead is "
-                          "given up after cluster.forget_after, or by gossamer forget");
+    edge_warn(warnings, c->returned > 0, "returned-peers",
+              "forgotten peers have returned and are handing over their data; keys that only they "
+              "hold are missing until they finish",
+              "wait until gossamer members shows them as active");
+    edge_warn(warnings, c->dead > 0, "members-dead", "peers that hold data are dead",
+              is_parted
+                  ? "they may be running on the other side of a network partition; check that first"
+                  : "restart them, or repair the network if they are running; a peer that stays "
+                    "dead is removed after cluster.forget_after, or by gossamer forget");
     edge_warn(warnings, c->suspect > 0, "members-suspect", "peers are suspected to be dead",
-              "wait some seconds and look again");
-    edge_warn(warnings, c->active > 0 && edge_summary_placed(c) < c->replicas, "too-few-peers",
-              "there are fewer peers than replicas",
-              "add peers: gossamer invite here makes a token for gossamerd --join TOKEN there");
-    edge_warn_unavailable(warnings, c);
+              "wait a few seconds and check again");
     edge_warn(
-        warnings, c->seeds_silent > 0, "seeds-silent", "seeds do not answer",
-        "check their addresses and that UDP and TCP of mesh.listen are open; take those out of "
-        "mesh.seeds that are gone for good");
+        warnings, c->active > 0 && edge_summary_placed(c) < c->replicas, "too-few-peers",
+        "there are fewer peers than replicas",
+        "add peers: run gossamer invite here, then gossamerd --join TOKEN on the new machine");
+    edge_warn_unavailable(warnings, c);
+    edge_warn(warnings, c->seeds_silent > 0, "seeds-silent", "seeds do not answer",
+              "check their addresses and that the mesh.listen port is open for UDP and TCP; remove "
+              "seeds that no longer exist from mesh.seeds");
     edge_warn(warnings, c->key_id_seen != 0, "wrong-key",
-              "a peer uses a cluster key that is not ours",
+              "another peer uses a different cluster key",
               "copy the same cluster.key to all peers");
     edge_warn_clock(warnings, c);
     edge_warn_consul(warnings, edge);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
-              "DELETE /v1/self/block");
-    edge_warn(warnings, c->is_read_only, "read-only", "the store takes no writes",
-              "look at the log and at the free space of the disk");
+              "unblock it with DELETE /v1/self/block");
+    edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",
+              "check the log and the free disk space");
     edge_warn_full(warnings, c);
-    edge_warn(warnings, c->is_recovering, "recovering", "the store is refilled from other owners",
-              "wait; reads use the other owners");
-    edge_warn(warnings, c->are_hints_lost, "hints-dropped",
-              "an owner missed more writes, or for longer, than hints are kept for",
-              "bring it back: comparing finds what it lacks, within sync.interval");
+    edge_warn(warnings, c->is_recovering, "recovering",
+              "this peer is recovering its data from other replicas",
+              "wait; reads use the other replicas in the meantime");
+    edge_warn(
+        warnings, c->are_hints_lost, "hints-dropped",
+        "a replica missed more writes than hinted handoff can store, or was down for too long",
+        "bring that peer back; anti-entropy then finds the missing writes within sync.interval");
     edge_warn(warnings, c->partitions_uncounted > 0, "counting",
-              "rows are counted after an unclean stop: this peer serves, and is compared later",
-              "wait; gossamer_partitions_uncounted tells how many partitions are left");
+              "this peer is recounting its rows after an unclean shutdown; it serves requests, but "
+              "anti-entropy is delayed",
+              "wait; gossamer_partitions_uncounted shows how many partitions are left");
     edge_warn(warnings, c->rows_quarantined > 0, "damaged-rows",
-              "damaged rows wait for their other owners",
-              "bring back the peers that are away; then look at the disk of this one");
+              "damaged rows are waiting for repair from other replicas",
+              "bring back the peers that are down, then check this peer's disk");
     return warnings;
 }
 
@@ -196,12 +197,12 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
 static json_t *edge_summary_forget(const struct result_cluster *c)
 {
     static const char *const waits[] = {
-        [FORGET_MAJORITY] = "a majority of the peers, seen alive all the time",
-        [FORGET_PACE] = "the time since the last one was forgotten, or since a start",
-        [FORGET_HOSTS] = "more hosts: fewer than replicas would stay",
-        [FORGET_OWNERS] = "sound owners: another owner of its partitions is away too",
+        [FORGET_MAJORITY] = "a majority of the peers to stay alive without interruption",
+        [FORGET_PACE] = "the minimum interval since the last peer was forgotten or since a restart",
+        [FORGET_HOSTS] = "more hosts: fewer hosts than replicas would remain",
+        [FORGET_OWNERS] = "another replica of its partitions, which is also unavailable",
         [FORGET_ACKS] = "the agreement of a majority",
-        [FORGET_NEW_OWNERS] = "others, who are taking over its share"};
+        [FORGET_NEW_OWNERS] = "the other peers to finish taking over its data"};
     json_t *forget;
 
     if (c->forget_wait == FORGET_NOBODY)
@@ -421,10 +422,10 @@ static void edge_ready_look(const struct result_cluster *c, struct ready_check c
 {
     const struct ready_check all[READY_CHECKS] = {
         {"founding", c->is_founded && c->is_ready, "founding known",
-         c->is_founded ? "still joining: it counts when it has its share of the data, and after "
-                         "30 s at the earliest (mesh.profile=lan)"
-                       : "founding not known yet"},
-        {"store", !c->is_recovering, "store ok", "store is refilled"},
+         c->is_founded ? "still joining: the peer is ready once it has its share of the data, "
+                         "after at least 30 s (mesh.profile=lan)"
+                       : "the peer has not met its cluster yet"},
+        {"store", !c->is_recovering, "store ok", "store is recovering"},
         {"draining", !c->is_draining, "not draining", "draining"},
         {"writable", !c->is_read_only, "store writable", "store read-only"},
         {"quorum", !c->partitions_unavailable, "quorum ok", "quorum missing for some partitions"},

@@ -107,8 +107,9 @@ enum edge_verdict edge_ui(struct edge_call *call)
         return VERDICT_LOCAL;
     }
     return edge_call_fault(call, PROBLEM_NOT_FOUND,
-                           call->edge->config.has_ui ? "the page has no such file"
-                                                     : "this peer shows no page (http.ui)");
+                           call->edge->config.has_ui
+                               ? "the web UI has no such file"
+                               : "the web UI is disabled on this peer (http.ui)");
 }
 
 void edge_ui_reply(struct edge_answer *answer, const struct result *result)

@@ -88,7 +88,7 @@ TEST(test_a_cut_is_told_as_one)
 
     client_open(&client, NULL);
     reply = ask("GET /v1/cluster", &result);
-    assert_has(reply, "most of its cluster: a network partition");
+    assert_has(reply, "most of its cluster: the network is partitioned");
     assert_has(reply, "\"code\":\"network-partition\",\"text\":\"this peer reaches 2 of the 5");
     assert_has(reply, "\"parted\":true");
     assert_lacks(reply, "gossamer forget");
