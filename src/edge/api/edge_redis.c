@@ -1,11 +1,11 @@
-/* edge_redis.c: what Redis clients keep in keys with one order, for those who speak HTTP. A list,
- * set, hash, sorted set or stream is shown as JSON, and POST /v1/redis/{ns}/{key} has its owner
- * make commands, all as one change:
+/* edge_redis.c: Redis values of strong namespaces over HTTP. A list, set, hash, sorted set or
+ * stream is shown as JSON. POST /v1/redis/{ns}/{key} runs commands on that key atomically, and GET
+ * runs commands that only read:
  *
  *   {"do":[["HSET","name","anna"], ["EXPIRE","60"]]}  -->  {"results":[1,1]}
  *
- * The key of the path stands in each of them. Bytes that are no text are {"b64":"..."} both ways.
- */
+ * "expect" lists the replies that the commands must give; if one differs, nothing is changed. The
+ * key of the path is inserted into each command. Binary data is {"b64":"..."} both ways. */
 #include <stdlib.h>
 
 #include "edge_crdt.h"
@@ -141,22 +141,6 @@ json_t *edge_redis_value(struct slice body)
 
 /* --- commands */
 
-enum edge_verdict edge_redis(struct edge_call *call)
-{
-    edge_kv_kind(call, OP_UPDATE);
-    if (!edge_kv_target(call))
-        return VERDICT_FAULT;
-    if (call->op->condition & ~CONDITION_ABSENT)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "the one condition here is "
-                               "If-None-Match: *");
-    call->slot->is_echo = call->op->condition != 0;
-    call->op->condition = 0; /* it becomes a step */
-    call->op->type = TYPE_EDIT;
-    call->op->shows = true;
-    return VERDICT_OP;
-}
-
 /* An argument: text, a number, or bytes in base64. */
 static bool redis_argument(struct edge_call *call, const json_t *item, struct buffer *kept,
                            struct slice *argument)
@@ -180,7 +164,7 @@ static bool redis_argument(struct edge_call *call, const json_t *item, struct bu
         edge_base64_plain(kept, slice_text(json_string_value(code)), argument))
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "an argument is a text, a whole number, or {\"b64\":\"...\"}");
+                          "an argument must be a string, an integer or {\"b64\":\"...\"}");
     return false;
 }
 
@@ -196,8 +180,8 @@ static bool redis_command(struct edge_call *call, const json_t *words, struct bu
 
     if (!is_good)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a command is a list that begins with its name, and is about the one "
-                              "key of the path: [\"HSET\",\"field\",\"value\"]");
+                              "a command must be a list that begins with the name of a single-key "
+                              "command and omits the key: [\"HSET\",\"field\",\"value\"]");
     for (uint32_t i = 0; i < count && is_good; i++)
         if (i == place)
             args[i] = call->op->key;
@@ -213,32 +197,139 @@ static bool redis_command(struct edge_call *call, const json_t *words, struct bu
     return is_good;
 }
 
+/* Encodes an entry of "expect" as the RESP3 reply that it stands for; `true` has none. */
+static bool redis_expected(struct edge_call *call, const json_t *item, struct buffer *reply)
+{
+    char head[EDGE_NUMBER_TEXT + 4] = "_\r\n";
+    struct buffer kept;
+    struct slice bytes;
+    bool is_good;
+
+    if (json_is_true(item))
+        return true;
+    if (json_is_integer(item))
+        (void)snprintf(head, sizeof head, ":%lld\r\n", (long long)json_integer_value(item));
+    if (json_is_integer(item) || json_is_null(item))
+        return buffer_append(reply, head, strlen(head));
+    is_good = redis_argument(call, item, &kept, &bytes);
+    if (is_good) {
+        (void)snprintf(head, sizeof head, "$%zu\r\n", bytes.size);
+        is_good = buffer_append(reply, head, strlen(head)) &&
+                  buffer_append(reply, bytes.data, bytes.size) && buffer_append(reply, "\r\n", 2);
+    }
+    buffer_close(&kept);
+    return is_good;
+}
+
+static bool redis_step_append(struct buffer *steps, const struct edit_step *step)
+{
+    size_t size = EDIT_STEP_SIZE + step->text.size;
+    uint8_t *space = buffer_reserve(steps, size);
+    struct writer out = writer_over(space, space ? size : 0);
+
+    edit_put(&out, step);
+    steps->size += out.size;
+    return space != NULL;
+}
+
+/* Appends the condition that the previous command replied `item`. */
+static bool redis_expect(struct edge_call *call, const json_t *item, struct buffer *steps)
+{
+    struct edit_step step = {.kind = EDIT_IF_SAID, .flags = json_is_true(item) ? EDIT_NX : 0};
+    struct buffer reply;
+    bool is_good;
+
+    buffer_init(&reply, VALUE_SIZE_MAX);
+    is_good = redis_expected(call, item, &reply);
+    step.text = slice_of(reply.data, reply.size);
+    is_good = is_good && redis_step_append(steps, &step);
+    buffer_close(&reply);
+    if (!is_good)
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "an expected reply must be a string, {\"b64\":\"...\"}, an integer, "
+                              "null or true");
+    return is_good;
+}
+
+/* Compiles the commands, and the replies expected of them (NULL: none), into the operation. */
+static enum edge_verdict redis_compile(struct edge_call *call, const json_t *list,
+                                       const json_t *expect)
+{
+    static const struct edit_step absent = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
+    struct buffer *steps = &call->slot->echo;
+    size_t from = steps->size, i;
+    const json_t *words;
+
+    if (call->slot->is_echo && !redis_step_append(steps, &absent))
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
+    json_array_foreach(list, i, words)
+    {
+        if (!redis_command(call, words, steps) ||
+            (i < json_array_size(expect) && !redis_expect(call, json_array_get(expect, i), steps)))
+            return VERDICT_FAULT;
+    }
+    call->op->body = slice_of(steps->data + from, steps->size - from);
+    return VERDICT_OP;
+}
+
+/* GET needs only the read scope, so it must refuse every command that can write. */
+static enum edge_verdict redis_query(struct edge_call *call)
+{
+    enum edge_verdict verdict;
+    struct slice text;
+    json_t *list = edge_query_get(call, "do", &text)
+                       ? json_loadb((const char *)text.data, text.size, 0, NULL)
+                       : NULL;
+
+    if (json_array_size(list) == 0)
+        verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                  "the parameter do must be a list of commands: [[\"LLEN\"]]");
+    else
+        verdict = redis_compile(call, list, NULL);
+    json_decref(list);
+    if (verdict == VERDICT_OP && !redis_steps_only_read(call->op->body))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "GET runs only commands that read; use POST for the others");
+    return verdict;
+}
+
+enum edge_verdict edge_redis(struct edge_call *call)
+{
+    bool is_post = call->head->method == EDGE_POST;
+
+    edge_kv_kind(call, OP_UPDATE);
+    if (!edge_kv_target(call))
+        return VERDICT_FAULT;
+    if (call->op->condition & ~(is_post ? (unsigned)CONDITION_ABSENT : 0u))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the only conditional header on this route is If-None-Match: * "
+                               "with POST");
+    call->slot->is_echo = call->op->condition != 0;
+    call->op->condition = 0; /* it becomes a step */
+    call->op->type = TYPE_EDIT;
+    call->op->shows = true;
+    return is_post ? VERDICT_OP : redis_query(call);
+}
+
 enum edge_verdict edge_redis_body(struct edge_call *call, struct slice body)
 {
-    struct buffer *steps = &call->slot->echo;
-    json_t *json = edge_json_read(call, body), *list = json_object_get(json, "do"), *words;
-    bool is_good = true;
-    uint8_t absent[EDIT_STEP_SIZE];
-    struct writer out = writer_over(absent, sizeof absent);
-    size_t from = steps->size, i;
+    json_t *json = edge_json_read(call, body), *list = json_object_get(json, "do");
+    const json_t *expect = json_object_get(json, "expect");
+    enum edge_verdict verdict;
 
     if (!json)
         return VERDICT_FAULT;
-    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_THERE, .flags = EDIT_NX});
-    if (json_array_size(list) == 0 || json_object_size(json) != 1)
-        is_good = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "the body is {\"do\":[[\"HSET\",\"field\",\"value\"], ...]}") ==
-                  VERDICT_OP;
-    if (is_good && call->slot->is_echo)
-        is_good = buffer_append(steps, absent, out.size);
-    json_array_foreach(list, i, words)
-    {
-        is_good = is_good && redis_command(call, words, steps);
-    }
+    if (json_array_size(list) == 0 || json_object_size(json) != (expect ? 2u : 1u))
+        verdict =
+            edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                            "the body must be {\"do\":[[\"HSET\",\"field\",\"value\"], ...]}");
+    else if (expect && (!json_is_array(expect) || json_array_size(expect) > json_array_size(list)))
+        verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                  "expect must be a list with at most one reply per command");
+    else
+        verdict = redis_compile(call, list, expect);
     json_decref(json);
-    if (is_good)
-        call->op->body = slice_of(steps->data + from, steps->size - from);
-    return is_good ? VERDICT_OP : VERDICT_FAULT;
+    return verdict;
 }
 
 void edge_redis_reply(struct edge_answer *answer, const struct result *result)

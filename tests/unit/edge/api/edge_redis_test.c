@@ -61,6 +61,31 @@ TEST(test_commands_are_steps_of_one_change)
     assert_non_null(strstr(client_take(&client), " 412 "));
 }
 
+TEST(test_expected_replies_are_conditions)
+{
+    static const char *const replies[] = {"$3\r\nold\r\n", "$1\r\n\xff\r\n", "$0\r\n\r\n",
+                                          ":-7\r\n",       "_\r\n",          ""};
+    struct reader in;
+
+    assert_true(ask("", "{\"do\":[[\"GET\"],[\"GET\"],[\"GET\"],[\"GET\"],[\"GET\"],[\"GET\"],"
+                        "[\"DEL\"]],\"expect\":[\"old\",{\"b64\":\"/w==\"},{\"b64\":\"\"},-7,null,"
+                        "true]}"));
+    in = reader_over(client.op.body);
+    for (unsigned i = 0; i < sizeof replies / sizeof replies[0]; i++) {
+        struct edit_step step;
+
+        assert_int_equal(edit_take(&in).kind, EDIT_CALL);
+        step = edit_take(&in);
+        assert_int_equal(step.kind, EDIT_IF_SAID);
+        assert_int_equal(step.flags, replies[i][0] ? 0 : EDIT_NX);
+        assert_slice(step.text, replies[i]);
+    }
+    assert_int_equal(edit_take(&in).kind, EDIT_CALL);
+    assert_true(reader_is_done(&in));
+    answer(NULL);
+    assert_non_null(strstr(client_take(&client), " 412 "));
+}
+
 TEST(test_replies_are_json)
 {
     static const char *const rows[][2] = {
@@ -111,6 +136,9 @@ TEST(test_what_is_refused)
         "{\"do\":[[\"PING\"]]}",
         "{\"do\":[[\"GET\",null]]}",
         "{\"do\":[[\"GET\"]],\"x\":1}",
+        "{\"do\":[[\"GET\"]],\"expect\":1}",
+        "{\"do\":[[\"GET\"]],\"expect\":[1,1]}",
+        "{\"do\":[[\"GET\"]],\"expect\":[false]}",
     };
 
     for (unsigned i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {
@@ -126,7 +154,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         redis_test(test_commands_are_steps_of_one_change), redis_test(test_replies_are_json),
-        redis_test(test_a_repeated_request), redis_test(test_what_is_refused)};
+        redis_test(test_expected_replies_are_conditions), redis_test(test_a_repeated_request),
+        redis_test(test_what_is_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
