@@ -186,11 +186,23 @@ static bool apply_bury(struct node_task *task, struct crdt_order *order)
     return true;
 }
 
+/* A read can run again at any time, so the row need not remember it. It must not, either: a long
+ * answer is not kept, and every repeat would then have an unknown outcome. */
+static bool apply_only_reads(const struct op *op)
+{
+    struct txn_ask ask;
+
+    if (op->kind == OP_UPDATE && op->type == TYPE_TXN)
+        return txn_ask_take(op->body, &ask) && (ask.step == TXN_LOOK || ask.step == TXN_WAIT);
+    return op->kind == OP_UPDATE && op->type == TYPE_EDIT && redis_steps_only_read(op->body);
+}
+
 /* One operation. Returns whether the row is to be written. */
 static bool apply_one(struct node *node, struct node_task *task, struct crdt_object *object,
                       struct crdt_order *order, uint64_t version)
 {
-    const struct crdt_once *known = crdt_order_find(order, &task->op.once);
+    bool is_read = apply_only_reads(&task->op);
+    const struct crdt_once *known = is_read ? NULL : crdt_order_find(order, &task->op.once);
     struct crdt_once once = {.revision = version};
     bool is_changed = false;
 
@@ -202,7 +214,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
             apply_known(task, known);
         return false;
     }
-    if (!apply_is_new(node, task, order))
+    if (!is_read && !apply_is_new(node, task, order))
         return false;
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
     task->coord.verdict = apply_is_fenced(&task->op, order) ? STATUS_PRECONDITION
@@ -222,7 +234,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         is_changed = true;
     }
     if (!is_changed)
-        return apply_bury(task, order);
+        return !is_read && apply_bury(task, order);
     if (node_op_is_edit(&task->op))
         once.answers = node_strong_answers(task);
     crdt_order_over(order, task->op.once.actor, task->op.over);

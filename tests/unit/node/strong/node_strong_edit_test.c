@@ -75,7 +75,8 @@ TEST(test_a_lost_answer_is_unknown)
     (void)strong_do(net, 0, OP_PUT, text);
     op = edit_op("get", "");
     op.once = (struct dot){77, 3000};
-    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK); /* a read leaves no name behind */
+    op.is_again = true; /* even after a failover, a read leaves no name behind */
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     op = edit_op("getset", "x");
     op.once = (struct dot){77, 3000};
