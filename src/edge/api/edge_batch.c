@@ -114,8 +114,9 @@ static enum edge_problem batch_outline(struct edge_batch *batch, struct slice te
 enum edge_verdict edge_batch(struct edge_call *call)
 {
     if (call->op->session.size > 0)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "a batch belongs to no session: send the requests of one in order");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "a batch cannot use a session: send the session's requests one by one");
     call->slot->is_batch = true;
     call->slot->is_http10 = call->head->is_http10;
     call->slot->filter = edge_call_copy(call, call->head->fields[EDGE_FIELD_AUTHORIZATION]);
@@ -282,7 +283,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
             continue;
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "\"",
                               edge_text_copy(text, sizeof text, slice_text(name)),
-                              "\" is no field of this operation, or no text");
+                              "\" is not a field of this operation, or is not a string");
         edge_fault_hint(call->fault, "it takes: ", verb->fields, NULL);
         return NULL;
     }
@@ -334,7 +335,7 @@ static bool batch_fields(struct edge_call *call, const struct edge_batch *batch,
     if (!field_is_value(type) || type.size > EDGE_TYPE_SIZE_MAX ||
         context.size > CONTEXT_SIZE_MAX) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "type is a content type, context one that a read gave");
+                              "type must be a content type, and context must come from a read");
         return false;
     }
     head->fields[EDGE_FIELD_AUTHORIZATION] = batch->authorization;
@@ -361,9 +362,9 @@ static bool batch_data(struct edge_call *call, struct edge_batch *batch, struct 
     *data = batch_text(batch->op, "data");
     if ((text != NULL) + (code != NULL) + (update != NULL) != 1)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a put has data or data_b64, a crdt an update");
+                              "a put needs data or data_b64, and a crdt operation needs an update");
     else if (code && !edge_base64_plain(&batch->data, batch_text(batch->op, "data_b64"), data))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "data_b64 is no base64 with padding");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "data_b64 is not padded base64");
     else if (update && !edge_json_dump(&batch->data, update))
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the update");
     else if (data->size > call->edge->config.value_max)
@@ -418,7 +419,7 @@ static bool batch_timed(struct edge_conn *conn)
     conn->op.sloppy = batch->sloppy;
     if (instant_is_due(batch->deadline, conn->now)) {
         edge_fault_set(&conn->edge->fault, PROBLEM_QUORUM_TIMEOUT,
-                       "the time of the batch was over before this operation began", NULL);
+                       "the batch timed out before this operation started", NULL);
         return false;
     }
     if (batch->timeout_ms)

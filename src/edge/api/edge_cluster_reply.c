@@ -270,7 +270,7 @@ static void edge_member_ambiguous(struct edge_answer *answer, const struct resul
         edge_put_hex(&out, member->id.bytes, 4);
     }
     ensure(edge_out_end(&out, 0));
-    edge_fault_set(&fault, PROBLEM_BAD_REQUEST, "several members fit", NULL);
+    edge_fault_set(&fault, PROBLEM_BAD_REQUEST, "several members match", NULL);
     edge_fault_hint(&fault, "one of: ", list, NULL);
     edge_answer_fault(answer, &fault, result);
 }
@@ -377,21 +377,23 @@ static const struct edge_refusal {
     enum edge_problem problem;
     const char *detail, *hint;
 } edge_refusals[] = {
-    {OP_LEAVE, STATUS_CONFLICT, PROBLEM_CONFLICT, "nobody else would hold the data",
-     "add a peer first; to end the cluster stop its peers, the data stays on their disks"},
+    {OP_LEAVE, STATUS_CONFLICT, PROBLEM_CONFLICT, "no other peer would hold the data",
+     "add a peer first; to shut the cluster down, stop its peers, which keeps the data on their "
+     "disks"},
     {OP_REJOIN, STATUS_CONFLICT, PROBLEM_CONFLICT, "no other peer is alive, and there are no seeds",
      "name a peer: POST /v1/cluster/join"},
     {OP_FORGET, STATUS_UNREACHABLE, PROBLEM_CONFLICT,
-     "this peer sees less than most of the cluster, so the network may be cut and the others go on "
-     "without it",
-     "ask a peer that sees most of them. If they are gone for good: force=true, or gossamer forget "
-     "--force. That can lose writes: gossamer forget --dry-run lists the keys"},
+     "this peer cannot reach a majority of the cluster, so the other peers may still be running "
+     "behind a network partition",
+     "use a peer that reaches the majority. If the others are gone for good: force=true, or "
+     "gossamer forget --force. That can lose writes: gossamer forget --dry-run lists the keys"},
     {OP_FORGET, STATUS_CONFLICT, PROBLEM_CONFLICT,
      "the peer is not dead: it answers, or it is only suspected so far",
-     "who is suspected is alive again or dead within seconds: ask again then. A peer that is alive "
-     "is told to leave: gossamer leave"},
+     "a suspected peer is declared alive or dead within seconds, so retry then. To remove a live "
+     "peer, run gossamer leave"},
     {OP_BLOCK, STATUS_MISSING, PROBLEM_NOT_FOUND,
-     "no member has one of these names; nobody is blocked", "gossamer members shows their names"},
+     "one of these names matches no member; no peer was blocked",
+     "gossamer members shows their names"},
 };
 
 static bool edge_is_refusal(struct edge_answer *answer, const struct result *result)

@@ -157,7 +157,7 @@ static bool body_register(struct edge_changes *changes, const json_t *update, en
     if (!set)
         return false;
     if (!json_is_string(set))
-        return body_fault(changes, "a register holds a text", NULL);
+        return body_fault(changes, "a register holds a string", NULL);
     return edge_crdt_add(changes, type, body_text(set));
 }
 
@@ -171,7 +171,7 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
     if (!add)
         return false;
     if (!is_good)
-        return body_fault(changes, "an hll adds a list of texts", NULL);
+        return body_fault(changes, "an hll adds a list of strings", NULL);
     buffer_init(&arg, CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX));
     json_array_foreach(add, i, item)
     {
@@ -205,11 +205,11 @@ static bool body_members(struct edge_changes *changes, const json_t *list, enum 
     size_t i;
 
     if (list && !json_is_array(list))
-        return body_fault(changes, "add and remove of a set are lists of texts", NULL);
+        return body_fault(changes, "add and remove of a set must be lists of strings", NULL);
     json_array_foreach(list, i, item)
     {
         if (!json_is_string(item))
-            return body_fault(changes, "members of a set are texts", NULL);
+            return body_fault(changes, "set members must be strings", NULL);
         if (!edge_crdt_member(changes, type, body_text(item)))
             return false;
     }
@@ -255,7 +255,7 @@ static bool body_set(struct edge_changes *changes, const json_t *update)
         !body_members(changes, add, TYPE_VALUE) || !body_members(changes, remove, TYPE_TOMBSTONE))
         return false;
     if (body_overlaps(add, remove))
-        return body_fault(changes, "a member is to be added and removed in one request", NULL);
+        return body_fault(changes, "one request cannot both add and remove a member", NULL);
     return changes->count > before || changes->place.size > 0 ||
            edge_crdt_add(changes, TYPE_SET, SLICE_NONE);
 }
@@ -300,7 +300,8 @@ static bool body_map(struct edge_changes *changes, const json_t *update)
     json_array_foreach(remove, i, item)
     {
         if (!json_is_string(item) || json_object_get(fields, json_string_value(item)))
-            return body_fault(changes, "fields to remove are texts, and not updated as well", NULL);
+            return body_fault(changes,
+                              "fields to remove must be strings, and cannot also be updated", NULL);
         if (!body_field(changes, body_text(item), NULL))
             return false;
     }
@@ -379,7 +380,7 @@ bool edge_crdt_short(struct edge_changes *changes)
         if (!edge_query_get(changes->call, names[i], i < at ? &value : &other))
             continue;
         if (at < 4)
-            return body_fault(changes, "one change at a time stands in the query",
+            return body_fault(changes, "the query string can hold only one change",
                               "send several as JSON");
         at = i;
     }

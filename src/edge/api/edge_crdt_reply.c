@@ -266,8 +266,8 @@ static void crdt_redis(struct edge_answer *answer, const struct result *result)
     struct edge_fault fault;
 
     if (!held) {
-        edge_fault_set(&fault, PROBLEM_TOO_LARGE, "the key holds more than one answer takes", NULL);
-        edge_fault_hint(&fault, "a Redis client reads it in parts", NULL);
+        edge_fault_set(&fault, PROBLEM_TOO_LARGE, "the value is too large for one response", NULL);
+        edge_fault_hint(&fault, "read it in parts with a Redis client", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }
@@ -289,8 +289,9 @@ static void crdt_answer(struct edge_answer *answer, const struct result *result)
         struct edge_fault fault;
 
         edge_fault_set(&fault, PROBLEM_COUNTER_OVERFLOW,
-                       "two sides of a partition counted beyond 64 bits", NULL);
-        edge_fault_hint(&fault, "count back towards zero", NULL);
+                       "concurrent increments overflowed the 64-bit counter", NULL);
+        edge_fault_hint(&fault, "add a number of the opposite sign to bring it back into range",
+                        NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }

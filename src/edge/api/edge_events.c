@@ -66,7 +66,8 @@ static bool events_topics(struct edge_call *call)
     }
     if (list.size == 0 && call->slot->wanted)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "topics is a list of what events are about");
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                          "topics must be a comma-separated list of event topics");
     edge_fault_hint(call->fault, "it takes: members,ring,jobs,config,store", NULL);
     return false;
 }

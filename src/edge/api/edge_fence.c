@@ -140,9 +140,9 @@ bool edge_fence_refuses(struct edge_answer *answer, const struct result *result)
     edge_text_copy(lock, sizeof lock, fence->lock);
     edge_fault_set(&fault, PROBLEM_PRECONDITION_FAILED,
                    fence->is_lost ? "the token does not hold this lock any more: "
-                                  : "the key has seen a later token of this lock: ",
+                                  : "the key was already written with a later token of this lock: ",
                    lock, NULL);
-    edge_fault_hint(&fault, "stop what the lock protects, then ask for it again", NULL);
+    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire it again", NULL);
     edge_answer_fault(answer, &fault, NULL);
     return true;
 }

@@ -45,9 +45,9 @@ enum edge_verdict edge_job_cancel(struct edge_call *call)
     enum edge_verdict verdict = edge_jobs(call);
 
     if (job_named(call) != JOB_DELETE)
-        return edge_call_fault(call, PROBLEM_CONFLICT,
-                               "only a deletion of many keys can be ended: the others keep the "
-                               "copies of keys where they belong");
+        return edge_call_fault(
+            call, PROBLEM_CONFLICT,
+            "only a bulk deletion can be cancelled: the other jobs maintain the replicas");
     call->op->is_on = true;
     return verdict;
 }
@@ -59,10 +59,11 @@ enum edge_verdict edge_job_change(struct edge_call *call)
     enum job_kind kind = job_named(call);
 
     if (kind == JOB_KINDS)
-        return edge_call_fault(call, PROBLEM_NOT_FOUND, "no such job runs");
+        return edge_call_fault(call, PROBLEM_NOT_FOUND, "no such job is running");
     if (kind == JOB_LEAVE || kind == JOB_HAND_OFF)
-        return edge_call_fault(call, PROBLEM_CONFLICT,
-                               "what a peer gives away is not paused there: others take it");
+        return edge_call_fault(
+            call, PROBLEM_CONFLICT,
+            "a transfer cannot be paused at the sending peer: pause it at the receivers");
     call->op->job_order = kind == JOB_DELETE ? JOB_DELETION_RUNS : JOB_MOVES_RUN;
     return verdict;
 }
@@ -154,7 +155,7 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
         struct edge_fault fault;
 
         json_decref(jobs);
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no such job runs", NULL);
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no such job is running", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }
@@ -255,8 +256,9 @@ void edge_weight_reply(struct edge_answer *answer, const struct result *result)
     }
     if (result->status == STATUS_PRECONDITION) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the peer sees less than most of the cluster, and nothing would move", NULL);
-        edge_fault_hint(&fault, "again when the others are in reach: gossamer members", NULL);
+                       "the peer cannot reach a majority of the cluster, so no data would move",
+                       NULL);
+        edge_fault_hint(&fault, "retry when gossamer members shows the other peers as alive", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }
@@ -264,7 +266,7 @@ void edge_weight_reply(struct edge_answer *answer, const struct result *result)
     edge_fault_set(&fault, fault.problem,
                    result->status == STATUS_MISSING
                        ? "no member has this name or id"
-                       : "the peer is joining or leaving, or nobody else would store anything",
+                       : "the peer is joining or leaving, or no other peer would store data",
                    NULL);
     edge_answer_fault(answer, &fault, result);
 }

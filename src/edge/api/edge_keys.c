@@ -105,16 +105,15 @@ static void keys_refuse(struct edge_answer *answer, const struct result *result)
         edge_fault_set(&fault, PROBLEM_CONFLICT, "there are four keys already: remove one", NULL);
     else if (missing > 0)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "not every member has acknowledged the keys as "
-                       "they are; missing: ",
-                       names, NULL);
+                       "not every member has acknowledged the current keys; missing: ", names,
+                       NULL);
     else
         edge_fault_set(&fault, PROBLEM_CONFLICT, "this is the primary: use another key first",
                        NULL);
     if (missing > 0 && result->status == STATUS_CONFLICT)
         edge_fault_hint(&fault,
-                        "bring them back and try again. With force=true they are left "
-                        "behind: after a remove they need a new cluster.key",
+                        "bring them back and try again. With force=true they are skipped, and need "
+                        "a new cluster.key once a key is removed",
                         NULL);
     edge_answer_fault(answer, &fault, result);
 }

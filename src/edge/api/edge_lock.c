@@ -24,8 +24,8 @@ bool lock_words(struct edge_call *call, struct lock_claim *claim, struct slice b
 {
     if (body.size > sizeof claim->words || !edge_is_utf8(body)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the body says who asks: up to 1024 bytes of UTF-8 without control "
-                              "characters");
+                              "the body identifies the client and must be at most 1024 bytes of "
+                              "UTF-8 without control characters");
         return false;
     }
     claim->words_size = (uint16_t)body.size;
@@ -46,7 +46,7 @@ bool lock_token(struct edge_call *call, uint64_t *token)
     if (edge_query_get(call, "token", &text) && lock_token_read(text, token))
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "token= is the number that came with the lock");
+                          "token= must be the number returned when the lock was acquired");
     return false;
 }
 
@@ -58,16 +58,13 @@ void lock_refuse(struct edge_answer *answer, enum status status, const struct re
 
     refused.status = status;
     if (status == STATUS_TYPE) {
-        edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds something that is no lock",
-                       NULL);
+        edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key exists and is not a lock", NULL);
         edge_fault_hint(&fault, "give the lock another name", NULL);
     } else if (status == STATUS_TOO_LARGE) {
         edge_fault_set(&fault, PROBLEM_OVERLOADED, "too many clients wait for this lock", NULL);
     } else if (status == STATUS_NO_ORDER) {
         edge_fault_set(&fault, PROBLEM_NO_ORDER, "locks need a strong namespace", NULL);
-        edge_fault_hint(&fault,
-                        "while it has no key, else with a new name: "
-                        "gossamer namespaces set ",
+        edge_fault_hint(&fault, "use an empty or new namespace, and run: gossamer namespaces set ",
                         edge_text_copy(ns, sizeof ns, answer->slot->ns), " conflict=strong", NULL);
     } else {
         edge_answer_refuse(answer, &refused);
@@ -81,8 +78,9 @@ void lock_lost(struct edge_answer *answer, const struct result *result)
     struct edge_fault fault;
 
     edge_fault_set(&fault, PROBLEM_LOCK_LOST,
-                   "nobody has this token: it was released, or not renewed in time", NULL);
-    edge_fault_hint(&fault, "stop what the lock protects, then ask for it again", NULL);
+                   "this token is no longer valid: the lock was released, or not renewed in time",
+                   NULL);
+    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire it again", NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

@@ -197,8 +197,9 @@ enum edge_verdict edge_lock_take(struct edge_call *call)
         !edge_query_number(call, "limit", TABLE_ENTRIES_MAX, &take->claim.limit))
         return VERDICT_FAULT;
     if (keep == 0 && once.size == 0)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "keep=true needs an Idempotency-Key, which finds the place again");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "keep=true needs an Idempotency-Key, which identifies the position in the queue");
     take->keeps = keep == 0;
     take->claim.ttl_ms = take->ttl_ms;
     take->claim.since_ms = call->edge->wall_ms;
@@ -258,11 +259,11 @@ static void take_locked(struct edge_answer *answer, const struct result *result)
     char number[EDGE_NUMBER_TEXT], words[200], since[25] = "";
     bool is_told = lock_list_read(result, &list) == STATUS_OK && list.holders > 0;
 
-    edge_fault_set(&fault, PROBLEM_LOCKED, "somebody else holds the lock", NULL);
+    edge_fault_set(&fault, PROBLEM_LOCKED, "another client holds the lock", NULL);
     if (is_told && take->may_read) {
         date_rfc3339(holder->since_ms, since);
         edge_fault_set(&fault, PROBLEM_LOCKED, "held by token ",
-                       edge_text_number(number, holder->token), ", which came at ", since,
+                       edge_text_number(number, holder->token), ", requested at ", since,
                        holder->words.size ? ": " : "",
                        edge_text_copy(words, sizeof words, holder->words), NULL);
     }
@@ -276,10 +277,10 @@ static void take_limit(struct edge_answer *answer, const struct result *result)
     char theirs[EDGE_NUMBER_TEXT], ours[EDGE_NUMBER_TEXT];
     struct edge_fault fault;
 
-    edge_fault_set(&fault, PROBLEM_CONFLICT, "those who hold this lock or wait for it say limit=",
-                   edge_text_number(theirs, take->others_limit), ", this request says ",
+    edge_fault_set(&fault, PROBLEM_CONFLICT, "the current holders and waiters use limit=",
+                   edge_text_number(theirs, take->others_limit), ", but this request uses ",
                    edge_text_number(ours, take->claim.limit), NULL);
-    edge_fault_hint(&fault, "all who share a lock say the same limit", NULL);
+    edge_fault_hint(&fault, "all clients of a lock must use the same limit", NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

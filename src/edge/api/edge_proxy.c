@@ -70,7 +70,7 @@ static const char *proxy_host(struct slice text, struct slice *host)
 /* "100/s" or "10/m": so many at once, too, unless `burst` says more. */
 static const char *proxy_rate(struct slice text, struct route *route)
 {
-    static const char wanted[] = "requests of a client such as 100/s or 10/m";
+    static const char wanted[] = "a request rate per client, such as 100/s or 10/m";
     uint32_t number = 0;
     size_t at = 0;
 
@@ -144,8 +144,9 @@ static const char *proxy_text(const char *name, struct slice text, struct route 
     }
     if (strcmp(name, "path") == 0) {
         route->path = text;
-        return text.data[0] == '/' && !memchr(text.data, '?', text.size) ? NULL
-                                                                         : "a path: it begins /";
+        return text.data[0] == '/' && !memchr(text.data, '?', text.size)
+                   ? NULL
+                   : "a path that starts with /";
     }
     if (strcmp(name, "key") == 0)
         route->key = text;
@@ -182,9 +183,9 @@ static const char *proxy_clash(const struct route *route)
     if (route->service.size == 0)
         return "a route needs a service";
     if (route->port > 0 && is_http)
-        return "a route of TCP has no host, path, key, reads, rate, cache, hedge and cookie";
+        return "a TCP route cannot have host, path, key, reads, rate, cache_bytes, hedge or sticky";
     if (route->port == 0 && route->proxy_protocol > 0)
-        return "proxy_protocol is for routes of TCP: X-Forwarded-For tells HTTP the client";
+        return "proxy_protocol is only for TCP routes: HTTP routes use X-Forwarded-For";
     return route->burst > 0 && route->rate == 0 ? "a burst needs a rate" : NULL;
 }
 
@@ -251,7 +252,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     if (other)
         return edge_call_fault(call, PROBLEM_CONFLICT, "the route \"",
                                edge_text_copy(id, sizeof id, other->id),
-                               "\" has this host and path: change that one, or take it out");
+                               "\" has this host and path: change or remove that route");
     if (out.is_full || !buffer_append(echo, out.data, out.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
     call->op->body = slice_of(echo->data, echo->size);
@@ -313,13 +314,13 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
         edge_fault_of_result(&fault, result);
         if (result->status == STATUS_FULL)
             edge_fault_set(&fault, PROBLEM_CONFLICT,
-                           "the cluster has 1024 routes, and takes no more", NULL);
+                           "the cluster has 1024 routes, which is the limit", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (instance) {
         edge_json_reply(answer, result && result->is_created ? 201 : 200, result,
                         proxy_json(instance));
     } else if (!result || result->status == STATUS_MISSING) {
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route of this id", NULL);
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route with this id", NULL);
         edge_fault_hint(&fault, "GET /v1/routes shows all", NULL);
         edge_answer_fault(answer, &fault, result);
     } else {

@@ -98,7 +98,7 @@ enum edge_verdict edge_service_list(struct edge_call *call)
         return VERDICT_FAULT;
     if (edge_query_get(call, "since", &since) && !edge_number_parse(since, &known))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "since is the number that an answer calls \"changed\"");
+                               "since must be the \"changed\" number from an earlier response");
     if (call->op->wait_ms == 0)
         return VERDICT_LOCAL;
     call->op->service_step = SERVICE_WAIT;
@@ -161,8 +161,9 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
         return VERDICT_FAULT;
     }
     if (count > 1) {
-        (void)edge_call_fault(call, PROBLEM_CONFLICT, "several peers have an instance of this id");
-        edge_fault_hint(call->fault, "say which: ?peer=NAME", NULL);
+        (void)edge_call_fault(call, PROBLEM_CONFLICT,
+                              "several peers have an instance with this id");
+        edge_fault_hint(call->fault, "choose one with ?peer=NAME", NULL);
         return VERDICT_FAULT;
     }
     call->slot->wanted = instance->home;
@@ -239,10 +240,9 @@ enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice bo
     json_decref(json);
     if (is_good)
         return VERDICT_OP;
-    return edge_call_fault(
-        call, PROBLEM_BAD_REQUEST,
-        "the body is {\"state\":\"critical\",\"output\":TEXT,\"check\":ID}, each "
-        "if wanted; a state is passing, warning or critical");
+    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                           "the body is {\"state\":\"critical\",\"output\":TEXT,\"check\":ID}; all "
+                           "fields are optional, and a state is passing, warning or critical");
 }
 
 /* {"load":75}, or ?load=75. */
@@ -268,18 +268,17 @@ enum edge_verdict edge_service_load_body(struct edge_call *call, struct slice bo
         call->op->limit = load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
     if ((is_good || body.size == 0) && call->op->limit != LOAD_UNKNOWN)
         return VERDICT_OP;
-    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                           "the body is {\"load\":75}: whole per cent of what the instance can do, "
-                           "0 to 1000");
+    return edge_call_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "the body is {\"load\":75}: a whole percentage of the instance's capacity, 0 to 1000");
 }
 
 enum edge_verdict edge_service_no_body(struct edge_call *call, struct slice body)
 {
     if (body.size == 0 || slice_equal(body, slice_text("{}")))
         return VERDICT_OP;
-    return edge_call_fault(
-        call, PROBLEM_BAD_REQUEST,
-        "this takes no body: its parameters stand behind the path, ?reason=TEXT");
+    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                           "this route takes no body: use the query string, as in ?reason=TEXT");
 }
 
 /* --- answers */
@@ -387,7 +386,7 @@ static void service_refuse(struct edge_answer *answer, const struct result *resu
 
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_NOT_OWNER) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "the peer that hears its heartbeats is dead",
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "the peer that receives its heartbeats is dead",
                        NULL);
         if (home)
             edge_fault_hint(
@@ -395,14 +394,13 @@ static void service_refuse(struct edge_answer *answer, const struct result *resu
                 edge_text_copy(name, sizeof name, slice_of(home->name.text, home->name.size)),
                 "; register it at another one", NULL);
     } else if (result->status == STATUS_MISSING) {
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND,
-                       instance ? "the instance has no such check that waits for heartbeats"
-                                : "there is no such instance",
-                       NULL);
+        edge_fault_set(
+            &fault, PROBLEM_NOT_FOUND,
+            instance ? "the instance has no such ttl check" : "there is no such instance", NULL);
     } else if (result->status == STATUS_FULL) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "the cluster has ",
                        edge_text_number(max, CATALOG_INSTANCES_MAX),
-                       " instances, and takes no more", NULL);
+                       " instances, which is the limit", NULL);
     }
     edge_answer_fault(answer, &fault, result);
 }

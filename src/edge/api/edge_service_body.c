@@ -115,7 +115,7 @@ static bool check_kind(struct draft *draft, enum check_kind kind)
     if (draft->check.kind != 0) {
         edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST,
                        "a check has one of http, tcp, grpc and ttl: ", draft->where,
-                       " has several; list them as checks of their own", NULL);
+                       " has several; list them as separate checks", NULL);
         return false;
     }
     draft->check.kind = kind;
@@ -321,7 +321,7 @@ static bool check_finish(struct draft *draft)
         check->id = slice_text(made);
     }
     if (check_is_named(draft, check->id))
-        return draft_refuse(draft, "id", "that of another check of the same instance");
+        return draft_refuse(draft, "id", "already used by another check of the same instance");
     service_check_write(check, &draft->checks);
     draft->check_count++;
     return true;
@@ -444,13 +444,17 @@ static bool take_meta(struct draft *draft, const json_t *value)
 
 static const struct draft_field service_fields[] = {
     {"name", take_name,
-     "said by the path; in a file a text without spaces and curly quotes, a number in quotes"},
-    {"id", take_id, "said by the path; in a file a text of visible ASCII, a number in quotes"},
+     "taken from the path; in a file, it must be a string without spaces or curly quotes (put a "
+     "number in quotes)"},
+    {"id", take_id,
+     "taken from the path; in a file, it must be a string of visible ASCII (put a number in "
+     "quotes)"},
     {"port", take_port, "a number from 0 to 65535"},
     {"address", take_address,
      "the IP address of one machine or the name of a host, without a port"},
-    {"tags", take_tags, "a list of texts of 1 to 255 bytes"},
-    {"meta", take_meta, "an object of at most 64 texts: names to 128 bytes, values to 512"},
+    {"tags", take_tags, "a list of strings of 1 to 255 bytes"},
+    {"meta", take_meta,
+     "an object of at most 64 strings, with names of up to 128 bytes and values of up to 512"},
     {"weight", take_weight, "a number from 1 to 65535"},
     {"checks", take_checks, "a list of at most 16 checks"},
     {NULL, NULL, NULL}};
@@ -463,7 +467,7 @@ static bool draft_has_port(struct draft *draft)
 
     while (draft->service.port == 0 && service_check_next(&in, &check))
         if (check.kind != CHECK_TTL && (check.target.size == 0 || check.target.data[0] == '/'))
-            return draft_refuse(draft, "port", "missing: a check looks there");
+            return draft_refuse(draft, "port", "missing, but a check needs it");
     return true;
 }
 

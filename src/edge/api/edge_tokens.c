@@ -62,8 +62,8 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
     }
     if (tokens_is_last_admin(call, call->op->token)) {
         edge_fault_set(call->fault, PROBLEM_CONFLICT,
-                       "this is the last token with the scope admin: without it nobody could make "
-                       "or revoke tokens",
+                       "this is the last token with the scope admin, which is needed to create and "
+                       "revoke tokens",
                        NULL);
         edge_fault_hint(call->fault,
                         "make another first (gossamer token add NAME admin), or revoke the others "
@@ -117,7 +117,7 @@ static const char *tokens_field(struct edge_call *call, const char *name, const 
     if (strcmp(name, "prefix") == 0)
         return tokens_text(call, value, TOKEN_PREFIX_MAX, &op->prefix)
                    ? NULL
-                   : "a namespace, or namespace/start of keys, at most 192 bytes";
+                   : "a namespace or namespace/prefix of at most 192 bytes";
     if (strcmp(name, "scopes") == 0)
         return tokens_scopes(value, &op->scopes) ? NULL
                                                  : "a list of read, write, metrics and admin";
@@ -162,8 +162,8 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "only read and write have a prefix");
     if (tokens_lock_out(call))
         return edge_call_fault(call, PROBLEM_CONFLICT,
-                               "the first token needs the scope admin: from then on nobody is let "
-                               "in without a token");
+                               "the first token needs the scope admin, because all requests need a "
+                               "token from then on");
     return VERDICT_OP;
 }
 
@@ -194,10 +194,11 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
     if (result->status != STATUS_OK) {
         edge_fault_of_result(&fault, result);
         if (result->status == STATUS_MISSING)
-            edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no token of this id", NULL);
+            edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no token with this id", NULL);
         else if (result->status == STATUS_FULL)
-            edge_fault_set(&fault, PROBLEM_CONFLICT,
-                           "the cluster has had 1000 tokens, and remembers those it revoked", NULL);
+            edge_fault_set(
+                &fault, PROBLEM_CONFLICT,
+                "the cluster has had 1000 tokens, which is the limit; revoked tokens count", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }

@@ -65,8 +65,8 @@ static bool edge_watch_latest(struct edge_call *call)
     if (every != 0)
         return every != -2;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "of a key the latest value is told, not every one: use a table for that, "
-                          "or a key for each change");
+                          "watching a key reports only its latest value: for every change use a "
+                          "table, or a new key for each change");
     edge_fault_hint(call->fault, "GET /v1/watch/", edge_text_copy(ns, sizeof ns, call->slot->ns),
                     "/TABLE?every=true", NULL);
     return false;

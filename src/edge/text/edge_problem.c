@@ -135,7 +135,7 @@ char *edge_text_number(char into[EDGE_NUMBER_TEXT], uint64_t number)
 /* What is the matter with the owner that is named. */
 static const char *edge_absent_text(enum edge_problem problem, enum member_rank rank)
 {
-    if (problem == PROBLEM_STORAGE_FULL)
+    if (problem == PROBLEM_STORAGE_FULL && rank == RANK_ALIVE)
         return " has less free disk than its storage.min_free";
     if (problem == PROBLEM_READ_ONLY)
         return " is temporarily read-only";
@@ -161,6 +161,8 @@ static void edge_fault_count(struct edge_fault *fault, const struct result *resu
     char acks[EDGE_NUMBER_TEXT], required[EDGE_NUMBER_TEXT], total[EDGE_NUMBER_TEXT];
     char took[EDGE_NUMBER_TEXT], within[EDGE_NUMBER_TEXT + 16] = "";
     char absent[EDGE_DETAIL_MAX] = "";
+    const char *cause =
+        fault->problem == PROBLEM_STORAGE_FULL ? "not enough free disk space: " : "";
     size_t size = 0;
 
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT && result->acks >= result->required &&
@@ -176,10 +178,10 @@ static void edge_fault_count(struct edge_fault *fault, const struct result *resu
     if (result->took_ms)
         snprintf(within, sizeof within, " within %s ms", edge_text_number(took, result->took_ms));
     if (result->required == 0) { /* who could have asked the owners is silent, too */
-        edge_fault_set(fault, fault->problem, "no owner answered", within, absent, NULL);
+        edge_fault_set(fault, fault->problem, cause, "no owner answered", within, absent, NULL);
         return;
     }
-    edge_fault_set(fault, fault->problem, edge_text_number(acks, result->acks), " of ",
+    edge_fault_set(fault, fault->problem, cause, edge_text_number(acks, result->acks), " of ",
                    edge_text_number(required, result->required), " required owners (",
                    edge_text_number(total, result->total), " in all) answered", within, absent,
                    NULL);

@@ -100,12 +100,20 @@ TEST(test_reads_are_few_at_a_time)
 
 TEST(test_one_bad_operation_spoils_no_other)
 {
-    static const char *const details[] = {
-        "op is get, put",        "\"data\" is no field",   "\"key\" is no field",
-        "ns is the name",        "the key is empty",       "data or data_b64",
-        "data_b64 is no base64", "type is a content type", "\"ttl\"",
-        "the body is no JSON",   "an update is",           "a put has",
-        "http.value_max",        "belong to Gossamer"};
+    static const char *const details[] = {"op is get, put",
+                                          "\"data\" is not a field",
+                                          "\"key\" is not a field",
+                                          "ns is the name",
+                                          "the key is empty",
+                                          "data or data_b64",
+                                          "data_b64 is not padded base64",
+                                          "type must be a content type",
+                                          "\"ttl\"",
+                                          "the body is no JSON",
+                                          "an update is",
+                                          "a put needs",
+                                          "http.value_max",
+                                          "belong to Gossamer"};
     char text[8192], large[1002] = "";
     json_t *json;
 
@@ -223,7 +231,7 @@ TEST(test_what_holds_for_all)
     assert_in_range(client.op.timeout_ms, 1000, 1001);
     edge_conn_reply(client.conn, client.slot, INSTANT_S(2), &result);
     assert_false(next());
-    assert_has(client_take(&client), "the time of the batch was over");
+    assert_has(client_take(&client), "the batch timed out");
     assert_false(batch_with("POST /v1/batch", "Gossamer-Session: new\r\n", ops));
     assert_has(client_take(&client), "HTTP/1.1 400 ");
 }

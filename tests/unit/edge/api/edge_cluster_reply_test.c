@@ -213,9 +213,9 @@ TEST(test_refusals_name_their_cause)
         {"DELETE /v1/members/" SUBJECT "?confirm=" SUBJECT, OP_FORGET, STATUS_CONFLICT, 409,
          "only suspected"},
         {"DELETE /v1/members/" SUBJECT "?confirm=" SUBJECT, OP_FORGET, STATUS_UNREACHABLE, 409,
-         "less than most"},
+         "cannot reach a majority"},
         {"DELETE /v1/self/block", OP_BLOCK, STATUS_MISSING, 404, "no member"},
-        {"POST /v1/cluster/leave", OP_LEAVE, STATUS_CONFLICT, 409, "nobody else"},
+        {"POST /v1/cluster/leave", OP_LEAVE, STATUS_CONFLICT, 409, "no other peer would"},
         {"POST /v1/self/rejoin", OP_REJOIN, STATUS_CONFLICT, 409, "no other peer"},
     };
 

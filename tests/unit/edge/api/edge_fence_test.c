@@ -114,7 +114,8 @@ TEST(test_a_later_token_was_there)
     assert_true(client_ask(&client, "PUT /v1/kv/app/k?fence=app/a/b:1", ""));
     assert_true(core_answer(&core, &client, 0));
     client_reply(&client, &(struct result){.kind = OP_PUT, .status = STATUS_PRECONDITION});
-    assert_has(client_take(&client), "the key has seen a later token of this lock: app/a/b");
+    assert_has(client_take(&client),
+               "the key was already written with a later token of this lock: app/a/b");
     client_close(&client);
 }
 

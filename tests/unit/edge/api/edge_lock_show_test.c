@@ -66,7 +66,7 @@ TEST(test_a_namespace_that_knows_no_locks)
     assert_true(edge_conn_next(observer.conn, &observer.op, &observer.slot));
     client_reply(&observer, &(struct result){.kind = OP_UPDATE, .status = STATUS_NO_ORDER});
     assert_has(client_take(&observer),
-               "while it has no key, else with a new name: gossamer namespaces");
+               "use an empty or new namespace, and run: gossamer namespaces");
     client_close(&observer);
 }
 

@@ -41,7 +41,7 @@ TEST(test_who_does_not_wait_leaves_the_line)
     core_ask(&core, &first, "POST /v1/locks/app/a", "host-7");
     reply = core_ask(&core, &second, "POST /v1/locks/app/a", "me");
     assert_has(reply, " 423 ");
-    assert_has(reply, "held by token 1, which came at 2026-11-21T10:40:00.000Z: host-7");
+    assert_has(reply, "held by token 1, requested at 2026-11-21T10:40:00.000Z: host-7");
     assert_has(core_ask(&core, &third, "GET /v1/locks/app/a", ""), "\"queue\":[]");
 }
 
@@ -97,7 +97,7 @@ TEST(test_all_say_the_same_limit)
     core_ask(&core, &first, "POST /v1/locks/app/a?limit=2", "");
     reply = core_ask(&core, &second, "POST /v1/locks/app/a?limit=3", "");
     assert_has(reply, " 409 ");
-    assert_has(reply, "say limit=2, this request says 3");
+    assert_has(reply, "use limit=2, but this request uses 3");
     assert_has(core_ask(&core, &second, "POST /v1/locks/app/a?limit=2", ""), " 201 ");
 }
 

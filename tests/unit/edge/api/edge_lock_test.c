@@ -24,7 +24,7 @@ TEST(test_a_key_that_is_no_lock)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/locks/app/a", ""));
     client_reply(&client, &(struct result){.kind = OP_GET, .value_count = 1, .values = &value});
-    assert_has(client_take(&client), "the key holds something that is no lock");
+    assert_has(client_take(&client), "the key exists and is not a lock");
     assert_true(client_ask(&client, "POST /v1/locks/app/a", ""));
     client_reply(&client, &(struct result){.kind = OP_UPDATE, .status = STATUS_TYPE});
     assert_has(client_take(&client), " 409 ");

@@ -100,7 +100,7 @@ TEST(test_a_wrong_field_is_named)
         {"{\"meta\":{\"a\":1}}", "\"meta\" is an object"},
         {"{\"meta\":{\"gossamer-file\":\"x\"}}", "\"meta\" is"},
         {"{\"weight\":0}", "\"weight\" is a number from 1"},
-        {"{\"name\":\"x\"}", "\"name\" is said by the path"},
+        {"{\"name\":\"x\"}", "\"name\" is taken from the path"},
         {"{\"checks\":{}}", "\"checks\" is a list"},
         {"{\"checks\":[{}]}", "checks[0].http\" is missing"},
         {"{\"checks\":[1]}", "checks[0].\" is an object"},

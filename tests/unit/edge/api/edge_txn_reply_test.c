@@ -46,7 +46,7 @@ TEST(test_a_key_with_a_value_is_no_table)
     assert_true(client_ask(&txn.client, "POST /v1/txn/app/shop", "Content-Length: 2\r\n") ||
                 client_send(&txn.client, "{}"));
     client_reply(&txn.client, &result);
-    assert_has(client_take(&txn.client), "the key holds a value, and no table");
+    assert_has(client_take(&txn.client), "the key holds a plain value, not a table");
     client_close(&txn.client);
 }
 

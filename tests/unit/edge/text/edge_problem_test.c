@@ -112,8 +112,16 @@ TEST(test_words_of_a_full_disk)
 
     absent.name = label_make(slice_text("peer-3"));
     edge_fault_of_result(&fault, &result);
-    assert_string_equal(fault.detail, "1 of 2 required owners (3 in all) answered within 4 ms; "
-                                      "peer-3 has less free disk than its storage.min_free");
+    assert_string_equal(
+        fault.detail,
+        "not enough free disk space: 1 of 2 required owners (3 in all) answered within 4 ms; "
+        "peer-3 has less free disk than its storage.min_free");
+    absent.rank = RANK_DEAD;
+    edge_fault_of_result(&fault, &result);
+    assert_non_null(strstr(fault.detail, "; peer-3 is dead"));
+    result.absent_count = 0;
+    edge_fault_of_result(&fault, &result);
+    assert_non_null(strstr(fault.detail, "not enough free disk space"));
 }
 
 TEST(test_words_of_a_full_namespace)
