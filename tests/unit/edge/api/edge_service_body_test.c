@@ -114,7 +114,7 @@ TEST(test_a_wrong_field_is_named)
          "headers\" is"},
         {"{\"port\":1,\"checks\":[{\"http\":\"/\",\"method\":\"GET /\"}]}", "method\" is"},
         {"{\"port\":1,\"checks\":[{\"http\":\"/\",\"id\":\"a\"},{\"tcp\":true,\"id\":\"a\"}]}",
-         "checks[1].id\" is that of another"},
+         "checks[1].id\" is already used by another"},
         {"{\"checks\":[{\"http\":\"/health\"}]}", "\"port\" is missing"},
     };
 
