@@ -79,12 +79,14 @@ bool script_compile(struct script *script)
 {
     struct slice text = script->input->text;
     uint8_t sha[SHA1_SIZE];
+    bool is_loaded = script_texts_load(script, sha);
 
-    hash_sha1(text, sha);
+    if (!is_loaded)
+        hash_sha1(text, sha);
     script_hex(sha, script->name);
     if (slice_has_prefix(text, slice_text("#!")) && !first_line(script, &text))
         return false;
-    if (script_texts_load(script, sha))
+    if (is_loaded)
         return true;
     if (!script_load(script->lua, text, "@user_script"))
         return first_fault(script, "ERR Error compiling script (new function): ",

@@ -215,8 +215,9 @@ bool script_compile(struct script *script);
 /* script_texts_ready returns where they keep a machine; NULL: there are none. */
 struct script_ready **script_texts_ready(struct script_texts *texts);
 
-/* script_texts_load pushes the function of a text that was read before; false: it was not. */
-bool script_texts_load(struct script *script, const uint8_t sha[SHA1_SIZE]);
+/* script_texts_load pushes the function of a text that was compiled before, and sets its SHA-1.
+ * False: it was not. */
+bool script_texts_load(struct script *script, uint8_t sha[SHA1_SIZE]);
 /* script_texts_keep remembers the function at the top. */
 void script_texts_keep(struct script *script, const uint8_t sha[SHA1_SIZE]);
 

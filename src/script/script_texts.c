@@ -1,6 +1,6 @@
 /* script_texts.c: what Lua made of the texts of earlier scripts. Reading one takes five times as
- * long as loading that. A place for each first byte of the hash; beyond the bound all is forgotten.
- */
+ * long as loading that. The SHA-1 of a text is kept too, because it takes as long to compute as
+ * the code takes to load. Beyond the bound all is forgotten. */
 #include "script_room.h"
 #include <stdlib.h>
 
@@ -9,11 +9,11 @@
 
 struct script_texts {
     struct script_ready *ready;
-    size_t size, max; /* bytes of code */
+    size_t size, max; /* bytes of code and text */
     struct texts_place {
         uint8_t sha[SHA1_SIZE];
-        uint8_t *code; /* NULL: free */
-        size_t size;
+        uint8_t *code; /* and the text after it; NULL: free */
+        size_t size, text_size;
     } places[PLACES];
 };
 
@@ -28,7 +28,7 @@ struct script_texts *script_texts_new(size_t max)
 
 static void texts_clear(struct script_texts *texts, struct texts_place *kept)
 {
-    texts->size -= kept->size;
+    texts->size -= kept->size + kept->text_size;
     free(kept->code);
     *kept = (struct texts_place){.code = NULL};
 }
@@ -46,13 +46,24 @@ struct script_ready **script_texts_ready(struct script_texts *texts)
     return texts ? &texts->ready : NULL;
 }
 
-bool script_texts_load(struct script *script, const uint8_t sha[SHA1_SIZE])
+static struct texts_place *texts_place_of(const struct script *script)
 {
-    const struct script_texts *texts = script->input->texts;
-    const struct texts_place *kept = texts ? &texts->places[sha[0]] : NULL;
+    const struct script_input *input = script->input;
 
-    return kept && kept->code && memcmp(kept->sha, sha, SHA1_SIZE) == 0 &&
-           luaL_loadbuffer(script->lua, (const char *)kept->code, kept->size, "=text") == 0;
+    if (!input->texts || input->text.size < TEXT_MIN)
+        return NULL;
+    return &input->texts->places[hash_xxh64(0, input->text.data, input->text.size) % PLACES];
+}
+
+bool script_texts_load(struct script *script, uint8_t sha[SHA1_SIZE])
+{
+    const struct texts_place *kept = texts_place_of(script);
+
+    if (!kept || !kept->code ||
+        !slice_equal(script->input->text, slice_of(kept->code + kept->size, kept->text_size)))
+        return false;
+    memcpy(sha, kept->sha, SHA1_SIZE);
+    return luaL_loadbuffer(script->lua, (const char *)kept->code, kept->size, "=text") == 0;
 }
 
 static int texts_write(lua_State *lua, const void *data, size_t size, void *text)
@@ -65,19 +76,24 @@ void script_texts_keep(struct script *script, const uint8_t sha[SHA1_SIZE])
 {
     struct script_texts *texts = script->input->texts;
     struct script_text code = {NULL, 0, 0};
-    struct texts_place *kept = texts ? &texts->places[sha[0]] : NULL;
+    struct texts_place *kept = texts_place_of(script);
+    struct slice text = script->input->text;
+    size_t size;
 
-    if (!texts || script->input->text.size < TEXT_MIN)
+    if (!kept)
         return;
     lua_dump(script->lua, texts_write, &code);
+    size = code.size + text.size;
     texts_clear(texts, kept);
-    for (unsigned i = 0; code.size > texts->max - texts->size && i < PLACES; i++)
+    for (unsigned i = 0; size > texts->max - texts->size && i < PLACES; i++)
         texts_clear(texts, &texts->places[i]);
-    kept->code = code.size <= texts->max ? malloc(code.size) : NULL;
+    kept->code = size <= texts->max ? malloc(size) : NULL;
     if (!kept->code)
         return;
     memcpy(kept->code, code.data, code.size);
     memcpy(kept->sha, sha, SHA1_SIZE);
+    memcpy(kept->code + code.size, text.data, text.size);
     kept->size = code.size;
-    texts->size += code.size;
+    kept->text_size = text.size;
+    texts->size += size;
 }

@@ -39,7 +39,7 @@ TEST(test_what_was_read_is_not_read_again)
     static char text[100000];
     struct script_input input = {.text = slice_of(text, sizeof text)};
     struct script *script;
-    uint8_t sha[SHA1_SIZE];
+    uint8_t sha[SHA1_SIZE], kept[SHA1_SIZE];
 
     memset(text, ' ', sizeof text);
     memcpy(text, "return 7", 8);
@@ -47,9 +47,10 @@ TEST(test_what_was_read_is_not_read_again)
     input.texts = texts = script_texts_new(1u << 20);
     script = script_new(&input, &(struct script_bounds){1000000, 1u << 20});
     script->input = &input;
-    assert_true(script_texts_load(script, sha));
-    sha[19] ^= 1;
-    assert_false(script_texts_load(script, sha));
+    assert_true(script_texts_load(script, kept));
+    assert_memory_equal(kept, sha, SHA1_SIZE);
+    text[7] = '8';
+    assert_false(script_texts_load(script, kept));
     script_delete(script);
     script_texts_delete(texts);
 }
