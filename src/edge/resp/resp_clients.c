@@ -20,6 +20,19 @@ static const char *clients_address(const struct address *address, char text[ADDR
     return text;
 }
 
+/* The number that the client has selected, or 0 for a namespace with another name. */
+static unsigned clients_database(const struct resp *resp)
+{
+    for (unsigned number = 1; number <= RESP_DATABASE_LAST; number++) {
+        char name[16];
+
+        (void)snprintf(name, sizeof name, "db%u", number);
+        if (slice_equal(slice_text(name), slice_of(resp->ns, resp->ns_size)))
+            return number;
+    }
+    return 0;
+}
+
 /* The line that CLIENT LIST has for a client. */
 static void clients_put(struct edge_out *out, const struct resp *resp, instant now)
 {
@@ -31,14 +44,15 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
                                                            : "N";
     int size = snprintf(
         line, sizeof line,
-        "id=%llu addr=%s laddr=%s name=%.*s age=%llu idle=%llu flags=%s db=0 ns=%.*s sub=%u psub=0 "
+        "id=%llu addr=%s laddr=%s name=%.*s age=%llu idle=%llu flags=%s db=%u ns=%.*s sub=%u "
+        "psub=0 "
         "ssub=%u multi=-1 cmd=%s user=default redir=-1 resp=%u\n",
         (unsigned long long)resp->number, clients_address(&resp->from, from),
         clients_address(&resp->here, here), CLIENTS_NAME_SHOWN, resp->name ? resp->name : "",
         (unsigned long long)((now - resp->born) / INSTANT_S(1)),
-        (unsigned long long)((now - resp->conn->since) / INSTANT_S(1)), flags, (int)resp->ns_size,
-        resp->ns, (unsigned)resp->listens, (unsigned)resp->shards,
-        resp->last ? resp->last->name : "NULL", resp->is_resp3 ? 3u : 2u);
+        (unsigned long long)((now - resp->conn->since) / INSTANT_S(1)), flags,
+        clients_database(resp), (int)resp->ns_size, resp->ns, (unsigned)resp->listens,
+        (unsigned)resp->shards, resp->last ? resp->last->name : "NULL", resp->is_resp3 ? 3u : 2u);
 
     edge_put(out, line, (size_t)size);
 }

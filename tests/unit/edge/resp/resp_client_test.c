@@ -16,6 +16,9 @@ TEST(test_names)
     assert_memory_equal(client_take(&client), "-ERR Client names cannot", 24);
     assert_false(redis_ask(&client, "CLIENT LIST"));
     assert_has(client_take(&client), " name=worker-1 ");
+    assert_false(redis_ask(&client, "SELECT 12"));
+    assert_false(redis_ask(&client, "CLIENT INFO"));
+    assert_has(client_take(&client), " db=12 ");
     assert_false(redis_ask(&client, "HELLO 2 SETNAME b"));
     (void)client_take(&client);
     assert_false(redis_ask(&client, "CLIENT GETNAME"));
