@@ -121,7 +121,7 @@ TEST(test_a_broken_lock_fails_the_deletion)
     assert_true(net->reply.ticket == reading && net->reply.status == STATUS_MISSING);
     net_run(net, 10000);
     assert_int_equal(net->reply.ticket, deleting);
-    assert_int_not_equal(net->reply.status, STATUS_OK);
+    assert_int_equal(net->reply.status, STATUS_CONFLICT);
     assert_int_equal(net->reply.outcome, OUTCOME_UNKNOWN);
     net_delete(net);
 }

@@ -82,6 +82,40 @@ TEST(test_nobody_else_reads_or_changes_a_key_that_is_had)
     net_delete(net);
 }
 
+/* The read began under another lock, so it would pass an ordinary lock that follows. */
+TEST(test_a_read_waits_for_a_lock_that_has_deleted_the_value)
+{
+    struct net *net = strong_net(3);
+    struct op get = strong_op(OP_GET, NULL), op = asks(TXN_TAKE, &SECOND, SLICE_NONE);
+    uint8_t steps[2 * EDIT_STEP_SIZE];
+    struct writer out = writer_over(steps, sizeof(steps));
+    struct txn_ask drop = {.step = TXN_TAKE, .name = SECOND, .type = TYPE_EDIT};
+    ticket reading;
+
+    edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_FORGET});
+    drop.then = slice_of(steps, EDIT_STEP_SIZE);
+    drop.other = slice_of(steps + EDIT_STEP_SIZE, EDIT_STEP_SIZE);
+    assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
+    assert_int_equal(ask(net, 0, TXN_TRY, &FIRST), TOLD_TAKEN);
+    out = writer_over(room, sizeof(room));
+    txn_ask_put(&out, &drop);
+    op.body = writer_done(&out);
+    (void)net_ask(net, 0, &op);
+    net_run(net, 10);
+    reading = net_ask(net, 0, &get);
+    net_run(net, 10);
+    op = asks(TXN_LET, &FIRST, SLICE_NONE);
+    (void)net_ask(net, 0, &op);
+    net_run(net, 60);
+    assert_true(is_answered(net, reading - 1) && crdt_object_is_dead(strong_row(net, 0), 0));
+    op = asks(TXN_DO, &SECOND, drop.then);
+    (void)net_ask(net, 0, &op);
+    net_run(net, 100);
+    assert_true(net->reply.ticket == reading && net->reply.status == STATUS_MISSING);
+    net_delete(net);
+}
+
 TEST(test_who_lets_a_key_go_changes_nothing_that_clients_see)
 {
     struct net *net = strong_net(3);
@@ -161,6 +195,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_nobody_else_reads_or_changes_a_key_that_is_had),
+        cmocka_unit_test(test_a_read_waits_for_a_lock_that_has_deleted_the_value),
         cmocka_unit_test(test_who_lets_a_key_go_changes_nothing_that_clients_see),
         cmocka_unit_test(test_a_record_is_decided_once),
         cmocka_unit_test(test_a_table_has_two_sides),
