@@ -27,7 +27,7 @@ struct redis_aside *redis_aside_read(struct redis_call *call, struct slice dump,
     enum redis_type found = dump.size > 0 ? redis_dumped(call, &dump) : type;
 
     if (found == REDIS_NONE) {
-        reply_error(call, "ERR these bytes are not what DUMP gave");
+        reply_error(call, "ERR the payload was not produced by DUMP");
         return NULL;
     }
     aside->value = (struct redis_value){.type = found, .body = dump};

@@ -158,7 +158,7 @@ void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
     }
     if (value->type != REDIS_STRING &&
         redis_whole(call->edit, &body, VALUE_SIZE_MAX) == STATUS_TOO_LARGE) {
-        reply_error(call, "ERR the value is larger than 8 MiB, which is the most in one piece");
+        reply_error(call, "ERR the value is too large to read at once: the limit is 8 MiB");
         return;
     }
     room = redis_room(call, DUMP_SIZE + body.size);
@@ -182,7 +182,7 @@ static void key_drafted(struct redis_call *call)
     redis_shut(call);
     if (value->body.size > REDIS_DRAFT_MAX ||
         (value->type != REDIS_STRING && redis_is_paged(value->body)))
-        reply_error(call, "ERR the value is too large for a draft");
+        reply_error(call, "ERR the value is too large for a script's working copy");
     else
         redis_tell_dump(call, value);
 }

@@ -103,7 +103,8 @@ void redis_call_make(struct redis_call *call)
 
     call->changes += command && (command->does & REDIS_WRITES);
     if (!command)
-        reply_error(call, "ERR this owner is older than the command: update its peer");
+        reply_error(call,
+                    "ERR the peer that stores this key does not support the command: upgrade it");
     else if (command->arity > 0 ? call->count != (uint32_t)command->arity
                                 : call->count < (uint32_t)-command->arity)
         reply_error(call, "ERR wrong number of arguments");

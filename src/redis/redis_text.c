@@ -167,8 +167,8 @@ static void text_common(struct redis_call *call)
     if (!common_options(call, &common))
         return;
     if (common.a.size > 0 && common.b.size > CELLS_MAX / common.a.size) {
-        reply_error(call, "ERR these texts are too long for LCS: the product of their lengths is "
-                          "67108864 at most");
+        reply_error(call, "ERR the strings are too long for LCS: the product of their lengths must "
+                          "not exceed 67108864");
         return;
     }
     common_find(call, &common);

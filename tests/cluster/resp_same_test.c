@@ -260,7 +260,7 @@ TEST(test_a_transaction_is_refused_as_a_whole)
         size += redis_spell(text + size, sizeof text - size, sent[i]);
     redis_send(fd, text, size);
     reply = redis_read(fd, "\r\n:0\r\n");
-    assert_memory_equal(reply, "+OK\r\n-ERR not carried out", 24);
+    assert_memory_equal(reply, "+OK\r\n-ERR not executed", 22);
     assert_non_null(strstr(reply, "\r\n-EXECABORT "));
     close(fd);
 }
@@ -276,7 +276,7 @@ TEST(test_a_transaction_ends_where_the_client_says)
                  {"MULTI", "-ERR MULTI calls can not be nested\r\n"},
                  {"EXEC", "*0\r\n"},
                  {"MULTI", "+OK\r\n"},
-                 {"SET w 1", "-ERR not carried out"},
+                 {"SET w 1", "-ERR not executed"},
                  {"DISCARD", "+OK\r\n"},
                  {"SET w 2 NX", "+OK\r\n"}};
     char text[64];

@@ -126,8 +126,7 @@ RESP_RENDER(resp_replicas)
 RESP_RENDER(resp_apart)
 {
     (void)result;
-    return resp_fault(
-        call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-        "' is not possible: databases are namespaces, and nothing changes two of them "
-        "at one moment");
+    return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
+                      "' is not possible: databases are namespaces, and two of them cannot be "
+                      "changed atomically");
 }

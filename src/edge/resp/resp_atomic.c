@@ -173,8 +173,9 @@ RESP_BUILD(resp_atomic_ask)
     uint32_t parts = call->slot->resp.parts;
 
     if (parts > TXN_PARTS_MAX)
-        return resp_fault(call, PROBLEM_TOO_LARGE, "'", command->name,
-                          "' is atomic, and a transaction has at most 10,000 keys: send fewer");
+        return resp_fault(
+            call, PROBLEM_TOO_LARGE, "'", command->name,
+            "' is atomic and therefore limited to at most 10,000 keys: split the command");
     if (!resp_group_open(call, call->op->ns, parts))
         return RESP_FAULT;
     for (uint32_t i = 0; i < parts; i++) {

@@ -65,7 +65,7 @@ static enum resp_verdict client_nod(struct resp_call *call)
 static enum resp_verdict client_reply(struct resp_call *call)
 {
     if (!resp_is_word(call->args[2], "on"))
-        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "every command is answered: only ON");
+        return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "only CLIENT REPLY ON is supported");
     client_put_ok(call);
     return RESP_DONE;
 }

@@ -277,7 +277,7 @@ enum resp_verdict resp_clients_unblock(struct resp_call *call)
     if (run && (run->asked != RUN_WAIT || blocked.slot->state != SLOT_OPEN))
         return resp_fault(
             call, PROBLEM_OVERLOADED,
-            "that client is just checking its keys and may get an element: try again");
+            "the client is checking its keys right now and may receive an element: try again");
     if (run)
         clients_unblock(&blocked, is_error);
     resp_put_number(call->out, run ? 1 : 0);

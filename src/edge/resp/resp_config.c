@@ -30,14 +30,15 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     } else {
         (void)resp_fault(call, PROBLEM_BAD_REQUEST,
                          "only " CONFIG_EVENTS ", " CONFIG_SLOWER " and " CONFIG_LENGTH
-                         " can be set: others stand in the peer's own file");
+                         " can be set: change other settings in the peer's configuration file");
         return false;
     }
     if (!is_good)
         (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                         scope == SCOPE_WRITE ? "letters of " CONFIG_EVENTS " are KEg$lshzxetdmnA"
-                                              : CONFIG_SLOWER " is -1 or more, " CONFIG_LENGTH
-                                                              " from 0 to 128");
+                         scope == SCOPE_WRITE
+                             ? "the valid flags of " CONFIG_EVENTS " are KEg$lshzxetdmnA"
+                             : CONFIG_SLOWER " must be at least -1, and " CONFIG_LENGTH
+                                             " must be between 0 and 128");
     return is_good && resp_may_also(call, scope);
 }
 

@@ -50,7 +50,7 @@ RESP_BUILD(resp_edit)
                           "' needs a namespace with conflict=strong");
     if (at == 0)
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-                          "' is not known to this version");
+                          "' is not supported by this version");
     if (at == 2 && call->count == 2 && resp_is_word(call->args[1], "help"))
         return RESP_DONE;
     if (at >= call->count)
@@ -61,7 +61,7 @@ RESP_BUILD(resp_edit)
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, call->args, call->count))
-        return resp_fault(call, PROBLEM_TOO_LARGE, "the command is larger than a value may be");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
 }

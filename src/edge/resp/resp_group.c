@@ -80,7 +80,7 @@ bool resp_group_add(struct resp_call *call, const struct slice *args, uint32_t c
 
     if (!step || redis_step_put(step, EDIT_CALL, call->resp->is_resp3, args, count))
         return step;
-    (void)resp_fault(call, PROBLEM_TOO_LARGE, "the command is larger than a value may be");
+    (void)resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
     return false;
 }
 
@@ -166,7 +166,7 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
             group->keys == 1 ? group_put_steps(group, i, text) : group_put_part(call, i, text);
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
-                          "' is atomic, and a transaction has at most 8 MiB: send less");
+                          "' is atomic and therefore limited to 8 MiB: split the command");
     call->op->kind = OP_UPDATE;
     call->op->shows = true;
     call->op->ns = group->ns;

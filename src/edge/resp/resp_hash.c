@@ -114,8 +114,9 @@ RESP_RENDER(resp_field_sum)
         return RESP_OP;
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    return resp_fault(call, PROBLEM_TYPE_MISMATCH,
-                      "the field holds a text: HDEL it first, then count");
+    return resp_fault(
+        call, PROBLEM_TYPE_MISMATCH,
+        "the field holds a string, not a counter: remove it with HDEL before incrementing it");
 }
 
 RESP_BUILD(resp_field_del)

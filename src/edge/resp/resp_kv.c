@@ -13,8 +13,9 @@ bool resp_key_name(struct resp_call *call, struct slice key, struct slice *name)
         resp->spelled = malloc(KEY_SIZE_MAX);
     if ((resp->spelled || keyname_is_key(key)) && keyname_of(key, resp->spelled, name))
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                     "invalid key: it has up to 1024 bytes, where the bytes 0 and 1 count twice");
+    (void)resp_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "invalid key: the maximum length is 1024 bytes, and the bytes 0x00 and 0x01 count twice");
     return false;
 }
 
@@ -27,9 +28,9 @@ enum resp_verdict resp_too_large(struct resp_call *call)
 {
     char number[EDGE_NUMBER_TEXT];
 
-    return resp_fault(call, PROBLEM_TOO_LARGE, "the answer would be larger than ",
+    return resp_fault(call, PROBLEM_TOO_LARGE, "the reply would exceed the limit of ",
                       edge_text_number(number, EDGE_REPLY_MAX >> 20),
-                      " MiB, which is the most: ask for less at once");
+                      " MiB: request less data at once");
 }
 
 enum resp_verdict resp_other_type(struct resp_call *call, const struct result *result)
@@ -51,13 +52,12 @@ enum resp_verdict resp_refused(struct resp_call *call, const struct result *resu
         return resp_other_type(call, result);
     if (result->status == STATUS_ONE_ORDER)
         return resp_fault(call, PROBLEM_ONE_ORDER, "'", call->command->name,
-                          "' is not possible in a strong namespace, which has no sets and hashes: "
-                          "SELECT another one");
+                          "' is not supported in a strong namespace: SELECT another namespace");
     if (result->status == STATUS_TOO_LARGE)
-        return resp_fault(call, PROBLEM_TOO_LARGE, "the value or the reply would pass 8 MiB");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "the value or the reply would exceed 8 MiB");
     if (result->outcome == OUTCOME_UNKNOWN && result->required == 0) /* its owner died with it */
         return resp_fault(call, PROBLEM_QUORUM_TIMEOUT,
-                          "the change may have been made: look before you repeat it");
+                          "the write may have been applied: check before you retry it");
     edge_fault_of_result(call->fault, result);
     if (result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_PARTIAL)
         call->fault->problem = PROBLEM_QUORUM_TIMEOUT; /* other errors mean that nothing changed */

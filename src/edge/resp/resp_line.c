@@ -60,10 +60,10 @@ static const char *line_split(struct slice line, const struct resp_bounds *bound
         if (*count == bounds->count)
             return "too many arguments";
         if (!(at = line_word(at, end, &args[*count])))
-            return "unbalanced quotes in request: a line has quotes around whole words, and no "
-                   "escapes";
+            return "unbalanced quotes in request: quotes must enclose whole words, and escapes are "
+                   "not supported";
         if (args[*count].size > bounds->size)
-            return "an argument is too long, of a client without a token";
+            return "an argument is too long for an unauthenticated client";
     }
 }
 
@@ -84,7 +84,7 @@ enum status resp_parse_line(struct resp_parser *parser, struct slice bytes,
     if (line_is_http(line))
         return STATUS_BAD;
     parser->why = bytes.data[parser->seen] != '\n'
-                      ? "too big inline request: a line has at most 64 KiB"
+                      ? "too big inline request: a line is limited to 64 KiB"
                       : line_split(line, bounds, args, &parser->count);
     parser->have = parser->count;
     parser->at = parser->seen + 1;

@@ -30,7 +30,7 @@ static void memory_doctor(struct resp_call *call)
     struct edge_memory memory = resp_memory_now(call);
     char text[160];
 
-    (void)snprintf(text, sizeof text, "This peer has %llu MiB of memory, and had %llu MiB at most.",
+    (void)snprintf(text, sizeof text, "This peer uses %llu MiB of memory. Its peak was %llu MiB.",
                    (unsigned long long)memory.now >> 20, (unsigned long long)memory.most >> 20);
     resp_put_text(call->out, text);
 }

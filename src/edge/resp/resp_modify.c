@@ -271,7 +271,8 @@ RESP_RENDER(resp_modified)
     if (result->status == STATUS_PRECONDITION && !is_read) {
         if (call->slot->resp.step < STEPS_MAX)
             return RESP_OP;
-        return resp_fault(call, PROBLEM_OVERLOADED, "others change this key all the time");
+        return resp_fault(call, PROBLEM_OVERLOADED,
+                          "other clients keep changing this key: try again");
     }
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);

@@ -36,8 +36,8 @@ bool resp_queue(struct resp_call *call)
 {
     if (!resp_is_ordered(call)) {
         (void)resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                         "not carried out: there are no transactions here, but in a namespace with "
-                         "conflict=strong. Send commands without MULTI");
+                         "not executed: transactions need a namespace with conflict=strong. Send "
+                         "the commands without MULTI");
         return false;
     }
     if (!resp_queue_add(call))
@@ -109,9 +109,9 @@ RESP_RENDER(resp_watched)
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
     if (result->revision <= 1)
-        return call->slot->resp.step == 0
-                   ? RESP_OP
-                   : resp_fault(call, PROBLEM_OVERLOADED, "the key has no revision to watch");
+        return call->slot->resp.step == 0 ? RESP_OP
+                                          : resp_fault(call, PROBLEM_OVERLOADED,
+                                                       "the key could not be watched: try again");
     resp_args(call);
     return resp_key_name(call, call->part[0], &name) &&
                    resp_queue_watch(call, name, result->revision)

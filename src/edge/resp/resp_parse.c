@@ -16,7 +16,7 @@
 #define ELEMENT_SIZE_MIN 6u        /* bytes of one that is empty: $0 CR LF CR LF */
 #define SKIP_SIZE_MAX (512u << 20) /* bytes of one that is passed over: Redis takes no more */
 #define PARSE_NO_LENGTH "expected '$' and the length of an argument"
-#define PARSE_TOO_LONG "a command has at most 8 MiB: send several"
+#define PARSE_TOO_LONG "a command is limited to 8 MiB: split it"
 
 bool resp_is_word(struct slice text, const char *word)
 {
@@ -106,7 +106,7 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     if (status != STATUS_OK || size < 0)
         return parse_refuse(parser, PARSE_NO_LENGTH);
     if ((uint64_t)size > bounds->size && bounds->size < bounds->total)
-        return parse_refuse(parser, "an argument is too long, of a client without a token");
+        return parse_refuse(parser, "an argument is too long for an unauthenticated client");
     if (at > bounds->total || (uint64_t)size > bounds->total - at) {
         parser->is_long = true;
         return parse_refuse(parser, PARSE_TOO_LONG);
@@ -114,7 +114,7 @@ static enum status parse_element(struct resp_parser *parser, struct slice bytes,
     if (bytes.size - at < (uint64_t)size + 2)
         return STATUS_INCOMPLETE;
     if (bytes.data[at + (size_t)size] != '\r' || bytes.data[at + (size_t)size + 1] != '\n')
-        return parse_refuse(parser, "an argument is not as long as it says");
+        return parse_refuse(parser, "an argument does not match its declared length");
     *element = slice_of(bytes.data + at, (size_t)size);
     parser->at = at + (size_t)size + 2;
     return STATUS_OK;
@@ -137,8 +137,8 @@ enum status resp_parse(struct resp_parser *parser, struct slice bytes,
         if (status == STATUS_OK && count <= 0)
             return STATUS_OK; /* an array of nothing asks for nothing */
         if (status != STATUS_OK || count > bounds->count)
-            return parse_refuse(parser, "invalid multibulk length: a command has up to 1048576 "
-                                        "arguments, and few before AUTH");
+            return parse_refuse(parser, "invalid multibulk length: a command may have up to "
+                                        "1048576 arguments, or 10 before AUTH");
         if ((uint64_t)count * ELEMENT_SIZE_MIN > bounds->total)
             return parse_refuse(parser, PARSE_TOO_LONG);
         parser->count = (uint32_t)count;

@@ -29,7 +29,8 @@ static bool pubsub_name(struct resp_call *call, struct slice name, enum listen_k
 {
     if (name.size <= (kind == LISTEN_PATTERN ? KEY_SIZE_MAX : CHANNEL_SIZE_MAX))
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "a channel has 4096 bytes at most, a pattern 1024");
+    (void)resp_fault(call, PROBLEM_BAD_REQUEST,
+                     "a channel name is limited to 4096 bytes and a pattern to 1024 bytes");
     return false;
 }
 
@@ -156,7 +157,7 @@ RESP_RENDER(resp_subscribed)
         return RESP_DONE;
     if (result->channel_count == 0)
         return resp_refused(call, result);
-    EDGE_PUT(call->out, "-OVERLOADED there is no room for more channels at this peer\r\n");
+    EDGE_PUT(call->out, "-OVERLOADED this peer has reached its subscription limit\r\n");
     return RESP_DONE;
 }
 
@@ -226,7 +227,7 @@ RESP_BUILD(resp_pubsub_build)
     if (word->is_counted && !pubsub_names(call, 2, &names))
         return RESP_FAULT;
     if (names.size > CHANNELS_ASK_MAX)
-        return resp_fault(call, PROBLEM_TOO_LARGE, "these are too many names at once");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "too many channel names in one command");
     *call->op = (struct op){.kind = OP_CHANNELS,
                             .is_brief = true,
                             .listen = word->kind,

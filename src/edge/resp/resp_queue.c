@@ -135,7 +135,7 @@ static struct queue_key *queue_key(struct resp_call *call, struct slice name)
             return key;
     }
     if (queue->count == TXN_PARTS_MAX) {
-        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is about 10,000 keys at most");
+        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction may use at most 10,000 keys");
         return NULL;
     }
     key = queue_new(queue, ns, name);
@@ -184,7 +184,7 @@ static bool queue_part(struct resp_call *call, const struct slice *args, uint32_
         if (queue->size <= VALUE_SIZE_MAX)
             return true;
     }
-    (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction has at most 8 MiB");
+    (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
     return false;
 }
 
@@ -197,7 +197,7 @@ static bool queue_words(struct resp_call *call, struct resp_queue *queue)
 
     if (!resp_run_takes(call->command)) {
         (void)resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
-                         "' is not taken in a transaction");
+                         "' is not allowed in a transaction");
         return false;
     }
     for (uint32_t i = 0; i < call->count; i++)
@@ -209,7 +209,7 @@ static bool queue_words(struct resp_call *call, struct resp_queue *queue)
     }
     room = buffer_reserve(&queue->words, size);
     if (!room) {
-        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction has at most 8 MiB");
+        (void)resp_fault(call, PROBLEM_TOO_LARGE, "a transaction is limited to 8 MiB");
         return false;
     }
     out = writer_over(room, size);

@@ -167,7 +167,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     if (resp_program_input(&here, names, &input)) {
         *reply = SLICE_NONE;
         if (!run_push(call, run, &input))
-            *reply = run_say(run, "-ERR no memory for this script\r\n");
+            *reply = run_say(run, "-ERR not enough memory for this script\r\n");
         return RESP_DONE;
     }
     if (script_is_read_only(top) && redis_writes(args[0])) {
@@ -197,7 +197,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         !redis_step_put(&run->step, EDIT_CALL, input.is_resp3, args, count)) {
         run->is_too_large |= run->asked == RUN_ALL;
         *reply =
-            run_say(run, run->asked == RUN_ALL ? "-ERR a script is about 10,000 keys at most\r\n"
+            run_say(run, run->asked == RUN_ALL ? "-ERR a script may use at most 10,000 keys\r\n"
                                                : "-ERR the command is too large\r\n");
         return RESP_DONE;
     }
@@ -457,7 +457,7 @@ static bool run_is_patient(const struct resp_call *call, const struct resp_run *
 static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
 {
     if (run->asked == RUN_WAIT && call->resp->is_ended)
-        return resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has gone");
+        return resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
     if (run->asked == RUN_ALL && run->joined == 0 && script_is_over(run->stack[0])) {
         edge_put_slice(call->out, script_reply(run->stack[0])); /* too slow to run again */
         return RESP_DONE;
@@ -477,7 +477,8 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
         run->tries = 0;
     }
     if (run->tries == RUN_TRIES)
-        return resp_fault(call, PROBLEM_OVERLOADED, "others change these keys all the time");
+        return resp_fault(call, PROBLEM_OVERLOADED,
+                          "other clients keep changing these keys: try again");
     if (run->is_direct && run->tries > 1 && run->asked != RUN_WAIT && run->asked != RUN_REST) {
         run->asked = RUN_REST;
         return RESP_OP;
@@ -564,11 +565,11 @@ RESP_RENDER(resp_ran)
         return RESP_OP;
     }
     if (run->is_too_large) /* also where the script has caught the error */
-        return resp_fault(call, PROBLEM_TOO_LARGE, "a script is about 10,000 keys at most");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "a script may use at most 10,000 keys");
     reply =
         run->is_settled ? slice_of(run->reply.data, run->reply.size) : script_reply(run->stack[0]);
     if (reply.size == 0)
-        return resp_fault(call, PROBLEM_QUORUM_TIMEOUT, "the change may have been made");
+        return resp_fault(call, PROBLEM_QUORUM_TIMEOUT, "the write may have been applied");
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
         reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */
     resp_run_put_reply(run, reply, call->out);

@@ -23,13 +23,13 @@ static const char *publish_keep(const struct resp_call *call, struct resp_run *r
     if (call->count != 3)
         return "-ERR Wrong number of args calling Redis command from script\r\n";
     if (call->args[1].size > CHANNEL_SIZE_MAX)
-        return "-ERR a channel has 4096 bytes at most\r\n";
+        return "-ERR a channel name is limited to 4096 bytes\r\n";
     write_u64(&at, is_exec ? run->fed : IN_SCRIPT);
     if (redis_step_put(&run->said, EDIT_CALL, false, call->args, call->count) &&
         buffer_append(&run->said, bytes, sizeof bytes))
         return NULL;
     run->said.size = before;
-    return "-ERR a script or transaction publishes at most 8 MiB\r\n";
+    return "-ERR a script or transaction may publish at most 8 MiB\r\n";
 }
 
 enum resp_verdict resp_run_defer(const struct resp_call *call, struct resp_run *run, bool is_exec,
@@ -73,7 +73,7 @@ struct slice resp_run_counted(struct resp_run *run, const struct result *result)
     edge_out_begin(&out, &run->here, REPLY_ROOM);
     resp_put_number(&out, result->number);
     return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
-                                 : slice_text("-ERR no memory for this script\r\n");
+                                 : slice_text("-ERR not enough memory for this script\r\n");
 }
 
 enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)

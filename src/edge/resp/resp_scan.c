@@ -110,7 +110,7 @@ static bool scan_read(struct resp_call *call, struct scan_wish *wish)
     if (wish->count > 0 && wish->match.size <= KEY_SIZE_MAX)
         return true;
     (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                     wish->count > 0 ? "the pattern is longer than a key: 1024 bytes"
+                     wish->count > 0 ? "the pattern is longer than the limit of 1024 bytes"
                                      : "syntax error");
     return false;
 }
@@ -165,8 +165,9 @@ RESP_BUILD(resp_scan)
     if (cursor)
         call->op->after = slice_of(cursor->key.data, cursor->key.size);
     else if (number != 0)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "this peer does not know the cursor any more: begin again with 0");
+        return resp_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the cursor has expired or belongs to another peer: start again with cursor 0");
     return scan_build(call, &wish, wish.count < COUNT_MAX ? (uint32_t)wish.count : COUNT_MAX);
 }
 
@@ -295,8 +296,8 @@ RESP_RENDER(resp_keys)
     if (result->is_truncated && result->item_count > 0) {
         if ((work->step + 1) * LIST_LIMIT_MAX >= KEYS_MAX)
             return resp_fault(call, PROBLEM_TOO_LARGE,
-                              "KEYS looks at 100000 keys at most, and there are more: use SCAN, or "
-                              "begin the pattern with more characters");
+                              "KEYS would examine more than 100000 keys: use SCAN, or a pattern "
+                              "with a longer prefix");
         return scan_onward(call, result);
     }
     resp_put_count(call->out, (size_t)work->number);

@@ -186,7 +186,7 @@ RESP_BUILD(resp_eval)
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (!script_put(call, &input, text))
-        return resp_fault(call, PROBLEM_TOO_LARGE, "the command is larger than a value may be");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "the command exceeds the maximum size of 8 MiB");
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;
 }

@@ -34,7 +34,7 @@ static enum resp_verdict self_help(struct resp_call *call, const char *name)
     EDGE_PUT(call->out, " <subcommand> [<arg> ...]: ");
     edge_put_text(call->out, command->summary);
     if (command->difference[0])
-        EDGE_PUT(call->out, "\r\n+Here: ");
+        EDGE_PUT(call->out, "\r\n+Note: ");
     edge_put_text(call->out, command->difference);
     EDGE_PUT(call->out, "\r\n");
     return RESP_DONE;
@@ -98,7 +98,7 @@ static bool self_auth(struct resp_call *call, struct slice user, struct slice te
 
     if ((is_open && resp_is_word(user, "default")) || resp_show(call->conn, text))
         return true;
-    EDGE_PUT(call->out, "-WRONGPASS this peer knows no such token\r\n");
+    EDGE_PUT(call->out, "-WRONGPASS invalid token\r\n");
     return false;
 }
 
@@ -106,7 +106,7 @@ RESP_RENDER(resp_auth)
 {
     (void)result;
     if (call->count > 3)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "AUTH takes a token");
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "AUTH requires a token");
     if (self_auth(call, call->count == 3 ? call->args[1] : SLICE_NONE, call->args[call->count - 1]))
         EDGE_PUT(call->out, "+OK\r\n");
     return RESP_DONE;
@@ -139,7 +139,8 @@ RESP_RENDER(resp_hello)
         }
     }
     if (resp_is_stranger(call->conn))
-        return resp_fault(call, PROBLEM_UNAUTHENTICATED, "HELLO must come with AUTH user TOKEN");
+        return resp_fault(call, PROBLEM_UNAUTHENTICATED,
+                          "HELLO requires the option AUTH user TOKEN");
     call->resp->is_resp3 = version == 3;
     resp_put_pairs(call->out, call->resp, 7);
     resp_put_text(call->out, "server");
@@ -167,8 +168,9 @@ RESP_RENDER(resp_cluster)
     if (resp_is_word(call->args[1], "help"))
         return resp_no_word(call);
     if (!resp_is_word(call->args[1], "info"))
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "This instance has cluster support disabled: any peer takes any key");
+        return resp_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "This instance has cluster support disabled: every peer serves every key");
     resp_put_text(call->out, "cluster_enabled:0\r\n");
     return RESP_DONE;
 }

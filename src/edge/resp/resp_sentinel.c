@@ -276,8 +276,9 @@ RESP_BUILD(resp_sentinel_build)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'sentinel|",
                           word->word, "' command");
     if (call->resp->here.family == 0)
-        return resp_fault(call, PROBLEM_BAD_REQUEST,
-                          "this client did not come to an address: masters have one");
+        return resp_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the master's address is unknown because this connection has no local IP address");
     if (word->answer == sentinel_address || resp_is_stranger(call->conn))
         return RESP_DONE;
     *call->op = (struct op){.kind = OP_MEMBERS};

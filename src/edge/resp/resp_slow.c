@@ -135,8 +135,8 @@ RESP_RENDER(resp_latency)
     } else if (resp_is_word(args[1], "reset")) {
         resp_put_number(call->out, 0);
     } else if (resp_is_word(args[1], "doctor")) {
-        resp_put_text(call->out, "Nothing is watched. SLOWLOG GET lists commands that took long, "
-                                 "and /metrics has how long requests take.");
+        resp_put_text(call->out, "Latency monitoring is not supported. SLOWLOG GET lists slow "
+                                 "commands, and /metrics reports request latencies.");
     } else if (resp_is_word(args[1], "graph") && call->count == 3) {
         edge_text_copy(event, sizeof event, args[2]);
         return resp_fault(call, PROBLEM_BAD_REQUEST, "No samples available for event '", event,
@@ -151,6 +151,6 @@ RESP_RENDER(resp_monitor)
 {
     (void)result;
     return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                      "MONITOR is not possible: SLOWLOG GET lists commands that took long, and "
-                      "notify-keyspace-events tells of changes");
+                      "MONITOR is not supported: use SLOWLOG GET for slow commands, or "
+                      "notify-keyspace-events for changes");
 }

@@ -84,7 +84,7 @@ static uint32_t stream_end(const struct resp_call *call, const struct stream_ask
 static enum resp_verdict stream_ask_ends(struct resp_call *call, const struct stream_ask *ask)
 {
     if (ask->keys > TXN_PARTS_MAX)
-        return resp_fault(call, PROBLEM_TOO_LARGE, "XREAD takes at most 10,000 streams");
+        return resp_fault(call, PROBLEM_TOO_LARGE, "XREAD accepts at most 10,000 streams");
     if (!resp_group_open(call, call->op->ns, ask->keys))
         return RESP_FAULT;
     for (uint32_t at = ask->first; at < ask->first + ask->keys; at++) {

@@ -90,7 +90,7 @@ static void table_put_info(struct edge_out *out, const struct resp_command *comm
 
 static void table_put_docs(struct resp_call *call, const struct resp_command *command)
 {
-    const char *between = command->difference[0] ? ". Here: " : "";
+    const char *between = command->difference[0] ? ". Note: " : "";
 
     resp_put_text(call->out, command->name);
     resp_put_pairs(call->out, call->resp, 3);

@@ -109,9 +109,9 @@ bool resp_name(struct resp_call *call, struct slice name)
 {
     if (name.size >= 1 && name.size <= KEY_SIZE_MAX && edge_is_utf8(name))
         return true;
-    (void)resp_fault(call, PROBLEM_BAD_REQUEST,
-                     "invalid member or field: 1 to 1024 bytes of UTF-8 without control "
-                     "characters");
+    (void)resp_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "invalid member or field: it must be 1 to 1024 bytes of UTF-8 without control characters");
     return false;
 }
 

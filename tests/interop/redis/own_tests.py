@@ -25,9 +25,9 @@ LACK = re.compile(r"unknown (sub)?command '([^']*)'(?:\. Try (\w+) HELP)?")
 # What it refuses, and why: docs/reference/redis.md says so of each under "What differs".
 REFUSED = {
     "users are API tokens here": "ACL SETUSER",
-    "MONITOR is not possible": "MONITOR",
-    "changes are told to the connection that reads": "CLIENT TRACKING REDIRECT",
-    "others stand in the peer's own file": "CONFIG SET",
+    "MONITOR is not supported": "MONITOR",
+    "REDIRECT is not supported": "CLIENT TRACKING REDIRECT",
+    "change other settings in the peer": "CONFIG SET",
 }
 
 

@@ -62,7 +62,7 @@ TEST(test_sets)
     joined("sinter", 2, "", "*0");
     joined("sinterstore", 2, "", "*2 :0 $-1");
     keys[1] = slice_text("no value");
-    joined("sinter", 2, "", "-ERR these bytes are not what DUMP gave");
+    joined("sinter", 2, "", "-ERR the payload was not produced by DUMP");
     call_new();
     SAYS("JOINS k sunion", "$-1");
     SAYS("ZADD k 1 a", ":1");

@@ -35,7 +35,7 @@ TEST(test_too_long)
     const struct slice args[] = {slice_text("LCSOF"), slice_text("k"), long_one, long_one};
 
     call_new();
-    assert_memory_equal(call_bytes(args, 4), "-ERR these texts are too long for LCS", 37);
+    assert_memory_equal(call_bytes(args, 4), "-ERR the strings are too long for LCS", 37);
 }
 
 int main(void)

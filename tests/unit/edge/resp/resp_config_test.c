@@ -16,7 +16,7 @@ TEST(test_which_changes_are_told)
     assert_false(redis_ask(&client, "CONFIG SET save 1"));
     assert_memory_equal(client_take(&client), "-ERR only notify-keyspace", 25);
     assert_false(redis_ask(&client, "CONFIG SET notify-keyspace-events q"));
-    assert_memory_equal(client_take(&client), "-ERR letters of", 15);
+    assert_memory_equal(client_take(&client), "-ERR the valid flags of", 15);
     client_close(&client);
 }
 

@@ -82,7 +82,7 @@ TEST(test_outcomes_are_honest)
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE,
                                                        .status = STATUS_DEADLINE,
                                                        .outcome = OUTCOME_UNKNOWN}));
-    assert_has(client_take(&client), "may have been made");
+    assert_has(client_take(&client), "may have been applied");
     client_close(&client);
 }
 

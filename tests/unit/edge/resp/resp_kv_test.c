@@ -52,7 +52,7 @@ TEST(test_set)
     assert_memory_equal(client_take(&client), "-WRONGTYPE ", 11);
     assert_true(redis_ask(&client, "SADD s a"));
     redis_reply(&client, &(struct result){.kind = OP_UPDATE, .status = STATUS_ONE_ORDER});
-    assert_has(client_take(&client), "-ERR 'sadd' is not possible in a strong namespace");
+    assert_has(client_take(&client), "-ERR 'sadd' is not supported in a strong namespace");
     client_close(&client);
 }
 

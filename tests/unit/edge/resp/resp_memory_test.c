@@ -36,7 +36,7 @@ TEST(test_memory_of_the_peer)
     redis_hears(&client, "*4\r\n$14\r\npeak.allocated\r\n:5242880\r\n"
                          "$15\r\ntotal.allocated\r\n:3145728\r\n");
     assert_false(redis_ask(&client, "MEMORY DOCTOR"));
-    assert_non_null(strstr(client_take(&client), "has 3 MiB of memory, and had 5 MiB"));
+    assert_non_null(strstr(client_take(&client), "uses 3 MiB of memory. Its peak was 5 MiB"));
     assert_false(redis_ask(&client, "MEMORY PURGE"));
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "MEMORY foo"));

@@ -11,9 +11,9 @@ TEST(test_commands_of_a_transaction_are_refused)
     assert_false(redis_ask(&client, "MULTI"));
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "INCRBY balance 100"));
-    assert_memory_equal(client_take(&client), "-ERR not carried out", 20);
+    assert_memory_equal(client_take(&client), "-ERR not executed", 17);
     assert_false(redis_ask(&client, "SELECT other"));
-    assert_memory_equal(client_take(&client), "-ERR not carried out", 20);
+    assert_memory_equal(client_take(&client), "-ERR not executed", 17);
     assert_false(redis_ask(&client, "EXEC"));
     assert_memory_equal(client_take(&client), "-EXECABORT ", 11);
     assert_true(redis_ask(&client, "INCRBY balance 100"));

@@ -167,7 +167,7 @@ TEST(test_a_list_is_bounded_in_bytes)
         reply(&client, slots[answered++], &found);
     }
     assert_in_range(asked, 64, 64 + BATCH_READS_MAX);
-    assert_non_null(strstr(client_take(&client), "larger than 64 MiB"));
+    assert_non_null(strstr(client_take(&client), "limit of 64 MiB"));
     assert_false(redis_ask(&client, "PING"));
     redis_hears(&client, "+PONG\r\n");
     client_close(&client);

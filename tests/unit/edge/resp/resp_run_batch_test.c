@@ -88,7 +88,7 @@ TEST(test_none_runs_again_that_may_have_been_made)
         assert_false(refuse(owner, reasons[i], OUTCOME_UNKNOWN));
         told = client_take(&owner->client);
         for (unsigned k = 0; k < 3; k++, told++)
-            assert_non_null(told = strstr(told, "may have been made"));
+            assert_non_null(told = strstr(told, "may have been applied"));
     }
     owner_close(owner);
 }

@@ -74,7 +74,7 @@ TEST(test_others_may_be_faster)
 /* Nothing is changed then, also where the script goes on. */
 TEST(test_a_script_about_too_many_keys)
 {
-    static const char error[] = "-ERR a script is about 10,000 keys at most\r\n";
+    static const char error[] = "-ERR a script may use at most 10,000 keys\r\n";
     struct owner *owner = owner_open();
 
     owner_says(owner, "EVAL for~i=1,10001~do~redis.call('SET','k'..i,1)end 2 a b", error);

@@ -32,7 +32,7 @@ TEST(test_a_cursor_stands_for_a_key)
     assert_false(redis_reply(&client, &page));
     assert_memory_equal(client_take(&client), "*2\r\n$1\r\n0\r\n", 11);
     assert_false(redis_ask(&client, "SCAN 12345"));
-    assert_non_null(strstr(client_take(&client), "begin again"));
+    assert_non_null(strstr(client_take(&client), "start again"));
     assert_false(redis_ask(&client, "SCAN 0 COUNT"));
     redis_hears(&client, "-ERR syntax error\r\n");
     client_close(&client);
@@ -85,7 +85,7 @@ TEST(test_keys_ends_at_its_bound)
     while (redis_reply(&client, &page))
         pages++;
     assert_int_equal(pages * LIST_LIMIT_MAX, 100000);
-    assert_non_null(strstr(client_take(&client), "100000 keys at most"));
+    assert_non_null(strstr(client_take(&client), "more than 100000 keys"));
     client_close(&client);
 }
 

@@ -123,7 +123,7 @@ TEST(test_what_redis_would_watch)
         redis_hears(&client, words[i][1]);
     }
     assert_false(redis_ask(&client, "MONITOR"));
-    assert_memory_equal(client_take(&client), "-ERR MONITOR is not possible", 28);
+    assert_memory_equal(client_take(&client), "-ERR MONITOR is not supported", 28);
     client_close(&client);
 }
 
