@@ -263,6 +263,15 @@ void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
 
 /* --- telling the client */
 
+static bool txn_reply(struct node *node, struct node_txn *txn)
+{
+    struct slice reply = txn->client ? node_txn_reply(node, txn) : SLICE_NONE;
+
+    if (reply.size > 0)
+        node_strong_answer(txn->client, reply, node_txn_stamp(&txn->name));
+    return reply.size > 0;
+}
+
 static void txn_tell(struct node *node, struct node_txn *txn, enum status status,
                      enum outcome unless_ok)
 {
@@ -374,7 +383,7 @@ static bool txn_looked(struct node *node, struct node_txn *txn)
         return false;
     }
     if (!txn->is_moving) {
-        if (txn->client && node_txn_reply(node, txn))
+        if (txn_reply(node, txn))
             txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         return false;
     }
@@ -430,7 +439,7 @@ static bool txn_turn(struct node *node, struct node_txn *txn)
             node_txn_forget(node, txn);
         if (txn->status != STATUS_OK && txn->is_drop)
             return false;
-        if (txn->client && node_txn_reply(node, txn))
+        if (txn_reply(node, txn))
             txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         else
             txn_tell(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);

@@ -348,8 +348,8 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
                   const struct txn_ask *ask);
 /* What a record keeps: enough for anybody to do the rest. */
 struct slice node_txn_rest(struct node *node, const struct node_txn *txn);
-/* Gives the client the answers of all keys, in the order of its request. False: some are lost. */
-bool node_txn_reply(struct node *node, struct node_txn *txn);
+/* Returns the answers of all keys, in the order of the request. Empty: some are lost. */
+struct slice node_txn_reply(struct node *node, const struct node_txn *txn);
 /* Tells whether a transaction does nothing but read strings. */
 bool node_txn_reads(const struct node_txn *txn);
 /* Notes that the `busy` key is contended. node_txn_hot returns the index of the key that was

@@ -239,7 +239,7 @@ struct slice node_txn_rest(struct node *node, const struct node_txn *txn)
     return writer_done(&out);
 }
 
-bool node_txn_reply(struct node *node, struct node_txn *txn)
+struct slice node_txn_reply(struct node *node, const struct node_txn *txn)
 {
     struct blob **answers = effects_alloc(node->fx, txn->count * sizeof(struct blob *));
     uint32_t count = txn->count;
@@ -251,18 +251,17 @@ bool node_txn_reply(struct node *node, struct node_txn *txn)
         if (node_txn_is_once(&txn->keys[i].part))
             continue;
         if (!txn->keys[i].answer)
-            return false;
+            return SLICE_NONE;
         answers[txn->keys[i].place] = txn->keys[i].answer;
         size += 4 + txn->keys[i].answer->size;
     }
-    if (size > VALUE_SIZE_MAX) /* what is drawn by lot is longer than when it was tried */
-        return false;
+    if (size > VALUE_SIZE_MAX) /* a random reply is longer than when it was tried */
+        return SLICE_NONE;
     out = effects_writer(node->fx, size);
     write_u8(&out, txn->is_then);
     for (uint32_t i = 0; i < count; i++)
         txn_answer_put(&out, blob_slice(answers[i]));
-    node_strong_answer(txn->client, writer_done(&out), node_txn_stamp(&txn->name));
-    return true;
+    return writer_done(&out);
 }
 
 void node_txn_forget(struct node *node, const struct node_txn *txn)
