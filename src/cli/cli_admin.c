@@ -35,14 +35,15 @@ static int leave_consent(struct cli *cli)
     if (code == CLI_DONE)
         code = cli_get_json(cli, "/v1/cluster", &cluster, &more);
     if (code == CLI_DONE)
-        code = cli_consent(
-            cli, "%s hands its %s keys over and stops. %lld peers stay; each key has %s copies.",
-            cli_text(self, "name", room[0]),
-            cli_text(json_object_get(self, "store"), "keys", room[1]),
-            (long long)json_integer_value(
-                json_object_get(json_object_get(cluster, "members"), "active")) -
-                1,
-            cli_text(cluster, "replicas", room[2]));
+        code = cli_consent(cli,
+                           "%s will hand over its %s keys and stop. %lld peers will remain; each "
+                           "key has %s replicas.",
+                           cli_text(self, "name", room[0]),
+                           cli_text(json_object_get(self, "store"), "keys", room[1]),
+                           (long long)json_integer_value(
+                               json_object_get(json_object_get(cluster, "members"), "active")) -
+                               1,
+                           cli_text(cluster, "replicas", room[2]));
     json_decref(self);
     json_decref(cluster);
     cli_reply_close(&reply);
@@ -57,21 +58,22 @@ int cli_leave(struct cli *cli)
 
     if (code != CLI_DONE)
         return code;
-    return cli_change(cli, &request, "leaving: the peer hands its data over and then stops");
+    return cli_change(cli, &request, "leaving: the peer will hand over its data and then stop");
 }
 
 int cli_rejoin(struct cli *cli)
 {
     struct cli_request request = {.method = "POST", .path = "/v1/self/rejoin"};
 
-    return cli_change(cli, &request, "joining again: see gossamer members");
+    return cli_change(cli, &request, "rejoining; see gossamer members");
 }
 
 int cli_drain(struct cli *cli)
 {
     struct cli_request request = {.method = "POST", .path = "/v1/self/drain"};
 
-    return cli_change(cli, &request, "draining: other peers coordinate");
+    return cli_change(cli, &request,
+                      "draining: /readyz now returns 503, so that clients use other peers");
 }
 
 int cli_undrain(struct cli *cli)
@@ -132,11 +134,11 @@ static int admin_configure(struct cli *cli, const struct cli_request *request)
     int code = cli_answer(cli, request, &body);
 
     admin_settings(body, "applied", "has changed");
-    admin_settings(body, "needs_restart", "changes at the next start");
+    admin_settings(body, "needs_restart", "will change at the next restart");
     if (body && !json_object_get(body, "problem") &&
         json_array_size(json_object_get(body, "applied")) == 0 &&
         json_array_size(json_object_get(body, "needs_restart")) == 0)
-        fputs("every setting is as it was\n", stderr);
+        fputs("no settings changed\n", stderr);
     if (json_object_get(body, "problem")) {
         (void)fprintf(stderr, "problem: %s\n", json_string_value(json_object_get(body, "problem")));
         code = code == CLI_DONE ? CLI_PARTIAL : code;
@@ -156,7 +158,8 @@ int cli_log_level(struct cli *cli)
     char path[64];
 
     if (strlen(cli->arguments[0]) > 8 || strpbrk(cli->arguments[0], "/?#%& "))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no level", cli->arguments[0]);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid log level \"%s\"",
+                        cli->arguments[0]);
     (void)snprintf(path, sizeof(path), "/v1/config/log_level?level=%s", cli->arguments[0]);
     return admin_configure(cli, &(struct cli_request){.method = "PUT", .path = path});
 }
@@ -172,7 +175,7 @@ int cli_curl(struct cli *cli)
     int code;
 
     if (request.path[0] != '/' || strlen(request.path) > CLI_URL_MAX - 300)
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no path", request.path);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid path \"%s\"", request.path);
     if (data) {
         request.body = slice_text(data);
         request.type = data[0] == '{' ? "application/json" : "text/plain; charset=utf-8";

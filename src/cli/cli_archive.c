@@ -63,7 +63,7 @@ static bool archive_count(struct archive *archive, struct slice bytes)
     archive->totals.bytes += bytes.size;
     archive->totals.blocks++;
     return status == STATUS_END ||
-           trouble(archive, "%s is damaged: a block holds what is no row", archive->path);
+           trouble(archive, "%s is damaged: a block contains an invalid row", archive->path);
 }
 
 /* --- writing */
@@ -96,13 +96,13 @@ bool archive_create(struct archive *archive, const char *path)
     archive_init(archive, there ? there : path);
     free(there);
     if (strcmp(path, "-") == 0 || (stat(path, &status) == 0 && !S_ISREG(status.st_mode)))
-        return trouble(archive, "%s is no ordinary file, and a backup has to be one", path);
+        return trouble(archive, "cannot write a backup to %s: not a regular file", path);
     snprintf(archive->partial, sizeof(archive->partial), "%s.partial", archive->path);
     archive->file = archive_private(archive->partial);
     if (!archive->file)
         return trouble(archive, "cannot write %s: %s", archive->partial, strerror(errno));
     if (getrandom(archive->chain, sizeof(archive->chain), 0) != sizeof(archive->chain))
-        return trouble(archive, "the system gives no random bytes");
+        return trouble(archive, "cannot get random bytes from the system");
     memcpy(preface, MAGIC, sizeof(MAGIC));
     preface[9] = ARCHIVE_VERSION; /* u16 */
     memcpy(preface + 16, archive->chain, sizeof(archive->chain));
@@ -168,12 +168,12 @@ bool archive_open(struct archive *archive, const char *path)
         return trouble(archive, "cannot read %s: %s", path, strerror(errno));
     got = fread(preface, 1, sizeof(preface), archive->file);
     if (got < sizeof(MAGIC) || memcmp(preface, MAGIC, sizeof(MAGIC)) != 0)
-        return trouble(archive, "%s is no archive of gossamer", path);
+        return trouble(archive, "%s is not a Gossamer archive", path);
     if (got < sizeof(preface))
-        return trouble(archive, "%s is cut short: it ends within its preface", path);
+        return trouble(archive, "%s is truncated: its header is incomplete", path);
     if (preface[8] != 0 || preface[9] != ARCHIVE_VERSION ||
         memcmp(preface + 10, "\0\0\0\0\0", 6) != 0)
-        return trouble(archive, "%s has format %u, this program reads %u", path,
+        return trouble(archive, "%s has format version %u, but this program reads version %u", path,
                        preface[8] * 256u + preface[9], ARCHIVE_VERSION);
     memcpy(archive->chain, preface + 16, sizeof(archive->chain));
     archive->at = sizeof(preface);
@@ -196,21 +196,21 @@ static bool archive_fill(struct archive *archive, uint32_t *raw_size)
     if (ferror(archive->file))
         return trouble(archive, "cannot read %s: %s", archive->path, strerror(errno));
     if (got < ARCHIVE_BLOCK_HEAD)
-        return trouble(archive, "%s is cut short at byte %llu: the end of the archive is missing",
+        return trouble(archive, "%s is truncated at byte %llu: the end of the archive is missing",
                        archive->path, (unsigned long long)archive->at + got);
     head = reader_over(slice_of(block + 4, 8));
     *raw_size = read_u32(&head);
     size = read_u32(&head);
     archive->packed.size = ARCHIVE_BLOCK_HEAD;
     if (*raw_size > ARCHIVE_BLOCK_MAX || size > ZSTD_COMPRESSBOUND(ARCHIVE_BLOCK_MAX))
-        return trouble(archive, "%s is damaged at byte %llu: a block of impossible size",
-                       archive->path, (unsigned long long)archive->at);
+        return trouble(archive, "%s is damaged at byte %llu: invalid block size", archive->path,
+                       (unsigned long long)archive->at);
     block = buffer_reserve(&archive->packed, size);
     if (!block)
         return trouble(archive, "out of memory");
     got = fread(block, 1, size, archive->file);
     if (got < size)
-        return trouble(archive, "%s is cut short at byte %llu: the end of the archive is missing",
+        return trouble(archive, "%s is truncated at byte %llu: the end of the archive is missing",
                        archive->path, (unsigned long long)archive->at + ARCHIVE_BLOCK_HEAD + got);
     archive->packed.size += size;
     return true;
@@ -225,7 +225,7 @@ static bool archive_unpack(struct archive *archive, uint32_t raw_size)
     uint8_t *room;
 
     if (memcmp(check.bytes, block.data + 12, sizeof(check.bytes)) != 0)
-        return trouble(archive, "%s is damaged: the block at byte %llu fails its checksum",
+        return trouble(archive, "%s is damaged: the block at byte %llu has a bad checksum",
                        archive->path, (unsigned long long)archive->at);
     buffer_clear(&archive->raw, SIZE_MAX);
     room = buffer_reserve(&archive->raw, raw_size + 1u);
@@ -234,7 +234,7 @@ static bool archive_unpack(struct archive *archive, uint32_t raw_size)
     size = ZSTD_decompress(room, raw_size, block.data + ARCHIVE_BLOCK_HEAD,
                            block.size - ARCHIVE_BLOCK_HEAD);
     if (ZSTD_isError(size) || size != raw_size)
-        return trouble(archive, "%s is damaged: the block at byte %llu does not unpack",
+        return trouble(archive, "%s is damaged: the block at byte %llu cannot be decompressed",
                        archive->path, (unsigned long long)archive->at);
     archive->raw.size = size;
     memcpy(archive->chain, check.bytes, sizeof(archive->chain));
@@ -250,10 +250,11 @@ static bool archive_is_complete(struct archive *archive, struct slice end)
 
     if (!reader_is_done(&in) || rows != archive->totals.rows || bytes != archive->totals.bytes ||
         blocks != archive->totals.blocks)
-        return trouble(archive, "%s is damaged: its totals do not fit what it holds",
+        return trouble(archive, "%s is damaged: its totals do not match its contents",
                        archive->path);
     if (fgetc(archive->file) != EOF)
-        return trouble(archive, "%s is damaged: there is more behind its end", archive->path);
+        return trouble(archive, "%s is damaged: there is extra data after the end of the archive",
+                       archive->path);
     return true;
 }
 

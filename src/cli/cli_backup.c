@@ -98,11 +98,12 @@ static json_t *backup_header(const struct cli *cli, int *code)
         return NULL;
     (void)gmtime_r(&now, &utc);
     strftime(date, sizeof(date), "%Y-%m-%dT%H:%M:%SZ", &utc);
-    header = json_pack("{s:s, s:i, s:O?, s:O?, s:s, s:s?, s:s}", "program", "gossamer", "format",
-                       ARCHIVE_VERSION, "cluster_id", json_object_get(self, "cluster_id"),
-                       "version", json_object_get(self, "version"), "date", date, "namespace",
-                       cli->options[OPTION_NS], "promise",
-                       "every write acknowledged before the date is inside; a later one may be");
+    header = json_pack(
+        "{s:s, s:i, s:O?, s:O?, s:s, s:s?, s:s}", "program", "gossamer", "format", ARCHIVE_VERSION,
+        "cluster_id", json_object_get(self, "cluster_id"), "version",
+        json_object_get(self, "version"), "date", date, "namespace", cli->options[OPTION_NS],
+        "promise",
+        "contains every write acknowledged before this date, and possibly some later ones");
     json_decref(self);
     return header;
 }
@@ -186,9 +187,9 @@ static int backup_rows(const struct cli *cli, struct archive *archive)
         code = cli_ask_patiently(cli, &request, &reply);
         if (code == CLI_DONE && sscanf(reply.partitions, "%lu/%lu", &done, &bar.total) != 2)
             code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                            "the answer is no page of a backup");
+                            "the response is not valid backup data");
         if (code == CLI_DONE && reply.next[0] && strcmp(reply.next, next) == 0)
-            code = cli_fail(CLI_FAILURE, NULL, "the backup does not get on behind %s", next);
+            code = cli_fail(CLI_FAILURE, NULL, "the backup makes no progress after %s", next);
         is_last = !reply.next[0];
         if (code == CLI_DONE)
             code = cli_large_put(&large, slice_of(reply.body.data, reply.body.size), is_last);
@@ -222,8 +223,8 @@ int cli_archive_verify(const char *path, struct archive_totals *totals, json_t *
                 visit(context, kind, bytes);
         }
     if (status != STATUS_END)
-        code = cli_fail(CLI_FAILURE, "take another archive; this one was not used", "%s",
-                        archive->trouble);
+        code = cli_fail(CLI_FAILURE, "use another archive; nothing was restored from this one",
+                        "%s", archive->trouble);
     *totals = archive->totals;
     archive_close(archive);
     free(archive);
@@ -243,7 +244,7 @@ static int backup_verify(const struct cli *cli)
             (json_int_t)totals.rows, "bytes", (json_int_t)totals.bytes, "cluster_id",
             json_object_get(header, "cluster_id"), "date", json_object_get(header, "date")));
     else if (code == CLI_DONE)
-        printf("%s is whole: %llu rows, %.1f MB, of cluster %s, taken %s\n", cli->arguments[0],
+        printf("%s is intact: %llu rows, %.1f MB, from cluster %s, taken %s\n", cli->arguments[0],
                (unsigned long long)totals.rows, (double)totals.bytes / 1e6,
                cli_text(header, "cluster_id", room), cli_text(header, "date", more));
     json_decref(header);
@@ -257,7 +258,7 @@ static int backup_nothing(const struct cli *cli)
     char hint[CLI_HINT_MAX];
 
     return cli_fail(CLI_NOT_FOUND, cli_census_hint(cli, ns, cli->timeout_ms, hint),
-                    "there is nothing in namespace \"%s\"", ns);
+                    "namespace \"%s\" is empty", ns);
 }
 
 /* An older archive may be the only one: a person is asked before it goes. */
@@ -267,7 +268,7 @@ static int backup_consent(const struct cli *cli)
 
     if (stat(cli->arguments[0], &before) != 0 || !S_ISREG(before.st_mode) || before.st_size == 0)
         return CLI_DONE;
-    return cli_consent(cli, "This replaces %s, which has %lld bytes.", cli->arguments[0],
+    return cli_consent(cli, "This will overwrite %s (%lld bytes).", cli->arguments[0],
                        (long long)before.st_size);
 }
 
@@ -304,7 +305,7 @@ int cli_backup(struct cli *cli)
                cli->arguments[0], (unsigned long long)archive->totals.rows,
                (unsigned long long)archive->totals.bytes, (unsigned long long)archive->at);
     else if (code == CLI_DONE)
-        printf("%s: %llu rows, %.1f MB, %.1f MB packed\n", cli->arguments[0],
+        printf("%s: %llu rows, %.1f MB, %.1f MB compressed\n", cli->arguments[0],
                (unsigned long long)archive->totals.rows, (double)archive->totals.bytes / 1e6,
                (double)archive->at / 1e6);
     archive_close(archive);

@@ -170,10 +170,10 @@ static void large_settle(struct cli_large *large)
         cli_escape(&out, row.name, true);
         name[out.size] = 0;
         large->code = tries == TRIES
-                          ? cli_fail(CLI_FAILURE, "try again when it is written less",
+                          ? cli_fail(CLI_FAILURE, "try again when the key is written less often",
                                      "%s changes faster than it can be read", name)
                           : cli_fail(CLI_FAILURE, "delete the key, or restore it with --replace",
-                                     "parts of %s are missing in the cluster", name);
+                                     "parts of %s are missing from the cluster", name);
     }
     if (large->held.size > 0)
         large_put(large, &row);
@@ -204,7 +204,7 @@ int cli_large_put(struct cli_large *large, struct slice rows, bool is_last)
     }
     if (large->code == CLI_DONE && status != STATUS_END)
         large->code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                               "the answer has what is no row");
+                               "the response contains an invalid row");
     if (large->code == CLI_DONE && is_last && large->held.size > 0)
         large_settle(large);
     large_flush(large);

@@ -147,7 +147,7 @@ const char *cli_near_name(const char *word, json_t *names, char hint[CLI_HINT_MA
     {
         if (shown++ < CENSUS_HINT_MAX)
             size += (size_t)snprintf(hint + size, CLI_HINT_MAX - size, "%s%.64s",
-                                     size ? ", " : "there are keys in ", name);
+                                     size ? ", " : "these namespaces have keys: ", name);
     }
     return size ? hint : NULL;
 }

@@ -18,8 +18,9 @@ int cli_consent_known(const struct cli *cli, bool is_old)
 {
     if (is_old || cli->options[OPTION_YES] || cli_is_asked(cli))
         return CLI_DONE;
-    return cli_fail(CLI_USAGE, "--yes does it without a question",
-                    "this destroys, and there is no terminal to ask at; nothing was done");
+    return cli_fail(
+        CLI_USAGE, "pass --yes to proceed without a prompt",
+        "this command destroys data and there is no terminal to confirm it; nothing was changed");
 }
 
 int cli_consent(const struct cli *cli, const char *format, ...)
@@ -33,10 +34,10 @@ int cli_consent(const struct cli *cli, const char *format, ...)
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     cli_plain(stderr, slice_text(text), true);
-    fputs("\nGo on? [y/N] ", stderr);
+    fputs("\nContinue? [y/N] ", stderr);
     fflush(stderr);
     clearerr(stdin); /* a value may have been typed before */
     if (fgets(answer, sizeof(answer), stdin) && (answer[0] == 'y' || answer[0] == 'Y'))
         return CLI_DONE;
-    return cli_fail(CLI_FAILURE, NULL, "nothing was done");
+    return cli_fail(CLI_FAILURE, NULL, "cancelled; nothing was changed");
 }

@@ -13,7 +13,8 @@ static int crdt_path(const struct cli *cli, const char *query, char path[CLI_URL
     const char *consistency = cli->options[OPTION_CONSISTENCY];
 
     if (!cli_split_key(cli->arguments[0], &ns, &key))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no NS/KEY", cli->arguments[0]);
+        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
+                        cli->arguments[0]);
     write_slice(&out, slice_text("/v1/crdt/"));
     cli_escape(&out, ns, false);
     write_u8(&out, '/');
@@ -112,7 +113,7 @@ static int crdt_update(struct cli *cli, json_t *update)
 
     json_decref(update);
     if (code == CLI_DONE && !text)
-        code = cli_fail(CLI_USAGE, NULL, "an argument is no UTF-8");
+        code = cli_fail(CLI_USAGE, NULL, "an argument is not valid UTF-8");
     if (code == CLI_DONE) {
         request.path = path;
         request.body = slice_text(text);
@@ -146,7 +147,7 @@ int cli_crdt_incr(struct cli *cli)
     unsigned long number;
 
     if (!cli_number(text + is_negative, INT64_MAX, &number))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no whole number", text);
+        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is not an integer", text);
     return crdt_update(cli, json_pack("{s:{s:I}}", "counter", "add",
                                       is_negative ? -(json_int_t)number : (json_int_t)number));
 }
@@ -177,7 +178,7 @@ int cli_crdt_flag(struct cli *cli)
     bool is_true = strcmp(cli->arguments[1], "true") == 0;
 
     if (!is_true && strcmp(cli->arguments[1], "false") != 0)
-        return cli_fail(CLI_USAGE, cli->command->example, "a flag is true or false");
+        return cli_fail(CLI_USAGE, cli->command->example, "a flag must be true or false");
     return crdt_update(cli, json_pack("{s:b}", "flag", is_true));
 }
 
@@ -207,7 +208,7 @@ int cli_crdt_del(struct cli *cli)
     if (code == CLI_DONE && reply.status >= 400)
         code = cli_problem(cli, &reply);
     else if (code == CLI_DONE)
-        fprintf(stderr, "%s %s (%s)\n", is_missing ? "there was no" : "deleted", cli->arguments[0],
+        fprintf(stderr, "%s %s (%s)\n", is_missing ? "no such key:" : "deleted", cli->arguments[0],
                 reply.route);
     cli_reply_close(&reply);
     return code;

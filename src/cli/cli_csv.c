@@ -18,7 +18,7 @@ static bool csv_is_end(const struct cli_csv *csv)
 static bool csv_keep(struct cli_csv *csv, size_t from, size_t to)
 {
     if (!buffer_append(&csv->bytes, csv->text.data + from, to - from))
-        csv->trouble = "there is not enough memory for it";
+        csv->trouble = "out of memory";
     return !csv->trouble;
 }
 
@@ -30,7 +30,7 @@ static bool csv_quoted(struct cli_csv *csv)
         const uint8_t *quote = memchr(csv->text.data + from, '"', csv->text.size - from);
 
         if (!quote) {
-            csv->trouble = "a quote begins there and never ends";
+            csv->trouble = "a quoted field starts here and is never closed";
             return false;
         }
         csv->at = (size_t)(quote - csv->text.data) + 1;
@@ -50,7 +50,7 @@ static bool csv_cell(struct cli_csv *csv)
         csv->at++;
     from = csv->at;
     if (csv->count == CSV_COLUMNS_MAX) {
-        csv->trouble = "it has more than 16384 columns";
+        csv->trouble = "the row has more than 16384 columns";
         return false;
     }
     if (!csv_is_end(csv) && csv->text.data[csv->at] == '"') {
@@ -58,7 +58,7 @@ static bool csv_cell(struct cli_csv *csv)
         if (!csv_quoted(csv))
             return false;
         if (!csv_is_end(csv) && csv->text.data[csv->at] != (uint8_t)csv->separator) {
-            csv->trouble = "text stands behind a closing quote";
+            csv->trouble = "unexpected text after a closing quote";
             return false;
         }
     } else {
@@ -212,7 +212,7 @@ bool cli_csv_open(struct cli_csv *csv, struct slice text, char separator)
         separator = declared ? declared : csv_guess(csv, text);
     csv_start(csv, text, separator ? separator : ',');
     if (!separator)
-        csv->trouble = "several characters part the rows";
+        csv->trouble = "more than one delimiter is possible";
     else if (declared)
         (void)csv_row(csv);
     return separator != 0;

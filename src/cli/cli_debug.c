@@ -15,7 +15,7 @@ int cli_top(struct cli *cli)
 
     if (json)
         code = cli_list(json_object_get(json, "keys"), COLUMNS(columns),
-                        "no key is asked for much more than others");
+                        "no key is requested much more often than the others");
     json_decref(json);
     return code;
 }
@@ -59,8 +59,8 @@ static int trace_one(const struct cli *cli, const json_t *traces)
         json_array_foreach(peers, hop, peer) trace_roles(peer);
         return cli_table(peers, COLUMNS(columns));
     }
-    return cli_fail(CLI_NOT_FOUND, "ask the peer that answered the request",
-                    "the peer remembers no trace %s", id);
+    return cli_fail(CLI_NOT_FOUND, "send this command to the peer that handled the request",
+                    "the peer has no trace %s", id);
 }
 
 int cli_trace(struct cli *cli)
@@ -76,7 +76,7 @@ int cli_trace(struct cli *cli)
         code = trace_one(cli, json_object_get(json, "traces"));
     else if (json)
         code = cli_list(json_object_get(json, "traces"), COLUMNS(columns),
-                        "no request was slow or traced lately");
+                        "there are no recent slow or traced requests");
     json_decref(json);
     return code;
 }

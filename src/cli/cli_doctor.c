@@ -60,9 +60,9 @@ static void doctor_members(const struct doctor *doctor)
 
         if (name && doctor_is_away(member))
             doctor_find(doctor, "problem",
-                        doctor_may_forget(doctor)
-                            ? "start it, or mend its network; gossamer forget gives it up for good"
-                            : "start it, or mend its network",
+                        doctor_may_forget(doctor) ? "start it or fix its network; if it is gone "
+                                                    "for good, run gossamer forget PEER"
+                                                  : "start it or fix its network",
                         "%s is %s", name, json_string_value(json_object_get(member, "state")));
     }
 }
@@ -80,23 +80,24 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
     json_int_t single = json_integer_value(json_object_get(keys, "single"));
     json_int_t none = json_integer_value(json_object_get(keys, "none"));
     json_int_t split = json_integer_value(json_object_get(cluster, "siblings"));
-    const char *next = doctor_away(doctor) == 0 ? "gossamer jobs shows what is on its way"
-                       : doctor_may_forget(doctor)
-                           ? "bring back the dead peers, or forget them: others take over"
-                           : "bring back the dead peers";
+    const char *next =
+        doctor_away(doctor) == 0 ? "gossamer jobs shows the transfers in progress"
+        : doctor_may_forget(doctor)
+            ? "restart the dead peers, or forget them so that other peers take over their data"
+            : "restart the dead peers";
 
     if (none > 0)
-        doctor_find(doctor, "problem", "bring back the peers that have them",
-                    "%lld %s no copy that can be reached", (long long)none, have(none));
+        doctor_find(doctor, "problem", "restart the peers that store them",
+                    "%lld %s no reachable replica", (long long)none, have(none));
     if (single > 0)
-        doctor_find(doctor, "problem", next, "%lld %s one copy only", (long long)single,
+        doctor_find(doctor, "problem", next, "%lld %s only one replica", (long long)single,
                     have(single));
     if (fewer > 0)
-        doctor_find(doctor, "warning", next, "%lld %s a copy", (long long)fewer,
+        doctor_find(doctor, "warning", next, "%lld %s a replica", (long long)fewer,
                     fewer == 1 ? "key lacks" : "keys lack");
     if (split > 0)
-        doctor_find(doctor, "warning", "gossamer conflicts, then gossamer resolve NS/KEY",
-                    "%lld %s several values", (long long)split, have(split));
+        doctor_find(doctor, "warning", "run gossamer conflicts, then gossamer resolve NS/KEY",
+                    "%lld %s conflicting values", (long long)split, have(split));
 }
 
 static int doctor_cluster(const struct doctor *doctor)
@@ -139,8 +140,9 @@ static void doctor_peers(const struct doctor *doctor)
     (void)cli_each_peer(doctor->cli, "/v1/members", &seen, &silent);
     if (silent > 0)
         doctor_find(doctor, "warning",
-                    "run gossamer doctor there, too: they serve HTTP for their own machine only",
-                    "%u peers cannot be asked from here about their machines", silent);
+                    "run gossamer doctor on those machines too; they may accept only local HTTP "
+                    "connections",
+                    "the machines of %u peers cannot be checked from here", silent);
     json_object_foreach(seen, name, peer)
     {
         struct cli asked = *doctor->cli;
@@ -197,7 +199,7 @@ static int doctor_tell(const struct doctor *doctor)
     if (doctor->cli->is_json)
         (void)cli_put_json(json_pack("{s:O}", "findings", doctor->findings));
     else if (count == 0)
-        printf("%u peers, nothing to do\n", doctor_count(doctor->members));
+        printf("%u peers checked, no problems found\n", doctor_count(doctor->members));
     return code;
 }
 

@@ -102,13 +102,13 @@ void doctor_network(const struct doctor *doctor)
             continue;
         if (!look_tcp(&to, size, &why))
             doctor_find(doctor, "warning",
-                        "open that port for TCP and UDP, if this machine is to run a peer",
+                        "if this machine will run a peer, open that port for TCP and UDP",
                         "%s cannot be reached from here at %s: %s", name, mesh, strerror(why));
         mtu = look_mtu(&to, size);
         if (mtu > 0 && mtu < DATAGRAM + heads)
-            doctor_find(doctor, "warning", "raise the MTU of the interface or tunnel on the way",
-                        "packets to %s may have %d bytes, peers send %d", name, mtu,
-                        DATAGRAM + heads);
+            doctor_find(doctor, "warning", "raise the MTU of the interface or tunnel on that path",
+                        "the MTU of the path to %s is %d bytes, but peers send packets of %d", name,
+                        mtu, DATAGRAM + heads);
     }
 }
 
@@ -144,10 +144,11 @@ static bool pair_is_old(const json_t *view)
 static const struct pair_trouble {
     const char *level, *next, *text, *end;
 } pair_troubles[] = {
-    {"warning", "gossamer unblock there", "drops what comes from", ""},
-    {"problem", "open the mesh ports of both for UDP and TCP", "does not reach",
-     ", alive for others"},
-    {"warning", "open the mesh ports of both for UDP", "reaches", " by way of others only"},
+    {"warning", "run gossamer unblock on that peer", "blocks traffic from", ""},
+    {"problem", "open the mesh ports of both peers for UDP and TCP", "cannot reach",
+     ", which other peers can reach"},
+    {"warning", "open the mesh ports of both peers for UDP", "reaches",
+     " only through other peers"},
 };
 #define PAIR_TROUBLES (sizeof(pair_troubles) / sizeof(pair_troubles[0]))
 
@@ -238,19 +239,23 @@ void doctor_machine(const struct doctor *doctor, const char *peer, const char *m
 
     if (machine_metric(metrics, "gossamer_clock_wrong_seconds", &value) && value > 0 &&
         !machine_is_told(doctor, peer))
-        doctor_find(doctor, "warning", "let it follow a time server: apt install chrony",
-                    "the clock of %s is %llu s wrong", peer, value);
+        doctor_find(doctor, "warning",
+                    "synchronize it with a time server, for example with apt install chrony",
+                    "the clock of %s is off by %llu s", peer, value);
     if (machine_metric(metrics, "gossamer_files_max", &value) && value < FILES_FEW)
-        doctor_find(doctor, "warning", "LimitNOFILE=65536 in its unit, or ulimit -n",
-                    "%s may open %llu files and connections only", peer, value);
+        doctor_find(doctor, "warning",
+                    "set LimitNOFILE=65536 in its systemd unit, or raise ulimit -n",
+                    "%s can open only %llu files and connections", peer, value);
     if (machine_metric(metrics, "gossamer_disk_size_bytes", &size) && size > 0 &&
         machine_metric(metrics, "gossamer_disk_free_bytes", &value) &&
         value / (size / 100 + 1) < DISK_LOW)
-        doctor_find(doctor, "warning", "free some, or give it less: gossamer weight",
-                    "%.1f GB of %.1f GB are free on the disk of %s", (double)value / 1e9,
+        doctor_find(doctor, "warning",
+                    "free some space, or reduce its share of the data with gossamer weight",
+                    "only %.1f GB of %.1f GB are free on the disk of %s", (double)value / 1e9,
                     (double)size / 1e9, peer);
     if (machine_metric(metrics, "gossamer_store_commit_microseconds", &value) &&
         value > COMMIT_SLOW_US)
-        doctor_find(doctor, "warning", "look who else writes there; a write waits for two disks",
-                    "the disk of %s needs %llu ms to keep a write", peer, value / 1000);
+        doctor_find(doctor, "warning",
+                    "check what else uses that disk; a quorum write waits for two disks",
+                    "the disk of %s takes %llu ms to commit a write", peer, value / 1000);
 }

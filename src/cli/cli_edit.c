@@ -45,7 +45,7 @@ static bool edit_run(const char *path)
         continue;
     if (pid > 0 && WIFEXITED(status) && WEXITSTATUS(status) == 0)
         return true;
-    (void)cli_fail(CLI_FAILURE, "VISUAL or EDITOR says which to use", "the editor failed");
+    (void)cli_fail(CLI_FAILURE, "set VISUAL or EDITOR to choose an editor", "the editor failed");
     return false;
 }
 
@@ -78,10 +78,10 @@ int cli_editor(struct buffer *text, char path[CLI_EDIT_PATH])
 
     path[0] = 0;
     if (!edit_has_screen())
-        return cli_fail(CLI_USAGE,
-                        "gossamer set NS/KEY @FILE stores a file; VISUAL may name an editor that "
-                        "needs none",
-                        "the editor needs a terminal");
+        return cli_fail(
+            CLI_USAGE,
+            "store a file with gossamer set NS/KEY @FILE, or set VISUAL to a graphical editor",
+            "the editor needs a terminal");
     snprintf(path, CLI_EDIT_PATH, "%.200s/gossamer-XXXXXX", room && room[0] ? room : "/tmp");
     fd = mkstemp(path);
     if (fd < 0 || !edit_save(fd, text))
@@ -101,7 +101,7 @@ void cli_editor_end(const char *path, bool is_stored)
     if (path[0] && is_stored)
         (void)unlink(path);
     else if (path[0])
-        fprintf(stderr, "your text is in %s\n", path);
+        fprintf(stderr, "your text was saved in %s\n", path);
 }
 
 /* `error` may be NULL. Any number is good, and so is a mark of UTF-8 at the beginning. */
@@ -126,8 +126,8 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
 
     if (!is_meant || (before.size && !edit_is_json(before, NULL)) || edit_is_json(text, &error))
         return CLI_DONE;
-    return cli_fail(CLI_USAGE, "gossamer set NS/KEY @FILE stores it all the same",
-                    "nothing was stored: it is no JSON, at line %d, column %d", error.line,
+    return cli_fail(CLI_USAGE, "to store it anyway, run gossamer set NS/KEY @FILE",
+                    "nothing was stored: invalid JSON at line %d, column %d", error.line,
                     error.column);
 }
 
@@ -173,8 +173,8 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
         code = cli_ask(cli, &asked, &reply);
     }
     if (code == CLI_DONE && (old.status == 404 || reply.status == 412))
-        code = cli_fail(CLI_CONFLICT, "gossamer get NS/KEY shows what is there now",
-                        "nothing was stored: somebody has changed %s meanwhile, or it has expired",
+        code = cli_fail(CLI_CONFLICT, "gossamer get NS/KEY shows the current value",
+                        "nothing was stored: %s was changed by another client or has expired",
                         cli->arguments[0]);
     else if (code == CLI_DONE)
         code = reply.status >= 400 ? cli_problem(cli, &reply) : cli_put_done(cli, &reply, done);
@@ -216,7 +216,7 @@ int cli_edit(struct cli *cli)
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(cli, &reply);
     if (code == CLI_DONE && reply.siblings[0])
-        code = cli_fail(CLI_CONFLICT, "gossamer resolve NS/KEY", "%s has %s values",
+        code = cli_fail(CLI_CONFLICT, "gossamer resolve NS/KEY", "%s has %s conflicting values",
                         cli->arguments[0], reply.siblings);
     buffer_init(&text, CLI_BODY_MAX);
     if (code == CLI_DONE && reply.status == 200)

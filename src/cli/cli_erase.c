@@ -20,7 +20,7 @@ static int erase_path(const struct cli *cli, char path[CLI_URL_MAX])
     write_slice(&out, slice_text("&prefix="));
     cli_escape(&out, slice_text(text + ns.size + (text[ns.size] == '/')), false);
     if (out.is_full || ns.size == 0)
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no NS/PREFIX", text);
+        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/PREFIX, got \"%s\"", text);
     path[out.size] = 0;
     return CLI_DONE;
 }
@@ -54,10 +54,10 @@ static int erase_consent(const struct cli *cli)
     code = cli_get_json(cli, path, &page, &reply);
     items = json_object_get(page, "items");
     if (code == CLI_DONE && json_array_size(items) > 0)
-        code = cli_consent(cli, "This deletes %s%zu keys%s %s, the first is %s.",
+        code = cli_consent(cli, "This will delete %s%zu keys%s %s, starting with %s.",
                            json_is_string(json_object_get(page, "next")) ? "more than " : "",
                            json_array_size(items),
-                           erase_is_all(text) ? ", all of the namespace" : " that begin with", text,
+                           erase_is_all(text) ? ", the whole namespace" : " with the prefix", text,
                            cli_text(json_array_get(items, 0), "key", room));
     json_decref(page);
     cli_reply_close(&reply);
@@ -112,10 +112,11 @@ int cli_kv_erase(struct cli *cli)
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
-        fprintf(stderr, "%sdeleted %s keys that began with %s\n", is_terminal ? "\r" : "",
+        fprintf(stderr, "%sdeleted %s keys with the prefix %s\n", is_terminal ? "\r" : "",
                 cli_text(job, "done", room[1]), cli->arguments[0]);
     if (code == CLI_DONE && strcmp(cli_text(job, "state", room[0]), "done") != 0)
-        code = cli_fail(CLI_PARTIAL, "the same command goes on", "the peer ended before all were");
+        code = cli_fail(CLI_PARTIAL, "run the same command again to continue",
+                        "the peer stopped before all keys were deleted");
     json_decref(job);
     cli_reply_close(&reply);
     return code;

@@ -130,7 +130,7 @@ static void risk_preview(const struct forget_risk *risk)
     for (size_t i = 0; i < count && i < KEYS_SHOWN; i++)
         fprintf(stderr, "    %s\n", json_string_value(json_array_get(risk->keys, i)));
     if (count > KEYS_SHOWN)
-        fputs("    ... --dry-run lists all\n", stderr);
+        fputs("    ... use --dry-run to list all of them\n", stderr);
 }
 
 /* Writes the peer's reply (NULL: it was not asked) with the risk added to it. */
@@ -164,12 +164,12 @@ static int forget_report(const struct cli *cli, const struct forget_risk *risk, 
         return cli_unwritten();
     fprintf(stderr, "%s\n", done);
     if (risk_exists(risk) && reply)
-        fprintf(
-            stderr,
-            "warning: the %zu keys on standard output may be stale%s. Keep this list: it cannot "
-            "be made again.\nhint: gossamer restore FILE brings back the keys that a backup has\n",
-            json_array_size(risk->keys),
-            risk->ownerless > 0 ? ", and the keys of the lost partitions are gone" : "");
+        fprintf(stderr,
+                "warning: the %zu keys on standard output may be stale%s. Keep this list: it "
+                "cannot be generated again.\n"
+                "hint: gossamer restore FILE restores keys from a backup\n",
+                json_array_size(risk->keys),
+                risk->ownerless > 0 ? ", and the keys of the lost partitions are gone" : "");
     return CLI_DONE;
 }
 
@@ -197,12 +197,13 @@ static int forget_consent(struct cli *cli, const json_t *member)
             partitions = json_integer_value(json_object_get(peer, "partitions"));
     }
     if (code == CLI_DONE)
-        code = cli_consent(cli,
-                           "%s is %s and owns a copy of %lld of %s partitions; others make new "
-                           "copies of them%s.",
-                           cli_text(member, "name", room[0]), cli_text(member, "state", room[1]),
-                           partitions, cli_text(ring, "partitions", room[2]),
-                           cli->options[OPTION_REVOKE] ? ", and it is never admitted again" : "");
+        code =
+            cli_consent(cli,
+                        "%s is %s and holds a replica of %lld of %s partitions; other peers will "
+                        "rebuild those replicas%s.",
+                        cli_text(member, "name", room[0]), cli_text(member, "state", room[1]),
+                        partitions, cli_text(ring, "partitions", room[2]),
+                        cli->options[OPTION_REVOKE] ? ", and it will never be admitted again" : "");
     json_decref(ring);
     cli_reply_close(&reply);
     return code;
@@ -216,7 +217,7 @@ static int forget_member(struct cli *cli, const char *name, json_t **member)
     int code;
 
     if (strlen(name) > 64 || strpbrk(name, "/?#% "))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no peer", name);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid peer \"%s\"", name);
     (void)snprintf(path, sizeof(path), "/v1/members/%s", cli_peer_name(name));
     code = cli_get_json(cli, path, member, &reply);
     cli_reply_close(&reply);
@@ -241,9 +242,9 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
     else if (code == CLI_DONE)
         code =
             forget_report(cli, risk,
-                          is_expelled ? "expelled: others are taking over its share. It still has "
-                                        "the cluster's key: change that with gossamer keys"
-                                      : "forgotten: others are taking over its share",
+                          is_expelled ? "expelled: other peers are taking over its data. It still "
+                                        "has the cluster key; rotate that key with gossamer keys"
+                                      : "forgotten: other peers are taking over its data",
                           &reply);
     cli_reply_close(&reply);
     return code;

@@ -62,9 +62,10 @@ unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_M
         size_t size = strcspn(text, ",");
 
         if (count == CLI_ADDRESSES_MAX || !cli_peer_parse(slice_of(text, size), &peers[count])) {
-            (void)cli_fail(CLI_USAGE,
-                           "such as http://127.0.0.1:7480 or unix:/run/gossamer/api.sock",
-                           "\"%s\" is no address", text);
+            (void)cli_fail(
+                CLI_USAGE,
+                "use an address such as http://127.0.0.1:7480 or unix:/run/gossamer/api.sock",
+                "invalid address \"%s\"", text);
             return 0;
         }
         count++;
@@ -324,26 +325,26 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
     bool is_tls = strncmp(peer->base, "https://", 8) == 0;
 
     if (outcome == CURLE_PEER_FAILED_VERIFICATION)
-        return "the peer is running, but its certificate is untrusted, expired or for another "
-               "name: "
-               "give its CA with --ca-file or GOSSAMER_CA, and use a name that it lists in --addr";
+        return "the peer is running, but its certificate is untrusted, expired or issued for "
+               "another name: pass its CA with --ca-file or GOSSAMER_CA, and use one of the "
+               "certificate's names in --addr";
     if (outcome == CURLE_SSL_CACERT_BADFILE)
         return "--ca-file or GOSSAMER_CA must name a readable PEM file of certificates";
     if (outcome == CURLE_SSL_CERTPROBLEM)
         return "--cert-file or GOSSAMER_CERT must name a readable PEM file with a certificate and "
                "its key";
     if (outcome == CURLE_SSL_CONNECT_ERROR)
-        return "a peer without http.tls speaks http://, not https://";
+        return "use http:// instead of https:// if the peer does not have http.tls configured";
     if (is_tls && (outcome == CURLE_RECV_ERROR || outcome == CURLE_SEND_ERROR ||
                    outcome == CURLE_GOT_NOTHING || outcome == CURLE_HTTP2))
-        return "the peer closed the connection: with http.tls.client_ca_file it requires a client "
-               "certificate, --cert-file or GOSSAMER_CERT";
+        return "the peer closed the connection: if it has http.tls.client_ca_file set, pass a "
+               "client certificate with --cert-file or GOSSAMER_CERT";
     if (peer->socket[0] && access(peer->socket, W_OK) != 0 && errno == EACCES)
-        return "this user may not use the socket: join the group gossamer, or use sudo";
+        return "you do not have permission to use the socket: join the group gossamer, or use sudo";
     if (!peer->socket[0] && !strchr(strstr(peer->base, "://") + 3, ':'))
-        return "no port is named: peers listen at 7480, unless http.listen says otherwise";
-    return "is it running? cluster-scripts/status, or systemctl status gossamerd; "
-           "--addr and GOSSAMER_ADDR say where";
+        return "the address has no port: peers listen on port 7480 unless http.listen is set";
+    return "is it running? Check with systemctl status gossamerd (cluster-scripts/status in a "
+           "checkout), or set the address with --addr or GOSSAMER_ADDR";
 }
 
 /* Tells whether the next peer may be asked: nothing was sent, or a question got no answer. */
@@ -395,7 +396,8 @@ int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_
         return code;
     *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
     if (!*json)
-        return cli_fail(CLI_FAILURE, "is this address a Gossamer peer?", "the answer is no JSON");
+        return cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
+                        "the response is not valid JSON");
     return CLI_DONE;
 }
 

@@ -239,19 +239,21 @@ static int import_tell(const struct import *import, const char *what, double too
                what, import->source.records.count, import->failed,
                (unsigned long long)import->bytes, took_s);
     else
-        printf("%s %u of %u records, %.1f MB, in %.1f s (%.0f/s) through %u peer%s\n", what,
-               import->done - import->failed, import->source.records.count,
-               (double)import->bytes / 1e6, took_s, took_s > 0 ? import->done / took_s : 0,
-               import->peer_count, import->peer_count == 1 ? "" : "s");
+        printf(
+            "%s %u of %u records in namespace %s, %.1f MB, in %.1f s (%.0f/s) through %u peer%s\n",
+            what, import->done - import->failed, import->source.records.count, import->ns,
+            (double)import->bytes / 1e6, took_s, took_s > 0 ? import->done / took_s : 0,
+            import->peer_count, import->peer_count == 1 ? "" : "s");
     if (import->is_alone)
-        return cli_fail(import->done > import->failed ? CLI_PARTIAL : CLI_UNREACHABLE,
-                        "the same again goes on; --addr A,B,C does it through several peers",
-                        "no peer answers any more: %s", import->first_failure);
+        return cli_fail(
+            import->done > import->failed ? CLI_PARTIAL : CLI_UNREACHABLE,
+            "run the same command again to retry; use --addr A,B,C to import through several peers",
+            "no peer is responding: %s", import->first_failure);
     if (import->failed == 0)
         return CLI_DONE;
     return cli_fail(import->failed < import->source.records.count ? CLI_PARTIAL : CLI_FAILURE,
-                    "cluster-scripts/status and the logs of the peers tell more",
-                    "%u records failed; the first: %s", import->failed, import->first_failure);
+                    "see gossamer status and the logs of the peers",
+                    "%u records failed; first error: %s", import->failed, import->first_failure);
 }
 
 static int import_run(struct import *import)
@@ -262,6 +264,9 @@ static int import_run(struct import *import)
 
     if (!import_transfers(import))
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (!import->cli->options[OPTION_NS])
+        fprintf(stderr, "note: importing into the namespace %s; choose another with --ns\n",
+                import->ns);
     import_pass(import, "storing");
     code = import_tell(import, "stored", cli_now_s() - start);
     if (code != CLI_DONE || !has_verify)
@@ -301,8 +306,8 @@ static int import_open(struct import *import, const struct cli *cli, struct buff
     if (cli->options[OPTION_CONNECTIONS] &&
         (!cli_number(cli->options[OPTION_CONNECTIONS], IMPORT_TRANSFERS_MAX, &transfers) ||
          transfers == 0))
-        return cli_fail(CLI_USAGE, "1 to 256", "\"%s\" is no number of connections",
-                        cli->options[OPTION_CONNECTIONS]);
+        return cli_fail(CLI_USAGE, "use a number from 1 to 256",
+                        "invalid number of connections \"%s\"", cli->options[OPTION_CONNECTIONS]);
     import->transfer_count = (unsigned)transfers;
     if (!cli_read_file(cli->arguments[0], file))
         return CLI_FAILURE;

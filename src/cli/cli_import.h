@@ -2,6 +2,7 @@
  *
  *   bytes --cli_encoding--> text --cli_source: which format?--> cli_csv + cli_sheet  a table
  *                                                               cli_objects          JSON
+ *                                                               cli_env              NAME=value
  *                                                               cli_records          lines, stanzas
  *
  * Everything is read before anything is stored. What can be read in two ways is not guessed: the
@@ -31,6 +32,8 @@ struct cli_records {
  * otherwise lines KEY, tab, VALUE. Of equal keys the last one stays, and `twice` says how many did
  * not. false: no memory, or nothing in it. */
 bool cli_records_split(struct slice file, struct cli_records *records, uint32_t *twice);
+/* cli_records_are_stanzas tells whether a file begins with "Package: ", after any comments. */
+bool cli_records_are_stanzas(struct slice file);
 /* cli_records_add appends a record and numbers it; false without memory. */
 bool cli_records_add(struct cli_records *records, struct cli_record record);
 /* cli_records_keep copies text that has to live as long as the records; no data without memory. */
@@ -105,5 +108,14 @@ int cli_sheet_read(struct cli_source *source, char separator);
 /* cli_objects_read takes them from JSON (cli_objects.c): a list of objects, one object of keys and
  * values, or objects one after the other (`is_lines`: nothing else). */
 int cli_objects_read(struct cli_source *source, bool is_lines);
+
+/* cli_env_read reads the records of NAME=value lines (cli_env.c). */
+int cli_env_read(struct cli_source *source);
+/* cli_env_skip returns the first position from `at` that is not white space or in a comment line
+ * (# or //). */
+size_t cli_env_skip(struct slice text, size_t at);
+/* cli_env_name reads a name at `at` that is followed by `sign`. Returns the position after the
+ * sign, or 0 if the text does not have that form. */
+size_t cli_env_name(struct slice text, size_t at, char sign, struct slice *name);
 
 #endif

@@ -86,7 +86,7 @@ static int jobs_table(const json_t *jobs)
                             jobs_time(json_object_get(job, "eta_s"), room[3])));
     }
     code = cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
-                    "nothing moves, and nothing is being deleted");
+                    "no data transfers or bulk deletes are in progress");
     json_decref(rows);
     return code;
 }
@@ -152,7 +152,7 @@ int cli_jobs(struct cli *cli)
     else if (code == CLI_DONE)
         code = jobs_table(json_object_get(json, "jobs"));
     if (json_integer_value(json_object_get(json, "peers_silent")) > 0)
-        fprintf(stderr, "%lld peers did not answer\n",
+        fprintf(stderr, "%lld peers did not respond\n",
                 (long long)json_integer_value(json_object_get(json, "peers_silent")));
     json_decref(json);
     cli_reply_close(&reply);
@@ -164,7 +164,8 @@ static int jobs_change(struct cli *cli, struct cli_request *request, const char 
     char path[CLI_URL_MAX];
 
     if (strlen(cli->arguments[0]) > 100 || strpbrk(cli->arguments[0], "/?#% "))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no job", cli->arguments[0]);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid job id \"%s\"",
+                        cli->arguments[0]);
     (void)snprintf(path, sizeof(path), "/v1/jobs/%s", cli->arguments[0]);
     request->path = path;
     return cli_change(cli, request, done);
@@ -176,7 +177,7 @@ int cli_jobs_pause(struct cli *cli)
                                   .type = "application/json",
                                   .body = slice_text("{\"state\":\"paused\"}")};
 
-    return jobs_change(cli, &request, "paused, until it is resumed or the peer starts again");
+    return jobs_change(cli, &request, "paused until it is resumed or the peer restarts");
 }
 
 int cli_jobs_resume(struct cli *cli)
@@ -185,14 +186,14 @@ int cli_jobs_resume(struct cli *cli)
                                   .type = "application/json",
                                   .body = slice_text("{\"state\":\"running\"}")};
 
-    return jobs_change(cli, &request, "it goes on");
+    return jobs_change(cli, &request, "resumed");
 }
 
 int cli_jobs_cancel(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE"};
 
-    return jobs_change(cli, &request, "it ends with what is in work");
+    return jobs_change(cli, &request, "cancelled; deletes already in flight will finish");
 }
 
 int cli_weight(struct cli *cli)
@@ -202,14 +203,16 @@ int cli_weight(struct cli *cli)
     double weight = strtod(cli->arguments[1], &end);
 
     if (*end || end == cli->arguments[1] || weight < 0 || weight > 64)
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no weight from 0 to 64",
-                        cli->arguments[1]);
+        return cli_fail(CLI_USAGE, cli->command->example,
+                        "invalid weight \"%s\": must be from 0 to 64", cli->arguments[1]);
     if (strlen(cli->arguments[0]) > 64 || strpbrk(cli->arguments[0], "/?#% "))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no peer", cli->arguments[0]);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid peer \"%s\"", cli->arguments[0]);
     (void)snprintf(path, sizeof(path), "/v1/members/%s/weight", cli_peer_name(cli->arguments[0]));
     (void)snprintf(body, sizeof(body), "{\"weight\":%.10g}", weight);
     request.body = slice_text(body);
-    return cli_change(cli, &request, "weighing: data moves, see gossamer jobs");
+    return cli_change(
+        cli, &request,
+        "changing the weight; see gossamer jobs for the progress of the data transfer");
 }
 
 /* --- what if */
@@ -271,7 +274,7 @@ static void preview_lost(const struct cli *cli)
         json_integer_value(json_object_get(peer, "partitions")) > 0;
     before = before < wanted ? before : wanted;
     if (after < before)
-        printf("every key would have %lld %s in place of %lld: no other peer can take them\n",
+        printf("every key would have %lld %s instead of %lld: there are not enough other peers\n",
                after, after == 1 ? "copy" : "copies", before);
     json_decref(cluster);
     json_decref(ring);

@@ -35,7 +35,8 @@ static int keys_ask(struct cli *cli, const char *method, const char *path)
                              sizeof(cell_columns) / sizeof(cell_columns[0]));
     }
     if (code == CLI_DONE && !is_complete) {
-        fprintf(stderr, "not every member has acknowledged these keys: gossamer keys list\n");
+        fprintf(stderr,
+                "not every member has acknowledged these keys yet; see gossamer keys list\n");
         code = CLI_PARTIAL;
     }
     json_decref(json);
@@ -49,7 +50,7 @@ static int keys_step(struct cli *cli, const char *method, const char *end)
     const char *id = cli->arguments[0];
 
     if (strlen(id) != 4 || strspn(id, "0123456789abcdef") != 4)
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no id of a key", id);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid key id \"%s\"", id);
     (void)snprintf(path, sizeof(path), "/v1/cluster/keys/%s%s%s", id, end,
                    cli->options[OPTION_FORCE] ? "?force=true" : "");
     return keys_ask(cli, method, path);
@@ -72,8 +73,9 @@ int cli_keys_use(struct cli *cli)
 
 int cli_keys_remove(struct cli *cli)
 {
-    int code = cli_consent(cli, "Peers and backups that know only key %s are locked out for good.",
-                           cli->arguments[0]);
+    int code =
+        cli_consent(cli, "Peers and backups that have only key %s will be locked out permanently.",
+                    cli->arguments[0]);
 
     if (code != CLI_DONE)
         return code;
@@ -92,7 +94,7 @@ int cli_invite(struct cli *cli)
 
     if (uses && !cli_number(uses, 1000000, &count)) {
         json_decref(asked);
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no number of uses", uses);
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid number of uses \"%s\"", uses);
     }
     json_object_set_new(asked, "ttl", json_string(ttl ? ttl : "1h"));
     json_object_set_new(asked, "uses", json_integer((json_int_t)count));

@@ -25,7 +25,8 @@ int cli_key_path(const struct cli *cli, char path[CLI_URL_MAX])
     bool is_first = true;
 
     if (!cli_split_key(cli->arguments[0], &ns, &key))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no NS/KEY", cli->arguments[0]);
+        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
+                        cli->arguments[0]);
     write_slice(&out, slice_text("/v1/kv/"));
     cli_escape(&out, ns, false);
     write_u8(&out, '/');
@@ -64,8 +65,9 @@ static void kv_show(const struct cli *cli, const struct cli_reply *reply)
     struct slice value = slice_of(reply->body.data, reply->body.size);
 
     if (value.size > 0 && memchr(value.data, 0, value.size)) {
-        fprintf(stderr, "note: %zu bytes, no text: gossamer get %s >FILE\n", value.size,
-                cli->arguments[0]);
+        fprintf(stderr,
+                "note: the value is binary (%zu bytes); save it with gossamer get %s >FILE\n",
+                value.size, cli->arguments[0]);
         return;
     }
     cli_plain(stdout, value, true);
@@ -108,7 +110,7 @@ int cli_kv_get(struct cli *cli)
         code = cli_unwritten();
     if (code == CLI_DONE && reply.siblings[0])
         fprintf(stderr,
-                "note: %s concurrent values; this is the newest. All of them: "
+                "note: this is the newest of %s concurrent values; to see all of them, run "
                 "gossamer resolve %s\n",
                 reply.siblings, cli->arguments[0]);
     cli_reply_close(&reply);
@@ -168,18 +170,18 @@ static int kv_replace(struct cli *cli, struct cli_request *request)
     int code = CLI_DONE;
 
     if (count > 1 && cli_is_asked(cli)) {
-        code =
-            cli_consent(cli,
-                        "%s has %lu values, written without knowing of each other. This replaces "
-                        "all of them.\nTo read them: gossamer curl '/v1/kv/%s?siblings=all'",
-                        cli->arguments[0], count, cli->arguments[0]);
+        code = cli_consent(
+            cli,
+            "%s has %lu conflicting values from concurrent writes. This will replace all of them.\n"
+            "To read them: gossamer curl '/v1/kv/%s?siblings=all'",
+            cli->arguments[0], count, cli->arguments[0]);
         cli->options[OPTION_CONTEXT] = seen.context; /* these, and none that comes meanwhile */
         count = 0;
     }
     if (code == CLI_DONE)
         code = kv_written(cli, request, "replaced");
     if (code == CLI_DONE && count > 1)
-        fprintf(stderr, "warning: it replaced %lu concurrent values\n", count);
+        fprintf(stderr, "warning: this write replaced %lu concurrent values\n", count);
     cli_reply_close(&seen);
     return code;
 }
@@ -209,7 +211,8 @@ bool cli_value(const char *value, struct buffer *file, struct cli_request *reque
     request->type = value_type(value);
     if (!cli_read_file(value[0] == '@' ? value + 1 : "-", file)) {
         if (value[0] == '@')
-            fputs("hint: @ names a file; a text that begins so is read from standard input by -\n",
+            fputs("hint: @ introduces a file name; to store text that starts with @, pass - and "
+                  "use standard input\n",
                   stderr);
         return false;
     }
@@ -230,7 +233,8 @@ int cli_kv_put(struct cli *cli)
     buffer_init(&file, CLI_BODY_MAX);
     code = cli_value(value, &file, &request) ? kv_replace(cli, &request) : CLI_FAILURE;
     if (code == CLI_DONE && cli->argument_count == 1 && request.body.size == 0)
-        fputs("note: the value is empty: none was named, and standard input had nothing\n", stderr);
+        fputs("note: the value is empty: no value was given, and standard input was empty\n",
+              stderr);
     buffer_close(&file);
     return code;
 }
@@ -241,12 +245,12 @@ int cli_kv_del(struct cli *cli)
     char path[CLI_URL_MAX];
 
     if (cli->options[OPTION_PREFIX] && cli->options[OPTION_FENCE])
-        return cli_fail(CLI_USAGE, NULL, "--fence is for one key, not for --prefix");
+        return cli_fail(CLI_USAGE, NULL, "--fence cannot be used with --prefix");
     if (cli->options[OPTION_PREFIX])
         return cli_kv_erase(cli);
     if (cli_key_path(cli, path) != CLI_DONE)
         return CLI_USAGE;
-    return kv_written(cli, &request, cli_is_missing(cli) ? "there was no" : "deleted");
+    return kv_written(cli, &request, cli_is_missing(cli) ? "no such key:" : "deleted");
 }
 
 /* --- lists */
@@ -332,8 +336,9 @@ static int ls_pages(struct cli *cli, unsigned long limit, unsigned long *count)
         cli_reply_close(&reply);
     } while (code == CLI_DONE && has_next && !cli->is_json && !ferror(stdout));
     if (code == CLI_DONE && next[0] && !ferror(stdout))
-        fputs(cli->is_json ? "note: this is one page; \"next\" leads to the keys behind it\n"
-                           : "note: more keys follow; see --limit\n",
+        fputs(cli->is_json
+                  ? "note: this is one page of results; use \"next\" to get the following keys\n"
+                  : "note: there are more keys; see --limit\n",
               stderr);
     return code;
 }
@@ -349,12 +354,12 @@ static void ls_empty(const struct cli *cli)
 
     snprintf(ns, sizeof(ns), "%.*s", (int)strcspn(text, "/"), text);
     if (cli_census_count(cli, ns, NULL)) {
-        fprintf(stderr, "note: no key begins with %s%s\n", text,
-                text[strlen(text) - 1] == '*' ? "; a prefix needs no star" : "");
+        fprintf(stderr, "note: no key starts with %s%s\n", text,
+                text[strlen(text) - 1] == '*' ? "; leave out the *, which is not a wildcard" : "");
         return;
     }
     hint = cli_census_hint(cli, ns, LS_HINT_MS, room);
-    fprintf(stderr, "note: there is no key in namespace \"%s\"%s%s\n", ns, hint ? "; " : "",
+    fprintf(stderr, "note: there are no keys in namespace \"%s\"%s%s\n", ns, hint ? "; " : "",
             hint ? hint : "");
 }
 
@@ -365,7 +370,7 @@ int cli_kv_ls(struct cli *cli)
 
     if (cli->options[OPTION_LIMIT] &&
         (!cli_number(cli->options[OPTION_LIMIT], 10000000, &limit) || limit == 0))
-        return cli_fail(CLI_USAGE, "such as --limit 100", "\"%s\" is no number",
+        return cli_fail(CLI_USAGE, "for example, --limit 100", "invalid number \"%s\"",
                         cli->options[OPTION_LIMIT]);
     code = ls_pages(cli, limit, &count);
     if (code == CLI_DONE && !cli->is_json && count == 0)

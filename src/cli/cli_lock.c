@@ -86,13 +86,14 @@ int cli_lock_open(struct cli_lock *lock, const struct cli *cli)
     lock->ttl_ms = TTL_MS;
     lock->wait_ms = -1;
     if (!cli_split_key(lock->name, &ns, &name))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no NS/NAME", lock->name);
+        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/NAME, got \"%s\"",
+                        lock->name);
     if ((ttl && (!cli_duration_ms(ttl, &lock->ttl_ms) || lock->ttl_ms < 1000)) ||
         (wait && !cli_duration_ms(wait, &lock->wait_ms)) ||
         (limit && (!cli_number(limit, 1000, &lock->limit) || lock->limit == 0)))
-        return cli_fail(CLI_USAGE, cli->command->example,
-                        "--ttl is a time from 1s to 7d, --wait one up to 7d, "
-                        "--limit a number from 1 to 1000");
+        return cli_fail(
+            CLI_USAGE, cli->command->example,
+            "--ttl must be from 1s to 7d, --wait at most 7d, and --limit from 1 to 1000");
     write_slice(&out, slice_text("/v1/locks/"));
     cli_escape(&out, ns, false);
     write_u8(&out, '/');
@@ -181,7 +182,8 @@ static void lock_tell(const struct cli_lock *lock, const struct cli_reply *reply
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     if (!*is_told)
-        fprintf(stderr, "waiting for %s: %s\n", lock->name, detail ? detail : "it is held");
+        fprintf(stderr, "waiting for %s: %s\n", lock->name,
+                detail ? detail : "another client holds it");
     *is_told = true;
     json_decref(problem);
 }

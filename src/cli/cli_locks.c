@@ -44,12 +44,12 @@ static int locks_run(struct cli_lock *lock, bool *is_ended)
         break;
     case LOCK_IS_BUSY:
         if (!locks_stops())
-            return cli_fail(LOCK_EXIT_BUSY, NULL, "%s is held by others", lock->name);
+            return cli_fail(LOCK_EXIT_BUSY, NULL, "%s is held by another client", lock->name);
         break;
     case LOCK_IS_LOST:
     case LOCK_IS_SILENT:
-        code = cli_fail(LOCK_EXIT_FAILED, "gossamer status; --addr takes several peers",
-                        "no peer answers at %s", lock->cli->addresses);
+        code = cli_fail(LOCK_EXIT_FAILED, "check gossamer status, or list several peers in --addr",
+                        "no peer responds at %s", lock->cli->addresses);
         break;
     case LOCK_IS_FAILED:
         break;
@@ -114,7 +114,7 @@ static int elect_observe(struct cli_lock *lock)
     if (locks_stops())
         return 128 + locks_signal;
     return code == CLI_UNREACHABLE
-               ? cli_fail(code, NULL, "no peer answers at %s", lock->cli->addresses)
+               ? cli_fail(code, NULL, "no peer responds at %s", lock->cli->addresses)
                : code;
 }
 
@@ -130,7 +130,8 @@ int cli_elect(struct cli *cli)
     if (cli->options[OPTION_OBSERVE])
         return elect_observe(&lock);
     if (cli->argument_count < 2)
-        return cli_fail(CLI_USAGE, cli->command->example, "which program shall run? Or --observe");
+        return cli_fail(CLI_USAGE, cli->command->example,
+                        "specify a program to run, or use --observe");
     do {
         int64_t begun = cli_lock_now();
 
@@ -220,7 +221,7 @@ int cli_locks(struct cli *cli)
     if (code == CLI_DONE && cli->is_json)
         code = json_dumpf(rows, stdout, JSON_INDENT(2)) == 0 ? CLI_DONE : cli_unwritten();
     else if (code == CLI_DONE)
-        code = cli_list(rows, columns, 5, "nobody holds a lock there, or waits for one");
+        code = cli_list(rows, columns, 5, "no locks are held or awaited there");
     cli_reply_close(&reply);
     json_decref(json);
     json_decref(rows);

@@ -6,24 +6,24 @@
 #include <time.h>
 
 const struct cli_fact cli_exits[] = {
-    {"0", "done"},
+    {"0", "success"},
     {"1", "failure"},
-    {"2", "usage"},
+    {"2", "invalid arguments"},
     {"3", "not found"},
-    {"4", "conflict, or a condition that does not hold"},
-    {"5", "cannot connect, or no answer in time"},
-    {"6", "unavailable: too few owners"},
-    {"7", "authentication"},
-    {"8", "done in part"},
+    {"4", "conflict, or a precondition failed"},
+    {"5", "cannot connect, or timed out"},
+    {"6", "unavailable: too few replicas responded"},
+    {"7", "not authenticated or not authorized"},
+    {"8", "partial success"},
     {"130", "interrupted"},
     {NULL, NULL},
 };
 
 const struct cli_fact cli_variables[] = {
-    {"GOSSAMER_ADDR", "the peer that is asked, as --addr"},
-    {"GOSSAMER_TOKEN", "token to send"},
-    {"GOSSAMER_CA", "PEM; whom https trusts, as --ca-file"},
-    {"GOSSAMER_CERT", "PEM; certificate and key to show, as --cert-file"},
+    {"GOSSAMER_ADDR", "address of the peer, like --addr"},
+    {"GOSSAMER_TOKEN", "API token"},
+    {"GOSSAMER_CA", "PEM file with the CA certificates to trust, like --ca-file"},
+    {"GOSSAMER_CERT", "PEM file with a client certificate and key, like --cert-file"},
     {NULL, NULL},
 };
 
@@ -107,15 +107,18 @@ static void manual_head(void)
             (void)strftime(day, sizeof(day), "%Y-%m-%d", &date);
     }
     printf(".TH GOSSAMER 1 \"%s\" \"gossamer %s\" \"User Commands\"\n", day, GOSSAMER_VERSION);
-    fputs(".SH NAME\ngossamer \\- ask and change a Gossamer cluster\n"
-          ".SH SYNOPSIS\n.B gossamer\n\\fICOMMAND\\fR [\\fIOPTIONS\\fR]\n"
+    fputs(".SH NAME\n"
+          "gossamer \\- command-line client for a Gossamer cluster\n"
+          ".SH SYNOPSIS\n"
+          ".B gossamer\n"
+          "\\fICOMMAND\\fR [\\fIOPTIONS\\fR]\n"
           ".SH DESCRIPTION\n"
-          "Speaks HTTP to one peer, by default at ",
+          "Sends HTTP requests to one peer, by default at ",
           stdout);
     roff(CLI_ADDRESS_DEFAULT);
-    fputs(", and shows the answer.\n"
-          "Results go to standard output, talk and errors to standard error.\n"
-          "What cannot be undone asks first if a person sits at a terminal.\n",
+    fputs(", and prints the response.\n"
+          "Results go to standard output; notes and errors go to standard error.\n"
+          "On a terminal, commands that cannot be undone ask for confirmation.\n",
           stdout);
 }
 

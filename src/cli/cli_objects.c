@@ -6,12 +6,16 @@
  *   {...} {...}      the same           value  the member of --value, else "value" where an object
  *                                              has these two only, else the object itself
  *   {"a": 1, ...}    keys and values
+ *   {"data": [{...}]}  with --key, the records of the array
  *
- * A string is stored as its text, anything else as JSON without spaces. */
+ * Comments outside of strings are skipped. A string is stored as its text, anything else as JSON
+ * without spaces. */
 #include "cli_import.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
+#define WRAPPER_DEPTH 3 /* levels of objects that are searched for an array of records */
 #define OBJECTS_FLAGS                                                                              \
     (JSON_DISABLE_EOF_CHECK | JSON_DECODE_ANY | JSON_DECODE_INT_AS_REAL | JSON_ALLOW_NUL |         \
      JSON_REJECT_DUPLICATES)
@@ -120,6 +124,34 @@ static struct slice value_text(struct cli_records *records, struct slice value)
 
 /* --- the file */
 
+/* Overwrites the comments (#, // and block comments) with spaces, keeping their line breaks. */
+static void objects_uncomment(struct cli_source *source)
+{
+    struct slice text = source->text;
+    uint8_t *bytes = (uint8_t *)(uintptr_t)text.data; /* in source->decoded */
+    bool is_noted = false;
+
+    for (size_t at = 0; at < text.size;) {
+        struct slice rest = slice_of(bytes + at, text.size - at);
+        const uint8_t *close = slice_has_prefix(rest, slice_text("/*"))
+                                   ? memmem(rest.data + 2, rest.size - 2, "*/", 2)
+                                   : NULL;
+
+        if (!close && bytes[at] != '#' && !slice_has_prefix(rest, slice_text("//"))) {
+            at = bytes[at] == '"' ? value_string(text, at) : at + 1;
+            continue;
+        }
+        if (!is_noted)
+            fprintf(stderr, "note: skipping comments, the first on line %u\n",
+                    cli_lines(slice_of(bytes, at)) + 1);
+        is_noted = true;
+        for (; close ? bytes + at < close + 2
+                     : at < text.size && bytes[at] != '\n' && bytes[at] != '\r';
+             at++)
+            bytes[at] = is_space(bytes[at]) ? bytes[at] : ' ';
+    }
+}
+
 /* Reads one value and goes behind it and the spaces there. */
 static json_t *objects_next(struct objects *objects, int *code)
 {
@@ -130,7 +162,8 @@ static json_t *objects_next(struct objects *objects, int *code)
 
     if (!json) {
         *code = cli_source_fail(objects->source, objects->line + (uint32_t)error.line - 1,
-                                "--format says what it is, if not JSON", "%s", error.text);
+                                "if the file is not JSON, specify its format with --format", "%s",
+                                error.text);
         return NULL;
     }
     objects->value = slice_of(rest.data, (size_t)error.position);
@@ -163,7 +196,7 @@ static int objects_add(struct objects *objects, struct slice key, struct slice v
 /* The names of an object, for a hint. */
 static const char *objects_names(const json_t *object, char room[200])
 {
-    size_t size = (size_t)snprintf(room, 200, "--key NAME, one of:");
+    size_t size = (size_t)snprintf(room, 200, "choose the key field with --key NAME, one of:");
     const char *name;
     json_t *value;
 
@@ -188,8 +221,8 @@ static int objects_record(struct objects *objects, const json_t *object)
 
     if (!json_is_object(object))
         return cli_source_fail(objects->source, objects->line,
-                               "a record is an object, such as {\"key\":\"a\",\"value\":1}",
-                               "an object is wanted there, not %.*s",
+                               "each record must be an object, such as {\"key\":\"a\",\"value\":1}",
+                               "expected an object, got %.*s",
                                (int)(objects->value.size < 40 ? objects->value.size : 40),
                                (const char *)objects->value.data);
     if (!value && json_object_size(object) == 2 && json_object_get(object, "value"))
@@ -207,12 +240,14 @@ static int objects_record(struct objects *objects, const json_t *object)
     if (!json_is_string(json_object_get(object, key)) &&
         !json_is_number(json_object_get(object, key)))
         return cli_source_fail(objects->source, objects->line, objects_names(object, room),
-                               "this object has no text or number \"%s\" as its key", key);
+                               "this object has no string or number field \"%s\" to use as its key",
+                               key);
     if (!value)
         value_found = objects->value;
     if (!value_found.data)
-        return cli_source_fail(objects->source, objects->line, "--value names a member",
-                               "this object has no \"%s\"", value);
+        return cli_source_fail(objects->source, objects->line,
+                               "--value must name a field that every record has",
+                               "this object has no field \"%s\"", value);
     return objects_add(objects, key_found, value_found);
 }
 
@@ -228,20 +263,6 @@ static int objects_pairs(struct objects *objects)
     snprintf(objects->source->format, sizeof(objects->source->format),
              "a JSON object of keys and values");
     return code;
-}
-
-/* An object alone: one record, or many keys and values. */
-static int objects_alone(struct objects *objects, const json_t *object)
-{
-    const struct cli *cli = objects->source->cli;
-
-    if (cli->options[OPTION_KEY])
-        return objects_record(objects, object);
-    if (json_object_get(object, "key") && !cli->options[OPTION_FORMAT])
-        return cli_source_fail(objects->source, objects->line,
-                               "--format ndjson: a record; --format json: keys and values",
-                               "is this object one record, or are its members keys?");
-    return objects_pairs(objects);
 }
 
 /* Records with commas between them, up to the bracket. */
@@ -266,27 +287,113 @@ static int objects_list(struct objects *objects)
             return cli_source_fail(objects->source, objects->line, NULL, "a comma is missing");
     }
     if (!goes_on)
-        return cli_source_fail(objects->source, objects->line, NULL, "the list has no end");
-    if (objects_skip(objects, 1))
-        return cli_source_fail(objects->source, objects->line, NULL, "text follows the list");
+        return cli_source_fail(objects->source, objects->line, NULL, "the array is not closed");
     return CLI_DONE;
+}
+
+/* The fields of an object that may hold the records, as in {"data": [{...}], "count": 1}. */
+struct wrapper {
+    unsigned arrays;     /* arrays of objects */
+    struct member field; /* the first of them, or else a container with a name such as "data" */
+};
+
+static void wrapper_find(struct slice object, unsigned depth, struct wrapper *wrapper)
+{
+    static const char names[] = "\"data\"items\"records\"results\"rows\"";
+    struct member member;
+    size_t at = 0;
+
+    while (member_next(object, &at, &member)) {
+        uint8_t first = member.value.data[0];
+
+        if (first == '[' && member.value.data[value_spaces(member.value, 1)] == '{') {
+            wrapper->field = wrapper->arrays++ == 0 ? member : wrapper->field;
+            continue;
+        }
+        if ((first == '[' || first == '{') && depth == 1 && !wrapper->field.name.data &&
+            memmem(names, strlen(names), member.name.data, member.name.size))
+            wrapper->field = member;
+        if (first == '{' && depth < WRAPPER_DEPTH)
+            wrapper_find(member.value, depth + 1, wrapper);
+    }
+}
+
+/* Reads the records of a wrapper if --key names a field of theirs; otherwise asks what is meant. */
+static int objects_wrapped(struct objects *objects, const json_t *object,
+                           const struct wrapper *wrapper)
+{
+    const char *const *options = objects->source->cli->options;
+    struct slice name = wrapper->field.name, array = wrapper->field.value;
+    int shown = (int)(name.size < 60 ? name.size : 60);
+    json_t *first = wrapper->arrays != 1 ? NULL
+                                         : json_loadb((const char *)array.data + 1, array.size - 1,
+                                                      OBJECTS_FLAGS, NULL);
+    bool is_outer = options[OPTION_KEY] && json_object_get(object, options[OPTION_KEY]);
+    bool is_inner = options[OPTION_KEY] && json_object_get(first, options[OPTION_KEY]);
+    char names[200], hint[400];
+
+    snprintf(hint, sizeof(hint), "to store %s; to import the records, %s",
+             is_outer ? "the whole object as one record, use --format ndjson"
+                      : "each top-level field as a key, use --format json",
+             !first     ? "extract them first, for example with jq"
+             : is_outer ? "use --format json"
+                        : objects_names(first, names));
+    json_decref(first);
+    if (is_outer && !is_inner)
+        return objects_record(objects, object);
+    if (!is_inner || (is_outer && !options[OPTION_FORMAT]))
+        return cli_source_fail(
+            objects->source, objects->line, hint, "the records seem to be inside the field %.*s%s",
+            shown, (const char *)name.data, wrapper->arrays > 1 ? " or another array" : "");
+    snprintf(objects->source->format, sizeof(objects->source->format), "JSON objects in %.*s",
+             shown, (const char *)name.data);
+    (void)objects_skip(objects, (size_t)(array.data - objects->value.data));
+    return objects_list(objects);
+}
+
+/* A single object: one record, a wrapper around the records, or many keys and values. */
+static int objects_alone(struct objects *objects, const json_t *object)
+{
+    const char *const *options = objects->source->cli->options;
+    struct wrapper wrapper = {0};
+
+    wrapper_find(objects->value, 1, &wrapper);
+    if (options[OPTION_KEY])
+        return wrapper.arrays > 0 ? objects_wrapped(objects, object, &wrapper)
+                                  : objects_record(objects, object);
+    if (json_object_get(object, "key") && !options[OPTION_FORMAT])
+        return cli_source_fail(
+            objects->source, objects->line,
+            "use --format ndjson for one record, or --format json to store each field as a key",
+            "cannot tell whether this object is one record or a map of keys to values");
+    if (wrapper.field.name.data && !options[OPTION_FORMAT])
+        return objects_wrapped(objects, object, &wrapper);
+    return objects_pairs(objects);
 }
 
 int cli_objects_read(struct cli_source *source, bool is_lines)
 {
     struct objects objects = {.source = source, .line = 1};
-    bool goes_on = objects_skip(&objects, 0), is_first = true;
+    bool goes_on, is_first = true;
     int code = CLI_DONE;
 
+    objects_uncomment(source);
+    goes_on = objects_skip(&objects, 0);
     snprintf(source->format, sizeof(source->format), "JSON objects");
-    if (goes_on && !is_lines && source->text.data[objects.at] == '[')
-        return objects_list(&objects);
+    if (goes_on && !is_lines && source->text.data[objects.at] == '[') {
+        code = objects_list(&objects);
+        if (code == CLI_DONE && objects_skip(&objects, 1))
+            return cli_source_fail(source, objects.line, NULL, "unexpected text after the array");
+        return code;
+    }
     while (code == CLI_DONE && goes_on) {
         json_t *json = objects_next(&objects, &code);
         struct objects here = objects;
 
         if (json) {
             goes_on = objects_skip(&objects, objects.value.size);
+            if (goes_on && source->text.data[objects.at] == ',')
+                goes_on = objects_skip(&objects, 1);
             code = is_first && !goes_on && !is_lines && json_is_object(json)
                        ? objects_alone(&here, json)
                        : objects_record(&here, json);

@@ -197,7 +197,7 @@ void cli_help(const char *group)
         cli_print("  %-32s %s\n", name, command->summary);
     }
     if (!group) {
-        printf("\nshort:");
+        printf("\naliases:");
         for (const struct cli_alias *alias = cli_aliases; alias->word; alias++)
             if (alias->is_short)
                 printf("  %s = %s", alias->word, alias->command);
@@ -242,7 +242,7 @@ static int parse_short(struct cli *cli)
     if (!alias || !alias->is_short)
         return CLI_DONE;
     if (cli->argument_count == CLI_ARGUMENTS_MAX)
-        return cli_fail(CLI_USAGE, NULL, "too many arguments, %u at most", CLI_ARGUMENTS_MAX);
+        return cli_fail(CLI_USAGE, NULL, "too many arguments (at most %u)", CLI_ARGUMENTS_MAX);
     memmove(cli->arguments + 1, cli->arguments, cli->argument_count * sizeof(cli->arguments[0]));
     cli->argument_count++;
     cli->is_short = true;
@@ -354,9 +354,9 @@ static int parse_option(struct cli *cli, const char *text, const char *next, boo
         if (!is_it)
             continue;
         if (!row->value && equals)
-            return cli_fail(CLI_USAGE, NULL, "--%s takes no value", row->name);
+            return cli_fail(CLI_USAGE, NULL, "--%s does not take a value", row->name);
         if (row->value && !equals && !next)
-            return cli_fail(CLI_USAGE, NULL, "--%s needs a value: %s", row->name, row->value);
+            return cli_fail(CLI_USAGE, NULL, "--%s requires a value: %s", row->name, row->value);
         *took_next = row->value && !equals;
         cli->options[i] = !row->value ? "" : equals ? equals + 1 : next;
         return CLI_DONE;
@@ -383,7 +383,7 @@ static int parse_words(struct cli *cli, int argc, char **argv)
                 return code;
             i += took_next;
         } else if (cli->argument_count == CLI_ARGUMENTS_MAX) {
-            return cli_fail(CLI_USAGE, NULL, "too many arguments, %u at most", CLI_ARGUMENTS_MAX);
+            return cli_fail(CLI_USAGE, NULL, "too many arguments (at most %u)", CLI_ARGUMENTS_MAX);
         } else {
             cli->arguments[cli->argument_count++] = argv[i];
         }
@@ -411,11 +411,12 @@ static int parse_check_options(struct cli *cli)
 
     for (unsigned i = 0; i < OPTION_COUNT; i++)
         if (cli->options[i] && !((cli->command->options | OPTIONS_COMMON) >> i & 1))
-            return cli_fail(CLI_USAGE, NULL, "\"gossamer %s\" takes no --%s", cli->command->words,
-                            cli_options[i].name);
+            return cli_fail(CLI_USAGE, NULL, "\"gossamer %s\" does not accept --%s",
+                            cli->command->words, cli_options[i].name);
     if (output && strcmp(output, "json") != 0 && strcmp(output, "table") != 0 &&
         strcmp(output, "wide") != 0)
-        return cli_fail(CLI_USAGE, "-o table, -o wide or -o json", "unknown output \"%s\"", output);
+        return cli_fail(CLI_USAGE, "use -o table, -o wide or -o json",
+                        "unknown output format \"%s\"", output);
     if (parse_check_times(cli) != CLI_DONE)
         return CLI_USAGE;
     cli->is_json = output && strcmp(output, "json") == 0;
@@ -423,8 +424,8 @@ static int parse_check_options(struct cli *cli)
     cli->timeout_ms = 10000;
     if (cli->options[OPTION_TIMEOUT] &&
         !cli_duration_ms(cli->options[OPTION_TIMEOUT], &cli->timeout_ms))
-        return cli_fail(CLI_USAGE, "such as 500ms, 10s or 1m, 7d at most", "\"%s\" is no duration",
-                        cli->options[OPTION_TIMEOUT]);
+        return cli_fail(CLI_USAGE, "use a duration such as 500ms, 10s or 1m, at most 7d",
+                        "invalid duration \"%s\"", cli->options[OPTION_TIMEOUT]);
     if (!addr)
         addr = getenv("GOSSAMER_ADDR");
     cli->addresses = addr && addr[0] ? addr : CLI_ADDRESS_DEFAULT;

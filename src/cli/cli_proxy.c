@@ -38,7 +38,7 @@ int cli_routes(struct cli *cli)
     else if (code == CLI_DONE)
         code = cli_list(routes, columns,
                         cli->is_wide ? sizeof(columns) / sizeof(columns[0]) : COLUMNS_USUAL,
-                        "there is none: gossamer route add shop.example shop");
+                        "there are no routes; add one with gossamer route add shop.example shop");
     json_decref(json);
     cli_reply_close(&reply);
     return code;
@@ -52,7 +52,7 @@ static int route_path(struct slice id, char path[CLI_URL_MAX])
     write_slice(&out, slice_text("/v1/routes/"));
     cli_escape(&out, id, false);
     path[out.size] = 0;
-    return id.size > 0 && !out.is_full ? CLI_DONE : cli_fail(CLI_USAGE, NULL, "this is no route");
+    return id.size > 0 && !out.is_full ? CLI_DONE : cli_fail(CLI_USAGE, NULL, "invalid route id");
 }
 
 /* "shop.example", "shop.example-api", "any" */
@@ -181,11 +181,11 @@ static void route_warn_lost(const json_t *before, const json_t *now)
     for (unsigned i = 0; i < sizeof(names) / sizeof(names[0]); i++)
         if (json_object_get(before, names[i]) && !json_object_get(now, names[i]) &&
             strcmp(cli_text(before, names[i], room), "least_conn") != 0)
-            fprintf(stderr, "warning: the route had %s %s, and has it no longer\n", names[i],
+            fprintf(stderr, "warning: the route no longer has %s %s\n", names[i],
                     cli_text(before, names[i], room));
     if (json_is_true(json_object_get(before, "sticky")) &&
         !json_is_true(json_object_get(now, "sticky")))
-        fprintf(stderr, "warning: the route was sticky, and is it no longer\n");
+        fprintf(stderr, "warning: the route is no longer sticky\n");
     if (json_object_get(before, "hedge") && !json_object_get(now, "hedge"))
         fprintf(stderr, "warning: the route no longer hedges requests\n");
 }
@@ -220,7 +220,7 @@ static void route_warn_port(const struct cli *cli)
         return;
     if (json && !route_is_open(json_object_get(json, "settings"), port))
         fprintf(stderr,
-                "warning: this peer does not open port %lu: its proxy.tcp_ports does not name it\n",
+                "warning: this peer will not open port %lu, because it is not in proxy.tcp_ports\n",
                 port);
     json_decref(json);
 }
@@ -234,15 +234,18 @@ static void route_warn(const struct cli *cli)
     json_t *json, *instances;
 
     if (path && strchr(path, '*'))
-        fprintf(stderr, "warning: * in a path is no wildcard: --path /api takes /api/x as well\n");
+        fprintf(stderr,
+                "warning: * in a path is not a wildcard; --path /api already matches /api/x\n");
     if (cli->options[OPTION_KEY] && (!policy || strcmp(policy, "key") != 0))
-        fprintf(stderr, "warning: --key counts with --policy key alone\n");
+        fprintf(stderr, "warning: --key has no effect without --policy key\n");
     if (cli_service_path(service, url) != CLI_DONE || route_look(cli, url, &json) != CLI_DONE)
         return;
     instances = json_object_get(json, "instances");
     if (json_is_array(instances) && json_array_size(instances) == 0)
-        fprintf(stderr, "warning: %s has no instance yet: gossamer service add %s --port 8080\n",
-                service, service);
+        fprintf(
+            stderr,
+            "warning: %s has no instances yet; add one with gossamer service add %s --port 8080\n",
+            service, service);
     json_decref(json);
 }
 
@@ -257,12 +260,13 @@ int cli_route_add(struct cli *cli)
     int code;
 
     if ((cli->argument_count == 1) != (cli->options[OPTION_TCP] != NULL))
-        return cli_fail(CLI_USAGE, "gossamer route add '*' SERVICE takes every host",
-                        "a route is for a host, or for a port: --tcp PORT");
+        return cli_fail(CLI_USAGE, "to match every host, use gossamer route add '*' SERVICE",
+                        "a route needs either a host or --tcp PORT");
     if (cli->argument_count > 1 && !cli_is_ascii(cli->arguments[0]))
-        return cli_fail(CLI_USAGE,
-                        "browsers ask for xn--bcher-kva.example, not b\303\274cher.example",
-                        "the host of a route is ASCII");
+        return cli_fail(
+            CLI_USAGE,
+            "use the Punycode form, such as xn--bcher-kva.example for b\303\274cher.example",
+            "the host of a route must be ASCII");
     code = route_look(cli, "/v1/routes", &known);
     routes = json_object_get(known, "routes");
     if (!cli->options[OPTION_ID]) {
@@ -274,11 +278,11 @@ int cli_route_add(struct cli *cli)
     body = route_body(cli);
     text = body ? json_dumps(body, JSON_COMPACT) : NULL;
     if (code == CLI_DONE && !text)
-        code = cli_fail(CLI_USAGE, NULL, "hosts and services are UTF-8");
+        code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");
     (void)snprintf(done, sizeof(done),
-                   "route %.*s holds at every peer that answers%s: gossamer routes", (int)id.size,
-                   (const char *)id.data,
-                   cli->options[OPTION_TCP] ? " and whose proxy.tcp_ports names the port" : "");
+                   "route %.*s is active on every reachable peer%s; see gossamer routes",
+                   (int)id.size, (const char *)id.data,
+                   cli->options[OPTION_TCP] ? " that has the port in proxy.tcp_ports" : "");
     if (code == CLI_DONE && text) {
         request.body = slice_text(text);
         code = cli_change(cli, &request, done);

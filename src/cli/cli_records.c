@@ -112,6 +112,21 @@ static struct slice records_line(struct slice *rest)
     return line;
 }
 
+static struct slice records_trim(struct slice text)
+{
+    while (text.size > 0 && (text.data[text.size - 1] == ' ' || text.data[text.size - 1] == '\t'))
+        text.size--;
+    return text;
+}
+
+bool cli_records_are_stanzas(struct slice file)
+{
+    size_t at = cli_env_skip(file, 0);
+
+    return at < file.size &&
+           slice_has_prefix(slice_of(file.data + at, file.size - at), slice_text(PACKAGE));
+}
+
 static bool records_stanza(struct slice *rest, struct cli_record *record)
 {
     const uint8_t *start = rest->data;
@@ -120,12 +135,12 @@ static bool records_stanza(struct slice *rest, struct cli_record *record)
     while (rest->size) {
         struct slice line = records_line(rest);
 
-        if (line.size == 0)
+        if (records_trim(line).size == 0)
             break;
         record->value = slice_of(start, (size_t)(line.data + line.size - start));
         if (!record->key.size && slice_has_prefix(line, slice_text(PACKAGE)))
-            record->key =
-                slice_of(line.data + sizeof(PACKAGE) - 1, line.size - sizeof(PACKAGE) + 1);
+            record->key = records_trim(
+                slice_of(line.data + sizeof(PACKAGE) - 1, line.size - sizeof(PACKAGE) + 1));
     }
     return record->key.size > 0;
 }
@@ -137,12 +152,12 @@ static bool records_pair(struct slice *rest, struct cli_record *record)
 
     record->key = tab ? slice_of(line.data, (size_t)(tab - line.data)) : line;
     record->value = tab ? slice_of(tab + 1, line.size - record->key.size - 1) : line;
-    return record->key.size > 0;
+    return record->key.size > 0 && records_trim(line).size > 0;
 }
 
 bool cli_records_split(struct slice file, struct cli_records *records, uint32_t *twice)
 {
-    bool has_stanzas = slice_has_prefix(file, slice_text(PACKAGE));
+    bool has_stanzas = cli_records_are_stanzas(file);
     struct slice rest = file;
 
     *records = (struct cli_records){0};

@@ -36,7 +36,7 @@ static int server_log_in(const struct copy_server *server, CURLU *url)
         reply = cli_redis_ask(server->link, why, "AUTH %s", password);
     /* Who does not know a command repeats its arguments, or how they begin. */
     if (why[0] && (strstr(why, "unknown command") || (password[0] && strstr(why, password))))
-        snprintf(why, sizeof why, "AUTH is refused");
+        snprintf(why, sizeof why, "AUTH was refused");
     freeReplyObject(reply);
     curl_free(user);
     curl_free(password);
@@ -75,9 +75,9 @@ static int server_open(const struct cli *cli, struct copy_server *server)
         curl_url_set(url, CURLUPART_URL, server->url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
         curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK)
         code = cli_fail(CLI_USAGE,
-                        "write it like redis://:password@10.0.0.7:6379/0, with %2F for a / in the "
-                        "password, %3F for ?, %23 for # and %40 for @",
-                        "%s is no address of a Redis server", server->role);
+                        "use a URL such as redis://:password@10.0.0.7:6379/0; in the password, "
+                        "write / as %2F, ? as %3F, # as %23 and @ as %40",
+                        "%s is not a valid Redis URL", server->role);
     (void)curl_url_get(url, CURLUPART_PORT, &port, 0);
     (void)curl_url_get(url, CURLUPART_PATH, &path, 0);
     if (code == CLI_DONE) {
@@ -87,7 +87,7 @@ static int server_open(const struct cli *cli, struct copy_server *server)
         server->link = redisConnectWithTimeout(host, number, patience);
         if (!server->link || server->link->err)
             code = cli_fail(CLI_UNREACHABLE, NULL, "%s: %s", server->shown,
-                            server->link ? server->link->errstr : "no memory");
+                            server->link ? server->link->errstr : "out of memory");
     }
     if (code == CLI_DONE)
         code = server_log_in(server, url);
@@ -122,8 +122,8 @@ static json_t *server_others(const struct copy_server *server)
 
         if (number == server->database || strncmp(at, ":keys=", 6) != 0)
             continue;
-        fprintf(stderr, "note: database %ld has keys too: /%ld behind FROM copies them\n", number,
-                number);
+        fprintf(stderr, "note: database %ld also has keys; append /%ld to FROM to copy them\n",
+                number, number);
         (void)json_array_append_new(others, json_integer(number));
     }
     freeReplyObject(info);
@@ -151,7 +151,7 @@ static void copy_all(struct copy *copy, struct cli_bar *bar, char why[COPY_WHY_S
             snprintf(cursor, sizeof cursor, "%s", page->element[0]->str);
             done += page->element[1]->elements;
         } else if (page) {
-            snprintf(why, COPY_WHY_SIZE, "its answer to SCAN cannot be taken");
+            snprintf(why, COPY_WHY_SIZE, "invalid reply to SCAN");
         }
         freeReplyObject(page);
         bar->total = bar->total < done ? done : bar->total;
@@ -173,7 +173,7 @@ static int copy_tell(const struct cli *cli, const struct copy *copy, const struc
     json_decref(others);
     left = cli_left(copy->left);
     return left == 0 ? CLI_DONE
-                     : cli_fail(CLI_PARTIAL, "-o json names all of them",
+                     : cli_fail(CLI_PARTIAL, "use -o json to list all of them",
                                 "%zu keys could not be copied", left);
 }
 
@@ -190,15 +190,17 @@ static int copy_between(const struct cli *cli, const struct copy_server *from,
     copy_all(&copy, &bar, why);
     gone = to->link->err ? to : from->link->err ? from : NULL;
     if (copy.is_same)
-        code = cli_fail(CLI_USAGE, "all peers of a cluster have the same keys; nothing is changed",
-                        "%s and %s have the same data", from->shown, to->shown);
+        code =
+            cli_fail(CLI_USAGE, "all peers of a cluster serve the same keys; nothing was changed",
+                     "%s and %s are the same database", from->shown, to->shown);
     else if (gone)
-        code = cli_fail(CLI_UNREACHABLE, "say the same command again: it makes all keys whole",
-                        "%s has gone after %lu keys: %s", gone->shown, copy.copied,
+        code = cli_fail(CLI_UNREACHABLE,
+                        "run the same command again; it also completes partly copied keys",
+                        "lost the connection to %s after %lu keys: %s", gone->shown, copy.copied,
                         gone->link->errstr);
     else if (why[0])
-        code = cli_fail(CLI_REFUSED, "redis://:PASSWORD@HOST:PORT has a password", "%s: %s",
-                        from->shown, why);
+        code = cli_fail(CLI_REFUSED, "to give a password, use redis://:PASSWORD@HOST:PORT",
+                        "%s: %s", from->shown, why);
     else
         code = copy_tell(cli, &copy, from);
     json_decref(copy.left);

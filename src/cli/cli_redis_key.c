@@ -95,9 +95,9 @@ static void key_leave(struct copy *copy, struct copy_key *key, const char *why)
     json_t *text = json_string(why);
 
     if (!name)
-        name = json_string("(a name that is no text)");
+        name = json_string("(binary name)");
     if (!text)
-        text = json_string("(an error that is no text)");
+        text = json_string("(binary error message)");
     (void)json_array_append_new(copy->left, json_pack("{s:o, s:o}", "key", name, "why", text));
     key->stage = STAGE_OVER;
 }
@@ -278,7 +278,7 @@ static void key_take_type(const struct copy *copy, struct copy_key *key)
         if (strcmp(KINDS[k].type, type->str) == 0)
             key->kind = &KINDS[k];
     if (type && !key->kind && strcmp(type->str, "none") != 0)
-        snprintf(key->why, sizeof key->why, "it is of the type %.60s", type->str);
+        snprintf(key->why, sizeof key->why, "unsupported type %.60s", type->str);
     if (key->kind && key->kind->way != WAY_VALUE)
         key_say(copy, key, "EXISTS", 0);
     key->next = key->kind ? STAGE_PAGES : STAGE_OVER;
@@ -299,7 +299,7 @@ static void key_take_page(const struct copy *copy, struct copy_key *key)
         key->next = key->is_begun ? STAGE_CLEAR : STAGE_OVER;
         key->is_in_place = false;
     } else if (page && page->len > VALUE_SIZE_MAX) {
-        snprintf(key->why, sizeof key->why, "the value has more than 8 MiB");
+        snprintf(key->why, sizeof key->why, "the value is larger than 8 MiB");
     } else if (page && ttl) {
         key->ttl_ms = ttl->integer == 0 ? 1 : ttl->integer;
         key->next = key_write_page(copy, key, page) ? STAGE_PAGES : STAGE_END;
@@ -364,9 +364,10 @@ static void key_cleared(struct copy *copy, struct copy_key *key)
     char why[2 * COPY_WHY_SIZE];
 
     if (key->why[0]) {
-        snprintf(why, sizeof why, "%s; a part of it may be at the target%s",
+        snprintf(why, sizeof why, "%s; the target may have a partial copy%s",
                  key->reason[0] ? key->reason : key->why,
-                 key->to.data == key->name.data ? "" : ", under a name with :gossamer-copy:");
+                 key->to.data == key->name.data ? ""
+                                                : ", under a name that contains :gossamer-copy:");
         key_leave(copy, key, why);
     } else if (key->reason[0]) {
         key_leave(copy, key, key->reason);

@@ -338,7 +338,7 @@ void cli_paint(FILE *out, const char *color, const char *text);
 int cli_fail(int code, const char *hint, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
 #define CLI_SAY_MAX 2048 /* bytes */
-#define CLI_SAY_TIME "write it like 500ms, 30s, 5m, 12h or 7d"
+#define CLI_SAY_TIME "use a duration such as 500ms, 30s, 5m, 12h or 7d"
 /* cli_say writes what the API says in the words of this tool: commands in place of routes. NULL
  * stays NULL. */
 const char *cli_say(const char *text, char room[CLI_SAY_MAX]);
@@ -402,7 +402,7 @@ void cli_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* --- services (cli_service.c, cli_scale.c) */
 
-#define CLI_SAY_PEER "say which, as ID@PEER: gossamer services shows the peers"
+#define CLI_SAY_PEER "specify the instance as ID@PEER; gossamer services shows the peers"
 
 /* cli_service_path makes "/v1/services", with a name that of one. CLI_USAGE: told already. */
 int cli_service_path(const char *name, char path[CLI_URL_MAX]);

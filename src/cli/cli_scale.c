@@ -85,7 +85,7 @@ static int scale_run(const struct cli *cli, unsigned wanted)
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         continue;
     if (status != 0)
-        fprintf(stderr, "%s has failed; it is run again\n", words[0]);
+        fprintf(stderr, "%s failed and will be run again\n", words[0]);
     return CLI_DONE;
 }
 
@@ -107,7 +107,7 @@ static int scale_look(struct cli *cli, const char *path, struct cli_scale *scale
     wanted = cli_scale_wanted(scale, instances,
                               json_is_integer(load) ? (long)json_integer_value(load) : -1);
     if (wanted != instances) {
-        printf("%s: %u instances at %lld %%, %u wanted\n", cli->arguments[0], instances,
+        printf("%s: %u instances at %lld %% load, %u needed\n", cli->arguments[0], instances,
                (long long)json_integer_value(load), wanted);
         (void)fflush(stdout);
         code = scale_run(cli, wanted);
@@ -129,8 +129,8 @@ int cli_service_scale(struct cli *cli)
         (target && (!cli_number(target, 1000, &scale.target) || scale.target == 0)) ||
         (interval && (!cli_duration_ms(interval, &ms) || ms == 0)))
         return cli_fail(CLI_USAGE, cli->command->example,
-                        "wanted are the least and the most instances, and if you like a --target "
-                        "in per cent and an --interval");
+                        "expected a minimum and a maximum number of instances, and optionally "
+                        "--target PERCENT and --interval TIME");
     while (code == CLI_DONE) {
         const struct timespec pause = {ms / 1000, ms % 1000 * 1000000};
 
@@ -147,7 +147,7 @@ int cli_service_load(struct cli *cli)
     char what[32];
 
     if (!cli_number(cli->arguments[1], 1000, &load))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no number of 0 to 1000",
+        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is not a number from 0 to 1000",
                         cli->arguments[1]);
     (void)snprintf(what, sizeof(what), "/load?load=%lu", load);
     return cli_service_change(cli, "PUT", what, "heard");

@@ -86,8 +86,9 @@ static int service_table(const json_t *shown)
 
     service_rows(shown, rows); /* of one */
     json_array_foreach((json_t *)(uintptr_t)services, at, service) service_rows(service, rows);
-    code = cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
-                    "nobody has registered one: gossamer service add web --port 8080");
+    code =
+        cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
+                 "no services are registered; add one with gossamer service add web --port 8080");
     json_decref(rows);
     return code;
 }
@@ -108,7 +109,7 @@ int cli_service_path(const char *name, char path[CLI_URL_MAX])
         write_u8(&out, '/');
     cli_escape(&out, slice_text(name ? name : ""), false);
     if (out.is_full || (name && !name[0]))
-        return cli_fail(CLI_USAGE, NULL, "\"%s\" is no service", name ? name : "");
+        return cli_fail(CLI_USAGE, NULL, "invalid service name \"%s\"", name ? name : "");
     path[out.size] = 0;
     return CLI_DONE;
 }
@@ -150,7 +151,7 @@ int cli_services(struct cli *cli)
 /* Who names a service is told its instances. */
 static int service_missing(const json_t *services, const char *given)
 {
-    char hint[300] = "gossamer services shows all";
+    char hint[300] = "gossamer services lists all services";
     size_t at, i, size = 0;
     json_t *service, *instance;
 
@@ -270,8 +271,9 @@ static int service_drained(const struct cli *cli)
     json_decref(json);
     cli_reply_close(&reply);
     if (code == CLI_DONE && names[0])
-        return cli_fail(CLI_PARTIAL, "gossamer forget PEER, if it is gone for good",
-                        "drained, but these peers do not answer and may still send there: %s",
+        return cli_fail(CLI_PARTIAL, "if a peer is gone for good, run gossamer forget PEER",
+                        "drained, but these peers did not respond and may still send requests to "
+                        "the instance: %s",
                         names);
     return code;
 }
@@ -296,25 +298,30 @@ int cli_service_drain(struct cli *cli)
         json_decref(json);
         cli_reply_close(&reply);
         if (code == CLI_DONE && reply.status == 202 && !is_told)
-            fprintf(stderr, "it gets nothing new; waiting for the requests it has\n");
+            fprintf(stderr,
+                    "the instance receives no new requests; waiting for active ones to finish\n");
         is_told = true;
         left_ms -= wait_ms;
         if (code == CLI_DONE && reply.status == 202 && cli->options[OPTION_TIMEOUT] && left_ms <= 0)
-            return cli_fail(CLI_PARTIAL, "gossamer service resume ends it",
-                            "it still has requests, and goes on draining");
+            return cli_fail(CLI_PARTIAL, "to stop draining, run gossamer service resume",
+                            "the instance still has active requests and continues to drain");
     }
     if (code == CLI_DONE)
-        code =
-            cli_service_change(cli, "POST", "/drain", "no peer that answers sends requests there");
+        code = cli_service_change(cli, "POST", "/drain",
+                                  "drained: no reachable peer sends requests to the instance");
     return code == CLI_DONE ? service_drained(cli) : code;
 }
 
 int cli_service_resume(struct cli *cli)
 {
-    int code = cli_service_change(cli, "DELETE", "/maintenance", "its checks count");
+    int code =
+        cli_service_change(cli, "DELETE", "/maintenance",
+                           "maintenance is off: health checks determine the instance's state");
 
-    return code == CLI_DONE ? cli_service_change(cli, "DELETE", "/drain", "it gets requests")
-                            : code;
+    return code == CLI_DONE
+               ? cli_service_change(cli, "DELETE", "/drain",
+                                    "draining is off: the instance can receive requests")
+               : code;
 }
 
 /* `what` with the text of --reason as a parameter. */
@@ -340,7 +347,7 @@ int cli_service_hold(struct cli *cli)
 
     return cli_service_change(
         cli, "POST", service_reason(cli, "/maintenance", "reason", what),
-        "in maintenance: it counts as critical until gossamer service resume");
+        "in maintenance: the instance is critical until you run gossamer service resume");
 }
 
 int cli_service_beat(struct cli *cli)
@@ -351,7 +358,7 @@ int cli_service_beat(struct cli *cli)
     if (strcmp(state, "passing") != 0 && strcmp(state, "warning") != 0 &&
         strcmp(state, "critical") != 0)
         return cli_fail(CLI_USAGE, cli->command->example,
-                        "\"%s\" is none of passing, warning, critical", state);
+                        "invalid state \"%s\": must be passing, warning or critical", state);
     (void)snprintf(path, sizeof(path), "/health?state=%s", state);
     return cli_service_change(cli, "PUT", service_reason(cli, path, "output", what), "heard");
 }
@@ -481,7 +488,7 @@ static void service_look(const struct cli *cli, const json_t *added)
 
         is_known = found && (i > 0 || !is_old);
         if (is_known)
-            fprintf(stderr, "its checks say %s%s%s\n", service_state(found, room),
+            fprintf(stderr, "health check result: %s%s%s\n", service_state(found, room),
                     service_why(found, why)[0] ? ": " : "", why);
         (void)snprintf(path + size, CLI_URL_MAX - size, "?wait=1s&since=%lld",
                        (long long)json_integer_value(json_object_get(service, "changed")));
@@ -491,7 +498,7 @@ static void service_look(const struct cli *cli, const json_t *added)
             return;
     }
     if (!is_known)
-        fprintf(stderr, "its checks have found nothing yet: gossamer services %s\n",
+        fprintf(stderr, "no health check result yet; see gossamer services %s\n",
                 cli->arguments[0]);
 }
 
@@ -508,7 +515,7 @@ int cli_service_add(struct cli *cli)
     (void)snprintf(made, sizeof(made), "%s%s%s", cli->arguments[0], port ? "-" : "",
                    port ? port : "");
     if (code == CLI_DONE && !id && !cli_is_ascii(made))
-        code = cli_fail(CLI_USAGE, NULL, "the id of an instance is ASCII: name one with --id");
+        code = cli_fail(CLI_USAGE, NULL, "an instance id must be ASCII: specify one with --id");
     id = id ? id : made;
     out.size = code == CLI_DONE ? strlen(path) : 0;
     write_u8(&out, '/');
@@ -522,8 +529,9 @@ int cli_service_add(struct cli *cli)
     text = json_dumps(body, JSON_COMPACT);
     json_decref(body);
     if (code == CLI_DONE && (!text || !service_is_text(cli)))
-        code = cli_fail(CLI_USAGE, NULL, "tags, addresses and checks are UTF-8");
-    (void)snprintf(done, sizeof(done), "%s is registered at this peer: gossamer services", id);
+        code = cli_fail(CLI_USAGE, NULL, "tags, addresses and checks must be valid UTF-8");
+    (void)snprintf(done, sizeof(done), "%s is registered with this peer; see gossamer services",
+                   id);
     if (code == CLI_DONE) {
         request.body = slice_text(text);
         code = cli_answer(cli, &request, &added);

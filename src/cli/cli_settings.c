@@ -24,7 +24,7 @@ static json_t *settings_list(const struct cli *cli, int *code)
     cli_reply_close(&reply);
     if (*code == CLI_DONE && !json_is_array(list))
         *code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
-                         "the answer is no list of namespaces");
+                         "the response is not a list of namespaces");
     return list;
 }
 
@@ -103,18 +103,20 @@ static int settings_set(const struct cli *cli, const json_t *space)
 
     if (!name || !json_is_object(own)) {
         json_decref(own);
-        return cli_fail(CLI_FAILURE, NULL, "the archive's settings are none");
+        return cli_fail(CLI_FAILURE, NULL, "the archive contains invalid namespace settings");
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
     code = settings_send(cli, name, own, &status);
     if (code == CLI_DONE && status == 409) {
-        fprintf(stderr, "note: there are keys in %s, so its replicas stay what they are\n", name);
+        fprintf(stderr, "note: %s already has keys, so its number of replicas was not changed\n",
+                name);
         json_object_del(own, "replicas");
         code = settings_send(cli, name, own, &status);
     }
     if (code == CLI_DONE && status == 409)
-        code = cli_fail(CLI_FAILURE, "gossamer namespaces list", "%s cannot have settings", name);
+        code = cli_fail(CLI_FAILURE, "gossamer namespaces list",
+                        "cannot apply settings to namespace %s", name);
     json_decref(own);
     return code;
 }
@@ -139,8 +141,8 @@ static bool settings_stay(const json_t *list, const json_t *wanted, bool is_repl
     }
     if (stay && !are_equal)
         fprintf(stderr,
-                "note: the settings of %s stay as they are (--replace takes the archive's, "
-                "except for replicas)\n",
+                "note: kept the current settings of %s (--replace applies those of the archive, "
+                "except replicas)\n",
                 name);
     return stay || are_equal;
 }

@@ -79,9 +79,10 @@ static int sheet_column(const struct sheet *sheet, const char *text, unsigned *c
     *column = sheet->has_header ? sheet_find(sheet, text) : COLUMN_NONE;
     if (*column != COLUMN_NONE || sheet_number(sheet, text, column))
         return CLI_DONE;
-    return cli_source_fail(sheet->source, sheet->csv.line,
-                           "a column is named as the header does, or by its number from 1",
-                           "there is no column \"%s\" in: %s", text, sheet_row(sheet, room));
+    return cli_source_fail(
+        sheet->source, sheet->csv.line,
+        "specify a column by its name in the header or by its number, starting at 1",
+        "there is no column \"%s\" in: %s", text, sheet_row(sheet, room));
 }
 
 /* Goes on to the row that has a column of that name: tables have titles above. If there is none,
@@ -96,7 +97,7 @@ static bool sheet_seek(struct sheet *sheet, const char *name)
         if (sheet_find(sheet, name) != COLUMN_NONE) {
             if (csv->line != line)
                 fprintf(stderr,
-                        "note: the header is line %u of %s; what stands above is left out\n",
+                        "note: using line %u of %s as the header and skipping the lines above it\n",
                         csv->line, sheet->source->name);
             return true;
         }
@@ -128,8 +129,9 @@ static int sheet_header(struct sheet *sheet)
     if (is_named || sheet_find(sheet, "key") != COLUMN_NONE)
         return CLI_DONE;
     return cli_source_fail(sheet->source, sheet->csv.line,
-                           "--header yes, or --header no; --dry-run shows what comes of it",
-                           "does this line name the columns, or is it a record? %s",
+                           "specify --header yes or --header no, or name the key column with --key "
+                           "NAME, which also skips title lines; --dry-run previews the result",
+                           "cannot tell whether this line is a header or a record: %s",
                            sheet_row(sheet, room));
 }
 
@@ -142,10 +144,11 @@ static int sheet_names(struct sheet *sheet)
         sheet->names[i] = cli_records_keep(&sheet->source->records, name);
         for (unsigned j = 0; sheet->value == COLUMN_NONE && name.size > 0 && j < i; j++)
             if (slice_equal(sheet->names[j], name))
-                return cli_source_fail(sheet->source, sheet->csv.line,
-                                       "--value N stores one column only",
-                                       "columns %u and %u are both called \"%.*s\"", j + 1, i + 1,
-                                       (int)name.size, (const char *)name.data);
+                return cli_source_fail(
+                    sheet->source, sheet->csv.line,
+                    "rename one of them, or store a single column with --value N",
+                    "columns %u and %u are both named \"%.*s\"", j + 1, i + 1, (int)name.size,
+                    (const char *)name.data);
     }
     return CLI_DONE;
 }
@@ -169,11 +172,11 @@ static int sheet_columns(struct sheet *sheet)
     sheet->value = sheet->columns == 2 ? 1 - sheet->key : COLUMN_NONE;
     if (code == CLI_DONE && sheet->columns == 1)
         return cli_source_fail(sheet->source, sheet->csv.line,
-                               "--delimiter says what parts the columns",
-                               "there is one column only, so no value");
+                               "specify the column delimiter with --delimiter",
+                               "found only one column, so there are no values");
     if (code == CLI_DONE && sheet->value == COLUMN_NONE && !sheet->has_header)
-        return cli_source_fail(sheet->source, sheet->csv.line, "--value N, from 1",
-                               "which of %u columns is the value?", sheet->columns);
+        return cli_source_fail(sheet->source, sheet->csv.line, "specify --value N, starting at 1",
+                               "cannot tell which of the %u columns is the value", sheet->columns);
     return code;
 }
 
@@ -194,11 +197,11 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
         if (name.size > 0)
             continue;
         if (cell.size > 0 && i != sheet->key)
-            code = cli_source_fail(sheet->source, sheet->csv.line,
-                                   "name it in the header, or choose one column by --value",
-                                   "\"%.*s\" stands in column %u, which has no name",
-                                   (int)(cell.size < 40 ? cell.size : 40), (const char *)cell.data,
-                                   i + 1);
+            code = cli_source_fail(
+                sheet->source, sheet->csv.line,
+                "name the column in the header, or store a single column with --value",
+                "\"%.*s\" is in column %u, which has no name",
+                (int)(cell.size < 40 ? cell.size : 40), (const char *)cell.data, i + 1);
     }
     if (code == CLI_DONE)
         text = json_dumps(object, JSON_COMPACT);
@@ -221,8 +224,8 @@ static int sheet_record(struct sheet *sheet)
         count--;
     if (count != sheet->columns)
         return cli_source_fail(sheet->source, sheet->csv.line,
-                               "a cell that holds a separator or a line end stands in quotes",
-                               "%u columns where there are %u elsewhere: %s", count, sheet->columns,
+                               "a cell that contains the delimiter or a line break must be quoted",
+                               "found %u columns, expected %u: %s", count, sheet->columns,
                                sheet_row(sheet, room));
     record.key = cli_records_keep(records, cli_csv_cell(&sheet->csv, sheet->key));
     if (sheet->value == COLUMN_NONE)
@@ -248,8 +251,8 @@ static int sheet_rows(struct sheet *sheet)
     while (code == CLI_DONE && cli_csv_next(&sheet->csv))
         code = sheet_record(sheet);
     if (code == CLI_DONE && sheet->csv.trouble)
-        code = cli_source_fail(sheet->source, sheet->csv.line, "--delimiter, or mend the line",
-                               "%s", sheet->csv.trouble);
+        code = cli_source_fail(sheet->source, sheet->csv.line,
+                               "fix the line, or specify --delimiter", "%s", sheet->csv.trouble);
     return code;
 }
 
@@ -257,7 +260,7 @@ static void sheet_describe(const struct sheet *sheet)
 {
     char separator[8] = {'"', sheet->csv.separator, '"'};
 
-    snprintf(sheet->source->format, sizeof(sheet->source->format), "a table parted by %s%s",
+    snprintf(sheet->source->format, sizeof(sheet->source->format), "a table delimited by %s%s",
              separator[1] == '\t' ? "tabs" : separator, sheet->has_header ? " with a header" : "");
 }
 
@@ -272,8 +275,9 @@ int cli_sheet_read(struct cli_source *source, char separator)
     if (cli_csv_open(&sheet->csv, source->text, separator))
         code = sheet_rows(sheet);
     else
-        code = cli_source_fail(source, 0, "--delimiter ',' or ';' or '|' or tab, or --format lines",
-                               "which character parts the columns is not clear");
+        code = cli_source_fail(
+            source, 0, "specify --delimiter with ',', ';', '|' or tab, or use --format lines",
+            "cannot detect the column delimiter");
     sheet_describe(sheet);
     cli_csv_close(&sheet->csv);
     free(sheet);

@@ -100,6 +100,6 @@ int cli_completion(struct cli *cli)
     for (unsigned i = 0; i < sizeof(shells) / sizeof(shells[0]); i++)
         if (strcmp(cli->arguments[0], shells[i].name) == 0)
             return fputs(shells[i].script, stdout) >= 0 ? CLI_DONE : cli_unwritten();
-    return cli_fail(CLI_USAGE, "bash, zsh or fish", "there is no completion for \"%s\"",
+    return cli_fail(CLI_USAGE, "use bash, zsh or fish", "unsupported shell \"%s\"",
                     cli->arguments[0]);
 }

@@ -90,10 +90,10 @@ static void status_cells(const json_t *json)
         alive += json_integer_value(json_object_get(cell, "alive"));
         silent += !json_is_true(json_object_get(cell, "answered"));
     }
-    cli_print(
-        "cells       %zu with %lld peers alive, %lld did not answer; all below is about ours, %s\n",
-        json_array_size(cells), (long long)alive, (long long)silent,
-        json_string_value(json_object_get(json_array_get(cells, 0), "bits")));
+    cli_print("cells       %zu with %lld peers alive, %lld did not respond; the lines below "
+              "describe this cell, %s\n",
+              json_array_size(cells), (long long)alive, (long long)silent,
+              json_string_value(json_object_get(json_array_get(cells, 0), "bits")));
 }
 
 /* Locks that are held, and what ended without being given back. */
@@ -107,7 +107,7 @@ static void status_leases(const json_t *json)
         return;
     printf("leases      in %s tables and locks", cli_text(leases, "tables", room[0]));
     if (ended > 0)
-        printf("; %s ended because nobody renewed them, the last %s s ago",
+        printf("; %s expired without being renewed, most recently %s s ago",
                cli_text(leases, "ended", room[1]), cli_text(leases, "ended_s", room[2]));
     putchar('\n');
 }
@@ -182,14 +182,15 @@ static void status_numbers(const json_t *json)
     cli_print("members     %s alive, %s suspect, %s dead, %s left\n",
               cli_text(members, "alive", room[0]), cli_text(members, "suspect", room[1]),
               cli_text(members, "dead", room[2]), cli_text(members, "left", room[3]));
-    cli_print("partitions  %s, %s moving, %s with too few owners, %s unavailable\n",
+    cli_print("partitions  %s, %s moving, %s under-replicated, %s unavailable\n",
               cli_text(partitions, "total", room[0]), cli_text(partitions, "moving", room[1]),
               cli_text(partitions, "under_replicated", room[2]),
               cli_text(partitions, "unavailable", room[3]));
     if (json_integer_value(json_object_get(tombstones, "count")) > 0)
-        cli_print("tombstones  %s wait to be collected%s%s\n",
+        cli_print("tombstones  %s awaiting garbage collection%s%s\n",
                   cli_text(tombstones, "count", room[0]),
-                  json_is_string(json_object_get(tombstones, "waiting_for")) ? ", for " : "",
+                  json_is_string(json_object_get(tombstones, "waiting_for")) ? ", waiting for "
+                                                                             : "",
                   json_is_string(json_object_get(tombstones, "waiting_for"))
                       ? cli_text(tombstones, "waiting_for", room[1])
                       : "");
@@ -197,17 +198,17 @@ static void status_numbers(const json_t *json)
         "replicas    %s; %s partitions differed when last compared, all compared within %s s\n",
         cli_text(json, "replicas", room[0]), cli_text(partitions, "differing", room[1]),
         cli_text(partitions, "compared_s", room[2]));
-    cli_print("divergence  %s partitions, %s keys with several values\n",
+    cli_print("divergence  %s partitions, %s keys with conflicting values\n",
               cli_text(partitions, "diverged", room[0]), cli_text(json, "siblings", room[1]));
     if (json_integer_value(json_object_get(hints, "pending")) > 0)
-        cli_print(
-            "hints       %s rows are kept for owners that lack them, most for %s, the oldest for "
-            "%s s\n",
-            cli_text(hints, "pending", room[0]), cli_text(hints, "waiting_for", room[1]),
-            cli_text(hints, "lag_s", room[2]));
+        cli_print("hints       %s writes await delivery to replicas, most of them to %s; the "
+                  "oldest is %s s old\n",
+                  cli_text(hints, "pending", room[0]), cli_text(hints, "waiting_for", room[1]),
+                  cli_text(hints, "lag_s", room[2]));
     status_leases(json);
     if (scrub)
-        cli_print("scrub       every row verified within %s s, %s damaged, %s replaced, %s wait\n",
+        cli_print("scrub       every row verified within %s s, %s damaged, %s repaired, %s "
+                  "awaiting repair\n",
                   cli_text(scrub, "age_s", room[0]), cli_text(scrub, "corrupt", room[1]),
                   cli_text(scrub, "repaired", room[2]), cli_text(scrub, "quarantined", room[3]));
 }
@@ -222,11 +223,11 @@ static void status_away(const json_t *json)
 
     if (json_array_size(json_object_get(json, "away")) == 0)
         return;
-    printf("away        ");
+    printf("down        ");
     json_array_foreach(json_object_get(json, "away"), at, name)
         printf("%s%s", at ? ", " : "", json_string_value(name));
     if (json_is_object(forgetting))
-        printf("; %s waits for %s", cli_text(forgetting, "peer", room[0]),
+        printf("; forgetting %s is waiting for %s", cli_text(forgetting, "peer", room[0]),
                cli_text(forgetting, "waits_for", room[1]));
     putchar('\n'); /* what to do stands with the warnings: giving up is the last of it */
 }
@@ -297,7 +298,7 @@ int cli_health(struct cli *cli)
     int code;
 
     if (cli->options[OPTION_WAIT] && !cli_duration_ms(cli->options[OPTION_WAIT], &wait_ms))
-        return cli_fail(CLI_USAGE, "such as 30s", "\"%s\" is no duration",
+        return cli_fail(CLI_USAGE, "use a duration such as 30s", "invalid duration \"%s\"",
                         cli->options[OPTION_WAIT]);
     until += (double)wait_ms / 1000;
     for (;;) {
@@ -339,7 +340,8 @@ static int lookup_path(const struct cli *cli, const char *route, char path[CLI_U
     struct slice ns, key;
 
     if (!cli_split_key(cli->arguments[0], &ns, &key))
-        return cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no NS/KEY", cli->arguments[0]);
+        return cli_fail(CLI_USAGE, cli->command->example, "expected NS/KEY, got \"%s\"",
+                        cli->arguments[0]);
     write_slice(&out, slice_text(route));
     write_slice(&out, slice_text("?ns="));
     cli_escape(&out, ns, false);
@@ -396,8 +398,8 @@ int cli_ring_show(struct cli *cli)
         return code;
     code = cli_table(cli_by_name(json_object_get(json, "peers"), "peer"), COLUMNS(columns));
     printf("%s partitions", cli_text(json, "partitions", room));
-    printf(", %s lack an owner", cli_text(json, "under_replicated", room));
-    printf(", %s a quorum\n", cli_text(json, "unavailable", room));
+    printf(", %s under-replicated", cli_text(json, "under_replicated", room));
+    printf(", %s without a quorum\n", cli_text(json, "unavailable", room));
     json_decref(json);
     return code;
 }

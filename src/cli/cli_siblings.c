@@ -109,7 +109,7 @@ static int siblings_write(struct cli *cli, const char *path, const struct cli_si
         request.body = text->size ? *text : slice_text("");
         request.type = like->type ? like->type : "application/octet-stream";
     }
-    snprintf(done, sizeof(done), "%s in place of %u values", text ? "stored" : "deleted",
+    snprintf(done, sizeof(done), "%s, replacing %u values", text ? "stored" : "deleted",
              siblings->count);
     return text ? cli_rewrite(cli, &request, like->etag, done) : cli_change(cli, &request, done);
 }
@@ -120,8 +120,8 @@ static int siblings_keep(struct cli *cli, const char *path, const struct cli_sib
     unsigned long which;
 
     if (!cli_number(number, siblings->count, &which) || which == 0)
-        return cli_fail(CLI_USAGE, "gossamer resolve NS/KEY shows them", "there is no value \"%s\"",
-                        number);
+        return cli_fail(CLI_USAGE, "gossamer resolve NS/KEY lists the values",
+                        "there is no value \"%s\"", number);
     return siblings_write(cli, path, siblings,
                           siblings->items[which - 1].is_deleted ? NULL
                                                                 : &siblings->items[which - 1].text,
@@ -140,12 +140,14 @@ static int siblings_merge(struct cli *cli, const char *path, const struct cli_si
     buffer_init(&text, CLI_BODY_MAX);
     buffer_init(&shown, CLI_BODY_MAX);
     if (!cli_siblings_mark(siblings, &text) || !buffer_append(&shown, text.data, text.size))
-        code = cli_fail(CLI_USAGE, "--keep N chooses one", "only texts can be merged");
+        code = cli_fail(CLI_USAGE, "choose one with --keep N", "only text values can be merged");
     if (code == CLI_DONE)
         code = cli_editor(&text, file);
     merged = slice_of(text.data, text.size);
     if (code == CLI_DONE && memmem(merged.data, merged.size, CLI_MARK, strlen(CLI_MARK)))
-        code = cli_fail(CLI_FAILURE, NULL, "nothing was done: there are lines with %s", CLI_MARK);
+        code = cli_fail(CLI_FAILURE, NULL,
+                        "nothing was changed: the text still contains the conflict marker %s",
+                        CLI_MARK);
     if (code == CLI_DONE)
         code = cli_editor_check(cli, like->type, like->text, merged);
     if (code == CLI_DONE)
@@ -176,7 +178,10 @@ static int siblings_ask(struct cli *cli, const char *path, const struct cli_sibl
 {
     char answer[16] = "";
 
-    fprintf(stderr, "\nKeep which? [1-%u, m: merge in an editor, anything else: leave them] ",
+    fprintf(stderr,
+            "\n"
+            "Which value do you want to keep? [1-%u, m to merge in an editor, anything else to "
+            "cancel] ",
             siblings->count);
     fflush(stderr);
     clearerr(stdin);
@@ -187,7 +192,7 @@ static int siblings_ask(struct cli *cli, const char *path, const struct cli_sibl
         return siblings_merge(cli, path, siblings);
     if (answer[0] >= '1' && answer[0] <= '9')
         return siblings_keep(cli, path, siblings, answer);
-    return cli_fail(CLI_CONFLICT, NULL, "nothing was done");
+    return cli_fail(CLI_CONFLICT, NULL, "cancelled; nothing was changed");
 }
 
 static int siblings_resolve(struct cli *cli, const char *path, const struct cli_siblings *siblings)
@@ -203,8 +208,10 @@ static int siblings_resolve(struct cli *cli, const char *path, const struct cli_
     cli_siblings_show(siblings);
     if (isatty(STDIN_FILENO) && isatty(STDERR_FILENO))
         return siblings_ask(cli, path, siblings);
-    return cli_fail(CLI_CONFLICT, "--keep N keeps one, a value after the key replaces all",
-                    "%s has %u values", cli->arguments[0], siblings->count);
+    return cli_fail(
+        CLI_CONFLICT,
+        "keep one with --keep N, or replace all of them by giving a value after the key",
+        "%s has %u conflicting values", cli->arguments[0], siblings->count);
 }
 
 int cli_resolve(struct cli *cli)
@@ -218,12 +225,13 @@ int cli_resolve(struct cli *cli)
     snprintf(all, sizeof(all), "%s?siblings=all", path);
     code = siblings_read(cli, all, &siblings);
     if (code == CLI_DONE && siblings.count == 0 && cli->argument_count > 1)
-        code = cli_fail(CLI_CONFLICT, "gossamer set replaces it",
-                        "%s has one value by now: yours was not stored", cli->arguments[0]);
+        code = cli_fail(CLI_CONFLICT, "use gossamer set to replace it",
+                        "%s no longer has conflicting values, so yours was not stored",
+                        cli->arguments[0]);
     else if (code == CLI_DONE && siblings.count == 0)
         fprintf(stderr,
-                "%s has one value: there is nothing to resolve. If it was written twice at once, "
-                "\"gossamer conflicts\" names it until the next write.\n",
+                "%s has one value, so there is nothing to resolve. If the same value was written "
+                "concurrently, \"gossamer conflicts\" lists the key until its next write.\n",
                 cli->arguments[0]);
     else if (code == CLI_DONE)
         code = siblings_resolve(cli, path, &siblings);

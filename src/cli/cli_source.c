@@ -1,17 +1,19 @@
 /* cli_source.c: what a file to import is. --format says it, else its text does:
  *
  *   begins with "Package: "                                stanzas
- *   begins with a JSON value that ends its line            JSON
+ *   begins with a JSON value that ends its line            JSON (after any comments)
+ *   begins with NAME=value                                 .env (after any comments)
  *   a tab in each line, or no separator at all             lines KEY<tab>VALUE, byte by byte
  *   anything else                                          a table
  *
- * Lines with tabs that a spreadsheet saved are a table as well: in UTF-16, or with a byte-order
- * mark or CR LF where there are quotes or more than two columns. */
+ * Lines with tabs are a table as well if they have three or more columns or an evident header, or
+ * if a spreadsheet saved them: in UTF-16, or with quotes and a byte-order mark or CR LF. */
 #include "cli_import.h"
 
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 
 #include "bounds.h"
 
@@ -35,10 +37,15 @@ int cli_source_fail(const struct cli_source *source, uint32_t line, const char *
 /* --- what the text looks like */
 
 struct source_look {
-    bool is_lines;  /* each has a tab, or no separator at all */
-    bool has_quote; /* a line or a value begins with one */
-    bool has_cells; /* a line has two tabs */
-    bool has_cr;    /* at the end of a line */
+    bool is_lines;                /* each has a tab, or no separator at all */
+    bool has_quote;               /* a line or a value begins with one */
+    bool has_cr;                  /* at the end of a line */
+    uint32_t lines, tabbed, wide; /* lines: not blank; with a tab; with two or more */
+    uint32_t numbers;             /* lines whose value is a number */
+    uint32_t settings;            /* lines such as "name=value" or "name: value" */
+    uint32_t stray;               /* the first comment or title; 0: none */
+    uint32_t quoted;              /* lines that start with a quote */
+    struct slice first;           /* the first line with a tab */
 };
 
 static bool look_has(struct slice line, char c)
@@ -46,12 +53,63 @@ static bool look_has(struct slice line, char c)
     return line.size > 0 && memchr(line.data, c, line.size);
 }
 
+/* Tells whether the text after the first tab of a line is a number. */
+static bool look_is_number(struct slice line)
+{
+    const uint8_t *at = memchr(line.data, '\t', line.size), *end = line.data + line.size;
+    bool has_digit = false;
+
+    for (at++; at < end && *at && strchr("0123456789+-.,", *at); at++)
+        has_digit |= *at >= '0';
+    return has_digit && at == end;
+}
+
+static void look_count(struct source_look *look, struct slice line, uint32_t number)
+{
+    size_t at = 0, end;
+    struct slice name;
+
+    line.size -= line.size > 0 && line.data[line.size - 1] == '\r';
+    while (at < line.size && (line.data[at] == ' ' || line.data[at] == '-'))
+        at++;
+    if (at == line.size)
+        return;
+    if (look_has(line, '\t')) {
+        look->first = look->tabbed++ == 0 ? line : look->first;
+        look->numbers += look_is_number(line);
+        look->quoted += line.data[0] == '"';
+        if (look->lines == 0 && line.data[line.size - 1] == '\t' && look_has(line, ' '))
+            look->stray = number;
+    } else if (cli_env_skip(line, 0) == line.size) {
+        look->stray = look->stray ? look->stray : number;
+        return;
+    } else {
+        end = cli_env_name(line, at, ':', &name);
+        look->settings += cli_env_name(line, at, '=', &name) > 0 ||
+                          (end > 0 && (end == line.size || line.data[end] == ' '));
+        if (look->stray == 0 && look_has(line, ' '))
+            look->stray = number;
+    }
+    look->lines++;
+}
+
+/* Tells whether the first line with a tab evidently names two columns. */
+static bool look_has_header(const struct source_look *look)
+{
+    static const char header[] = "key\tvalue";
+
+    return (look->first.size == strlen(header) &&
+            strncasecmp((const char *)look->first.data, header, strlen(header)) == 0) ||
+           (look->numbers >= 2 && look->numbers + 1 == look->tabbed &&
+            !look_is_number(look->first));
+}
+
 static struct source_look source_look(struct slice text)
 {
     struct source_look look = {.is_lines = true};
     int last = look_has(text, '\n') ? '\n' : '\r'; /* of a line */
 
-    while (text.size > 0) {
+    for (uint32_t number = 1; text.size > 0; number++) {
         const uint8_t *end = memchr(text.data, last, text.size), *tab;
         struct slice line = slice_of(text.data, end ? (size_t)(end - text.data) : text.size), rest;
 
@@ -62,7 +120,8 @@ static struct source_look source_look(struct slice text)
         rest = tab ? slice_of(tab + 1, line.size - (size_t)(tab - line.data) - 1) : SLICE_NONE;
         look.has_quote |=
             (line.size > 0 && line.data[0] == '"') || (rest.size > 0 && rest.data[0] == '"');
-        look.has_cells |= look_has(rest, '\t');
+        look.wide += look_has(rest, '\t');
+        look_count(&look, line, number);
         look.is_lines &=
             tab || !(look_has(line, ',') || look_has(line, ';') || look_has(line, '|'));
     }
@@ -74,10 +133,13 @@ static bool source_is_json(struct slice text)
 {
     json_error_t error;
     json_t *json;
-    size_t at = 0;
+    size_t at = cli_env_skip(text, 0);
+    const uint8_t *end = NULL;
 
-    while (at < text.size && strchr(" \t\r\n", text.data[at]))
-        at++;
+    if (slice_has_prefix(slice_of(text.data + at, text.size - at), slice_text("/*")))
+        end = memmem(text.data + at + 2, text.size - at - 2, "*/", 2);
+    if (end)
+        at = cli_env_skip(text, (size_t)(end - text.data) + 2);
     if (at == text.size || (text.data[at] != '{' && text.data[at] != '['))
         return false;
     text = slice_of(text.data + at, text.size - at);
@@ -88,9 +150,24 @@ static bool source_is_json(struct slice text)
         json_decref(json);
         while (at < text.size && text.data[at] == ' ')
             at++;
-        return at == text.size || strchr("\r\n{", text.data[at]);
+        return at == text.size || strchr("\r\n{/#", text.data[at]) ||
+               (text.data[at] == ',' && text.data[0] == '{');
     }
     return !look_has(slice_of(text.data, strcspn((const char *)text.data, "\r\n")), '\t');
+}
+
+/* Tells whether the first line that is not a comment is NAME=value, and neither KEY<tab>VALUE nor
+ * the "sep=;" of a spreadsheet. */
+static bool source_is_env(struct slice text)
+{
+    struct slice name;
+    size_t at = cli_env_name(text, cli_env_skip(text, 0), '=', &name);
+
+    for (size_t i = at; at > 0 && i < text.size && !memchr("\r\n\"'#", text.data[i], 5); i++)
+        if (text.data[i] == '\t')
+            return cli_env_skip(text, i) == text.size || text.data[i + 1] == '#';
+    return at > 0 && !(strncasecmp((const char *)text.data, "sep=", at) == 0 && at == 4 &&
+                       at < text.size && cli_env_skip(text, at + 1) > at + 1);
 }
 
 /* --- reading */
@@ -127,15 +204,18 @@ static int source_lines(struct cli_source *source)
     if (source->text.size == 0)
         return cli_fail(CLI_FAILURE, NULL, "%s is empty", source->name);
     if (!cli_records_split(source->text, &source->records, &twice))
-        return cli_fail(CLI_FAILURE, "stanzas with a Package: line, or lines KEY<tab>VALUE",
+        return cli_fail(CLI_FAILURE,
+                        "expected KEY<tab>VALUE lines, or stanzas with a Package: line",
                         "%s has no records", source->name);
     if (twice > 0)
-        fprintf(stderr, "note: %u records have the key of a later one, which counts\n", twice);
+        fprintf(stderr, "note: skipped %u records whose key appears again later in the file\n",
+                twice);
     if (!cli_encoding_read(source->text, "UTF-8", NULL, &bad) && bad != SIZE_MAX)
-        fprintf(stderr, "note: line %u is not UTF-8 and is stored byte by byte; see --encoding\n",
+        fprintf(stderr,
+                "note: line %u is not valid UTF-8 and is stored as raw bytes; see --encoding\n",
                 cli_lines(slice_of(source->text.data, bad)) + 1);
     snprintf(source->format, sizeof(source->format), "%s",
-             slice_has_prefix(source->text, slice_text("Package: ")) ? "stanzas" : "lines");
+             cli_records_are_stanzas(source->text) ? "stanzas" : "lines");
     return CLI_DONE;
 }
 
@@ -145,7 +225,8 @@ static int source_csv(struct cli_source *source)
 
     if (text && strcmp(text, "tab") != 0 && strcmp(text, "\\t") != 0 &&
         (strlen(text) != 1 || strchr("\"\r\n", text[0]) || (text[0] & 0x80)))
-        return cli_fail(CLI_USAGE, "one character, or tab", "\"%s\" is no delimiter", text);
+        return cli_fail(CLI_USAGE, "use a single character, or the word tab",
+                        "invalid delimiter \"%s\"", text);
     return cli_sheet_read(source, !text ? 0 : strlen(text) > 1 ? '\t' : text[0]);
 }
 
@@ -164,7 +245,15 @@ static int source_ndjson(struct cli_source *source)
     return cli_objects_read(source, true);
 }
 
-enum source_format { FORMAT_LINES, FORMAT_CSV, FORMAT_TSV, FORMAT_JSON, FORMAT_NDJSON, FORMATS };
+enum source_format {
+    FORMAT_LINES,
+    FORMAT_CSV,
+    FORMAT_TSV,
+    FORMAT_JSON,
+    FORMAT_NDJSON,
+    FORMAT_ENV,
+    FORMATS
+};
 #define FORMAT_COLUMNS (OPTION(KEY) | OPTION(VALUE))
 #define FORMAT_TABLE (FORMAT_COLUMNS | OPTION(HEADER))
 static const struct {
@@ -177,33 +266,63 @@ static const struct {
     [FORMAT_TSV] = {"tsv", FORMAT_TABLE, source_tsv},
     [FORMAT_JSON] = {"json", FORMAT_COLUMNS, source_json},
     [FORMAT_NDJSON] = {"ndjson", FORMAT_COLUMNS, source_ndjson},
+    [FORMAT_ENV] = {"env", 0, cli_env_read},
 };
 
-/* From what was asked for, else from the text. */
-static enum source_format source_guess(const struct cli_source *source, const char *mark)
+/* Refuses a file that would otherwise be misread as KEY<tab>VALUE lines, and notes smaller doubts.
+ */
+static int source_check_lines(const struct cli_source *source, const struct source_look *look,
+                              const char *mark)
+{
+    const char *dot = strrchr(source->name, '.');
+
+    if (look->tabbed > 0 && look->stray > 0)
+        return cli_source_fail(source, look->stray,
+                               "remove it, or use --format lines to store it as a key",
+                               "this line looks like a comment or a title, not KEY<tab>VALUE");
+    if (look->tabbed > 0 && (mark || look->has_cr || (dot && strcasecmp(dot, ".tsv") == 0)))
+        fputs("note: the first line is stored as a record; use --header yes if it contains column "
+              "names\n",
+              stderr);
+    if (look->has_quote || look->wide > 0)
+        fputs("note: reading KEY<tab>VALUE lines, so quotes and further tabs are part of the "
+              "value; use --format tsv to read a table\n",
+              stderr);
+    if (look->tabbed < look->lines)
+        fputs("note: a line without a tab is stored as both the key and the value\n", stderr);
+    return CLI_DONE;
+}
+
+/* Chooses the format from the options, or else from the text. */
+static int source_guess(const struct cli_source *source, const char *mark, unsigned *format)
 {
     const char *const *options = source->cli->options;
-    struct source_look look;
+    struct source_look look = source_look(source->text);
+    bool is_markup = slice_has_prefix(source->text, slice_text("<?xml")) ||
+                     slice_has_prefix(source->text, slice_text("<!"));
+    bool is_table = options[OPTION_DELIMITER] || options[OPTION_HEADER] || options[OPTION_KEY] ||
+                    options[OPTION_VALUE];
 
-    if (source_is_json(source->text))
-        return FORMAT_JSON;
-    if (options[OPTION_DELIMITER] || options[OPTION_HEADER] || options[OPTION_KEY] ||
-        options[OPTION_VALUE])
-        return FORMAT_CSV;
-    if (slice_has_prefix(source->text, slice_text("Package: ")))
-        return FORMAT_LINES;
-    look = source_look(source->text);
-    if (!look.is_lines || ((mark || look.has_cr) && (look.has_quote || look.has_cells)) ||
-        (mark && strcmp(mark, "UTF-8") != 0 && look_has(source->text, '\t')))
-        return FORMAT_CSV;
-    if (slice_has_prefix(source->text, slice_text("key\tvalue\n")) ||
-        ((mark || look.has_cr) && look_has(source->text, '\t')))
-        fprintf(stderr, "note: the first line is stored, too; --header yes takes it for names\n");
-    if (look.has_quote || look.has_cells)
-        fprintf(stderr,
-                "note: these are lines KEY<tab>VALUE, quotes and further tabs belong to the "
-                "value; --format tsv reads a table\n");
-    return FORMAT_LINES;
+    if (!is_table && cli_records_are_stanzas(source->text))
+        *format = FORMAT_LINES;
+    else if (!is_table && source_is_env(source->text))
+        *format = FORMAT_ENV;
+    else if (is_markup || (!is_table && 2 * look.settings > look.lines))
+        return cli_source_fail(source, 0,
+                               "convert it to JSON or CSV, or specify its format with --format",
+                               "this looks like %s, which cannot be imported",
+                               is_markup ? "XML or HTML" : "YAML, TOML or INI");
+    else if (source_is_json(source->text))
+        *format = FORMAT_JSON;
+    else if (is_table || !look.is_lines ||
+             ((mark || look.has_cr) && (look.has_quote || look.wide > 0)) ||
+             (mark && strcmp(mark, "UTF-8") != 0 && look.tabbed > 0))
+        *format = FORMAT_CSV;
+    else if (2 * look.wide > look.tabbed || 2 * look.quoted > look.lines || look_has_header(&look))
+        *format = FORMAT_TSV;
+    else
+        return source_check_lines(source, &look, mark);
+    return CLI_DONE;
 }
 
 /* Tells which byte of a file shows that it was saved in another encoding. */
@@ -215,12 +334,11 @@ static int source_undecoded(const struct cli_source *source, struct slice before
     while (from > 0 && before.size - from < 40 && before.data[from - 1] != '\n' &&
            (before.data[from - 1] & 0xC0) != 0x80)
         from--;
-    return cli_source_fail(source, cli_lines(before) + 1,
-                           "--encoding says what it was saved in, such as WINDOWS-1252, GB18030 "
-                           "or CP932",
-                           "behind \"%.*s\" stands the byte 0x%02X, which is %s %s",
-                           (int)(before.size - from), (const char *)before.data + from, byte, what,
-                           source->encoding);
+    return cli_source_fail(
+        source, cli_lines(before) + 1,
+        "specify the file's encoding with --encoding, such as WINDOWS-1252, GB18030 or CP932",
+        "\"%.*s\" is followed by the byte 0x%02X, which is %s %s", (int)(before.size - from),
+        (const char *)before.data + from, byte, what, source->encoding);
 }
 
 /* Encodings that are easily taken for those of Windows differ from them in a few bytes: 0x80 to
@@ -241,7 +359,9 @@ static int source_doubt(const struct cli_source *source)
                 ? memmem(text.data, text.size, yen, sizeof(yen) - 1)
                 : NULL;
     if (found)
-        fprintf(stderr, "note: line %u: in %s a backslash is %s; --encoding CP932 keeps it\n",
+        fprintf(stderr,
+                "note: line %u: %s decodes a backslash as %s; use --encoding CP932 to keep "
+                "backslashes\n",
                 cli_lines(slice_of(text.data, (size_t)(found - text.data))) + 1, source->encoding,
                 yen);
     return CLI_DONE;
@@ -255,10 +375,10 @@ static int source_decode(struct cli_source *source)
     buffer_init(&source->decoded, text.size * 4 + 4);
     if (!cli_encoding_read(text, source->encoding, &source->decoded, &bad))
         return bad == SIZE_MAX
-                   ? cli_fail(CLI_FAILURE, "iconv -l lists them", "there is no encoding \"%s\"",
-                              source->encoding)
+                   ? cli_fail(CLI_FAILURE, "iconv -l lists the supported encodings",
+                              "unknown encoding \"%s\"", source->encoding)
                    : source_undecoded(source, slice_of(source->decoded.data, source->decoded.size),
-                                      text.data[bad], "no");
+                                      text.data[bad], "not valid");
     source->text = slice_of(source->decoded.data, source->decoded.size);
     (void)cli_encoding_mark(&source->text); /* of UTF-16, read as such */
     return source_doubt(source);
@@ -272,13 +392,13 @@ static const char *source_key_fault(struct slice key)
     if (key.size == 0)
         return "is empty";
     if (key.size > KEY_SIZE_MAX)
-        return "has more than 1024 bytes";
+        return "is longer than 1024 bytes";
     for (size_t i = 0; i < key.size; i++)
         if (key.data[i] < ' ' || key.data[i] == 0x7f)
-            return "holds a line end, a tab or another control character";
+            return "contains a line break, tab or other control character";
     text = json_stringn((const char *)key.data, key.size);
     json_decref(text);
-    return text ? NULL : "is not UTF-8";
+    return text ? NULL : "is not valid UTF-8";
 }
 
 /* Finds the first key of the file that cannot be stored, before anything is. */
@@ -303,11 +423,12 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
                                           (size_t)(first->key.data - source->text.data))) +
                            1
                      : first->line;
-    return cli_source_fail(
-        source, line,
-        has_lines ? "--format says how the file is to be read" : "--key chooses another column",
-        "the key %s%s%.*s", fault, first->key.size ? ": " : "",
-        (int)(first->key.size < 100 ? first->key.size : 100), (const char *)first->key.data);
+    return cli_source_fail(source, line,
+                           has_lines ? "specify the file's format with --format"
+                                     : "choose another key column with --key",
+                           "the key %s%s%.*s", fault, first->key.size ? ": " : "",
+                           (int)(first->key.size < 100 ? first->key.size : 100),
+                           (const char *)first->key.data);
 }
 
 /* What only a table or JSON is held to: each key once. */
@@ -326,11 +447,12 @@ static int source_check(struct cli_source *source)
     twice = cli_records_twice(records);
     if (!twice)
         return CLI_DONE;
-    return cli_source_fail(source, twice->line,
-                           "--key chooses another column; --replace lets the last one count",
-                           "the key \"%.*s\" stands in line %u already",
-                           (int)(twice->key.size < 100 ? twice->key.size : 100),
-                           (const char *)twice->key.data, twice[-1].line);
+    return cli_source_fail(
+        source, twice->line,
+        "choose another key column with --key, or use --replace to keep the last record",
+        "duplicate key \"%.*s\", first seen on line %u",
+        (int)(twice->key.size < 100 ? twice->key.size : 100), (const char *)twice->key.data,
+        twice[-1].line);
 }
 
 /* People name the spreadsheet where its CSV is meant. */
@@ -338,9 +460,10 @@ static int source_unpacked(const struct cli_source *source)
 {
     static const struct {
         const char *begin, *what, *hint;
-    } packed[] = {{"PK\3\4", "a spreadsheet's own file, or an archive", "save it as CSV there"},
-                  {"\xD0\xCF\x11\xE0", "a spreadsheet's own file", "save it as CSV there"},
-                  {"\x1F\x8B", "packed by gzip", "zcat FILE | gossamer kv import -"}};
+    } packed[] = {{"PK\3\4", "a spreadsheet or a ZIP archive", "export the spreadsheet as CSV"},
+                  {"\xD0\xCF\x11\xE0", "a binary spreadsheet", "export the spreadsheet as CSV"},
+                  {"\x1F\x8B", "compressed with gzip", "zcat FILE | gossamer kv import -"},
+                  {"```", "a Markdown code block", "remove the lines with ```"}};
 
     for (size_t i = 0; i < sizeof(packed) / sizeof(packed[0]); i++)
         if (slice_has_prefix(source->text, slice_text(packed[i].begin)))
@@ -365,21 +488,21 @@ int cli_source_read(struct cli_source *source, const struct cli *cli, struct sli
     while (wanted && format < FORMATS && strcmp(formats[format].name, wanted) != 0)
         format++;
     if (format == FORMATS)
-        return cli_fail(CLI_USAGE, "lines, csv, tsv, json or ndjson", "unknown format \"%s\"",
-                        wanted);
+        return cli_fail(CLI_USAGE, "use lines, csv, tsv, json, ndjson or env",
+                        "unknown format \"%s\"", wanted);
     if (!wanted && (code = source_unpacked(source)) != CLI_DONE)
         return code;
     if (!encoding && file.size > 1 && !file.data[0] != !file.data[1])
-        return cli_source_fail(source, 1, "--encoding UTF-16LE, or --encoding UTF-16BE",
-                               "every other byte is zero, as in UTF-16");
+        return cli_source_fail(source, 1, "specify --encoding UTF-16LE or --encoding UTF-16BE",
+                               "the file looks like UTF-16 without a byte-order mark");
     if (is_converted)
         code = source_decode(source);
     if (code == CLI_DONE && !wanted)
-        format = source_guess(source, mark);
+        code = source_guess(source, mark, &format);
     for (unsigned i = 0; code == CLI_DONE && i < OPTION_COUNT; i++)
         if (cli->options[i] && (FORMAT_TABLE | OPTION(DELIMITER)) >> i & 1 &&
             !(formats[format].options >> i & 1))
-            code = cli_fail(CLI_USAGE, "see --format", "--%s means nothing for %s",
+            code = cli_fail(CLI_USAGE, "see --format", "--%s does not apply to the format %s",
                             cli_options[i].name, formats[format].name);
     if (code == CLI_DONE && format == FORMAT_LINES && !wanted && !source_ends(source))
         code = cli_fail(CLI_FAILURE, NULL, "out of memory");
@@ -463,9 +586,9 @@ int cli_source_preview(struct cli_source *source)
     if (!source->cli->is_json)
         code = cli_table(rows, columns, 2);
     json_decref(rows);
-    fprintf(stderr, "nothing is stored%s\n",
+    fprintf(stderr, "dry run: nothing was stored%s\n",
             records->count > PREVIEW_ROWS && !source->cli->is_json
-                ? "; these are the first ten, -o json shows all"
+                ? "; these are the first ten records, -o json shows all"
                 : "");
     return code;
 }

@@ -21,7 +21,8 @@ static const struct cli_column space_columns[] = {
 };
 #define COLUMNS_COUNTED 2 /* the last ones: of a list */
 #define COUNTED_MAX 1024  /* namespaces that a peer counts */
-#define SPACES_NOTE "note: these have settings; --all looks for those that only hold keys\n"
+#define SPACES_NOTE                                                                                \
+    "note: only namespaces with settings are listed; use --all to include the others\n"
 
 int cli_space_path(const char *name, char path[CLI_URL_MAX])
 {
@@ -30,7 +31,7 @@ int cli_space_path(const char *name, char path[CLI_URL_MAX])
     write_slice(&out, slice_text("/v1/namespaces/"));
     cli_escape(&out, slice_text(name), false);
     if (!name[0] || out.is_full)
-        return cli_fail(CLI_USAGE, NULL, "\"%s\" is no namespace", name);
+        return cli_fail(CLI_USAGE, NULL, "invalid namespace \"%s\"", name);
     path[out.size] = 0;
     return CLI_DONE;
 }
@@ -58,11 +59,10 @@ static void space_find(const struct cli *cli, json_t *rows)
     }
     json_decref(names);
     if (percent < 100)
-        fprintf(
-            stderr,
-            "note: looked at %u %% of the partitions; a small namespace without settings may be "
-            "missing (--timeout 1m looks longer)\n",
-            percent);
+        fprintf(stderr,
+                "note: scanned %u %% of the partitions; a small namespace without settings may be "
+                "missing (use --timeout 1m to scan more)\n",
+                percent);
 }
 
 static void space_count(const struct cli *cli, json_t *rows)
@@ -116,14 +116,16 @@ static int space_table(const struct cli *cli, const json_t *json)
     }
     if (is_all && json_array_size(all) >= COUNTED_MAX)
         space_find(cli, rows);
-    code = cli_list(rows, space_columns, sizeof(space_columns) / sizeof(space_columns[0]),
-                    is_all ? "there is no key yet, and no namespace has settings"
-                           : "no namespace has settings; --all shows those that only hold keys");
+    code =
+        cli_list(rows, space_columns, sizeof(space_columns) / sizeof(space_columns[0]),
+                 is_all ? "there are no keys yet, and no namespace has settings"
+                        : "no namespace has settings; use --all to list namespaces that have keys");
     if (!is_all && json_array_size(rows) > 0)
         fputs(SPACES_NOTE, stderr);
     if (json_is_true(json_object_get(json, "counting")) ||
         json_integer_value(json_object_get(json, "peers_silent")) > 0)
-        fputs("note: some peers are away or still count; the numbers may be too small\n", stderr);
+        fputs("note: some peers are down or still counting, so the numbers may be too low\n",
+              stderr);
     json_decref(rows);
     return code;
 }
@@ -191,7 +193,7 @@ int cli_space_del(struct cli *cli)
     struct cli_request request = {.method = "DELETE", .path = path};
     int code = cli_space_path(cli->arguments[0], path);
 
-    return code == CLI_DONE ? cli_change(cli, &request, "back to the defaults") : code;
+    return code == CLI_DONE ? cli_change(cli, &request, "reset to the default settings") : code;
 }
 
 json_t *cli_space_own(const json_t *shown)
@@ -264,7 +266,7 @@ int cli_space_set(struct cli *cli)
         code = space_read(cli, path, &own);
     for (unsigned i = 1; code == CLI_DONE && i < cli->argument_count; i++)
         if (!space_change(own, cli->arguments[i]))
-            code = cli_fail(CLI_USAGE, cli->command->example, "\"%s\" is no NAME=VALUE",
+            code = cli_fail(CLI_USAGE, cli->command->example, "expected NAME=VALUE, got \"%s\"",
                             cli->arguments[i]);
     text = own ? json_dumps(own, JSON_COMPACT) : NULL;
     if (code == CLI_DONE && text) {

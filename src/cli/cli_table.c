@@ -140,7 +140,7 @@ static void table_wrap(struct libscols_line *line, unsigned column, const char *
         cli_fold(out, text, width, 0);
         (void)fclose(out);
     }
-    (void)scols_line_set_data(line, column, folded ? folded : "(several lines: -o wide)");
+    (void)scols_line_set_data(line, column, folded ? folded : "(multiple lines; see -o wide)");
     free(folded);
 }
 
@@ -207,7 +207,7 @@ static int table_print(const json_t *rows, const struct cli_column *columns, uns
     scols_print_table(table);
     scols_unref_table(table);
     if (plan.shown < count && json_array_size(rows) > 0 && is_first)
-        fputs("note: there are more columns: -o wide\n", stderr);
+        fputs("note: some columns are hidden; use -o wide to show them\n", stderr);
     return CLI_DONE;
 }
 

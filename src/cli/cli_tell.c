@@ -71,13 +71,12 @@ static void problem_text(const struct cli *cli, const struct cli_reply *reply)
         size++;
     (void)snprintf(
         hint, sizeof(hint),
-        "--addr https://%.*s, with --ca-file if its certificate is "
-        "your own",
+        "use --addr https://%.*s, with --ca-file if the certificate is from a private CA",
         (int)strcspn(cli->addresses + (strncmp(cli->addresses, "http://", 7) ? 0 : 7), ","),
         cli->addresses + (strncmp(cli->addresses, "http://", 7) ? 0 : 7));
     (void)cli_fail(cli_exit_of_status(reply->status),
                    size && memmem(text.data, size, "TLS", 3) ? hint : NULL,
-                   "the peer answered with status %ld%s%.*s", reply->status, size ? ": " : "",
+                   "the peer responded with status %ld%s%.*s", reply->status, size ? ": " : "",
                    (int)size, (const char *)text.data);
 }
 
@@ -95,7 +94,7 @@ static const char *const tell_words[][2] = {
      "gossamer curl -X DELETE '/v1/locks/NS/KEY?token=TOKEN'"},
     {"it uses the settings at /v1/namespaces/_default", "gossamer namespaces show _default"},
     {"PUT {} resets its other settings and keeps the keys and replicas",
-     "gossamer namespaces set NS ttl=default gives one setting up, and keeps the keys"},
+     "gossamer namespaces set NS ttl=default resets one setting and keeps the keys"},
     {"read with siblings=all, merge, write with that context", "gossamer resolve NS/KEY"},
     {"force=true, or gossamer forget --force", "gossamer forget --force"},
     {"With force=true", "With --force"},
@@ -128,18 +127,17 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
 {
     const char *hint = json_string_value(json_object_get(problem, "hint"));
     static const char *const hints[][2] = {
-        {"/problems/unauthenticated",
-         "set GOSSAMER_TOKEN to a token, or name its file: --token-file"},
+        {"/problems/unauthenticated", "set GOSSAMER_TOKEN, or pass a token file with --token-file"},
         {"/problems/type-mismatch",
-         "gossamer crdt get NS/KEY shows what a counter, set or map holds, "
-         "gossamer kv get a value; kv del deletes any of them"},
+         "use gossamer crdt get NS/KEY for a counter, set or map, and gossamer kv get for a plain "
+         "value; gossamer kv del deletes any type"},
     };
     const char *type = json_string_value(json_object_get(problem, "type"));
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     if (hint && strstr(hint, "/v1/txn/"))
-        return "gossamer curl /v1/txn/NS/KEY shows the entries of a table; of a lock, "
-               "gossamer curl /v1/locks/NS/KEY who holds it. kv del deletes either";
+        return "read a table with gossamer curl /v1/txn/NS/KEY, and a lock with gossamer curl "
+               "/v1/locks/NS/KEY; gossamer kv del deletes either";
     for (size_t i = 0; type && i < sizeof(hints) / sizeof(hints[0]); i++)
         if (strcmp(type, hints[i][0]) == 0)
             return hints[i][1];
@@ -167,7 +165,7 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
     else
         problem_text(cli, reply);
     if (json_is_false(json_object_get(problem, "definite")))
-        fputs("note: it may have been done all the same; look before you repeat it\n", stderr);
+        fputs("note: the request may still have been applied; check before you retry\n", stderr);
     json_decref(problem);
     return code;
 }
@@ -287,13 +285,13 @@ bool cli_read_file(const char *path, struct buffer *into)
     size_t got = 1;
 
     if (file == stdin && isatty(STDIN_FILENO))
-        fputs("Type it, then Enter and Ctrl-D.\n", stderr);
+        fputs("Type the value, then press Enter and Ctrl-D.\n", stderr);
     while (is_good && got > 0 && !feof(file)) {
         uint8_t *room =
             buffer_reserve(into, into->max - into->size < 65536 ? into->max - into->size : 65536);
 
         if (!room || into->size == into->max) {
-            (void)cli_fail(CLI_FAILURE, NULL, "%s has more than %zu bytes", path, into->max);
+            (void)cli_fail(CLI_FAILURE, NULL, "%s is larger than %zu bytes", path, into->max);
             is_good = false;
             break;
         }
@@ -356,7 +354,7 @@ size_t cli_left(const json_t *left)
     for (size_t i = 0; i < json_array_size(left) && i < LEFT_SHOWN; i++) {
         const json_t *row = json_array_get(left, i);
 
-        fprintf(stderr, "left: %s: %s\n", cli_text(row, "key", room[0]),
+        fprintf(stderr, "skipped: %s: %s\n", cli_text(row, "key", room[0]),
                 cli_text(row, "why", room[1]));
     }
     return json_array_size(left);

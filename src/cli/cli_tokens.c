@@ -30,10 +30,11 @@ int cli_tokens_list(struct cli *cli)
             (void)json_object_set_new(token, "scopes", json_string(text));
     }
     if (code == CLI_DONE)
-        code = cli->is_json ? cli_put_body(&reply)
-                            : cli_list(json_object_get(json, "tokens"), token_columns,
-                                       sizeof(token_columns) / sizeof(token_columns[0]),
-                                       "there is none: gossamer token add ops admin");
+        code = cli->is_json
+                   ? cli_put_body(&reply)
+                   : cli_list(json_object_get(json, "tokens"), token_columns,
+                              sizeof(token_columns) / sizeof(token_columns[0]),
+                              "there are no tokens; create one with gossamer token add ops admin");
     json_decref(json);
     cli_reply_close(&reply);
     return code;
@@ -64,8 +65,8 @@ static int token_prefix(const struct cli *cli)
         return CLI_DONE;
     (void)snprintf(hint, sizeof(hint), "gossamer token add %.40s %.40s %.*s", cli->arguments[0],
                    cli->arguments[1], (int)(size < 100 ? size - 1 : 100), prefix);
-    return cli_fail(CLI_USAGE, hint, "a prefix has no star: \"%s\" would mean the star itself",
-                    prefix);
+    return cli_fail(CLI_USAGE, hint,
+                    "* is not a wildcard in a prefix: \"%s\" would match a literal *", prefix);
 }
 
 int cli_tokens_add(struct cli *cli)
@@ -88,12 +89,12 @@ int cli_tokens_add(struct cli *cli)
     text = json_dumps(body, JSON_COMPACT);
     json_decref(body);
     if (!text)
-        return cli_fail(CLI_USAGE, NULL, "the name and the prefix are UTF-8");
+        return cli_fail(CLI_USAGE, NULL, "the name and the prefix must be valid UTF-8");
     request.body = slice_text(text);
     code = cli_answer(cli, &request, &json);
     if (json) {
         printf("%s\n", json_string_value(json_object_get(json, "token")));
-        fprintf(stderr, "token %s; it is not shown again\n",
+        fprintf(stderr, "created token %s; its secret will not be shown again\n",
                 json_string_value(json_object_get(json, "id")));
     }
     json_decref(json);
@@ -130,7 +131,7 @@ static int token_find(const struct cli *cli, const char *name, char id[17])
     if (code != CLI_DONE || count == 1)
         return code;
     return cli_fail(CLI_USAGE, "gossamer token list shows the ids",
-                    count ? "several tokens are called \"%s\"" : "there is no token \"%s\"", name);
+                    count ? "several tokens are named \"%s\"" : "there is no token \"%s\"", name);
 }
 
 int cli_tokens_revoke(struct cli *cli)
@@ -143,7 +144,8 @@ int cli_tokens_revoke(struct cli *cli)
     else
         code = token_find(cli, cli->arguments[0], id);
     if (code == CLI_DONE)
-        code = cli_consent(cli, "Whoever uses token %s is refused from now on.", cli->arguments[0]);
+        code = cli_consent(cli, "Clients that use token %s will be refused from now on.",
+                           cli->arguments[0]);
     if (code != CLI_DONE)
         return code;
     (void)snprintf(path, sizeof(path), "/v1/tokens/%s", id);

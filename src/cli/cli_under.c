@@ -242,7 +242,7 @@ static void under_watch(struct under *under, const sigset_t *signals, const char
 
         (void)kill(under->warden, number ? number : SIGCHLD);
         if (!is_told && over_at && cli_lock_now() - over_at >= LOOK_MS) {
-            fprintf(stderr, "%s has ended; %s is held until all that it has started have\n",
+            fprintf(stderr, "%s has exited; holding %s until its child processes have exited too\n",
                     program, under->lock->name);
             is_told = true;
         }
@@ -308,11 +308,13 @@ int cli_under_run(struct cli_lock *lock, const char *const *words, bool *is_ende
     if (!under->is_done)
         code =
             cli_fail(LOCK_EXIT_FAILED, NULL,
-                     "%s does not run: its warden was killed, or could not be started", words[0]);
+                     "%s is not running: its supervisor process was killed or could not be started",
+                     words[0]);
     else if (under->is_lost)
-        code = cli_fail(LOCK_EXIT_LOST,
-                        "this program stood still, or no peer answered in time: gossamer status",
-                        "the lock %s is lost, and %s was ended", lock->name, words[0]);
+        code =
+            cli_fail(LOCK_EXIT_LOST,
+                     "this process was paused, or no peer responded in time; see gossamer status",
+                     "the lock %s was lost, so %s was terminated", lock->name, words[0]);
     (void)munmap(under, sizeof(*under));
     return code;
 }

@@ -66,7 +66,8 @@ static int watch_path(const struct watch *watch, char path[CLI_URL_MAX])
         write_slice(&out, slice_text(watch->id));
     }
     if (out.is_full || ns.size == 0)
-        return cli_fail(CLI_USAGE, watch->cli->command->example, "\"%s\" is no NS[/PREFIX]", what);
+        return cli_fail(CLI_USAGE, watch->cli->command->example, "expected NS[/PREFIX], got \"%s\"",
+                        what);
     path[out.size] = 0;
     return CLI_DONE;
 }
@@ -89,7 +90,8 @@ int cli_watch(struct cli *cli)
 
         if (watch.is_any) { /* it was there a moment ago */
             if (!is_told)
-                fprintf(stderr, "the peer went away; this goes on when it is back\n");
+                fprintf(stderr,
+                        "lost the connection to the peer; the watch will resume when it is back\n");
             is_told = true;
             sleep(1);
         }

@@ -245,7 +245,7 @@ TEST(test_the_tool_trusts_whom_it_is_told)
 {
     assert_int_equal(tool("first.crt"), 0);
     assert_int_equal(tool("second.crt"), 5);
-    assert_true(tool_printed("give its CA with --ca-file"));
+    assert_true(tool_printed("pass its CA with --ca-file"));
     assert_int_equal(tool("missing.crt"), 5);
     assert_true(tool_printed("readable PEM file of certificates"));
     assert_false(tool_printed("is it running?"));
@@ -301,7 +301,7 @@ static bool has_refused_a_pair(void *context)
 
     (void)context;
     while (!is_told && fgets(line, sizeof line, log))
-        is_told = strstr(line, "mismatch; the old certificate stays") != NULL;
+        is_told = strstr(line, "mismatch; keeping the old certificate") != NULL;
     (void)fclose(log);
     return is_told;
 }
@@ -345,7 +345,7 @@ TEST(test_a_certificate_is_demanded)
     assert_int_equal(ask_once("third", "client", "GET /livez"), 200);
     assert_int_equal(ask_once("third", NULL, "GET /livez"), 0);
     assert_int_equal(tool("third.crt"), 5);
-    assert_true(tool_printed("requires a client certificate"));
+    assert_true(tool_printed("pass a client certificate"));
     cert_make(certs, "other");
     assert_int_equal(ask_once("third", "other", "GET /livez"), 0);
 }

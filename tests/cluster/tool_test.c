@@ -171,7 +171,7 @@ TEST(test_conflicts_are_resolved)
     expect("gossamer conflicts", 0, "shop/cart ");
     expect("gossamer resolve shop/cart", 4, " | milk,");
     expect("gossamer resolve shop/cart --keep 2 && gossamer get shop/cart", 0, "milk,");
-    expect("gossamer conflicts shop/cart", 0, "no key has several values");
+    expect("gossamer conflicts shop/cart", 0, "no key has conflicting values");
     expect("gossamer resolve shop/list milk,bread,eggs && gossamer get shop/list", 0,
            "milk,bread,eggs");
     expect("gossamer resolve shop/list", 0, "has one value");
@@ -184,12 +184,12 @@ TEST(test_editing)
            "VISUAL='sed -i s/morning/day/' gossamer edit app/motd && gossamer get app/motd",
            0, "good day");
     expect("VISUAL='gossamer set app/motd other; sed -i s/day/night/' gossamer edit app/motd", 4,
-           "your text is in ");
+           "your text was saved in ");
     expect("gossamer get app/motd", 0, "other");
     expect("VISUAL='echo new >' gossamer edit app/none && gossamer get app/none", 0, "new");
     expect("VISUAL='gossamer set app/motd third; echo >' gossamer edit app/motd", 4,
-           "somebody has changed app/motd meanwhile");
-    expect("VISUAL='echo {broken >' gossamer edit app/a.json", 2, "it is no JSON, at line 1");
+           "app/motd was changed by another client");
+    expect("VISUAL='echo {broken >' gossamer edit app/a.json", 2, "invalid JSON at line 1");
     expect("VISUAL='echo [1] >' gossamer edit app/a.json && gossamer get app/a.json", 0, "[1]");
 }
 
@@ -214,9 +214,9 @@ TEST(test_a_changed_value_keeps_its_fields_and_its_time_to_live)
 {
     expect(URL PUT "$U?ttl=2h; VISUAL='echo other >' gossamer edit app/kept", 0, "stored");
     expect_kept();
-    expect(BESIDE "gossamer resolve app/kept --keep 2", 0, "in place of 2 values");
+    expect(BESIDE "gossamer resolve app/kept --keep 2", 0, "replacing 2 values");
     expect_kept();
-    expect(BESIDE "gossamer resolve app/kept merged", 0, "in place of 2 values");
+    expect(BESIDE "gossamer resolve app/kept merged", 0, "replacing 2 values");
     expect_kept();
 }
 
@@ -239,7 +239,8 @@ TEST(test_text_of_others)
     expect_shown("gossamer get app/evil", 80, "a\\x1B[2Jb");
     expect("gossamer get app/evil", 0, "a\033[2Jb");
     expect("printf 'a\\0b' | gossamer set app/binary -", 0, "");
-    expect_shown("gossamer get app/binary", 80, "3 bytes, no text: gossamer get app/binary >FILE");
+    expect_shown("gossamer get app/binary", 80,
+                 "the value is binary (3 bytes); save it with gossamer get app/binary >FILE");
 }
 
 TEST(test_near_misses)
@@ -256,7 +257,7 @@ TEST(test_colours_and_width)
     expect_shown("TERM=xterm gossamer members", 200, "\033[32malive\033[0m");
     expect_shown("TERM=xterm NO_COLOR=1 gossamer members", 200, "alive");
     assert_null(strstr(terminal.text, "\033["));
-    expect_shown("gossamer members", 60, "there are more columns: -o wide");
+    expect_shown("gossamer members", 60, "some columns are hidden; use -o wide");
 }
 
 TEST(test_json)
@@ -280,7 +281,7 @@ TEST(test_convert)
               "{\"counter\":{\"add\":5}}}}}'"),
         0);
     expect("gossamer namespaces convert old new", 8, "copied 6 keys of old to new; 0 were there");
-    assert_non_null(strstr(said, "left: flag: it is of the type flag"));
+    assert_non_null(strstr(said, "skipped: flag: it is of the type flag"));
     expect("gossamer get new/text", 0, "hello");
     expect("curl -s http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/new/big | cmp - $TMPDIR/big && echo same",
            0, "same");
@@ -309,11 +310,11 @@ TEST(test_doctor)
            "grep -E '^gossamer_(files_max|disk_(size|free)_bytes|store_commit_microseconds) [1-9]' "
            "| wc -l",
            0, "4");
-    expect("gossamer doctor", 0, "5 peers, nothing to do");
+    expect("gossamer doctor", 0, "5 peers checked, no problems found");
     peer_kill(&cluster.peers[2]);
     for (unsigned i = 0; i < 100 && shell("gossamer doctor") != 6; i++)
         proc_pause(200);
-    expect("gossamer doctor", 6, "start it, or mend its network");
+    expect("gossamer doctor", 6, "start it or fix its network");
 }
 
 /* A browser is started where somebody sits, by the desktop's own way, and never from a script. */
@@ -345,17 +346,17 @@ TEST(test_page)
 /* With as many peers as copies nothing can move, and something is lost all the same. */
 TEST(test_preview)
 {
-    expect("gossamer ring preview remove=peer-3", 0, "every key would have 2 copies in place of 3");
+    expect("gossamer ring preview remove=peer-3", 0, "every key would have 2 copies instead of 3");
     expect("gossamer ring preview add=1 remove=peer-3 | grep -c 'in place of'", 1, "0");
 }
 
 TEST(test_nothing_is_said)
 {
-    expect("gossamer del app/never", 0, "there was no app/never");
-    expect("gossamer crdt del app/never", 0, "there was no app/never");
+    expect("gossamer del app/never", 0, "no such key: app/never");
+    expect("gossamer crdt del app/never", 0, "no such key: app/never");
     expect("gossamer crdt incr app/visits; gossamer del app/visits", 0, "deleted app/visits");
-    expect("gossamer token list", 0, "there is none");
-    expect("gossamer locks app", 0, "nobody holds a lock");
+    expect("gossamer token list", 0, "there are no tokens");
+    expect("gossamer locks app", 0, "no locks are held");
     expect("gossamer token list 2>/dev/null | wc -c", 0, "0");
 }
 
@@ -435,7 +436,7 @@ TEST(test_redis_copy)
 TEST(test_redis_copy_onto_itself)
 {
     write_all(old, COMMANDS("EVAL for~i=1,1000~do~redis.call('rpush',KEYS[1],i)end 1 long"));
-    expect_copy("/from", 2, "have the same data");
+    expect_copy("/from", 2, "are the same database");
     assert_string_equal(redis_ask(old, "LLEN long"), ":1000\r\n");
     assert_string_equal(redis_ask(old, "KEYS *copy*"), "*0\r\n");
 }
@@ -489,7 +490,7 @@ TEST(test_redis_copy_names_other_databases)
 {
     write_all(old, COMMANDS("SELECT 5", "SET k v", "SELECT 0"));
     cluster_await(is_counted, NULL, 30, "the key of database 5 is counted");
-    expect_copy("", 0, "database 5 has keys too");
+    expect_copy("", 0, "database 5 also has keys");
 }
 
 TEST(test_redis_copy_tells_no_password)

@@ -38,7 +38,7 @@ TEST(test_raw_requests)
 
 TEST(test_settings)
 {
-    static const char changed[] = "a.b has changed\nc.d changes at the next start\n";
+    static const char changed[] = "a.b has changed\nc.d will change at the next restart\n";
     struct stub stub;
     struct told told;
 

@@ -128,12 +128,12 @@ TEST(test_every_truncation_is_noticed)
     for (size_t cut = 0; cut < size; cut++) {
         store(bytes, cut);
         assert_int_equal(read_all(&rows), STATUS_BAD);
-        assert_has(archive.trouble, cut < 8 ? "no archive" : "cut short");
+        assert_has(archive.trouble, cut < 8 ? "not a Gossamer archive" : "truncated");
     }
     bytes[size] = 0;
     store(bytes, size + 1);
     assert_int_equal(read_all(&rows), STATUS_BAD);
-    assert_has(archive.trouble, "more behind its end");
+    assert_has(archive.trouble, "extra data after the end");
     unlink(name);
 }
 
@@ -155,7 +155,7 @@ TEST(test_blocks_cannot_be_moved_or_left_out)
     memcpy(other + starts[2], bytes + starts[3], size - starts[3]);
     store(other, size - (starts[3] - starts[2]));
     assert_int_equal(read_all(&rows), STATUS_BAD);
-    assert_has(archive.trouble, "fails its checksum");
+    assert_has(archive.trouble, "has a bad checksum");
     memcpy(other, bytes, size); /* the first twice: both are of one size */
     assert_int_equal(starts[2] - starts[1], starts[3] - starts[2]);
     memcpy(other + starts[2], bytes + starts[1], starts[2] - starts[1]);
@@ -169,7 +169,7 @@ TEST(test_what_is_no_rows_is_not_put)
     make();
     assert_true(archive_create(&archive, name));
     assert_false(archive_put(&archive, ARCHIVE_ROWS, slice_text("no rows at all")));
-    assert_has(archive.trouble, "no row");
+    assert_has(archive.trouble, "invalid row");
     archive_close(&archive);
     unlink(name);
 }

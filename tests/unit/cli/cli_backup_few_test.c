@@ -32,7 +32,7 @@ TEST(test_only_their_partition_is_read)
 TEST(test_doubt_leads_everywhere)
 {
     assert_has(saved("few-owed", "n"), "backup 8/8  2 rows");
-    assert_has(saved("few", "circle"), "does not get on");
+    assert_has(saved("few", "circle"), "makes no progress");
     assert_has(saved("many", "n"), "backup 8/8  2 rows");
 }
 

@@ -32,8 +32,8 @@ TEST(test_pages_become_a_file)
     assert_int_equal(file.st_mode & 0777, 0600);   /* everybody's data is in there */
     tool(&told, "backup", "--verify", name, NULL); /* no peer is needed */
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.out, "is whole: 2 rows");
-    assert_has(told.out, "of cluster c1, taken 2");
+    assert_has(told.out, "is intact: 2 rows");
+    assert_has(told.out, "from cluster c1, taken 2");
     tool(&told, "backup", "--verify", name, "-o", "json", NULL);
     assert_has(told.out, "\"rows\":2,");
     assert_has(told.out, "\"cluster_id\":\"c1\"");
@@ -56,11 +56,11 @@ TEST(test_a_refused_page_leaves_no_file)
     assert_int_not_equal(access(name, F_OK), 0);
     tool(&told, "backup", name, "--ns", "garbage", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "no row");
+    assert_has(told.err, "invalid row");
     assert_int_not_equal(access(name, F_OK), 0);
     tool(&told, "backup", name, "--ns", "circle", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "does not get on");
+    assert_has(told.err, "makes no progress");
     stub_close(&stub);
 }
 
@@ -109,7 +109,7 @@ TEST(test_damage_is_told)
     fclose(file);
     tool(&told, "backup", name, "--verify", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "is no archive of gossamer");
+    assert_has(told.err, "is not a Gossamer archive");
     unlink(name);
     tool(&told, "backup", name, "--verify", NULL);
     assert_int_equal(told.code, CLI_FAILURE);

@@ -28,7 +28,7 @@ TEST(test_the_list_is_quick)
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.out, "\napp ");
     assert_null(strstr(told.out, "\nn "));
-    assert_has(told.err, "--all looks for those that only hold keys");
+    assert_has(told.err, "use --all to include the others");
     stub_close(&stub);
 }
 
@@ -40,7 +40,7 @@ TEST(test_an_empty_listing_says_why)
     stub_open(&stub);
     tool(&told, "kv", "ls", "nn", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "no key in namespace \"nn\"; did you mean \"n\"?");
+    assert_has(told.err, "no keys in namespace \"nn\"; did you mean \"n\"?");
     stub_close(&stub);
 }
 
@@ -55,7 +55,7 @@ TEST(test_an_archive_of_nothing_is_none)
     stub_open(&stub);
     tool(&told, "backup", name, "--ns", "nn", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_NOT_FOUND);
-    assert_has(told.err, "there is nothing in namespace \"nn\"");
+    assert_has(told.err, "namespace \"nn\" is empty");
     assert_has(told.err, "did you mean \"n\"?");
     assert_null(strstr(told.err, "8/8")); /* not all partitions were read to find out */
     assert_int_not_equal(access(name, F_OK), 0);
@@ -73,7 +73,8 @@ TEST(test_names)
     char hint[CLI_HINT_MAX];
 
     assert_string_equal(cli_near_name("shpo", names, hint), "did you mean \"shop\"?");
-    assert_string_equal(cli_near_name("other", names, hint), "there are keys in shop, app");
+    assert_string_equal(cli_near_name("other", names, hint),
+                        "these namespaces have keys: shop, app");
     json_object_clear(names);
     assert_null(cli_near_name("other", names, hint));
     json_decref(names);

@@ -31,8 +31,8 @@ TEST(test_commands)
 {
     EXPECT("undrain\tundo drain\nunblock\tundo block\n", "un");
     EXPECT("get\tkv get\n", "ge");
-    EXPECT("pause\tlet a deletion or a move of data pause\n", "jobs", "pa");
-    EXPECT("events\twhat happened at the peer lately\n", "help", "ev");
+    EXPECT("pause\tpause a bulk delete or a data transfer\n", "jobs", "pa");
+    EXPECT("events\tshow the peer's recent events\n", "help", "ev");
     EXPECT("", "nothing", "");
 }
 
@@ -58,14 +58,16 @@ TEST(test_every_command_is_offered)
 
 TEST(test_options)
 {
-    EXPECT("--consistency\towners that must answer\n--context\twhat the write replaces\n", "kv",
-           "put", "app/a", "--con");
-    EXPECT("--context\twhat the write replaces\n", "put", "--consistency", "one", "--con");
+    EXPECT("--consistency\thow many replicas must respond\n"
+           "--context\tcausal context (ETag) of the values that this write replaces\n",
+           "kv", "put", "app/a", "--con");
+    EXPECT("--context\tcausal context (ETag) of the values that this write replaces\n", "put",
+           "--consistency", "one", "--con");
     EXPECT("one\t\n", "kv", "get", "--consistency", "o");
     EXPECT("--consistency=quorum\t\n", "kv", "get", "--consistency=q");
     EXPECT("table\t\nwide\t\njson\t\n", "status", "-o", "");
     EXPECT("", "curl", "--data", "");
-    EXPECT("--version\tthe version of this program\n", "--ver");
+    EXPECT("--version\tprint the version of this program\n", "--ver");
 }
 
 TEST(test_choices)

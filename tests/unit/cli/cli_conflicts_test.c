@@ -12,7 +12,7 @@ TEST(test_conflicts)
     assert_has(told.out, "app/split now");
     tool(&told, "conflicts", "other", "--addr", stub.addr, NULL);
     assert_string_equal(told.out, "");
-    assert_has(told.err, "no key has several values");
+    assert_has(told.err, "no key has conflicting values");
     tool(&told, "conflicts", "-o", "json", "--addr", stub.addr, NULL);
     assert_has(told.out, "\"name\":\"app/split\"}],\"silent\":0}\n");
     stub_close(&stub);

@@ -9,10 +9,11 @@ TEST(test_deleting_many)
     stub_open(&stub);
     tool_asked(&told, "n\n", "kv", "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "This deletes more than 1 keys that begin with app/img/, the first is a.");
-    assert_has(told.err, "nothing was done");
+    assert_has(told.err,
+               "This will delete more than 1 keys with the prefix app/img/, starting with a.");
+    assert_has(told.err, "nothing was changed");
     tool_asked(&told, "n\n", "kv", "del", "app", "--prefix", "--addr", stub.addr, NULL);
-    assert_has(told.err, "keys, all of the namespace app,");
+    assert_has(told.err, "keys, the whole namespace app,");
     tool_asked(&told, "y\n", "kv", "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "deleted 1234 keys");
@@ -28,7 +29,7 @@ TEST(test_a_script_needs_yes_to_delete_many)
     stub_open(&stub);
     tool(&told, "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    assert_has(told.err, "nothing was done");
+    assert_has(told.err, "nothing was changed");
     assert_has(told.err, "--yes");
     tool(&told, "del", "app/img/", "--prefix", "--yes", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
@@ -45,7 +46,7 @@ TEST(test_a_script_needs_yes_to_give_most_up)
     stub_open(&stub);
     tool(&told, "forget", "peer-6~9cdc5739", "--force", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    assert_has(told.err, "nothing was done");
+    assert_has(told.err, "nothing was changed");
     tool(&told, "forget", "peer-6~9cdc5739", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     stub_close(&stub);
@@ -74,7 +75,7 @@ TEST(test_yes_and_scripts_are_not_asked)
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "leave", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_null(strstr(told.err, "Go on?"));
+    assert_null(strstr(told.err, "Continue?"));
     stub_close(&stub);
 }
 
@@ -86,10 +87,10 @@ TEST(test_leaving_and_forgetting)
     stub_open(&stub);
     tool_asked(&told, "\n", "leave", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "peer-1 hands its 7 keys over and stops.");
+    assert_has(told.err, "peer-1 will hand over its 7 keys and stop.");
     tool_asked(&told, "no\n", "forget", "peer-6~9cdc5739", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "peer-6 is dead and owns a copy of 5 of 8 partitions");
+    assert_has(told.err, "peer-6 is dead and holds a replica of 5 of 8 partitions");
     tool_asked(&told, "yes\n", "forget", "peer-6~9cdc5739", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     stub_close(&stub);
@@ -103,7 +104,7 @@ TEST(test_what_locks_others_out)
     stub_open(&stub);
     tool_asked(&told, "n\n", "keys", "remove", "cdef", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "only key cdef are locked out");
+    assert_has(told.err, "only key cdef will be locked out");
     tool_asked(&told, "n\n", "token", "revoke", "ci", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
     tool(&told, "token", "revoke", "ci", "--addr", stub.addr, NULL); /* a script, by name */
@@ -123,12 +124,12 @@ TEST(test_replacing_several_values)
     stub_open(&stub);
     tool(&told, "kv", "put", "app/twins", "x", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "warning: it replaced 2 concurrent values");
+    assert_has(told.err, "warning: this write replaced 2 concurrent values");
     tool(&told, "kv", "put", "app/twins", "x", "--context", "both", "--addr", stub.addr, NULL);
     assert_null(strstr(told.err, "warning"));
     tool_asked(&told, "n\n", "kv", "put", "app/twins", "x", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "app/twins has 2 values");
+    assert_has(told.err, "app/twins has 2 conflicting values");
     tool_asked(&told, "y\n", "kv", "put", "app/twins", "x", "--addr", stub.addr, NULL);
     assert_has(told.err, "replaced app/twins"); /* those that were seen */
     stub_close(&stub);

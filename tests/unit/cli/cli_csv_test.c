@@ -41,8 +41,9 @@ TEST(test_rows)
 
 TEST(test_troubles)
 {
-    assert_string_equal(rows("a,b\nc,\"d\ne,f\n", ','), "2: a quote begins there and never ends");
-    assert_string_equal(rows("a,\"b\"c\n", ','), "1: text stands behind a closing quote");
+    assert_string_equal(rows("a,b\nc,\"d\ne,f\n", ','),
+                        "2: a quoted field starts here and is never closed");
+    assert_string_equal(rows("a,\"b\"c\n", ','), "1: unexpected text after a closing quote");
 }
 
 TEST(test_separators)
@@ -52,7 +53,7 @@ TEST(test_separators)
     assert_string_equal(rows("a|b|c\n", 0), "1[a][b][c]");
     assert_string_equal(rows("\"a;b\";\"c\"\n", 0), "1[a;b][c]");
     assert_string_equal(rows("a, b;c\nd;e\n", 0), "1[a, b][c]2[d][e]"); /* parts all alike */
-    assert_string_equal(rows("a;1,5\nb;2,5\n", 0), "1: several characters part the rows");
+    assert_string_equal(rows("a;1,5\nb;2,5\n", 0), "1: more than one delimiter is possible");
 }
 
 int main(void)

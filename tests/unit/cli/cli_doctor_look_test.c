@@ -38,17 +38,17 @@ TEST(test_machines)
     doctor_machine(&doctor, "a", ""); /* an older peer */
     expect_found("");
     doctor_machine(&doctor, "a", "x 1\ngossamer_clock_wrong_seconds 7\n");
-    expect_found("the clock of a is 7 s wrong");
+    expect_found("the clock of a is off by 7 s");
     doctor_find(&doctor, "warning", "", "the clock of a is 7 s ahead of that of most peers");
     doctor_machine(&doctor, "a", "x 1\ngossamer_clock_wrong_seconds 7\n");
     expect_found("the clock of a is 7 s ahead of that of most peers"); /* once is enough */
     doctor_machine(&doctor, "a", "gossamer_files_max 1024\n");
-    expect_found("a may open 1024 files and connections only");
+    expect_found("a can open only 1024 files and connections");
     doctor_machine(&doctor, "a",
                    "gossamer_disk_size_bytes 100000000000\ngossamer_disk_free_bytes 5000000000\n");
-    expect_found("5.0 GB of 100.0 GB are free on the disk of a");
+    expect_found("only 5.0 GB of 100.0 GB are free on the disk of a");
     doctor_machine(&doctor, "a", "gossamer_store_commit_microseconds 250000\n");
-    expect_found("the disk of a needs 250 ms to keep a write");
+    expect_found("the disk of a takes 250 ms to commit a write");
 }
 
 static void look_at_pairs(const char *view_of_b)
@@ -68,11 +68,11 @@ TEST(test_pairs)
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"rtt_ms\":0.5}");
     expect_found("");
     look_at_pairs("{\"name\":\"b\",\"state\":\"dead\"}");
-    expect_found("a does not reach b, alive for others");
+    expect_found("a cannot reach b, which other peers can reach");
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"rtt_ms\":1,\"blocked\":true}");
-    expect_found("a drops what comes from b");
+    expect_found("a blocks traffic from b");
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"since\":\"2026-01-01T00:00:00.0Z\"}");
-    expect_found("a reaches b by way of others only");
+    expect_found("a reaches b only through other peers");
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"since\":\"2999-01-01T00:00:00.0Z\"}");
     expect_found(""); /* it has just come */
 }
@@ -90,7 +90,7 @@ TEST(test_a_cut_is_a_line_for_each_peer)
                    0, NULL);
 
     doctor_pairs(&doctor, seen);
-    expect_found("a drops what comes from b, c");
+    expect_found("a blocks traffic from b, c");
     json_decref(seen);
 }
 

@@ -40,10 +40,10 @@ TEST(test_a_failure_keeps_the_text)
     setenv("VISUAL", "false", 1);
     tool(&told, "edit", "app/motd", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    path = strstr(told.err, "your text is in ");
+    path = strstr(told.err, "your text was saved in ");
     assert_non_null(path);
     told.err[strlen(told.err) - 1] = 0;
-    assert_int_equal(unlink(path + 16), 0);
+    assert_int_equal(unlink(path + 23), 0);
 }
 
 /* A script gets an answer, not an editor that waits for keys. */
@@ -59,7 +59,7 @@ TEST(test_an_editor_needs_a_terminal)
         tool(&told, "edit", "app/motd", NULL);
         assert_int_equal(told.code, CLI_USAGE);
         assert_has(told.err, "the editor needs a terminal");
-        assert_null(strstr(told.err, "your text is in"));
+        assert_null(strstr(told.err, "your text was saved in"));
     }
 }
 

@@ -51,10 +51,10 @@ TEST(test_files_of_windows)
     ASSERT_READ("{\"key\":\"a\",\"value\":\"\xC3\xBC\"}\n", utf16, NULL);
     ASSERT_READ("{\"key\":\"a\",\"value\":\"\xC3\xBC\"}\n", "key;v\na;\xFC\n", "--encoding",
                 "ISO-8859-1");
-    ASSERT_REFUSED("line 2: behind \"a;\" stands the byte 0xFC, which is no UTF-8", "--encoding",
-                   "key;v\na;\xFC\n", NULL);
-    ASSERT_REFUSED("every other byte is zero", "--encoding UTF-16LE", "k\0,\0v\0\n\0", NULL);
-    ASSERT_REFUSED("no encoding \"x\"", "iconv -l", "a,b\n", "--encoding", "x");
+    ASSERT_REFUSED("line 2: \"a;\" is followed by the byte 0xFC, which is not valid UTF-8",
+                   "--encoding", "key;v\na;\xFC\n", NULL);
+    ASSERT_REFUSED("looks like UTF-16", "--encoding UTF-16LE", "k\0,\0v\0\n\0", NULL);
+    ASSERT_REFUSED("unknown encoding \"x\"", "iconv -l", "a,b\n", "--encoding", "x");
 }
 
 /* What is nearly the encoding of a file must not change it without a word. */
@@ -62,16 +62,17 @@ TEST(test_encodings_that_are_nearly_right)
 {
     struct told told;
 
-    ASSERT_REFUSED("line 2: behind \"a;1 \" stands the byte 0x80, which is a control character in "
-                   "ISO-8859-1",
-                   "WINDOWS-1252", "key;v\na;1 \x80\n", "--encoding", "ISO-8859-1");
+    ASSERT_REFUSED(
+        "line 2: \"a;1 \" is followed by the byte 0x80, which is a control character in ISO-8859-1",
+        "WINDOWS-1252", "key;v\na;1 \x80\n", "--encoding", "ISO-8859-1");
     ASSERT_READ("{\"key\":\"a\",\"value\":\"1 \xE2\x82\xAC\"}\n", "key;v\na;1 \x80\n", "--encoding",
                 "WINDOWS-1252");
-    ASSERT_REFUSED("no SHIFT_JIS", "CP932", "key;v\na;\x87\x40\n", "--encoding", "SHIFT_JIS");
+    ASSERT_REFUSED("not valid SHIFT_JIS", "CP932", "key;v\na;\x87\x40\n", "--encoding",
+                   "SHIFT_JIS");
     ASSERT_READ("{\"key\":\"a\",\"value\":\"\xE2\x91\xA0\\\\\"}\n", "key;v\na;\x87\x40\\\n",
                 "--encoding", "CP932");
     PREVIEW(&told, "key;v\na;C:\\a\n", "--encoding", "SHIFT_JIS");
-    assert_has(told.err, "line 2: in SHIFT_JIS a backslash is \xC2\xA5; --encoding CP932 keeps it");
+    assert_has(told.err, "line 2: SHIFT_JIS decodes a backslash as \xC2\xA5; use --encoding CP932");
 }
 
 int main(void)

@@ -53,7 +53,7 @@ TEST(test_affected_keys_are_listed_before_and_after)
     assert_has(run.err, "nothing was changed");
     tool(&run, "forget", PEER, "--yes", "--addr", stub.addr, NULL);
     assert_string_equal(run.out, "n/set\nn/a%0Ab\n");
-    assert_has(run.err, "forgotten: others are taking over its share\nwarning: the 2 keys");
+    assert_has(run.err, "forgotten: other peers are taking over its data\nwarning: the 2 keys");
     tool(&run, "forget", PEER, "-o", "json", "--addr", stub.addr, NULL);
     assert_has(run.out, "{\"state\":\"forgotten\",");
     assert_has(run.out, "\"stale_keys\":[\"n/set\",\"n/a%0Ab\"],\"stale_keys_complete\":true");

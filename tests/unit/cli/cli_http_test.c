@@ -50,7 +50,7 @@ TEST(test_nobody_there)
     assert_has(told.out, "use https");
     tool(&told, "config", "log-level", "tls", "--addr", stub.addr, NULL);
     assert_has(told.err, "status 400: This port speaks TLS: use https://");
-    assert_has(told.err, "hint: --addr https://127.0.0.1:");
+    assert_has(told.err, "hint: use --addr https://127.0.0.1:");
     stub_close(&stub);
     tool(&told, "members", "--addr", "unix:/nowhere/x.sock", NULL);
     assert_int_equal(told.code, CLI_UNREACHABLE);
@@ -80,13 +80,13 @@ TEST(test_near_addresses)
     snprintf(addr, sizeof(addr), "https://127.0.0.1:%u", ntohs(here.sin_port));
     tool(&told, "members", "--addr", addr, NULL);
     assert_int_equal(told.code, CLI_UNREACHABLE);
-    assert_has(told.err, "speaks http://, not https://");
+    assert_has(told.err, "use http:// instead of https://");
     assert_int_equal(waitpid(pid, NULL, 0), pid);
     close(listener);
     memset(label, 'x', sizeof(label) - 1); /* no name, so that nobody is asked for it */
     tool(&told, "members", "--addr", label, NULL);
     assert_int_equal(told.code, CLI_UNREACHABLE);
-    assert_has(told.err, "no port is named: peers listen at 7480");
+    assert_has(told.err, "the address has no port: peers listen on port 7480");
 }
 
 TEST(test_a_peer_knows_how_long_there_is)

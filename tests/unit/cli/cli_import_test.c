@@ -21,7 +21,8 @@ TEST(test_store_and_verify)
     stub_open(&stub);
     tool(&told, "kv", "import", name, "--verify", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.out, "stored 3 of 3 records");
+    assert_has(told.out, "stored 3 of 3 records in namespace packages,");
+    assert_has(told.err, "importing into the namespace packages; choose another with --ns");
     assert_has(told.out, "verified 3 of 3 records");
     tool(&told, "kv", "get", "packages/b", "--addr", stub.addr, NULL);
     assert_string_equal(told.out, "Package: b\nV: 2");
@@ -93,7 +94,7 @@ TEST(test_an_import_ends_with_its_peer)
     tool(&told, "kv", "import", name, "--connections", "4", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_UNREACHABLE);
     assert_has(told.out, "stored 0 of 500 records");
-    assert_has(told.err, "no peer answers any more: packages/k0 at ");
+    assert_has(told.err, "no peer is responding: packages/k0 at ");
     assert_null(strstr(told.err, "500/500"));
     unlink(name);
 }

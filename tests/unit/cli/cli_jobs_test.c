@@ -43,9 +43,9 @@ TEST(test_preview)
     tool(&told, "ring", "preview", "add=1", "weight=p:2", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.out, "25.0 %");
-    assert_null(strstr(told.out, "in place of"));
+    assert_null(strstr(told.out, "instead of"));
     tool(&told, "ring", "preview", "remove=peer-6", "--addr", stub.addr, NULL);
-    assert_has(told.out, "every key would have 0 copies in place of 1");
+    assert_has(told.out, "every key would have 0 copies instead of 1");
     stub_close(&stub);
 }
 

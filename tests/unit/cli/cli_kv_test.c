@@ -24,7 +24,7 @@ TEST(test_put_get_delete)
     assert_int_equal(told.code, CLI_NOT_FOUND);
     assert_string_equal(told.out, "");
     tool(&told, "kv", "del", "app/absent", "--addr", stub.addr, NULL);
-    assert_has(told.err, "there was no app/absent");
+    assert_has(told.err, "no such key: app/absent");
     stub_close(&stub);
 }
 
@@ -47,7 +47,8 @@ TEST(test_put_a_file)
     tool(&told, "kv", "put", "app/f", at, "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
     assert_has(told.err, "cannot read");
-    assert_has(told.err, "hint: @ names a file"); /* who has typed the name of an account */
+    assert_has(told.err,
+               "hint: @ introduces a file name"); /* who has typed the name of an account */
     stub_close(&stub);
 }
 
@@ -109,7 +110,8 @@ TEST(test_problems)
     assert_has(told.out, "\"status\":503");
     tool(&told, "kv", "del", "app", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    assert_null(strstr(strstr(told.err, "is no NS/KEY") + 1, "is no NS/KEY")); /* once is enough */
+    assert_null(
+        strstr(strstr(told.err, "expected NS/KEY") + 1, "expected NS/KEY")); /* once is enough */
     tool(&told, "kv", "get", "app", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
     stub_close(&stub);
@@ -132,7 +134,7 @@ TEST(test_list)
     assert_has(told.err, "more keys");
     tool(&told, "kv", "ls", "app", "-o", "json", "--addr", stub.addr, NULL);
     assert_memory_equal(told.out, "{\"items\":", 9);
-    assert_has(told.err, "leads to the keys behind it"); /* a script may take it for all */
+    assert_has(told.err, "to get the following keys"); /* a script may take it for all */
     tool(&told, "kv", "ls", "app", "--limit", "0", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
     stub_close(&stub);

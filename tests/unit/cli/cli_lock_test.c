@@ -14,7 +14,7 @@ TEST(test_the_next_peer_is_asked)
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "lock", "app/free", "--addr", "unix:/nowhere/api.sock", "--", "true", NULL);
     assert_int_equal(told.code, LOCK_EXIT_FAILED);
-    assert_has(told.err, "no peer answers");
+    assert_has(told.err, "no peer responds");
     stub_close(&stub);
 }
 
@@ -42,7 +42,7 @@ TEST(test_what_is_no_lock)
     assert_int_equal(told.code, CLI_USAGE);
     tool(&told, "lock", "app/a", "--limit", "0", "--", "true", NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    assert_has(told.err, "--limit a number from 1 to 1000");
+    assert_has(told.err, "--limit from 1 to 1000");
 }
 
 int main(void)

@@ -10,7 +10,7 @@ TEST(test_commands)
     const struct cli_command *command;
     struct page page;
 
-    page_begin(&page, "docs/reference/commands.md", "| gossamer | does | options |");
+    page_begin(&page, "docs/reference/commands.md", "| Command | Description | Options |");
     for (unsigned i = 0; (command = cli_command_at(i)); i++) {
         char words[128], options[512] = "";
 
@@ -29,7 +29,7 @@ TEST(test_options)
 {
     struct page page;
 
-    page_begin(&page, "docs/reference/commands.md", "| option | meaning |");
+    page_begin(&page, "docs/reference/commands.md", "| Option | Description |");
     for (unsigned at = 0; at < OPTION_COUNT; at++) {
         const struct cli_option_row *option = &cli_options[at];
         char words[80], letter[8] = "";
@@ -59,8 +59,8 @@ static void page_facts(const char *head, const struct cli_fact *facts)
 
 TEST(test_facts)
 {
-    page_facts("| `gossamer` | |", cli_exits);
-    page_facts("| variable | meaning |", cli_variables);
+    page_facts("| Exit code of `gossamer` | Meaning |", cli_exits);
+    page_facts("| Variable | Description |", cli_variables);
 }
 
 TEST(test_manual_page)
@@ -103,7 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commands), cmocka_unit_test(test_options),
         cmocka_unit_test(test_facts),    cmocka_unit_test(test_manual_page),
-        cmocka_unit_test(test_help),
+        cmocka_unit_test(test_help),     cmocka_unit_test(test_messages_name_existing_commands),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,20 +22,21 @@ TEST(test_a_route_is_called_like_its_host_and_path)
     tool(&told, "route", "add", "shop.example", "shop", "--path", "/api/", "--policy", "latency",
          "--sticky", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "route shop.example-api holds");
+    assert_has(told.err, "route shop.example-api is active");
     tool(&told, "route", "add", "--tcp", "5432", "postgres", "--addr", stub.addr, NULL);
-    assert_has(told.err,
-               "route tcp-5432 holds at every peer that answers and whose proxy.tcp_ports");
+    assert_has(
+        told.err,
+        "route tcp-5432 is active on every reachable peer that has the port in proxy.tcp_ports");
     assert_has(told.err, "warning: postgres has no instance");
-    assert_has(told.err, "warning: this peer does not open port 5432");
+    assert_has(told.err, "warning: this peer will not open port 5432");
     tool(&told, "route", "add", "--tcp", "5431", "postgres", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_null(strstr(told.err, "does not open"));
+    assert_null(strstr(told.err, "will not open"));
     tool(&told, "route", "add", "postgres", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
     tool(&told, "route", "add", "b\303\274cher.example", "shop", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    assert_has(told.err, "the host of a route is ASCII");
+    assert_has(told.err, "the host of a route must be ASCII");
     tool(&told, "route", "add", "*", "shop", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "route", "add", "b", "b", "--path", "/*", "--key", "X", "--addr", stub.addr, NULL);
@@ -52,10 +53,10 @@ TEST(test_a_route_replaces_no_other_one)
     struct told told;
 
     tool(&told, "route", "add", "A", "a", "--path", "/b", "--addr", stub.addr, NULL);
-    assert_has(told.err, "route a-b holds");
-    assert_has(told.err, "warning: the route had key K, and has it no longer");
+    assert_has(told.err, "route a-b is active");
+    assert_has(told.err, "warning: the route no longer has key K");
     tool(&told, "route", "add", "a-b", "b", "--addr", stub.addr, NULL);
-    assert_has(told.err, "route a-b-2 holds");
+    assert_has(told.err, "route a-b-2 is active");
 }
 
 TEST(test_routes_are_a_table)

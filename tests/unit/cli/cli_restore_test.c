@@ -43,7 +43,7 @@ TEST(test_rows_are_sent)
     assert_has(told.out, "\"kept_keys\":[{\"namespace\":\"n\",\"key\":\"a\"}]");
     tool(&told, "restore", name, "--ns", "nothing", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_NOT_FOUND);
-    assert_has(told.err, "there are keys in full, n, m");
+    assert_has(told.err, "these namespaces have keys: full, n, m");
     tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_null(strstr(told.err, "hint: restore --replace"));
@@ -225,7 +225,7 @@ TEST(test_nothing_is_sent_of_a_damaged_file)
     assert_int_equal(truncate(name, 90), 0);
     tool(&told, "restore", name, "--addr", "unix:/nowhere/api.sock", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "cut short");
+    assert_has(told.err, "truncated");
     unlink(name);
 }
 

@@ -36,20 +36,21 @@ TEST(test_an_instance_is_registered_with_its_checks)
          "--tcp-check", "--ttl-check", "9s", "--interval", "5s", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "web-80 is registered");
-    assert_has(told.err, "its checks say critical: http: HTTP/1.1 500 Oh");
+    assert_has(told.err, "health check result: critical: http: HTTP/1.1 500 Oh");
     tool(&told, "service", "add", "slow", "--port", "80", "--tcp-check", "--addr", stub.addr, NULL);
-    assert_has(told.err, "its checks have found nothing yet: gossamer services slow");
+    assert_has(told.err, "no health check result yet; see gossamer services slow");
     tool(&told, "service", "add", "again", "--id", "web-80", "--http-check", "/", "--addr",
          stub.addr, NULL);
-    assert_has(told.err, "its checks say passing"); /* and not what they said of the old path */
+    assert_has(told.err,
+               "health check result: passing"); /* and not what they said of the old path */
     tool(&told, "service", "add", "slow", "--port", "80", "--tcp-check", "--no-wait", "--addr",
          stub.addr, NULL);
-    assert_null(strstr(told.err, "its checks"));
+    assert_null(strstr(told.err, "health check"));
     tool(&told, "service", "add", "web", "--id", "one", "--port", "80", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "service", "add", "b\303\274cher", "--port", "80", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
-    assert_has(told.err, "name one with --id");
+    assert_has(told.err, "specify one with --id");
     tool(&told, "service", "add", "", "--port", "80", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
 }
@@ -62,10 +63,10 @@ TEST(test_an_id_is_enough_to_change_an_instance)
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "service", "drain", "web-80", "--timeout", "4s", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_PARTIAL);
-    assert_has(told.err, "goes on draining");
+    assert_has(told.err, "continues to drain");
     tool(&told, "service", "drain", "web-80", "--timeout", "3s", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_PARTIAL);
-    assert_has(told.err, "may still send there: far");
+    assert_has(told.err, "may still send requests to the instance: far");
     tool(&told, "service", "resume", "web-80", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "service", "maintenance", "web-80@peer-2", "--reason", "new disk", "--addr",
@@ -78,7 +79,7 @@ TEST(test_an_id_is_enough_to_change_an_instance)
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "service", "remove", "web-81", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_NOT_FOUND);
-    assert_has(told.err, "gossamer services shows all");
+    assert_has(told.err, "gossamer services lists all");
     tool(&told, "service", "remove", "web", "--addr", stub.addr, NULL);
     assert_has(told.err, "its instances are web-80");
     tool(&told, "service", "beat", "web-80", "fine", "--addr", stub.addr, NULL);

@@ -17,7 +17,7 @@ TEST(test_settings_travel)
     assert_has(told.out, ": 2 rows, ");
     tool(&told, "restore", name, "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "there are keys in full, so its replicas stay");
+    assert_has(told.err, "full already has keys, so its number of replicas was not changed");
     tool(&told, "restore", name, "--ns", "n", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_null(strstr(told.err, "full"));

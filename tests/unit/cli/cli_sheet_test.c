@@ -21,15 +21,15 @@ TEST(test_columns_by_name)
 TEST(test_columns_by_number)
 {
     ASSERT_READ("{\"key\":\"1\",\"value\":\"a\"}\n", "a,1\n", "--header=no", "--key=2");
-    ASSERT_REFUSED("which of 3 columns is the value?", "--value N", "a,1,2\n", "--header=no");
+    ASSERT_REFUSED("which of the 3 columns is the value", "--value N", "a,1,2\n", "--header=no");
     ASSERT_REFUSED("no column \"4\"", "number", "a,1,2\n", "--header=no", "--value=4");
 }
 
 /* A record too few and a name too many are both wrong. */
 TEST(test_a_header_is_not_guessed)
 {
-    ASSERT_REFUSED("line 1: does this line name the columns, or is it a record? sku | price",
-                   "--header yes, or --header no", "sku,price\na,1\n", NULL);
+    ASSERT_REFUSED("line 1: cannot tell whether this line is a header or a record: sku | price",
+                   "--header yes or --header no", "sku,price\na,1\n", NULL);
     ASSERT_READ("{\"key\":\"a\",\"value\":\"1\"}\n", "sku,price\na,1\n", "--header=yes");
     ASSERT_READ("{\"key\":\"sku\",\"value\":\"price\"}\n{\"key\":\"a\",\"value\":\"1\"}\n",
                 "sku,price\na,1\n", "--header=no");
@@ -38,14 +38,15 @@ TEST(test_a_header_is_not_guessed)
 TEST(test_rows_that_do_not_fit)
 {
     ASSERT_READ("{\"key\":\"a\",\"value\":\"1\"}\n", "key,price,\na,1,\n,,\n", NULL);
-    ASSERT_REFUSED("line 3: 3 columns where there are 2 elsewhere: b | 1 | 5", "quotes",
+    ASSERT_REFUSED("line 3: found 3 columns, expected 2: b | 1 | 5", "must be quoted",
                    "key,price\na,2\nb,1,5\n", NULL);
-    ASSERT_REFUSED("line 2: a quote begins", "mend the line", "key,price\na,\"2\nb,1\n", NULL);
-    ASSERT_REFUSED("one column only", "--delimiter", "key\na\n", "--header=yes");
-    ASSERT_REFUSED("columns 2 and 3 are both called \"x\"", "--value", "key,x,x\na,1,2\n", NULL);
-    ASSERT_REFUSED("\"9\" stands in column 3, which has no name", "--value", "key,x,,y\na,1,9,2\n",
+    ASSERT_REFUSED("line 2: a quoted field starts", "fix the line", "key,price\na,\"2\nb,1\n",
                    NULL);
-    ASSERT_REFUSED("which character parts the columns", "--delimiter", "a;1,5\nb;2,5\n", NULL);
+    ASSERT_REFUSED("only one column", "--delimiter", "key\na\n", "--header=yes");
+    ASSERT_REFUSED("columns 2 and 3 are both named \"x\"", "--value", "key,x,x\na,1,2\n", NULL);
+    ASSERT_REFUSED("\"9\" is in column 3, which has no name", "--value", "key,x,,y\na,1,9,2\n",
+                   NULL);
+    ASSERT_REFUSED("cannot detect the column delimiter", "--delimiter", "a;1,5\nb;2,5\n", NULL);
 }
 
 int main(void)

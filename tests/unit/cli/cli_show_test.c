@@ -20,9 +20,9 @@ TEST(test_tables)
     assert_has(told.out, "healthy\n");
     assert_has(told.out, "keys        7 with all copies, 2 with fewer, - with one, - with none\n");
     assert_has(told.out, "5 alive");
-    assert_has(told.out, "away        peer-9; peer-9 waits for more\n");
-    assert_has(told.out, "leases      in 3 tables and locks; 2 ended because nobody "
-                         "renewed them, the last 12 s ago\n");
+    assert_has(told.out, "down        peer-9; forgetting peer-9 is waiting for more\n");
+    assert_has(told.out, "leases      in 3 tables and locks; 2 expired without being renewed, most "
+                         "recently 12 s ago\n");
     assert_has(told.out, "warning: two\n   next: three");
     tool(&told, "events", "--addr", stub.addr, NULL);
     assert_has(told.out, "warn  member 7 is dead\n");
@@ -50,7 +50,7 @@ TEST(test_a_cut_is_a_failure)
     stub_open(&stub);
     tool(&told, "status", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_UNAVAILABLE);
-    assert_has(told.out, "away        peer-9\n");
+    assert_has(told.out, "down        peer-9\n");
     tool(&told, "status", "-o", "json", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_UNAVAILABLE);
     assert_has(told.out, "\"unavailable\":7}}\n");

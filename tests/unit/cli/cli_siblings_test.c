@@ -22,7 +22,7 @@ TEST(test_scripts_are_told)
     tool(&told, "resolve", "app/split", NULL);
     assert_int_equal(told.code, CLI_CONFLICT);
     assert_has(told.out, " | bread\n");
-    assert_has(told.err, "app/split has 2 values");
+    assert_has(told.err, "app/split has 2 conflicting values");
     tool(&told, "resolve", "app/split", "-o", "json", NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.out, "\"context\":\"c2\"");
@@ -52,8 +52,8 @@ TEST(test_people_are_asked)
 
     tool_asked(&told, "1\n", "resolve", "app/split", NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.err, "Keep which? [1-2, m: merge");
-    assert_has(told.err, "stored in place of 2 values");
+    assert_has(told.err, "Which value do you want to keep? [1-2, m to merge");
+    assert_has(told.err, "stored, replacing 2 values");
     tool_asked(&told, "\n", "resolve", "app/split", NULL);
     assert_int_equal(told.code, CLI_CONFLICT);
 }
@@ -68,8 +68,9 @@ TEST(test_an_editor_merges)
     setenv("VISUAL", "true", 1); /* the marks are still there */
     tool_asked(&told, "m\n", "resolve", "app/split", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "nothing was done: there are lines with <<<<<<<");
-    assert_null(strstr(told.err, "your text is in")); /* nobody typed any */
+    assert_has(told.err,
+               "nothing was changed: the text still contains the conflict marker <<<<<<<");
+    assert_null(strstr(told.err, "your text was saved in")); /* nobody typed any */
     tool_asked(&told, "m\n", "resolve", "app/mixed", NULL);
     assert_int_equal(told.code, CLI_USAGE);
 }
@@ -84,15 +85,15 @@ TEST(test_what_was_merged_is_not_lost)
     setenv("VISUAL", "sed -i '1s/^/my work /'", 1); /* and the marks are still there */
     tool_asked(&told, "m\n", "resolve", "app/split", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    path = strstr(told.err, "your text is in ");
+    path = strstr(told.err, "your text was saved in ");
     assert_non_null(path);
     told.err[strcspn(path, "\r\n") + (size_t)(path - told.err)] = 0;
-    file = fopen(path + 16, "r");
+    file = fopen(path + 23, "r");
     assert_non_null(file);
     assert_non_null(fgets(text, sizeof(text), file));
     assert_has(text, "my work ");
     fclose(file);
-    unlink(path + 16);
+    unlink(path + 23);
 }
 
 int main(void)

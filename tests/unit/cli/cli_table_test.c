@@ -86,7 +86,7 @@ TEST(test_a_long_text_goes_on_below)
 
     assert_has(text, "MORE");
     assert_null(strstr(text, "a-key-that-is-much-longer-than-the-others-are"));
-    assert_null(strstr(text, "more columns"));
+    assert_null(strstr(text, "columns are hidden"));
 }
 
 /* "settings of a namespace chang", and "ed" below it. */
@@ -109,7 +109,7 @@ TEST(test_the_last_columns_are_left_out)
 
     assert_has(text, "STATE");
     assert_null(strstr(text, "MORE"));
-    assert_has(text, "note: there are more columns: -o wide");
+    assert_has(text, "note: some columns are hidden; use -o wide");
 }
 
 TEST(test_wide_is_whole)

@@ -76,7 +76,7 @@ TEST(test_hints_are_commands)
 
     assert_string_equal(
         cli_say("PUT {} resets its other settings and keeps the keys and replicas", room),
-        "gossamer namespaces set NS ttl=default gives one setting up, and keeps the keys");
+        "gossamer namespaces set NS ttl=default resets one setting and keeps the keys");
 }
 
 /* After a crash `gossamer ls` showed times that were still to come. */

@@ -51,7 +51,7 @@ static int deaf(const char *lock)
     if (pid == 0) {
         tool(&told, "lock", lock, "--ttl", "3s", "--addr", stub.addr, "--", "sh", "-c", script,
              NULL);
-        if (strstr(told.err, "is lost") && !told.out[0])
+        if (strstr(told.err, "was lost") && !told.out[0])
             _exit(told.code);
         fputs(told.err, stderr);
         _exit(1);
@@ -146,7 +146,7 @@ TEST(test_the_lock_outlasts_what_the_program_has_started)
 
         if (is_ended)
             kill(job.pid, SIGTERM);
-        job_says(&job, "app/free is held until");
+        job_says(&job, "holding app/free until");
         assert_int_equal(write(job.in, "\n", 1), 1);
         assert_int_equal(job_end(&job), is_ended ? 128 + SIGTERM : 7);
     }

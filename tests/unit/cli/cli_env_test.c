@@ -1,0 +1,45 @@
+/* Importing NAME=value lines. */
+#include "cli_preview.h"
+
+#define AB "{\"key\":\"A\",\"value\":\"1\"}\n{\"key\":\"b.c\",\"value\":\"x, y=z\"}\n"
+
+TEST(test_assignments)
+{
+    ASSERT_READ(AB, "A=1\nb.c=x, y=z\n", NULL);
+    ASSERT_READ(AB, "# a, b\r\n\r\nexport A = 1 # one\r\n  b.c='x, y=z'  # two", NULL);
+    ASSERT_READ(AB, "A=1\t# one\rb.c=\"x, y=z\"\r", NULL);
+    ASSERT_READ("{\"key\":\"A\",\"value\":\"\"}\n{\"key\":\"B\",\"value\":\"#fff\"}\n",
+                "A=\nB=#fff", "--format=env");
+    ASSERT_READ("{\"key\":\"A=1\",\"value\":\"2\"}\n", "A=1\t2\n", NULL);
+}
+
+TEST(test_quotes)
+{
+    ASSERT_READ("{\"key\":\"A\",\"value\":\"1\\n\\\"2\\\" # $\\n\\\\d\"}\n"
+                "{\"key\":\"B\",\"value\":\"\\\\n \"}\n{\"key\":\"C\",\"value\":\"\"}\n",
+                "A=\"1\\n\\\"2\\\" # \\$\r\n\\d\"\r\nB='\\n '\r\nC=\"\"", NULL);
+}
+
+TEST(test_mistakes_name_their_line)
+{
+    struct told told;
+
+    ASSERT_REFUSED("line 4: expected NAME=value", "--format", "A='1\n2'\n\n[db]\nB=1\n", NULL);
+    ASSERT_REFUSED("line 2: the quote is never closed", "NAME=value", "A=1\nB=\"2\n", NULL);
+    ASSERT_REFUSED("line 1: unexpected text after", "NAME=value", "A='1'2\n", NULL);
+    ASSERT_REFUSED("line 2: duplicate key \"A\"", "--replace", "A=1\nA=2\n", NULL);
+    PREVIEW(&told, "A=1\nB=${A}\n", NULL);
+    assert_has(told.out, "\"value\":\"${A}\"");
+    assert_has(told.err, "line 2: ${...} is stored as written");
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_assignments),
+        cmocka_unit_test(test_quotes),
+        cmocka_unit_test(test_mistakes_name_their_line),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
