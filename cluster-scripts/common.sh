@@ -46,7 +46,7 @@ help_if_asked() {
     done
 }
 need_programs() {
-    [[ -x $DAEMON && -x $CLI ]] || fail "no gossamerd or gossamer in $BUILD" "build them: make all"
+    [[ -x $DAEMON && -x $CLI ]] || fail "gossamerd or gossamer is missing from $BUILD" "build them with make all"
 }
 
 is_number() { [[ $1 =~ ^[1-9][0-9]{0,2}$ ]]; }
@@ -138,7 +138,7 @@ running_peers() {
     return 0
 }
 need_peer() {
-    is_number "$1" || usage_error "\"$1\" is no number of a peer"
+    is_number "$1" || usage_error "invalid peer number \"$1\""
     [[ -d $(peer_dir "$1") ]] || fail "there is no peer $1 in $RUN" "cluster-scripts/status lists them"
 }
 
@@ -175,7 +175,7 @@ make_key() {
     mkdir -p "$RUN"
     if [[ ! -s $RUN/cluster.key ]]; then
         (umask 077 && "$DAEMON" keygen >"$RUN/cluster.key.new") ||
-            fail "gossamerd keygen failed" "run $DAEMON keygen and look"
+            fail "gossamerd keygen failed" "run $DAEMON keygen to see the error"
         : >"$RUN/redis" # clusters of before keep data of Redis clients where it was
         mv "$RUN/cluster.key.new" "$RUN/cluster.key"
     fi

@@ -1,236 +1,278 @@
-# Every setting of gossamerd with its default. None is required.
-# Durations need a unit (250ms 2s 5m 1h 7d), sizes as well (64KiB 1MiB).
+# Every setting of gossamerd, with its default value. No setting is required.
+# Durations and sizes need a unit, such as 250ms, 2s, 5m, 1h, 7d, 64KiB or 1MiB.
 
 node:
-  # name of this peer; by default the host's name
+  # name of this peer; defaults to the hostname
   # name: 
-  # replicas spread over hosts, then zones
+  # zone of this peer; replicas are spread across hosts first, then across zones
   # zone: default
-  # the machine this peer runs on; by default the host's name
+  # name of the machine that this peer runs on; defaults to the hostname
   # host: 
-  # share of the data on joining, 0 to 64, 0 stores nothing; later: gossamer weight
+  # relative share of the data when the peer joins, 0 to 64; 0 stores nothing; change it later with
+  # gossamer weight
   # weight: 1
-  # peers on this host that share the ports of clients: a number, or one per core: auto
+  # number of peers to run on this host, sharing the client ports; auto runs one per core
   # peers: 1
-  # labels others see, such as role=cache; also as a map; 256 bytes in all
+  # labels that other peers can see, such as role=cache, as a list or a map; at most 256 bytes in
+  # total
   # tags: []
 
 mesh:
-  # where other peers reach this one, UDP and TCP
+  # addresses to listen on for other peers (UDP and TCP)
   # listen: ["[::]:7440"]
-  # addresses told to others, at most 3; by default the bound one, or that of the first network interface
+  # up to 3 addresses that other peers use to reach this one; defaults to the listen address, or
+  # that of the first network interface
   # advertise: []
-  # host[:port] of peers to join; tried for ever, port 7440 unless given
+  # peers to join, as host[:port]; the default port is 7440, and seeds are retried indefinitely
   # seeds: []
-  # cluster key, mode 0600; by default cluster.key in the data directory, made at the first start
+  # file with the cluster key, mode 0600; defaults to cluster.key in the data directory, generated
+  # at the first start
   # secret_file: 
-  # all probe and suspicion times: local|lan|wan
+  # type of network, which selects the timeouts of failure detection (local|lan|wan)
   # profile: lan
-  # a new peer always waits until its seeds answer (obsolete, ignored)
+  # a new peer always waits until its seeds respond (obsolete, ignored)
   # ready_timeout: 10s
   # the size of UDP packets is fixed (obsolete, ignored)
   # datagram_max: 1350B
-  # peers that all know each other; a cluster with more splits into cells; the same for all peers
+  # maximum number of peers in a cell (a group in which all peers know each other); a larger cluster
+  # splits into cells; must be the same on all peers
   # cell_max: 2048
 
 cluster:
-  # pieces the keys are divided into (used when the cluster is born)
+  # number of partitions that the key space is divided into; applies only when the cluster is
+  # created
   # partitions: 16384
-  # a peer dead for so long is given up; 0: never
+  # remove a peer from the cluster after it has been dead for this long; 0 disables automatic
+  # removal
   # forget_after: 30m
 
 defaults:
-  # owners of each key (used when the cluster is born)
+  # number of replicas of each key; applies only when the cluster is created
   # replicas: 3
-  # owners that must answer: one|quorum|all (used when the cluster is born)
+  # how many replicas must respond to a request (one|quorum|all); applies only when the cluster is
+  # created
   # consistency: quorum
-  # what concurrent writes leave: siblings|lww (used when the cluster is born)
+  # how concurrent writes are resolved: siblings keeps all values, lww keeps the last one written
+  # (siblings|lww); applies only when the cluster is created
   # conflict: siblings
-  # life of a value written without one; not set: for ever (used when the cluster is born)
+  # time to live of values that are written without one; if unset, they never expire; applies only
+  # when the cluster is created
   # ttl: 
-  # peers that own no copy may stand in for owners in a write (used when the cluster is born)
+  # let fallback peers accept a write when replicas of the key are down (sloppy quorum); applies
+  # only when the cluster is created
   # sloppy: false
 
 http:
-  # where clients connect; unix:/path for a socket; /run/gossamer/api.sock is always added if its directory is writable
+  # addresses to listen on for HTTP clients, or unix:/path for a socket; /run/gossamer/api.sock is
+  # always added if its directory is writable
   # listen: ["127.0.0.1:7480"]
-  # other peers of the same user may listen at the same ports of http and resp; api.sock in the data directory reaches this one; set by node.peers
+  # let other peers of the same user listen on the same HTTP and Redis ports; use api.sock in the
+  # data directory to reach this peer; node.peers sets this automatically
   # shares_port: false
-  # names allowed in Host besides IP addresses and localhost
+  # names accepted in the Host header, in addition to IP addresses and localhost
   # hosts: []
-  # file with a token of at least 32 characters, mode 0600; needed to listen beyond loopback
+  # file with an admin token of at least 32 characters, mode 0600; required to listen on a
+  # non-loopback address
   # admin_token_file: 
-  # listen beyond loopback without TLS
+  # allow listening on a non-loopback address without TLS
   # allow_plaintext: false
   tls:
-    # certificate and its chain, PEM; then all of http.listen speaks TLS; read again when it changes
+    # PEM file with the certificate chain; enables TLS on http.listen; reloaded when the file
+    # changes
     # cert_file: 
-    # its key, PEM, mode 0600
+    # PEM file with the private key of the certificate, mode 0600
     # key_file: 
-    # PEM; only clients with a certificate of these authorities are let in
+    # PEM file with CA certificates; clients must present a certificate signed by one of them
     # client_ca_file: 
-  # client connections at once
+  # maximum number of concurrent client connections
   # max_connections: 10000
-  # client connections at once from one IP address; 0: no limit
+  # maximum number of concurrent client connections from one IP address; 0 means no limit
   # max_per_ip: 0
-  # until a request's head is complete
+  # time that a client has to send the headers of a request
   # header_timeout: 10s
-  # between requests
+  # close a connection that has been idle between requests for this long
   # idle_timeout: 60s
-  # a client that takes nothing
+  # close a connection when the client has not read any of the response for this long
   # write_timeout: 30s
-  # of an operation without ?timeout=
+  # timeout of requests that do not specify ?timeout=
   # request_timeout: 2s
-  # largest value
+  # maximum size of a value
   # value_max: 1MiB
-  # show a page for browsers at /ui/
+  # serve the web UI at /ui/
   # ui: true
-  # origins whose pages may call, such as https://app.example.net; * is any, with a token
+  # origins that may make cross-origin requests, such as https://app.example.net; * allows any
+  # origin and requires token authentication
   # cors_origins: []
 
 resp:
-  # where Redis clients connect, for example 127.0.0.1:7490; with namespace: redis and conflict: strong in a new cluster; without TLS; limits and timeouts are those of http
+  # addresses to listen on for Redis clients, such as 127.0.0.1:7490; in a new cluster, also set
+  # namespace: redis and conflict: strong; uses the limits and timeouts under http
   # listen: []
-  # changes of keys that Redis clients of this peer can listen to, as notify-keyspace-events spells them: KEA for all; until CONFIG SET says otherwise
+  # keyspace notifications for Redis clients of this peer, in the syntax of notify-keyspace-events
+  # (KEA enables all); CONFIG SET overrides it
   # notify: 
-  # strong: resp.namespace, and each database that clients SELECT, gets conflict=strong while it has neither keys nor settings; then all commands work: none|strong
+  # with strong, resp.namespace and each database that a client selects become strong namespaces if
+  # they have no keys or settings yet; some Redis commands require this (none|strong)
   # conflict: none
-  # names of Redis masters by which clients that ask sentinels find this peer; those that ask for one name find it by any
+  # master names that this peer reports to Redis Sentinel clients; a client that asks for a specific
+  # master may use any name
   # masters: [mymaster]
-  # namespace of their keys, until they SELECT another
+  # namespace that Redis clients use until they SELECT another database
   # namespace: default
+  # serve resp.listen over TLS (rediss://), with the certificate and client CA of http.tls
+  # tls: false
 
 dns:
-  # where DNS asks for services, UDP and TCP, for example 127.0.0.1:8600; whoever reaches it may ask
+  # addresses to listen on for DNS queries about services (UDP and TCP), such as 127.0.0.1:8600;
+  # queries are not authenticated
   # listen: []
-  # the domain their names end in
+  # DNS domain of service names
   # domain: consul
 
 proxy:
-  # where clients of services connect, for example [::]:8000; whoever reaches it may ask
+  # addresses on which the proxy listens for HTTP requests, such as [::]:8000; requests are not
+  # authenticated
   # listen: []
-  # the same with TLS, for example [::]:443
+  # addresses on which the proxy listens for HTTPS requests, such as [::]:443
   # tls_listen: []
-  # certificates and their chains, PEM; the name that a client asks for chooses, the first is for all others; the key of a.crt is a.key, or privkey.pem beside it, or in the same file; read again when they change
+  # PEM certificate chains for the proxy, selected by SNI; the first is the default; the key of
+  # a.crt is read from a.key, from privkey.pem in the same directory, or from a.crt itself; reloaded
+  # when the files change
   # certificates: []
-  # proxies before this one, whose X-Forwarded-For, -Proto and -Host are believed, such as 10.0.0.0/8
+  # networks of proxies in front of this one whose X-Forwarded-For, -Proto and -Host headers are
+  # trusted, such as 10.0.0.0/8
   # trusted: []
-  # answers name the instance that gave them in X-Served-By
+  # add an X-Served-By header that names the instance that handled the request
   # shows_instance: true
-  # until an instance answers, and between two pieces of a body
+  # how long to wait for an instance to respond, and for each further part of a body
   # timeout: 60s
-  # on routes with hedge, a GET, HEAD or OPTIONS is resent to another instance when the first has sent no response to any request for this long; 0: never
+  # on routes with hedging, resend a GET, HEAD or OPTIONS request to another instance when the first
+  # has not responded to any request for this long; 0 disables this
   # doubt_after: 3s
-  # file that gets a line for each request, as web servers write them; one that was moved away is made anew
+  # access log file, with one line per request; it is recreated if it is moved away, as in log
+  # rotation
   # log: 
-  # how long a connection to an instance is kept for the next request; many servers close theirs after 5s
+  # how long an idle connection to an instance is kept for reuse; many servers close theirs after 5s
   # idle_timeout: 4s
-  # per cent of a service's instances: when more fail, nobody is left out any more
+  # when more than this percentage of a service's instances are failing, the proxy stops excluding
+  # failing instances
   # panic_threshold: 50
-  # ports that routes may open here for services that speak TCP, such as 5432 or 20000-20099; at the addresses of proxy.listen
+  # ports that TCP routes may open on the addresses of proxy.listen, such as 5432 or 20000-20099
   # tcp_ports: []
-  # connections from proxy.trusted begin with the PROXY protocol, version 1 or 2
+  # expect a PROXY protocol header (version 1 or 2) on connections from proxy.trusted
   # accepts_proxy_protocol: false
 
 services:
-  # services to register here, a YAML or JSON file each; by default services.d beside the configuration file; read at the start and at a reload
+  # directory of services to register at this peer, one YAML or JSON file each; defaults to
+  # services.d next to the configuration file; read at startup and on reload
   # dir: 
-  # where checks and the proxy may go besides loopback and the machines of the cluster, such as 10.0.0.0/8
+  # networks that health checks and the proxy may connect to, in addition to loopback and the
+  # machines of the cluster, such as 10.0.0.0/8
   # check_networks: []
-  # called (POST, JSON) when the load of a service has left the band from scale_low to scale_high; of the peers that name one the lowest that lives calls
+  # webhook that receives a JSON POST when the load of a service is below scale_low or above
+  # scale_high; if several peers set it, only one live peer sends the request
   # scale_url: 
-  # per cent
+  # load, in percent, below which the webhook is called
   # scale_low: 30
-  # per cent
+  # load, in percent, above which the webhook is called
   # scale_high: 80
-  # how long the load has to be outside the band
+  # how long the load must stay outside that range before the webhook is called
   # scale_after: 1m
-  # between two calls for one service
+  # minimum time between two webhook calls for the same service
   # scale_pause: 5m
 
 consul:
-  # where software for Consul's HTTP API connects, for example 127.0.0.1:8500; limits, timeouts, tokens and TLS are those of http
+  # addresses to listen on for the Consul HTTP API, such as 127.0.0.1:8500; uses the limits,
+  # timeouts, tokens and TLS settings under http
   # listen: []
-  # namespace of its keys; by default consul-kv if that is strong, as in a cluster founded with consul.listen, otherwise default
+  # namespace for Consul keys; defaults to consul-kv if that namespace is strong (as in a cluster
+  # created with consul.listen set), and to default otherwise
   # namespace: 
-  # name of the datacenter it is told
+  # datacenter name reported to Consul clients
   # datacenter: dc1
 
 etcd:
-  # where software for etcd's JSON gateway connects, for example 127.0.0.1:2379; limits, timeouts, tokens and TLS are those of http
+  # addresses to listen on for the etcd API, such as 127.0.0.1:2379; uses the limits, timeouts,
+  # tokens and TLS settings under http
   # listen: []
-  # namespace of its keys; it becomes strong with the first of them
+  # namespace for etcd keys; it becomes a strong namespace when the first key is written
   # namespace: etcd
 
 storage:
-  # memory keeps nothing across a restart: rocksdb|memory
+  # storage engine; memory loses its data when the peer restarts (rocksdb|memory)
   # engine: rocksdb
-  # data directory; by default /var/lib/gossamer for root, else $XDG_DATA_HOME/gossamer
+  # data directory; defaults to /var/lib/gossamer for root and to $XDG_DATA_HOME/gossamer for other
+  # users
   # dir: 
-  # block cache of RocksDB
+  # size of the RocksDB block cache
   # cache: 64MiB
-  # bound of the memory engine
+  # maximum amount of data in the memory engine
   # memory_max: 256MiB
-  # writes per group commit
+  # maximum number of writes in one group commit
   # commit_ops: 1024
-  # bytes per group commit
+  # maximum size of one group commit
   # commit_bytes: 4MiB
-  # of the lower levels: none|zstd
+  # compression of the lower RocksDB levels (none|zstd)
   # compression: zstd
-  # below it new writes get 507
+  # reject new writes with status 507 when free disk space falls below this size
   # min_free: 512MiB
-  # every row is read once in it
+  # the scrubber verifies every stored row once per period
   # scrub_period: 24h
-  # a peer always exits with 74 when its store is lost (obsolete, ignored)
+  # a peer always exits with status 74 when its store is lost (obsolete, ignored)
   # required: false
-  # false: exit 65 on a corrupt store instead of refilling it from the others
+  # rebuild a corrupt store from the other replicas; if false, exit with status 65 instead
   # refill: true
 
 sync:
-  # between comparisons with one owner
+  # time between anti-entropy rounds, which compare this peer's data with another replica
   # interval: 60s
-  # rows taken from other owners while nothing moves
+  # maximum rate at which anti-entropy fetches data from other replicas while no rebalancing is in
+  # progress
   # rate_max: 16MiB/s
-  # a peer that was stopped for longer refills its data before it answers reads; not set: no limit
+  # a peer that was stopped for longer than this resynchronizes its data before it serves reads; if
+  # unset, there is no limit
   # absence_max: 
 
 rebalance:
-  # rows taken from other owners while peers come, go or change their weight; 0: paused
+  # maximum rate at which data is fetched from other peers when peers join, leave or change weight;
+  # 0 pauses rebalancing
   # rate_max: 32MiB/s
 
 hints:
-  # hints kept per peer; beyond them comparing does it
+  # maximum number of hints (writes to deliver to a replica that was down) that a peer keeps;
+  # anti-entropy repairs the rest
   # count_max: 1000000
-  # age of a hint; beyond it comparing does it
+  # discard hints older than this; anti-entropy repairs those keys instead
   # age_max: 3h
 
 balance:
-  # which owner is asked first; a namespace may set another: rr|wrr|least_conn|p2c_ewma|hcl|ip_hash|key_hash|random
+  # policy for choosing which replica to query first; a namespace can override it
+  # (rr|wrr|least_conn|p2c_ewma|hcl|ip_hash|key_hash|random)
   # policy: hcl
-  # share of reads asked of one more owner because one is slow
+  # maximum percentage of reads that are also sent to another replica because the first is slow
   # hedge_percent: 5
-  # share of requests tried at another owner because one failed
+  # maximum percentage of requests that are retried on another replica after a failure
   # retry_percent: 20
-  # wait before a request is refused when there is too much to do
+  # how long a request may wait on an overloaded peer before it is rejected
   # queue_max: 250ms
 
 log:
-  # the least severe lines shown: error|warn|info|debug|trace
+  # minimum severity of log messages (error|warn|info|debug|trace)
   # level: info
-  # auto is human on a terminal and logfmt elsewhere: auto|human|logfmt|json
+  # log format; auto selects human on a terminal and logfmt otherwise (auto|human|logfmt|json)
   # format: auto
 
 trace:
-  # share of requests traced, 0 to 1
+  # fraction of requests to trace, from 0 to 1
   # sample: 0.01
-  # slower requests are always traced
+  # always trace requests that take longer than this
   # slow: 100ms
-  # collector of OpenTelemetry that traced requests are sent to, as http://localhost:4318
+  # OpenTelemetry collector to send traces to, such as http://localhost:4318
   # otlp_url: 
 
 metrics:
-  # metrics never have peers as labels (obsolete, ignored)
+  # metrics are never labelled by peer (obsolete, ignored)
   # peer_labels_max: 50
-# false turns unknown keys into warnings
 
+# treat unknown settings as errors; if false, they only cause warnings
 strict: true

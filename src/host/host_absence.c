@@ -26,8 +26,8 @@ bool host_absence_is_long(struct host *host)
     if (host->wall_ms <= then_ms || host->wall_ms - then_ms <= max_ms)
         return false;
     host_log(&host->log, LEVEL_WARN,
-             "this peer was stopped for %llu hours, longer than sync.absence_max: it refills its "
-             "data before it answers reads",
+             "this peer was stopped for %llu hours, longer than sync.absence_max; it will "
+             "resynchronize its data before it serves reads",
              (unsigned long long)((host->wall_ms - then_ms) / 3600000u));
     return true;
 }

@@ -10,19 +10,23 @@ struct host_option {
 };
 
 static const struct host_option host_options[] = {
-    {{"config", "FILE", "configuration file (/etc/gossamer/gossamer.yaml, if it is there)"}, ""},
-    {{"set", "KEY=VALUE", "any setting, such as --set log.level=debug; may be repeated"}, ""},
+    {{"config", "FILE", "configuration file (default /etc/gossamer/gossamer.yaml, if it exists)"},
+     ""},
+    {{"set", "KEY=VALUE", "set any setting, such as --set log.level=debug; may be repeated"}, ""},
     {{"name", "NAME", "name of this peer"}, "node.name"},
-    {{"data", "DIR", "data directory: identity, cluster key, store"}, "storage.dir"},
-    {{"store", "ENGINE", "rocksdb or memory"}, "storage.engine"},
-    {{"http", "ADDR[,ADDR]", "where clients connect: ip:port or unix:/path"}, "http.listen"},
-    {{"mesh", "ADDR[,ADDR]", "where other peers connect: ip:port, UDP and TCP"}, "mesh.listen"},
-    {{"join", "HOST[:PORT],...", "peers of a cluster to join, or a token of gossamer invite"},
+    {{"data", "DIR", "data directory for the identity, cluster key and store"}, "storage.dir"},
+    {{"store", "ENGINE", "storage engine: rocksdb or memory"}, "storage.engine"},
+    {{"http", "ADDR[,ADDR]", "addresses to listen on for clients: ip:port or unix:/path"},
+     "http.listen"},
+    {{"mesh", "ADDR[,ADDR]", "addresses to listen on for other peers: ip:port (UDP and TCP)"},
+     "mesh.listen"},
+    {{"join", "HOST[:PORT],...", "peers of the cluster to join, or a token from gossamer invite"},
      "mesh.seeds"},
-    {{"peers", "N", "N peers on this host that share its ports; auto: one per core"}, "node.peers"},
-    {{"help", NULL, "this text"}, ""},
-    {{"man", NULL, "the same as a manual page"}, ""},
-    {{"version", NULL, "the version"}, ""},
+    {{"peers", "N", "run N peers on this host with shared client ports; auto: one per core"},
+     "node.peers"},
+    {{"help", NULL, "show this help"}, ""},
+    {{"man", NULL, "print the man page"}, ""},
+    {{"version", NULL, "print the version"}, ""},
 };
 #define OPTION_COUNT (sizeof host_options / sizeof host_options[0])
 
@@ -31,20 +35,20 @@ static const struct {
     struct host_word word;
     enum host_command command;
 } host_commands[] = {
-    {{"run", NULL, "be a peer (the default)"}, HOST_COMMAND_RUN},
-    {{"demo", "[PORT]", "five peers in this terminal, to kill, restart and cut; leaves nothing"},
+    {{"run", NULL, "run a peer (the default)"}, HOST_COMMAND_RUN},
+    {{"demo", "[PORT]", "run an interactive, temporary cluster of five peers in this terminal"},
      HOST_COMMAND_DEMO},
-    {{"config check", NULL, "check the configuration and say everything that is wrong"},
-     HOST_COMMAND_CHECK},
-    {{"config example", NULL, "print every setting with its comment"}, HOST_COMMAND_EXAMPLE},
-    {{"config dump", NULL, "print the settings in force and where they come from"},
+    {{"config check", NULL, "check the configuration and report all errors"}, HOST_COMMAND_CHECK},
+    {{"config example", NULL, "print an example configuration that describes every setting"},
+     HOST_COMMAND_EXAMPLE},
+    {{"config dump", NULL, "print the effective settings and the source of each"},
      HOST_COMMAND_DUMP},
-    {{"keygen", "[FILE]", "make a cluster key, on standard output unless FILE is given"},
+    {{"keygen", "[FILE]", "generate a cluster key and write it to FILE or standard output"},
      HOST_COMMAND_KEYGEN},
-    {{"completion", "SHELL", "print what bash, zsh or fish sources to complete words"},
+    {{"completion", "SHELL", "print a completion script for bash, zsh or fish"},
      HOST_COMMAND_COMPLETION},
     {{"version", NULL, "print the version"}, HOST_COMMAND_VERSION},
-    {{"help", NULL, "this text"}, HOST_COMMAND_HELP},
+    {{"help", NULL, "show this help"}, HOST_COMMAND_HELP},
 };
 #define COMMAND_COUNT (sizeof host_commands / sizeof host_commands[0])
 
@@ -89,9 +93,11 @@ void host_args_help(FILE *out)
     for (unsigned i = 0; host_word_option(i); i++)
         host_help_word(out, "--", host_word_option(i));
     fputs(
-        "\nSettings come from flags, then GOSSAMER_GROUP__NAME variables, then conf.d, then the\n"
-        "file, then defaults. `gossamerd config example` shows them all. No setting is required.\n"
-        "SIGTERM stops gracefully and does not leave the cluster.\n",
+        "\n"
+        "Flags override GOSSAMER_GROUP__NAME variables, which override conf.d, the configuration\n"
+        "file and the defaults. No setting is required; `gossamerd config example` lists them "
+        "all.\n"
+        "SIGTERM stops the peer gracefully; it remains a member of the cluster.\n",
         out);
 }
 
@@ -115,7 +121,7 @@ static bool host_args_fail(FILE *errors, const char *what, const char *word, con
     fprintf(errors, "error: %s \"%s\"", what, word);
     if (near)
         fprintf(errors, " (did you mean \"%s%s\"?)", dashes, near);
-    fputs("\nhint: gossamerd --help\n", errors);
+    fputs("\nhint: see gossamerd --help\n", errors);
     return false;
 }
 
@@ -152,7 +158,7 @@ static bool host_args_set(struct host_args *args, const char *text, FILE *errors
     char key[64], source[80];
 
     if (!equals || equals == text || (size_t)(equals - text) >= sizeof key)
-        return host_args_fail(errors, "--set wants KEY=VALUE, not", text, "", NULL);
+        return host_args_fail(errors, "--set expects KEY=VALUE, got", text, "", NULL);
     snprintf(key, sizeof key, "%.*s", (int)(equals - text), text);
     snprintf(source, sizeof source, "--set %s", key);
     return host_args_add(args, key, equals + 1, source, errors);
@@ -205,11 +211,11 @@ static bool host_args_flag(struct host_args *args, char **argv, int *at, FILE *e
                               host_suggest(text, host_option_next, &walk));
     }
     if (!option->word.argument && value)
-        return host_args_fail(errors, "no value is taken by", word, "", NULL);
+        return host_args_fail(errors, "unexpected value in", word, "", NULL);
     if (option->word.argument && !value) {
         value = argv[*at + 1];
         if (!value)
-            return host_args_fail(errors, "a value is missing after", word, "", NULL);
+            return host_args_fail(errors, "missing value after", word, "", NULL);
         ++*at;
     }
     return host_args_option(args, option, value, errors);
@@ -232,7 +238,7 @@ static bool host_args_command(struct host_args *args, char **argv, int *at, FILE
         if (host_commands[i].word.argument && argv[*at + 1] && argv[*at + 1][0] != '-')
             args->argument = argv[++*at];
         else if (host_commands[i].word.argument && host_commands[i].word.argument[0] != '[')
-            return host_args_fail(errors, "a word is missing after", text, "", NULL);
+            return host_args_fail(errors, "missing argument after", text, "", NULL);
         return true;
     }
     return host_args_fail(errors, "unknown command", text, "",

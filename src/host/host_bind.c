@@ -71,7 +71,7 @@ static int host_bind_guard(const struct host_config *config, enum host_speech sp
         struct host_endpoint endpoint = host_bind_endpoint(listen, i);
 
         if (i == HOST_BIND_MAX) {
-            host_log(log, LEVEL_ERROR, "%s: %s is one too many: at most %u addresses", key,
+            host_log(log, LEVEL_ERROR, "%s: cannot add %s: at most %u addresses are allowed", key,
                      listen->items[i], HOST_BIND_MAX);
             return HOST_EXIT_CONFIG;
         }
@@ -79,14 +79,14 @@ static int host_bind_guard(const struct host_config *config, enum host_speech sp
             continue;
         if (!has_token) {
             host_log(log, LEVEL_ERROR,
-                     "refused for safety: %s %s reaches beyond this machine without a "
-                     "token. Listen at 127.0.0.1, or set http.admin_token_file",
+                     "refused for safety: %s %s would accept remote connections without a token. "
+                     "Listen on 127.0.0.1, or set http.admin_token_file",
                      key, listen->items[i]);
             return HOST_EXIT_CONFIG;
         }
         if (!has_tls && !is_plain_allowed) {
             host_log(log, LEVEL_ERROR,
-                     "refused for safety: %s %s reaches beyond this machine without TLS. Set "
+                     "refused for safety: %s %s would accept remote connections without TLS. Set "
                      "%shttp.tls.cert_file and http.tls.key_file, or http.allow_plaintext: true",
                      key, listen->items[i], speech == SPEECH_RESP ? "resp.tls: true, " : "");
             return HOST_EXIT_CONFIG;
@@ -103,7 +103,7 @@ static int host_bind_check_plain(const struct host_config *config, enum host_set
 
     for (unsigned i = 0; i < listen->count; i++)
         if (host_bind_endpoint(listen, i).path[0] != 0 || i == HOST_BIND_MAX) {
-            host_log(log, LEVEL_ERROR, "%s: %s is not possible; at most %u IP addresses",
+            host_log(log, LEVEL_ERROR, "%s: cannot use %s: expected at most %u IP addresses",
                      host_setting(id)->key, listen->items[i], HOST_BIND_MAX);
             return HOST_EXIT_CONFIG;
         }
@@ -125,7 +125,8 @@ static int host_bind_check_mesh(const struct host_config *config, struct host_lo
             i < SELF_ADDRESSES_MAX)
             continue;
         host_log(log, LEVEL_ERROR,
-                 "mesh.advertise: %s is no address others can reach; at most %d are told",
+                 "mesh.advertise: cannot use %s: expected at most %d addresses that other peers "
+                 "can reach",
                  told->items[i], SELF_ADDRESSES_MAX);
         return HOST_EXIT_CONFIG;
     }
@@ -140,9 +141,10 @@ static int host_bind_check_dns(const struct host_config *config, struct host_log
 
     if (dns_domain_read(slice_text(text), &domain))
         return HOST_EXIT_OK;
-    host_log(log, LEVEL_ERROR,
-             "dns.domain: \"%s\" is no domain of at most %u bytes, such as svc.example.net", text,
-             DNS_DOMAIN_MAX - 2);
+    host_log(
+        log, LEVEL_ERROR,
+        "dns.domain: \"%s\" is not a valid domain of at most %u bytes, such as svc.example.net",
+        text, DNS_DOMAIN_MAX - 2);
     return HOST_EXIT_CONFIG;
 }
 
@@ -183,8 +185,8 @@ static int host_bind_fail(struct host_sockets *sockets, struct host_log *log, co
 {
     int error = errno;
 
-    host_log(log, LEVEL_ERROR, "%s: cannot listen at %s: %s%s", what, text, strerror(error),
-             error == EADDRINUSE ? "; another process does (see: ss -tulpn)" : "");
+    host_log(log, LEVEL_ERROR, "%s: cannot listen on %s: %s%s", what, text, strerror(error),
+             error == EADDRINUSE ? "; another process is using it (see ss -tulpn)" : "");
     host_bind_close(sockets);
     return HOST_EXIT_BIND;
 }

@@ -174,7 +174,7 @@ static void check_clean(struct host_check *check)
     char *text = host_file_decode(slice_of(check->output, check->size));
 
     if (!text) {
-        check_say(check, "the answer is no text");
+        check_say(check, "the response is not text");
         return;
     }
     check_say(check, text);
@@ -208,8 +208,8 @@ static void check_judge(struct host_check *check, CURLcode result)
         result = CURLE_OK;
     if (result != CURLE_OK && check->refused.family != 0) {
         snprintf(text, sizeof text,
-                 "%s is no machine of this cluster: services.check_networks of the peer that "
-                 "checks does not name it",
+                 "%s is not a machine of this cluster, and is not in services.check_networks of "
+                 "the peer that runs the check",
                  address_format(&check->refused, address));
         check_say(check, text);
     } else if (result != CURLE_OK) {
@@ -220,7 +220,7 @@ static void check_judge(struct host_check *check, CURLcode result)
     } else if (check->is_grpc) {
         check_judge_call(check);
     } else if (!check->has_head) { /* the library takes that for an answer */
-        check_say(check, "the connection ended within the head of the answer");
+        check_say(check, "the connection closed before the response headers were complete");
     } else {
         (void)curl->easy_getinfo(check->easy, CURLINFO_RESPONSE_CODE, &status);
         if (status >= 200 && status <= 299)
@@ -457,7 +457,7 @@ static bool checks_load(struct host_checks *checks, const char **why)
     if (checks->multi)
         return true;
     library = dlopen(LIBRARY, RTLD_NOW | RTLD_LOCAL);
-    *why = "this peer cannot check: " LIBRARY " is missing or too old";
+    *why = "this peer cannot run the check: " LIBRARY " is missing or too old";
     if (!library)
         return false;
 #define CALL(name)                                                                                 \

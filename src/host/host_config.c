@@ -165,7 +165,7 @@ void host_config_add(struct host_config *config, int id, const char *text,
         return;
     }
     if (setting->kind == KIND_TAGS && host_tags_size(value) + strlen(text) + 1 > TAGS_SIZE_MAX) {
-        host_problem(&config->problems, HOST_ERROR, place, "%s: more than %d bytes in all",
+        host_problem(&config->problems, HOST_ERROR, place, "%s: more than %d bytes in total",
                      setting->key, TAGS_SIZE_MAX);
         return;
     }
@@ -285,12 +285,24 @@ static void host_print_value(FILE *out, const struct host_setting *setting,
     fputc(']', out);
 }
 
-static void host_print_flags(FILE *out, unsigned flags)
+/* Prints the description of a setting as a comment, wrapped at 100 columns. */
+static void host_print_help(FILE *out, const struct host_setting *setting, int indent)
 {
-    if (flags & SETTING_BORN)
-        fputs(" (used when the cluster is born)", out);
-    if (flags & SETTING_INERT)
-        fputs(" (obsolete, ignored)", out);
+    bool has_choices = setting->kind == KIND_CHOICE;
+    char help[512];
+
+    snprintf(help, sizeof help, "%s%s%s%s%s%s", setting->help, has_choices ? " (" : "",
+             has_choices ? setting->choices : "", has_choices ? ")" : "",
+             setting->flags & SETTING_BORN ? "; applies only when the cluster is created" : "",
+             setting->flags & SETTING_INERT ? " (obsolete, ignored)" : "");
+    for (const char *rest = help; *rest; rest += strspn(rest, " ")) {
+        const char *space =
+            strlen(rest) > (size_t)(98 - indent) ? memrchr(rest, ' ', (size_t)(99 - indent)) : NULL;
+        int size = (int)(space ? (size_t)(space - rest) : strlen(rest));
+
+        fprintf(out, "%*s# %.*s\n", indent, "", size, rest);
+        rest += size;
+    }
 }
 
 void host_config_example(FILE *out)
@@ -299,19 +311,17 @@ void host_config_example(FILE *out)
     const char *before = "";
 
     ensure(config != NULL);
-    fputs("# Every setting of gossamerd with its default. None is required.\n"
-          "# Durations need a unit (250ms 2s 5m 1h 7d), sizes as well (64KiB 1MiB).\n",
+    fputs("# Every setting of gossamerd, with its default value. No setting is required.\n"
+          "# Durations and sizes need a unit, such as 250ms, 2s, 5m, 1h, 7d, 64KiB or 1MiB.\n",
           out);
     for (int i = 0; i < SETTING_COUNT; i++) {
         const struct host_setting *setting = &host_settings[i];
         int indent = (int)host_print_groups(out, before, setting->key) * 2;
         const char *dot = strrchr(setting->key, '.');
 
-        fprintf(out, "%*s# %s", indent, "", setting->help);
-        if (setting->choices[0] != 0)
-            fprintf(out, ": %s", setting->choices);
-        host_print_flags(out, setting->flags);
-        fprintf(out, "\n%*s%s%s: ", indent, "", !dot ? "\n" : "# ", !dot ? setting->key : dot + 1);
+        fputs(!dot ? "\n" : "", out);
+        host_print_help(out, setting, indent);
+        fprintf(out, "%*s%s%s: ", indent, "", !dot ? "" : "# ", !dot ? setting->key : dot + 1);
         host_print_value(out, setting, &config->values[i]);
         fputc('\n', out);
         before = setting->key;

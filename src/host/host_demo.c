@@ -71,7 +71,7 @@ static void demo_live(struct demo *demo, int signals, bool is_terminal)
         instant now = host_clock_now();
 
         if (!demo_ended(demo)) {
-            demo->trouble = "a peer does not start";
+            demo->trouble = "a peer failed to start";
             return;
         }
         if (now - looked >= LOOK_US) {
@@ -133,7 +133,8 @@ int host_demo(const char *port)
     int fd;
 
     if (first == 0 || first > UINT16_MAX - DEMO_PEERS) {
-        fprintf(stderr, "error: \"%s\" is no port\nhint: gossamerd demo 17001\n", port);
+        fprintf(stderr, "error: invalid port \"%s\"\nhint: for example, gossamerd demo 17001\n",
+                port);
         return HOST_EXIT_USAGE;
     }
     row = demo_row((unsigned)first);
@@ -144,7 +145,7 @@ int host_demo(const char *port)
     sigprocmask(SIG_BLOCK, &signals, NULL);
     fd = signalfd(-1, &signals, SFD_CLOEXEC);
     if (fd < 0 || !demo_ports(&demo, row) || !demo_make(&demo)) {
-        fprintf(stderr, "error: cannot make a demo: %s\n", strerror(errno));
+        fprintf(stderr, "error: cannot start the demo: %s\n", strerror(errno));
         demo_remove(&demo);
         return HOST_EXIT_FAILURE;
     }
@@ -158,6 +159,6 @@ int host_demo(const char *port)
         demo_complain(&demo);
     demo_remove(&demo);
     close(fd);
-    puts("the demo has ended; its peers and files are gone");
+    puts("the demo has ended; its peers were stopped and its files removed");
     return demo.trouble ? HOST_EXIT_FAILURE : HOST_EXIT_OK;
 }

@@ -12,7 +12,7 @@
 
 static const char *demo_state(const struct demo_peer *peer)
 {
-    return peer->pid == 0            ? (peer->has_served ? "killed" : "to start")
+    return peer->pid == 0            ? (peer->has_served ? "killed" : "pending")
            : peer->is_cut            ? "cut off"
            : !peer->facts.is_known   ? "starting"
            : peer->facts.unavailable ? "waiting"
@@ -31,13 +31,13 @@ static const char *demo_health(const struct demo *demo)
     if (!best->is_known || (best->alive < (long)DEMO_PEERS && !demo->peers[4].has_served))
         return "The peers are starting.";
     if (best->unavailable > 0)
-        return "Some keys are out of reach: restart a peer, or connect it again.";
+        return "Some keys are unavailable: restart or reconnect a peer.";
     if (best->lacking > 0 || best->alive < (long)DEMO_PEERS)
-        return "Every key is served. Some lack a copy until all peers are back.";
+        return "Every key is available. Some lack a replica until all peers are back.";
     for (unsigned i = 0; i < DEMO_PEERS; i++)
         if (!demo->peers[i].has_joined)
-            return "The peers take over their shares.";
-    return "Your data is safe. Every key has its three copies.";
+            return "The peers are rebalancing their data.";
+    return "Your data is safe. Every key has three replicas.";
 }
 
 static unsigned demo_page(const struct demo *demo)
@@ -74,7 +74,7 @@ static void demo_draw_peer(const struct demo *demo, unsigned at, FILE *out)
 static void demo_draw_taken(const struct demo *demo, FILE *out)
 {
     if (demo->taken)
-        fprintf(out, "Port %u is taken, or one behind it: peer-1 has %u.\n", demo->taken,
+        fprintf(out, "Port %u or a following one is in use: peer-1 uses %u.\n", demo->taken,
                 demo->peers[0].http);
 }
 
@@ -85,7 +85,7 @@ static void demo_draw_all(const struct demo *demo, FILE *out)
     fprintf(out, "%s\n", demo_health(demo));
     demo_draw_taken(demo, out);
     fputc('\n', out);
-    fprintf(out, "page   http://127.0.0.1:%u/ui/    redis-cli -p %u\n", demo_page(demo),
+    fprintf(out, "web UI http://127.0.0.1:%u/ui/    redis-cli -p %u\n", demo_page(demo),
             demo_redis(demo));
     fprintf(out, "shell  export GOSSAMER_ADDR=%u; gossamer status\n", demo_page(demo));
     fprintf(out, "files  %s\n\n", demo->directory);
@@ -96,10 +96,11 @@ static void demo_draw_all(const struct demo *demo, FILE *out)
             "\nwritten through one peer, read through another: %lu good, %lu failed, %lu wrong\n",
             traffic->good, traffic->failed, traffic->wrong);
     if (traffic->good > 0)
-        fprintf(out, "the last: peer-%u to peer-%u in %lu.%lu ms\n", traffic->from + 1,
+        fprintf(out, "latest: peer-%u to peer-%u in %lu.%lu ms\n", traffic->from + 1,
                 traffic->to + 1, (unsigned long)(traffic->took_us / 1000),
                 (unsigned long)(traffic->took_us / 100 % 10));
-    fputs("\n1-5 choose a peer   k kill it   r restart it   c cut it off, or connect it   q end",
+    fputs("\n"
+          "1-5 select a peer   k kill   r restart   c disconnect or reconnect   q quit",
           out);
 }
 

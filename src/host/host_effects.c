@@ -36,7 +36,8 @@ static void host_reopen(struct host *host)
     enum status status = host_reopen_store(host, &is_recovering, detail);
 
     if (status == STATUS_MEMORY && host_http_shed(host->http)) {
-        host_log(&host->log, LEVEL_WARN, "clients are disconnected to open the store: %s", detail);
+        host_log(&host->log, LEVEL_WARN,
+                 "disconnecting clients to free resources for the store: %s", detail);
         status = host_reopen_store(host, &is_recovering, detail);
     }
     if (status != STATUS_OK) {
@@ -44,7 +45,7 @@ static void host_reopen(struct host *host)
 
         host_log(&host->log, LEVEL_ERROR, "%s: %s",
                  is_short ? "the store needs more open files (ulimit -Hn, LimitNOFILE=) or memory"
-                          : "the store is lost",
+                          : "the store failed and cannot be reopened",
                  detail);
         host_stop(host, is_short ? HOST_EXIT_FAILURE : HOST_EXIT_LOST);
         return;
@@ -109,7 +110,7 @@ static void host_effect_stop(struct host *host, const struct effect *effect)
                       reason == STATUS_INVITE_UNKNOWN || reason == STATUS_EXPELLED;
 
     host->is_ended = true;
-    host_log(&host->log, is_refused ? LEVEL_ERROR : LEVEL_INFO, "the peer stops: %s",
+    host_log(&host->log, is_refused ? LEVEL_ERROR : LEVEL_INFO, "stopping the peer: %s",
              status_text(reason));
     host_stop(host, is_refused            ? HOST_EXIT_CONFIG
                     : reason == STATUS_OK ? HOST_EXIT_OK

@@ -94,14 +94,14 @@ enum health host_grpc_judge(const struct host_grpc_answer *answer, char *text, s
     uint64_t status;
 
     if (answer->status < 0)
-        snprintf(text, size, "no answer of gRPC: %.*s", (int)answer->message.size,
+        snprintf(text, size, "not a gRPC response: %.*s", (int)answer->message.size,
                  (const char *)answer->message.data);
     else if (answer->status > 0)
         snprintf(text, size, "grpc-status %d%s%.*s", answer->status,
                  answer->message.size > 0 ? ": " : "", (int)answer->message.size,
                  (const char *)answer->message.data);
     else if (!grpc_read_status(answer->reply, &status))
-        snprintf(text, size, "the answer is none of grpc.health.v1.Health");
+        snprintf(text, size, "not a grpc.health.v1.Health response");
     else
         snprintf(text, size, "%s", status < sizeof names / sizeof names[0] ? names[status] : "?");
     return answer->status == 0 && strcmp(text, names[SERVING]) == 0 ? HEALTH_PASSING

@@ -101,14 +101,15 @@ static void host_http_tell_crowd(struct host_http *http)
         return;
     if (http->count >= http->count_max)
         snprintf(http->crowd, sizeof http->crowd,
-                 "%u clients are connected already, as many as http.max_connections permits",
+                 "%u clients are already connected, which is the limit set by http.max_connections",
                  http->count);
     else
         snprintf(http->crowd, sizeof http->crowd,
-                 "%u clients are connected already, as many as the limit of open files permits "
+                 "%u clients are already connected, which is all that the open file limit allows "
                  "(ulimit -Hn, LimitNOFILE=)",
                  http->count);
-    host_log(&http->host->log, LEVEL_WARN, "idle clients give way to new ones: %s", http->crowd);
+    host_log(&http->host->log, LEVEL_WARN, "closing idle connections to accept new ones: %s",
+             http->crowd);
 }
 
 static bool host_http_is_idle(const struct host_conn *conn)
@@ -158,7 +159,8 @@ static void host_http_take(struct host_http *http, int fd,
                            const struct host_http_listener *listener, const struct address *from)
 {
     static const char full[] = "-ERR max number of clients reached\r\n"; /* as Redis says it */
-    static const char greedy[] = "this address has as many connections as http.max_per_ip permits";
+    static const char greedy[] =
+        "this address has reached the connection limit set by http.max_per_ip";
     bool is_greedy = host_origin_is_full(
         &http->origins, from, host_config_number(http->host->config, SETTING_HTTP_MAX_PER_IP));
     bool is_full;

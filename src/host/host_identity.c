@@ -79,7 +79,7 @@ static enum status host_directory_lock(struct host_directory *directory, char *d
     if (errno != EWOULDBLOCK)
         return host_explain(host_file_status(errno), path, "cannot lock", detail);
     snprintf(detail, HOST_DETAIL_SIZE,
-             "another gossamerd uses the data directory %.700s; stop it or choose another "
+             "another gossamerd is using the data directory %.700s; stop it or choose another "
              "storage.dir",
              directory->path);
     return STATUS_BUSY;
@@ -121,8 +121,8 @@ bool host_directory_is_used(const char *path)
 static enum status host_directory_bad_key(const char *path, const char *how, char *detail)
 {
     snprintf(detail, HOST_DETAIL_SIZE,
-             "%.800s %s. Put the file back from a copy, or start with an empty directory: the peer "
-             "then joins under a new identity and is filled by the others",
+             "%.800s %s. Restore the file from a backup, or start with an empty directory: the "
+             "peer will then join with a new identity and fetch its data from the other peers",
              path, how);
     return STATUS_CORRUPT;
 }
@@ -142,8 +142,8 @@ static enum status host_directory_read_key(struct host_directory *directory, boo
     if (status == STATUS_MISSING) {
         if (!host_directory_has(directory, BOOT_NAME))
             return is_look ? STATUS_OK : host_directory_make_key(directory, detail);
-        return host_directory_bad_key(path, "is gone from a directory that has been in use",
-                                      detail);
+        return host_directory_bad_key(
+            path, "is missing from a data directory that has been used before", detail);
     }
     if (status == STATUS_OK && size == sizeof seed &&
         bytes_load_u64(seed + SEAL_SEED_SIZE) == hash_sip64(host_seed_key, seed, SEAL_SEED_SIZE))
@@ -178,8 +178,8 @@ static enum status host_directory_read_boot(struct host_directory *directory, ch
         return STATUS_OK;
     }
     snprintf(detail, HOST_DETAIL_SIZE,
-             "%.400s is damaged. Move the directory away and start with one that holds only "
-             "identity.key: the peer is then refilled by the others",
+             "%.400s is damaged. Move the directory away and start with one that contains only "
+             "identity.key: the peer will then fetch its data from the other peers",
              path);
     return STATUS_CORRUPT;
 }

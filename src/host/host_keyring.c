@@ -22,13 +22,14 @@ static enum status host_keyring_read(struct seal_keyring *ring, const char *path
         status = seal_keyring_parse(ring, slice_of(text, size));
     host_wipe(text, sizeof text);
     if (status == STATUS_FOREIGN) {
-        snprintf(detail, HOST_DETAIL_SIZE, "%.800s is of another version of Gossamer", path);
+        snprintf(detail, HOST_DETAIL_SIZE, "%.800s was written by another version of Gossamer",
+                 path);
         return STATUS_UNSUPPORTED;
     }
     if (status == STATUS_BAD || status == STATUS_TOO_LARGE) {
         snprintf(detail, HOST_DETAIL_SIZE,
-                 "%.800s is damaged, or no cluster key file. Copy cluster.key from another peer of "
-                 "the cluster",
+                 "%.800s is damaged or is not a cluster key file. Copy cluster.key from another "
+                 "peer of the cluster",
                  path);
         return STATUS_CORRUPT;
     }
@@ -64,12 +65,11 @@ enum status host_keyring_find(struct seal_keyring *ring, const char *directory,
     if (secret_file && secret_file[0] != 0) {
         return host_keyring_read(ring, secret_file, detail);
     } else if (has_seeds) {
-        snprintf(
-            detail, HOST_DETAIL_SIZE,
-            "this peer has seeds but no cluster key. Join by a token instead (gossamer invite, "
-            "on a member), or copy cluster.key from a peer of the cluster and name it: "
-            "mesh.secret_file (or put it at %.800s, mode 0600)",
-            path);
+        snprintf(detail, HOST_DETAIL_SIZE,
+                 "this peer has seeds but no cluster key. Join with a token instead (run gossamer "
+                 "invite on a member), or copy cluster.key from a peer of the cluster and set "
+                 "mesh.secret_file to its path (or put it at %.800s, mode 0600)",
+                 path);
         return STATUS_MISSING;
     }
     seal_keyring_make(ring, &entropy);

@@ -44,15 +44,17 @@ static void host_manual_head(FILE *out)
         (void)strftime(day, sizeof day, "%Y-%m-%d", &date);
     fprintf(out, ".TH GOSSAMERD 8 \"%s\" \"gossamerd %s\" \"System Administration\"\n", day,
             GOSSAMER_VERSION);
-    fputs(
-        ".SH NAME\ngossamerd \\- one peer of a Gossamer cluster\n"
-        ".SH SYNOPSIS\n.B gossamerd\n[\\fICOMMAND\\fR] [\\fIOPTIONS\\fR]\n"
-        ".SH DESCRIPTION\n"
-        "Keeps its share of the keys and answers requests for all of them.\n"
-        "No setting is required: the first peer makes a cluster of its own, further ones join by\n"
-        "a token of \\fBgossamer invite\\fR.\n"
-        "SIGTERM stops it gracefully, SIGHUP lets it read its settings again.\n",
-        out);
+    fputs(".SH NAME\n"
+          "gossamerd \\- one peer of a Gossamer cluster\n"
+          ".SH SYNOPSIS\n"
+          ".B gossamerd\n"
+          "[\\fICOMMAND\\fR] [\\fIOPTIONS\\fR]\n"
+          ".SH DESCRIPTION\n"
+          "Stores a share of the cluster's keys and serves requests for any key.\n"
+          "No setting is required: the first peer creates a cluster, and other peers join it with\n"
+          "a token from \\fBgossamer invite\\fR.\n"
+          "SIGTERM stops the peer gracefully, and SIGHUP reloads its configuration.\n",
+          out);
 }
 
 void host_manual(FILE *out)
@@ -67,8 +69,8 @@ void host_manual(FILE *out)
     for (unsigned i = 0; (word = host_word_option(i)); i++)
         host_roff_item(out, "--", word);
     fputs(".SH SETTINGS\n"
-          "They come from options, then \\fBGOSSAMER_\\fIGROUP\\fB__\\fINAME\\fR variables, then\n"
-          "\\fIconf.d\\fR beside the file, then the file, then defaults.\n",
+          "Options override \\fBGOSSAMER_\\fIGROUP\\fB__\\fINAME\\fR variables, which override\n"
+          "\\fIconf.d\\fR next to the configuration file, the file itself, and the defaults.\n",
           out);
     for (int i = 0; i < SETTING_COUNT; i++) {
         const struct host_setting *setting = host_setting((enum host_setting_id)i);
@@ -78,8 +80,12 @@ void host_manual(FILE *out)
                                            setting->initial[0] ? setting->initial : NULL,
                                            setting->help});
     }
-    fputs(".SH FILES\n.TP\n.I /etc/gossamer/gossamer.yaml\nsettings, where there is such a file\n"
-          ".SH SEE ALSO\n.BR gossamer (1)\n",
+    fputs(".SH FILES\n"
+          ".TP\n"
+          ".I /etc/gossamer/gossamer.yaml\n"
+          "configuration file (optional)\n"
+          ".SH SEE ALSO\n"
+          ".BR gossamer (1)\n",
           out);
 }
 

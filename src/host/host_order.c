@@ -70,15 +70,15 @@ static void order_stays(struct host_order *order, bool has_keys)
     order->stays = true;
     if (has_keys)
         host_log(&order->host->log, LEVEL_WARN,
-                 "resp.conflict: the namespace %s has keys and stays as it is, so many commands of "
-                 "Redis are refused. To have them all: gossamer namespaces convert %s NEW, then "
-                 "resp.namespace: NEW at all peers",
+                 "resp.conflict: the namespace %s already has keys and was not made strong, so "
+                 "many Redis commands will be refused. To enable them, run gossamer namespaces "
+                 "convert %s NEW, then set resp.namespace: NEW on all peers",
                  ns, ns);
     else
         host_log(&order->host->log, LEVEL_WARN,
-                 "resp.conflict: the namespace %s has settings and stays as it is, so many "
-                 "commands of Redis are refused. To have them all: gossamer namespaces set %s "
-                 "conflict=strong",
+                 "resp.conflict: the namespace %s already has settings and was not made strong, so "
+                 "many Redis commands will be refused. To enable them, run gossamer namespaces set "
+                 "%s conflict=strong",
                  ns, ns);
 }
 
@@ -89,13 +89,13 @@ bool host_order_told(struct host_order *order, ticket asked, const struct result
     order->is_asked = false;
     if (result->status == STATUS_OK)
         host_log(&order->host->log, LEVEL_INFO,
-                 "the namespace %s keeps data of Redis clients in one order (resp.conflict)",
+                 "the namespace %s for Redis clients is strong (resp.conflict)",
                  (const char *)order->ns.data);
     else if (result->status == STATUS_CONFLICT || result->status == STATUS_PRECONDITION)
         order->refused++;
     else if (++order->tries == TRIES_QUIET)
         host_log(&order->host->log, LEVEL_WARN,
-                 "resp.conflict: Redis clients wait until the namespace %s is made: %s",
+                 "resp.conflict: Redis clients must wait until the namespace %s is created: %s",
                  (const char *)order->ns.data, status_text(result->status));
     if (order->refused > 1 && !node_is_ordered(order->host->node, order->ns))
         order_stays(order, result->status == STATUS_CONFLICT);

@@ -30,7 +30,7 @@ static void otlp_on_done(void *context, struct event *event)
     if (is_good)
         otlp->sent = otlp->sending;
     if (!is_good && !otlp->is_failing)
-        host_log(&otlp->host->log, LEVEL_WARN, "trace.otlp_url: %.*s; it is tried again",
+        host_log(&otlp->host->log, LEVEL_WARN, "trace.otlp_url: %.*s; retrying",
                  (int)event->checked.output.size, (const char *)event->checked.output.data);
     otlp->is_failing = !is_good;
 }
@@ -84,8 +84,8 @@ struct host_otlp *host_otlp_open(struct host *host)
         return NULL;
     url = otlp_url(text);
     if (!url)
-        host_log(&host->log, LEVEL_WARN, "trace.otlp_url: %s is no URL as http://localhost:4318",
-                 text);
+        host_log(&host->log, LEVEL_WARN,
+                 "trace.otlp_url: %s is not a URL such as http://localhost:4318", text);
     otlp = url ? calloc(1, sizeof *otlp) : NULL;
     if (!otlp) {
         free(url);

@@ -58,12 +58,13 @@ int host_peers_check_data(const struct host_config *config, struct host_log *log
     if (host_directory_is_used(is_several ? first : alone) ||
         !host_directory_is_used(is_several ? alone : first))
         return HOST_EXIT_OK;
-    host_log(log, LEVEL_ERROR,
-             is_several ? "%s holds the data of one peer, which --peers would not serve: start it "
-                          "without, or name another directory"
-                        : "%s holds the data of several peers: start them with --peers, or name "
-                          "another directory",
-             alone);
+    host_log(
+        log, LEVEL_ERROR,
+        is_several
+            ? "%s contains the data of a single peer: start without --peers, or use another "
+              "directory"
+            : "%s contains the data of several peers: start with --peers, or use another directory",
+        alone);
     return HOST_EXIT_CONFIG;
 }
 
@@ -110,17 +111,17 @@ int host_peers_check(const struct host_config *config, struct host_log *log)
             if (host_endpoint_parse(value->items[j], &endpoint, why) &&
                 host_peers_has_ports(config, ids[i], &endpoint))
                 continue;
-            host_log(log, LEVEL_ERROR, "%s: %s does not do for %u peers: %s",
+            host_log(log, LEVEL_ERROR, "%s: cannot use %s for %u peers: %s",
                      host_setting(ids[i])->key, value->items[j], host_peers_size(config),
-                     ids[i] == SETTING_MESH_LISTEN ? "each needs a port, one after the other"
-                                                   : "they need a port to share");
+                     ids[i] == SETTING_MESH_LISTEN ? "they need consecutive fixed ports"
+                                                   : "they need a fixed port to share");
             return HOST_EXIT_CONFIG;
         }
     }
     if (host_peers_socket(config, 1, &socket))
         return HOST_EXIT_OK;
     host_log(log, LEVEL_ERROR,
-             "storage.dir: the path is too long for the socket of each peer in it");
+             "storage.dir: the path is too long for the Unix sockets of the peers");
     return HOST_EXIT_CONFIG;
 }
 

@@ -55,7 +55,7 @@ static void proxy_late(struct host_proxy_timed *timed)
     } else {
         struct host_proxy_client *client = server->client;
 
-        host_proxy_server_lost(server, "takes no connection");
+        host_proxy_server_lost(server, "does not accept connections");
         host_proxy_client_turn(client);
     }
 }

@@ -101,7 +101,7 @@ static void client_ask(struct host_proxy_client *client, struct proxy_head *head
     struct writer writer, lines = writer_over(room, sizeof room);
 
     if (!out) {
-        host_proxy_client_tell(client, 503, "this peer has no memory left");
+        host_proxy_client_tell(client, 503, "this peer is out of memory");
         return;
     }
     proxy_cache_ask(&client->visit, head, &lines);
@@ -112,7 +112,7 @@ static void client_ask(struct host_proxy_client *client, struct proxy_head *head
     out->ready = out->size = (uint32_t)writer.size;
     proxy_budget_asked(&client->proxy->budget);
     if (writer.is_full)
-        host_proxy_client_tell(client, 431, "the head is too large to be passed on");
+        host_proxy_client_tell(client, 431, "the request headers are too large to forward");
     else
         host_proxy_ask(client, head);
 }
@@ -146,12 +146,13 @@ static void client_begin(struct host_proxy_client *client, struct proxy_head *he
     client->up.is_kept = true;
     host_proxy_log_begin(client, head);
     if (client->later_s > 0) {
-        host_proxy_client_tell(client, 429, "you have made too many requests of this kind");
+        host_proxy_client_tell(client, 429, "rate limit exceeded");
     } else if (cached == PROXY_CACHE_HIT) {
         host_proxy_cache_tell(client);
     } else if (cached == PROXY_CACHE_ONLY) {
         host_proxy_cache_leave(client, false);
-        host_proxy_client_tell(client, 504, "the cache has no answer, and no other was wanted");
+        host_proxy_client_tell(
+            client, 504, "the response is not cached, and the request specified only-if-cached");
     } else {
         client_ask(client, head);
     }
@@ -269,7 +270,7 @@ bool host_proxy_client_answer(struct host_proxy_client *client, const char **why
         if (client->is_answered && host_proxy_cache_answer(client, &head))
             return true;
         head.is_chunked |= client->is_answered && client->down.body.is_cut;
-        *why = "says more in one head than can be passed on";
+        *why = "its headers are too large to forward";
         if ((client->is_answered || !client->is_http10) && !answer_write(client, &head))
             return false;
         host_proxy_took(&client->down, head.size);
@@ -311,7 +312,7 @@ static void client_move_up(struct host_proxy_client *client)
     if (status == STATUS_BAD && !client->is_answered) {
         host_proxy_server_free(server, PROXY_LEFT);
         client->up.body.is_done = false;
-        host_proxy_client_tell(client, 400, "the body is not framed as HTTP/1.1 says");
+        host_proxy_client_tell(client, 400, "invalid framing of the request body");
     } else if (status != STATUS_OK) {
         server->is_deaf = true; /* reading tells the rest */
     } else if (client->is_tunnel && client->up.body.is_done && !client->is_shut &&
@@ -425,7 +426,7 @@ static bool client_read(struct host_proxy_client *client)
     if (size < 0 && errno == EBADMSG && !client->is_answered) {
         if (client->server)
             host_proxy_server_free(client->server, PROXY_LEFT);
-        host_proxy_client_tell(client, 400, "the body is not framed as HTTP/1.1 says");
+        host_proxy_client_tell(client, 400, "invalid framing of the request body");
         return true;
     }
     host_proxy_client_free(client);
@@ -475,13 +476,15 @@ void host_proxy_client_late(struct host_proxy_client *client)
     } else if (client->timed.wait == PROXY_WAIT_HEAD) {
         client->is_closing = true;
         client->up.body.is_done = false;
-        host_proxy_client_tell(client, 408, "the head did not come in time (http.header_timeout)");
+        host_proxy_client_tell(client, 408,
+                               "timed out reading the request headers (http.header_timeout)");
     } else if (client->queue) {
         host_proxy_queue(client, NULL);
-        host_proxy_client_tell(client, 503, "every instance has as many requests as it may have");
+        host_proxy_client_tell(client, 503,
+                               "every instance has reached its limit of concurrent requests");
     } else if (client->timed.wait == PROXY_WAIT_MOVE && client->server && !client->is_answered) {
         host_proxy_server_free(client->server, PROXY_FAILED);
-        host_proxy_client_tell(client, 504, "the instance did not answer in time (proxy.timeout)");
+        host_proxy_client_tell(client, 504, "the instance did not respond in time (proxy.timeout)");
     } else {
         host_proxy_client_free(client);
         return;

@@ -89,8 +89,9 @@ static void log_collect(struct host_proxy *proxy)
         if (piece->error != 0)
             log_lose(proxy, piece->lines);
         if (piece->error != 0 && piece->error != log->error)
-            host_log(&proxy->host->log, LEVEL_ERROR, "proxy.log: %s: %s; its lines are lost",
-                     log->path, strerror(piece->error));
+            host_log(&proxy->host->log, LEVEL_ERROR,
+                     "proxy.log: %s: %s; log lines are being dropped", log->path,
+                     strerror(piece->error));
         log->error = piece->error;
         free(piece);
     }

@@ -49,16 +49,16 @@ static bool server_connect(struct host_proxy_server *server, const struct addres
     int family = to->family == 6 ? AF_INET6 : AF_INET, on = 1, fd;
     socklen_t size = to->family == 0 ? 0 : host_socket_to(to, family, &name);
 
-    *why = "has an address that nobody knows";
+    *why = "has an address that cannot be resolved";
     if (size == 0)
         return false;
-    *why = "is no machine of this cluster, and services.check_networks does not name it";
+    *why = "is not on a machine of this cluster or in services.check_networks";
     if (!host_may_reach(proxy->host->config, node_catalog(proxy->host->node), to))
         return false;
     *why = "is this peer itself";
     if (host_proxy_is_self(proxy, to))
         return false;
-    *why = "cannot be reached: this peer has no open files left";
+    *why = "cannot be reached: this peer is out of file descriptors";
     fd = socket(family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
     if (fd < 0 || fd >= proxy->files_max) {
         if (fd >= 0)
@@ -82,7 +82,7 @@ static struct host_proxy_server *server_new(struct host_proxy *proxy, struct pro
     struct address to = target->address;
     enum status status = STATUS_OK;
 
-    *why = "cannot be reached: this peer has no memory left";
+    *why = "cannot be reached: this peer is out of memory";
     if (!server)
         return NULL;
     server->proxy = proxy;
@@ -174,10 +174,10 @@ static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verd
     char text[768];
 
     if (is_new) /* browsers keep a 404, and crawlers count it */
-        snprintf(text, sizeof text, "this peer has just started, and may not know all routes yet");
+        snprintf(text, sizeof text, "this peer has just started and may not know all routes yet");
     else if (verdict == PROXY_NO_ROUTE)
         snprintf(text, sizeof text,
-                 "no route leads from %.*s to a service: gossamer route add HOST SERVICE",
+                 "no route matches %.*s; add one with gossamer route add HOST SERVICE",
                  (int)(head->host.size < 256 ? head->host.size : 256),
                  (const char *)head->host.data);
     else if (client->tries > 0)
@@ -185,8 +185,8 @@ static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verd
                  (const char *)way->service.data, client->why);
     else
         snprintf(text, sizeof text,
-                 "%.*s has no instance that gets requests of this kind (health, tags): "
-                 "gossamer services",
+                 "%.*s has no healthy instance with the tags that this request needs; see gossamer "
+                 "services",
                  (int)way->service.size, (const char *)way->service.data);
     host_proxy_client_tell(client,
                            is_new                      ? 503
@@ -328,7 +328,7 @@ void host_proxy_server_doubt(struct host_proxy_server *server)
     client->may_move = false; /* the same request could stop the next one */
     client->doubted = target->name;
     host_proxy_server_free(server, PROXY_LEFT);
-    ask_remember(client, target, "was silent (proxy.doubt_after)");
+    ask_remember(client, target, "did not respond (proxy.doubt_after)");
     ask_again(client, &head);
     host_proxy_client_turn(client);
 }
@@ -424,7 +424,7 @@ static void server_connected(struct host_proxy_server *server)
         host_proxy_server_lost(server, server->error == ECONNREFUSED ? "refuses connections"
                                                                      : "cannot be reached");
     } else if (!server_translate(server)) {
-        host_proxy_server_lost(server, "cannot be asked: this peer has no memory left");
+        host_proxy_server_lost(server, "cannot be reached: this peer is out of memory");
     } else {
         server->is_connecting = false;
         host_proxy_wait(server->proxy, &server->timed, PROXY_WAITS);
@@ -440,7 +440,7 @@ static bool server_end(struct host_proxy_server *server, bool is_closed)
     struct host_proxy_client *client = server->client;
 
     if (!client->is_answered) {
-        host_proxy_server_lost(server, "closed the connection without an answer");
+        host_proxy_server_lost(server, "closed the connection without responding");
         return true;
     }
     if (is_closed && client->down.body.framing == PROXY_ENDLESS && host_proxy_end(&client->down))
@@ -464,8 +464,8 @@ static void server_read(struct host_proxy_server *server)
     if (size > 0 && !host_proxy_client_answer(client, &why)) {
         char text[512];
 
-        snprintf(text, sizeof text, "the answer of %.*s is not valid: %s",
-                 (int)server->target->id.size, (const char *)server->target->id.data, why);
+        snprintf(text, sizeof text, "invalid response from %.*s: %s", (int)server->target->id.size,
+                 (const char *)server->target->id.data, why);
         host_proxy_room_drop(client->down.rooms, &client->down.unread);
         host_proxy_server_free(server, PROXY_FAILED);
         host_proxy_client_tell(client, 502, text);

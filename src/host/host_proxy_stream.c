@@ -43,7 +43,7 @@ static void stream_listen(struct host_proxy *proxy, struct host_proxy_listener *
     address.port = listener->port;
     fd = host_socket_open(&address, SOCK_STREAM, &bound);
     if (fd < 0 && !listener->is_failing)
-        host_log(&proxy->host->log, LEVEL_WARN, "proxy: cannot listen at port %u for a route: %s",
+        host_log(&proxy->host->log, LEVEL_WARN, "proxy: cannot listen on port %u for a route: %s",
                  address.port, strerror(errno));
     listener->is_failing = fd < 0;
     host_proxy_listen(proxy, listener, fd);

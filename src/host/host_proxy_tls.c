@@ -107,7 +107,7 @@ void host_proxy_certs_look(struct host_proxy_certs *certs)
         status = host_tls_reload(certs->at[i], detail);
         host_log(certs->log, status == STATUS_OK ? LEVEL_INFO : LEVEL_ERROR,
                  "proxy.certificates: %s%s", detail,
-                 status == STATUS_OK ? "" : "; the old certificate stays");
+                 status == STATUS_OK ? "" : "; keeping the old certificate");
         certs_listen(certs);
     }
 }

@@ -30,20 +30,20 @@ static enum edge_change reload_value(struct host *host, struct host_config *fres
     if (reload_is_same(old, new))
         return CHANGE_NONE;
     if (setting->flags & SETTING_BORN) {
-        host_log(&host->log, LEVEL_WARN, "%s: the change has no effect, the cluster is born%s",
-                 setting->key,
-                 setting->flags & SETTING_SPACE ? ": gossamer namespaces set _default" : "");
+        host_log(&host->log, LEVEL_WARN,
+                 "%s: the change has no effect, because the cluster already exists%s", setting->key,
+                 setting->flags & SETTING_SPACE ? "; use gossamer namespaces set _default" : "");
         return CHANGE_NONE;
     }
     if (setting->flags & SETTING_RESTART) {
-        host_log(&host->log, LEVEL_WARN, "%s: the change takes effect at the next start",
+        host_log(&host->log, LEVEL_WARN, "%s: the change takes effect at the next restart",
                  setting->key);
         return CHANGE_WAITS;
     }
     *old = *new;
     old->from = !new->from ? NULL : host_config_source(host->config, new->from);
     *new = kept; /* freed with the rest */
-    host_log(&host->log, LEVEL_INFO, "%s is %s now (%s)", setting->key, text,
+    host_log(&host->log, LEVEL_INFO, "%s is now %s (%s)", setting->key, text,
              !old->from ? "the default" : old->from);
     return CHANGE_APPLIED;
 }
@@ -59,7 +59,7 @@ bool host_reload(void *context, const char *key, const char *text, char why[EDGE
 
     snprintf(why, EDGE_WHY_SIZE, "out of memory");
     if (is_good && id >= 0)
-        host_config_set(fresh, id, text, "a client");
+        host_config_set(fresh, id, text, "an API request");
     else if (is_good)
         is_good =
             host_config_load(fresh, config->argc, config->argv, config->environment) == HOST_RUN;

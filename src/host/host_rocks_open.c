@@ -117,11 +117,14 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, char *aside, c
             continue;
         if (rename(rocks->database, aside) != 0)
             break;
-        snprintf(detail, HOST_DETAIL_SIZE,
-                 "the store was damaged and is kept as %.500s; starting empty (%s)", aside, reason);
+        snprintf(
+            detail, HOST_DETAIL_SIZE,
+            "the store was damaged and has been moved to %.500s; starting with an empty store (%s)",
+            aside, reason);
         return host_file_sync_directory(rocks->directory);
     }
-    snprintf(detail, HOST_DETAIL_SIZE, "cannot set %.500s aside (%s)", rocks->database, reason);
+    snprintf(detail, HOST_DETAIL_SIZE, "cannot move %.500s out of the way (%s)", rocks->database,
+             reason);
     return STATUS_CORRUPT;
 }
 
@@ -235,19 +238,19 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     has_seal = host_rocks_read_seal(rocks, &found.commit);
     if (has_seal == STATUS_UNSUPPORTED) {
         host_rocks_shut(rocks);
-        snprintf(
-            detail, HOST_DETAIL_SIZE,
-            "%.500s was written in another format than %d; start the version of gossamerd that "
-            "wrote it, or with a directory that holds only identity.key: the others then "
-            "refill this peer",
-            rocks->database, STORE_FORMAT);
+        snprintf(detail, HOST_DETAIL_SIZE,
+                 "%.500s is not in storage format %d; run the version of gossamerd that wrote it, "
+                 "or start with a directory that contains only identity.key to fetch the data from "
+                 "the other peers",
+                 rocks->database, STORE_FORMAT);
         return STATUS_UNSUPPORTED;
     }
     if (host_rocks_is_behind(rocks, &found, had_files, has_seal)) {
         if (!*is_recovering)
-            snprintf(detail, HOST_DETAIL_SIZE,
-                     "the store in %.500s is behind its mark: rows may be missing",
-                     rocks->database);
+            snprintf(
+                detail, HOST_DETAIL_SIZE,
+                "the store in %.500s is older than its last recorded commit: rows may be missing",
+                rocks->database);
         *is_recovering = true;
     }
     rocks->mark.commit = found.commit;
@@ -258,7 +261,7 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     if (host_rocks_reclaim_start(rocks) == STATUS_OK)
         return STATUS_OK;
     host_rocks_shut(rocks);
-    snprintf(detail, HOST_DETAIL_SIZE, "cannot start the threads of the store");
+    snprintf(detail, HOST_DETAIL_SIZE, "cannot start the storage threads");
     return STATUS_MEMORY;
 }
 
@@ -279,7 +282,7 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
     new->magic = ROCKS_MAGIC;
     new->options = *options;
     snprintf(new->directory, sizeof new->directory, "%s", directory);
-    snprintf(detail, HOST_DETAIL_SIZE, "the installed RocksDB lacks a setting");
+    snprintf(detail, HOST_DETAIL_SIZE, "the installed RocksDB does not support a required option");
     status = host_rocks_settings_init(&new->settings, options->cache_size, options->is_compressed);
     if (status == STATUS_OK && !host_file_path(new->database, directory, "db"))
         status = STATUS_IO;

@@ -191,7 +191,9 @@ enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, char
 
     if (salvage_size(aside) > SALVAGE_MAX || !salvage_open(&salvage, aside)) {
         snprintf(detail, HOST_DETAIL_SIZE,
-                 "the store was damaged and is kept as %.500s; the others refill this peer", aside);
+                 "the store was damaged and has been moved to %.500s; fetching the data from the "
+                 "other peers",
+                 aside);
         return STATUS_OK;
     }
     salvage.unsynced = rocksdb_writeoptions_create();
@@ -206,8 +208,8 @@ enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, char
     rocksdb_writeoptions_destroy(salvage.unsynced);
     salvage_close(&salvage);
     snprintf(detail, HOST_DETAIL_SIZE,
-             "a block of the store cannot be read; %llu rows were copied into a new one, the old "
-             "one is kept as %.500s",
+             "a block of the store cannot be read; %llu rows were copied into a new store, and the "
+             "old one has been moved to %.500s",
              (unsigned long long)salvage.rows, aside);
     return salvage.is_failed ? STATUS_IO : STATUS_OK;
 }

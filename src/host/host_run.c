@@ -71,7 +71,7 @@ static int host_start_storage(struct host *host, bool *is_recovering)
         return host_setup_exit(status);
     }
     if (*is_recovering)
-        host_log(&host->log, LEVEL_WARN, "the store lacks rows: %s", detail);
+        host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
     *is_recovering |= host_absence_is_long(host);
     return HOST_EXIT_OK;
@@ -98,7 +98,7 @@ static int host_start_node(struct host *host, const struct host_sockets *sockets
         node_cipher_set(host->node, &cipher);
         return HOST_EXIT_OK;
     }
-    host_log(&host->log, LEVEL_ERROR, "cannot make the peer: %s", status_text(status));
+    host_log(&host->log, LEVEL_ERROR, "cannot initialize the peer: %s", status_text(status));
     return HOST_EXIT_FAILURE;
 }
 
@@ -140,10 +140,10 @@ static void host_tell_mesh(struct host *host, const struct host_sockets *sockets
     bool is_set = host_config_is_set(host->config, SETTING_MESH_ADVERTISE);
 
     for (unsigned i = 0; i < sockets->mesh_count; i++)
-        host_log(&host->log, LEVEL_INFO, "mesh at %s, UDP and TCP (mesh.listen)",
+        host_log(&host->log, LEVEL_INFO, "listening for the mesh at %s, UDP and TCP (mesh.listen)",
                  address_format(&sockets->mesh[i], text));
     for (unsigned i = 0; i < sockets->advertised_count; i++)
-        host_log(&host->log, LEVEL_INFO, "others are told %s (%s)",
+        host_log(&host->log, LEVEL_INFO, "advertising %s to other peers (%s)",
                  address_format(&sockets->advertised[i], text),
                  is_set ? "mesh.advertise" : "change it with mesh.advertise");
 }
@@ -157,7 +157,7 @@ static void host_tell(struct host *host, const struct host_sockets *sockets)
     host_log(&host->log, LEVEL_INFO, "gossamerd %s, peer %s, id %s", GOSSAMER_VERSION,
              host->log.peer.text, id);
     host_log(&host->log, LEVEL_INFO, "store %s, data directory %s",
-             is_memory ? "memory (forgets at a restart)" : "rocksdb", host->directory.path);
+             is_memory ? "memory (not persistent)" : "rocksdb", host->directory.path);
     host_tell_mesh(host, sockets);
     for (unsigned i = 0; i < sockets->http_count; i++) {
         static const char *const schemes[2][2] = {{"http", "https"}, {"redis", "rediss"}};
@@ -165,20 +165,21 @@ static void host_tell(struct host *host, const struct host_sockets *sockets)
         const char *scheme =
             schemes[speech == SPEECH_RESP][host_bind_has_tls(host->config, speech)];
 
-        host_log(&host->log, LEVEL_INFO, "clients at %s (%s.listen)",
+        host_log(&host->log, LEVEL_INFO, "listening for clients at %s (%s.listen)",
                  host_bind_text(&sockets->http_at[i], scheme, text), host_bind_room(speech));
     }
     for (unsigned i = 0; i < sockets->dns_count; i++)
-        host_log(&host->log, LEVEL_INFO, "DNS at %s for .%s, UDP and TCP (dns.listen, dns.domain)",
+        host_log(&host->log, LEVEL_INFO,
+                 "serving DNS at %s for .%s, UDP and TCP (dns.listen, dns.domain)",
                  address_format(&sockets->dns[i], text),
                  host_config_text(host->config, SETTING_DNS_DOMAIN));
     for (unsigned i = 0; i < sockets->proxy_count; i++)
-        host_log(&host->log, LEVEL_INFO, "clients of services at %s://%s (proxy.%slisten)",
+        host_log(&host->log, LEVEL_INFO,
+                 "proxy listening for clients of services at %s://%s (proxy.%slisten)",
                  sockets->proxy_is_tls[i] ? "https" : "http",
                  address_format(&sockets->proxy[i], text), sockets->proxy_is_tls[i] ? "tls_" : "");
     if (host_config_number(host->config, SETTING_HTTP_UI) != 0)
-        host_log(&host->log, LEVEL_INFO,
-                 "browsers see the cluster at /ui/ of http.listen (http.ui)");
+        host_log(&host->log, LEVEL_INFO, "serving the web UI at /ui/ on http.listen (http.ui)");
     if (host->seeds[0] != 0)
         host_log(&host->log, LEVEL_INFO, "joining through %s (mesh.seeds)", host->seeds);
 }

@@ -33,7 +33,7 @@ static void scale_begin(void *context, const struct scale_news *news)
     call.check.headers = slice_text("Content-Type: application/json\r\n");
     call.check.timeout_ms = CALL_MS;
     host_log(&host->log, LEVEL_INFO,
-             "services.scale_url is called: the load of %.*s is %u %%, %s its band",
+             "calling services.scale_url: the load of %.*s is %u %%, %s the target range",
              (int)news->service.size, (const char *)news->service.data, news->load.mean, side);
     host_check_begin(scale->calls, &call, slice_text(body ? body : ""));
     free(body);
@@ -45,7 +45,7 @@ static void scale_on_done(void *context, struct event *event)
 
     if (event->checked.health == HEALTH_PASSING)
         return;
-    host_log(&scale->host->log, LEVEL_WARN, "services.scale_url: %.*s; it is called again",
+    host_log(&scale->host->log, LEVEL_WARN, "services.scale_url: %.*s; retrying",
              (int)event->checked.output.size, (const char *)event->checked.output.data);
     scales_failed(&scale->scales, event->checked.number, scale->host->now + AGAIN_US);
 }

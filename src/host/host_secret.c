@@ -58,7 +58,7 @@ static void host_remedy(const char *path, const struct stat *info, const char *u
 
     if (access(path, R_OK) == 0 && access(path, W_OK) != 0 && errno == EROFS)
         snprintf(text, room,
-                 "It is on a file system that is read-only (ReadWritePaths= of a unit)");
+                 "It is on a read-only file system (see ReadWritePaths= in the systemd unit)");
     else if (info->st_uid == geteuid())
         snprintf(text, room, "Try: chmod u+rw%s %.400s", is_directory ? "x" : "", path);
     else if (geteuid() == 0) /* giving it to root would lock the service out */
@@ -70,8 +70,7 @@ static void host_remedy(const char *path, const struct stat *info, const char *u
         snprintf(text, room, "Try: sudo chown -R %s: %.400s", us, path);
     else
         snprintf(text, room,
-                 "Try a directory of its own: sudo install -d -o %s -m 700 DIR, and --data DIR",
-                 us);
+                 "Try a dedicated directory: sudo install -d -o %s -m 700 DIR, and --data DIR", us);
 }
 
 /* Says who may not do what with which path, and the line that would change it. */
@@ -82,14 +81,15 @@ static enum status host_explain_permission(const char *path, const char *what, c
 
     host_user_text(geteuid(), us);
     if (stat(path, &info) != 0) {
-        snprintf(detail, HOST_DETAIL_SIZE, "%s %.400s: not permitted for user %s", what, path, us);
+        snprintf(detail, HOST_DETAIL_SIZE, "%s %.400s: permission denied for user %s", what, path,
+                 us);
         return STATUS_PERMISSION;
     }
     host_user_text(info.st_uid, owner);
     host_remedy(path, &info, us, remedy, sizeof remedy);
     snprintf(detail, HOST_DETAIL_SIZE,
-             "%s %.400s: not permitted for user %s; it belongs to %s (mode %04o). %s", what, path,
-             us, owner, (unsigned)(info.st_mode & 07777), remedy);
+             "%s %.400s: permission denied for user %s; it belongs to %s (mode %04o). %s", what,
+             path, us, owner, (unsigned)(info.st_mode & 07777), remedy);
     return STATUS_PERMISSION;
 }
 
@@ -130,12 +130,13 @@ static enum status host_secret_check(int fd, const char *path, char *detail)
     }
     if (!host_secret_is_kept(&info)) {
         snprintf(detail, HOST_DETAIL_SIZE,
-                 "%.800s is a secret, but others may use it (mode %04o). Try: chmod 600 %.800s",
+                 "%.800s contains a secret, but other users can access it (mode %04o). Try: chmod "
+                 "600 %.800s",
                  path, (unsigned)(info.st_mode & 07777), path);
         return STATUS_PERMISSION;
     }
     if (info.st_uid != geteuid() && info.st_uid != 0)
-        return host_explain_permission(path, "refusing the secret in", detail);
+        return host_explain_permission(path, "refusing to use the secret in", detail);
     return STATUS_OK;
 }
 

@@ -20,6 +20,7 @@
 #include "host_file.h"
 #include "host_file_decode.h"
 #include "host_room.h"
+#include "host_services_json.h"
 
 #define FILE_SIZE_MAX (1u << 20)
 #define TICKET_OURS (UINT64_C(1) << 63) /* those of clients count from 1 */
@@ -78,7 +79,7 @@ static void services_add(void *context, struct slice id, struct slice record)
 static void services_also(struct host_services *services, const char *file)
 {
     size_t size = strlen(services->problem), room = sizeof services->problem - size;
-    const char *before = services->has_others ? ", " : "; the log says what is wrong with ";
+    const char *before = services->has_others ? ", " : "; see the log for errors in ";
 
     if (strlen(before) + strlen(file) + sizeof " ..." <= room)
         (void)snprintf(services->problem + size, room, "%s%s", before, file);
@@ -116,41 +117,52 @@ static bool services_document(struct host_services *services, const char *json,
     if (strncmp(json, "null", 4) == 0)
         return true; /* nothing, or comments */
     if (strstr(json, HOST_FILE_LOST)) {
-        snprintf(why, EDGE_WHY_SIZE, "a letter in it is no UTF-8: save the file as UTF-8");
+        snprintf(why, EDGE_WHY_SIZE, "the file is not valid UTF-8: save it as UTF-8");
         return false;
     }
     return edge_services_read(slice_text(json), services->file, services_add, services, why);
 }
 
-/* The first line that a tab indents, which YAML does not take; 0: none does. */
-static int services_tab(const char *text)
+/* Replaces `why` if the text has a common mistake that the YAML parser explains poorly. */
+static void services_explain(const char *text, char why[EDGE_WHY_SIZE])
 {
-    int line = 1;
+    for (int line = 1; *text; line++) {
+        size_t size = strcspn(text, "\n");
+        const char *mistake =
+            *text == '\t' ? "begins with a tab: indent it with spaces"
+            : strncmp(text + strspn(text, " "), "//", 2) == 0 ? "begins with //: use # for comments"
+            : memmem(text, size, ":\xc2\xa0", 3) || memmem(text, size, "\xc2\xa0:", 3)
+                ? "has a no-break space next to a colon: remove it"
+                : NULL;
 
-    for (; *text != '\t'; line++) {
-        text = strchr(text, '\n');
-        if (!text)
-            return 0;
-        text++;
+        if (mistake) {
+            snprintf(why, EDGE_WHY_SIZE, "line %d %s", line, mistake);
+            return;
+        }
+        text += size + (text[size] != 0);
     }
-    return line;
 }
 
 /* Says what is wrong with a name, if that is what people mistake most. */
 static void services_name(struct fy_node *service, char why[EDGE_WHY_SIZE])
 {
-    struct fy_node *name = fy_node_is_mapping(service)
-                               ? fy_node_mapping_lookup_by_string(service, "name", FY_NT)
-                               : NULL;
+    struct fy_node_pair *pair =
+        fy_node_is_mapping(service)
+            ? fy_node_mapping_lookup_pair_by_simple_key(service, "name", FY_NT)
+            : NULL;
+    struct fy_node *name = pair ? fy_node_pair_value(pair) : NULL;
     const char *text = name ? fy_node_get_scalar0(name) : NULL;
 
-    if (text && strchr(text, ' '))
-        snprintf(why, EDGE_WHY_SIZE, "the name \"%.128s\" has a space: a name has no spaces", text);
+    if (text && strpbrk(text, " \t"))
+        snprintf(why, EDGE_WHY_SIZE, "the name \"%.128s\" has a space, which is not allowed", text);
     else if (text && strncmp(text, "\xe2\x80", 2) == 0)
         snprintf(why, EDGE_WHY_SIZE, "the name %.128s has curly quotes: write it without quotes",
                  text);
-    else if (text && fy_node_get_style(name) == FYNS_PLAIN && !text[strspn(text, "0123456789.")])
-        snprintf(why, EDGE_WHY_SIZE, "the name %.128s is a number: write it in quotes", text);
+    else if (pair &&
+             (!text || !text[0] ||
+              (fy_node_get_style(name) == FYNS_PLAIN && strcmp(text, "null") == 0)) &&
+             (!name || fy_node_is_scalar(name)))
+        snprintf(why, EDGE_WHY_SIZE, "the name is empty: write it as in \"name: web\"");
 }
 
 /* Same, of all services of a document. */
@@ -181,7 +193,7 @@ static bool services_text(struct host_services *services, const char *text, stru
 
     ensure(parser && fy_parser_set_string(parser, text, FY_NT) == 0);
     while (is_good && (document = fy_parse_load_document(parser))) {
-        char *json = fy_emit_document_to_string(document, FYECF_MODE_JSON_ONELINE);
+        char *json = host_services_json(fy_document_root(document));
 
         is_good = json && services_document(services, json, why);
         free(json);
@@ -190,13 +202,12 @@ static bool services_text(struct host_services *services, const char *text, stru
         fy_parse_document_destroy(parser, document);
     }
     error = is_good ? fy_diag_errors_iterate(diag, &at) : NULL;
-    if (error && services_tab(text))
-        snprintf(why, EDGE_WHY_SIZE, "line %d begins with a tab: indent it with spaces",
-                 services_tab(text));
-    else if (error)
+    if (error)
         snprintf(why, EDGE_WHY_SIZE, "line %d, column %d: %s", error->line, error->column,
                  error->msg);
     is_good = is_good && !error && !fy_parser_get_stream_error(parser);
+    if (error || (!is_good && text[strspn(text, " \r\n")] == '/'))
+        services_explain(text, why);
     fy_parser_destroy(parser);
     return is_good;
 }
@@ -209,11 +220,11 @@ static bool services_take(struct host_services *services, struct slice bytes,
     struct fy_diag *diag;
     bool is_good;
 
-    snprintf(why, EDGE_WHY_SIZE, "this is no text file");
+    snprintf(why, EDGE_WHY_SIZE, "not a text file");
     if (!text)
         return false;
     if (bytes.size == 0) { /* more likely half written than meant so */
-        snprintf(why, EDGE_WHY_SIZE, "it is empty: delete it if its services are to go");
+        snprintf(why, EDGE_WHY_SIZE, "the file is empty: delete it to deregister its services");
         free(text);
         return false;
     }
@@ -235,7 +246,7 @@ static uint8_t *services_load(const char *path, size_t *size, char why[EDGE_WHY_
     uint8_t *bytes;
     enum status status;
 
-    snprintf(why, EDGE_WHY_SIZE, "this is no file");
+    snprintf(why, EDGE_WHY_SIZE, "not a regular file");
     if (stat(path, &about) == 0 && !S_ISREG(about.st_mode))
         return NULL;
     bytes = malloc(FILE_SIZE_MAX);
@@ -260,7 +271,7 @@ static void services_file(struct host_services *services, const char *directory,
         bytes = services_load(path, &size, why);
     if (!bytes || !services_take(services, slice_of(bytes, size), why)) {
         services_complain(services, LEVEL_ERROR, name, ": %s%s", why,
-                          services->is_trial ? "" : "; what it registered before stays");
+                          services->is_trial ? "" : "; its existing registrations are unchanged");
         services_forget(services, before);
         services_add(services, SLICE_NONE, SLICE_NONE);
     }
@@ -336,7 +347,7 @@ static bool services_directory(struct host_services *services)
     count = scandir(directory, &entries, services_is_shown, alphasort);
     if (count < 0 && (is_set || errno != ENOENT || services_is_known(services))) {
         services_complain(services, LEVEL_ERROR, directory, ": %s%s", strerror(errno),
-                          services->is_trial ? "" : "; what it registered before stays");
+                          services->is_trial ? "" : "; its existing registrations are unchanged");
         return false;
     }
     for (int i = 0; i < count; i++) {
@@ -344,7 +355,7 @@ static bool services_directory(struct host_services *services)
             services_file(services, directory, entries[i]->d_name);
         else
             services_complain(services, LEVEL_WARN, entries[i]->d_name,
-                              " is not read: its name does not end in .yaml or .json");
+                              " was ignored: its name does not end in .yaml or .json");
         free(entries[i]);
     }
     free(entries);
@@ -403,9 +414,9 @@ static bool services_is_owner(struct host_services *services, uint32_t index, st
     }
     if (!owner || owner == told)
         return true;
-    services_complain(services, LEVEL_ERROR, told->file, " has the id %.*s %s%s: give it another",
-                      (int)id.size, id.data,
-                      strcmp(owner->file, told->file) == 0 ? "twice" : "that is in ",
+    services_complain(services, LEVEL_ERROR, told->file,
+                      " has the id %.*s %s%s: choose a different id", (int)id.size, id.data,
+                      strcmp(owner->file, told->file) == 0 ? "twice" : "that is also in ",
                       strcmp(owner->file, told->file) == 0 ? "" : owner->file);
     return false;
 }
@@ -470,7 +481,7 @@ const char *host_services_problem(const struct host_services *services)
 bool host_services_told(struct host_services *services, ticket asked, const struct result *result)
 {
     uint32_t index = (uint32_t)asked;
-    const char *file = "an instance whose file is gone";
+    const char *file = "an instance whose file was removed";
 
     if (!(asked & TICKET_OURS))
         return false;
@@ -478,8 +489,8 @@ bool host_services_told(struct host_services *services, ticket asked, const stru
         return true;
     if (index < services->count)
         file = services->told[index].file;
-    host_log(&services->host->log, LEVEL_ERROR, "services.dir: %s: %s (a reload tries it again)",
-             file, status_text(result->status));
+    host_log(&services->host->log, LEVEL_ERROR, "services.dir: %s: %s (reload to retry)", file,
+             status_text(result->status));
     return true;
 }
 
@@ -504,9 +515,9 @@ void host_services_trace(struct host *host, uint64_t name)
         text[i] = output.data[i] < ' ' || output.data[i] == 0x7f ? ' ' : (char)output.data[i];
     text[output.size < SERVICE_OUTPUT_MAX ? output.size : SERVICE_OUTPUT_MAX] = 0;
     host_log(&host->log, health == HEALTH_PASSING ? LEVEL_INFO : LEVEL_WARN,
-             "%.*s of the service %.*s is %s%s%s", (int)instance->id.size, instance->id.data,
-             (int)instance->service.name.size, instance->service.name.data, health_text(health),
-             output.size > 0 ? ": " : "", text);
+             "instance %.*s of the service %.*s is %s%s%s", (int)instance->id.size,
+             instance->id.data, (int)instance->service.name.size, instance->service.name.data,
+             health_text(health), output.size > 0 ? ": " : "", text);
 }
 
 /* --- life */

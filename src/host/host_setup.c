@@ -86,8 +86,8 @@ int host_setup_token(const struct host_config *config, char *token, struct host_
     if (size >= TOKEN_SIZE_MIN && !strpbrk(token, " \t\r\n"))
         return HOST_EXIT_OK;
     host_log(log, LEVEL_ERROR,
-             "http.admin_token_file: %s must hold one word of at least %u characters, such as "
-             "head -c 24 /dev/urandom | base64 prints",
+             "http.admin_token_file: %s must contain one word of at least %u characters; generate "
+             "one with head -c 24 /dev/urandom | base64",
              path, TOKEN_SIZE_MIN);
     return HOST_EXIT_CONFIG;
 }
@@ -106,8 +106,7 @@ static int setup_own_tls(struct host *host)
     if (cert[0] == 0 && key[0] == 0 && client_ca[0] == 0)
         return HOST_EXIT_OK;
     if (cert[0] == 0 || key[0] == 0) {
-        host_log(&host->log, LEVEL_ERROR,
-                 "http.tls: cert_file and key_file are needed, both of them");
+        host_log(&host->log, LEVEL_ERROR, "http.tls: both cert_file and key_file are required");
         return HOST_EXIT_CONFIG;
     }
     status = host_tls_open(&host->tls, &at, detail);
@@ -172,8 +171,8 @@ static int host_setup_invite(struct host *host, struct seal_keyring *guest)
     if (seal_invite_read(slice_text(host->seeds), guest, seeds) != STATUS_OK) {
         free(seeds);
         host_log(&host->log, LEVEL_ERROR,
-                 "mesh.seeds: the invite is damaged. Copy it whole, or make another: gossamer "
-                 "invite");
+                 "mesh.seeds: the invite is damaged. Copy all of it, or create another with "
+                 "gossamer invite");
         return HOST_EXIT_CONFIG;
     }
     free(host->seeds);
@@ -189,8 +188,8 @@ static int host_keys_invited(struct host *host, enum status opened,
         host->keyring = *guest;
     } else if (memcmp(host->keyring.cluster_id, guest->cluster_id, CLUSTER_ID_SIZE) != 0) {
         host_log(&host->log, LEVEL_ERROR,
-                 "mesh.seeds: the invite is of another cluster than the data directory %s. Try an "
-                 "empty one: --data DIR",
+                 "mesh.seeds: the invite is for a different cluster than the data directory %s. "
+                 "Use an empty directory: --data DIR",
                  host->directory.path);
         return HOST_EXIT_CONFIG;
     }
@@ -219,7 +218,7 @@ int host_setup_keys(struct host *host, host_keyring_source *source)
         return HOST_EXIT_OK;
     host_log(&host->log, LEVEL_ERROR, "mesh.secret_file: %s%s", detail,
              status != STATUS_MISSING || set[0] == 0 ? ""
-             : host->seeds[0] == 0                   ? ". Make one: gossamerd keygen FILE"
+             : host->seeds[0] == 0                   ? ". Generate one with gossamerd keygen FILE"
                                                      : ". Copy it from a peer of the cluster");
     return status == STATUS_CORRUPT ? HOST_EXIT_DATA : host_secret_exit(status);
 }

@@ -40,7 +40,7 @@ static int host_check_addresses(const struct host_config *config, enum host_sett
         endpoint.address.port = 0;
         fd = host_socket_open(&endpoint.address, SOCK_STREAM, &bound);
         if (fd < 0) {
-            host_log(log, LEVEL_ERROR, "%s: cannot listen at %s: %s", host_setting(id)->key,
+            host_log(log, LEVEL_ERROR, "%s: cannot listen on %s: %s", host_setting(id)->key,
                      listen->items[i], strerror(errno));
             return HOST_EXIT_BIND;
         }
@@ -81,7 +81,8 @@ static int host_check_twice(const struct host_config *config, struct host_log *l
             for (unsigned other = 0; other < count; other++)
                 if (host_check_meets(&seen[other], &seen[count])) {
                     host_log(log, LEVEL_ERROR,
-                             "%s: cannot listen at %s: another address of this peer is the same",
+                             "%s: cannot listen on %s: another listener of this peer uses the same "
+                             "address",
                              host_setting(check_listens[k])->key, listen->items[i]);
                     exit = HOST_EXIT_BIND;
                     break;

@@ -15,7 +15,7 @@ static void host_reload_tls(struct host *host)
     if (host_tls_reload(host->tls, detail) == STATUS_OK)
         host_log(&host->log, LEVEL_INFO, "http.tls: new %s", detail);
     else
-        host_log(&host->log, LEVEL_ERROR, "http.tls: %s; the old certificate stays", detail);
+        host_log(&host->log, LEVEL_ERROR, "http.tls: %s; keeping the old certificate", detail);
 }
 
 static void host_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
@@ -38,12 +38,12 @@ static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)
     (void)events;
     if (watcher->signum == SIGHUP) {
         if (!host_reload(host, NULL, NULL, why))
-            host_log(&host->log, LEVEL_ERROR, "SIGHUP: %s; nothing is changed", why);
+            host_log(&host->log, LEVEL_ERROR, "SIGHUP: %s; the configuration was not changed", why);
         if (host->tls)
             host_reload_tls(host);
         return;
     }
-    host_log(&host->log, LEVEL_INFO, "%s: stopping, without leaving the cluster",
+    host_log(&host->log, LEVEL_INFO, "%s: stopping; this peer remains a member of the cluster",
              watcher->signum == SIGTERM ? "SIGTERM" : "SIGINT");
     host_stop(host, HOST_EXIT_OK);
 }

@@ -126,7 +126,7 @@ static void host_file_apply(struct host_config *config, const char *directory, c
         host_yaml_file(config, path);
     else
         host_problem(&config->problems, HOST_WARNING, &place,
-                     "it is not read, for its name does not end with .yaml");
+                     "ignored, because its name does not end in .yaml");
 }
 
 /* Says that settings may stand where we cannot look. Nothing there is the usual case. */
@@ -135,7 +135,7 @@ static void host_files_hidden(struct host_config *config, const char *path)
     struct host_place place = {.source = path};
 
     if (errno != ENOENT && errno != ENOTDIR)
-        host_problem(&config->problems, HOST_WARNING, &place, "its settings are not read: %s",
+        host_problem(&config->problems, HOST_WARNING, &place, "cannot read its settings: %s",
                      strerror(errno));
 }
 
@@ -182,7 +182,7 @@ static int host_keygen(const char *path)
         umask(077);
         file = fopen(path, "wx");
         if (!file) {
-            fprintf(stderr, "error: cannot make %s: %s\n", path, strerror(errno));
+            fprintf(stderr, "error: cannot create %s: %s\n", path, strerror(errno));
             return HOST_EXIT_FAILURE;
         }
     }
@@ -197,7 +197,7 @@ static int host_complete(const char *shell)
 {
     if (host_completion(stdout, shell))
         return HOST_EXIT_OK;
-    fprintf(stderr, "error: there is no completion for \"%s\"\nhint: bash, zsh or fish\n", shell);
+    fprintf(stderr, "error: unsupported shell \"%s\"\nhint: use bash, zsh or fish\n", shell);
     return HOST_EXIT_USAGE;
 }
 
@@ -273,7 +273,7 @@ static int host_check(struct host_config *config)
     host_log_init(&log, stderr, LEVEL_WARN, HOST_LOG_HUMAN);
     status = host_setup_check(config, &log, false);
     if (status == HOST_EXIT_OK)
-        puts("the configuration is good");
+        puts("the configuration is valid");
     return status;
 }
 

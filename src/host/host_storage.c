@@ -192,7 +192,7 @@ enum status host_storage_reopen(struct host_storage *storage, bool *is_recoverin
         return status;
     status = host_storage_start_threads(storage);
     if (status != STATUS_OK)
-        snprintf(detail, HOST_DETAIL_SIZE, "cannot start the threads of the store");
+        snprintf(detail, HOST_DETAIL_SIZE, "cannot start the storage threads");
     return status;
 }
 

@@ -103,7 +103,7 @@ static void host_super_start(struct host_super *super, unsigned number)
     if (pid < 0)
         host_log(&super->log, LEVEL_ERROR, "cannot start peer %u: %s", number, strerror(errno));
     else
-        host_log(&super->log, LEVEL_INFO, "peer %u runs as process %d", number, (int)pid);
+        host_log(&super->log, LEVEL_INFO, "peer %u is running as process %d", number, (int)pid);
 }
 
 /* Starts who is due; the others wait until peer 1 serves. Returns when to look again. */
@@ -143,9 +143,9 @@ static void host_super_ended(struct host_super *super, pid_t pid, int status)
         host_log(&super->log, code == HOST_EXIT_OK ? LEVEL_INFO : LEVEL_ERROR,
                  "peer %u ended with %s %d%s", number, WIFEXITED(status) ? "status" : "signal",
                  WIFEXITED(status) ? code : WTERMSIG(status),
-                 child->due != INSTANT_NEVER ? "; it is started again"
+                 child->due != INSTANT_NEVER ? "; restarting it"
                  : super->stop_at != 0       ? ""
-                                             : "; it stays away");
+                                             : "; not restarting it");
     }
 }
 

@@ -81,7 +81,7 @@ static enum status tls_read_client_ca(SSL_CTX *context, const char *path, char *
 
     if (!names || SSL_CTX_load_verify_file(context, path) != 1) {
         sk_X509_NAME_pop_free(names, X509_NAME_free);
-        return tls_explain("cannot use the client authorities", path, detail);
+        return tls_explain("cannot use the client CA certificates", path, detail);
     }
     SSL_CTX_set_client_CA_list(context, names);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);

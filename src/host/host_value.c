@@ -195,7 +195,8 @@ static bool host_parse_name(const char *text, char *why)
     if (size >= 1 && size <= 63 && text[0] >= 'a' && text[0] <= 'z' &&
         strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789-") == size)
         return true;
-    snprintf(why, HOST_WHY_SIZE, "a name has 1 to 63 of a-z, 0-9 and -, and begins with a letter");
+    snprintf(why, HOST_WHY_SIZE,
+             "a name must have 1 to 63 characters from a-z, 0-9 and -, and start with a letter");
     return false;
 }
 
@@ -203,7 +204,7 @@ static bool host_parse_tag(const char *text, char *why)
 {
     size_t size = strlen(text), name = strcspn(text, "=");
 
-    snprintf(why, HOST_WHY_SIZE, "expected key=value of visible ASCII, such as role=cache");
+    snprintf(why, HOST_WHY_SIZE, "expected key=value in printable ASCII, such as role=cache");
     for (size_t i = 0; i < size; i++)
         if (text[i] <= ' ' || text[i] > '~')
             return false;
@@ -281,7 +282,7 @@ static bool host_parse_seed(const char *text, char *why)
     snprintf(full, sizeof full, "%.64s:1", text);
     if (text[0] == '[' && address_parse(slice_text(full), &address))
         return true;
-    snprintf(why, HOST_WHY_SIZE, "a seed is host or host:port, without http:// and a path");
+    snprintf(why, HOST_WHY_SIZE, "a seed must be host or host:port, without http:// or a path");
     if (strstr(text, "://"))
         return false;
     snprintf(why, HOST_WHY_SIZE,
@@ -291,8 +292,7 @@ static bool host_parse_seed(const char *text, char *why)
 
         if (!end || *end != 0)
             return false;
-        snprintf(why, HOST_WHY_SIZE, "there is no port %" PRIu64 ": it must be from 1 to 65535",
-                 port);
+        snprintf(why, HOST_WHY_SIZE, "invalid port %" PRIu64 ": it must be from 1 to 65535", port);
         if (port == 0 || port > UINT16_MAX)
             return false;
         snprintf(why, HOST_WHY_SIZE, "\"%.*s\" is neither a host name nor an address",
@@ -343,10 +343,10 @@ static bool host_parse_path(const char *text, char *why)
 
     snprintf(why, HOST_WHY_SIZE, "must not be empty");
     if (text[0] == '~')
-        snprintf(why, HOST_WHY_SIZE, "~ is only known to shells: write the whole path");
+        snprintf(why, HOST_WHY_SIZE, "~ is not expanded here: use the full path");
     for (size_t i = 0; i < sizeof quotes / sizeof *quotes; i++)
         if (strncmp(text, quotes[i], strlen(quotes[i])) == 0) {
-            snprintf(why, HOST_WHY_SIZE, "begins with a quotation mark");
+            snprintf(why, HOST_WHY_SIZE, "must not begin with a quotation mark");
             return false;
         }
     return text[0] != 0 && text[0] != '~';

@@ -155,13 +155,12 @@ static void host_yaml_known(struct host_yaml *yaml, int id, struct fy_node *valu
     struct host_problems *problems = &yaml->config->problems;
 
     if (yaml->is_set[id])
-        host_problem(problems, HOST_ERROR, place, "%s stands here a second time", setting->key);
+        host_problem(problems, HOST_ERROR, place, "%s is set twice", setting->key);
     else if (setting->flags & SETTING_INERT)
         host_problem(problems, HOST_WARNING, place, "%s is obsolete and has no effect: %s",
                      setting->key, setting->help);
     else if (!value || fy_node_is_null(value))
-        host_problem(problems, HOST_WARNING, place, "%s has no value, so this changes nothing",
-                     setting->key);
+        host_problem(problems, HOST_WARNING, place, "%s has no value and is ignored", setting->key);
     if (!yaml->is_set[id])
         host_yaml_setting(yaml, id, value);
     yaml->is_set[id] = true;
@@ -178,11 +177,11 @@ static void host_yaml_reason(const char *group, const char *name, char why[HOST_
         if ((unsigned char)*at >= 0x80) {
             snprintf(
                 why, HOST_WHY_SIZE,
-                ": it holds a character beyond ASCII, which may look like a space or a letter");
+                ": it contains a non-ASCII character, which may look like a space or a letter");
             return;
         }
     if (elsewhere)
-        snprintf(why, HOST_WHY_SIZE, " here: there is \"%s\"", elsewhere);
+        snprintf(why, HOST_WHY_SIZE, " here (did you mean \"%s\"?)", elsewhere);
     else if (host_setting_suggest(group, name, near))
         snprintf(why, HOST_WHY_SIZE, " (did you mean \"%s\"?)", near);
 }
@@ -221,7 +220,7 @@ static void host_yaml_pair(struct host_yaml *yaml, const char *group, struct fy_
         host_yaml_group(yaml, key, value, depth + 1);
     } else if (!host_yaml_is_null(value)) {
         host_problem(&yaml->config->problems, HOST_ERROR, &place,
-                     "\"%s\" is a group: its settings stand indented below it", name);
+                     "\"%s\" is a group: indent its settings below it", name);
     }
 }
 
@@ -269,8 +268,8 @@ static void host_yaml_documents(struct host_yaml *yaml, int id, struct fy_parser
                 host_place_at(yaml->source, yaml->text, yaml->text + start->input_pos);
 
             host_problem(&yaml->config->problems, HOST_ERROR, &place,
-                         "a second document begins here: settings stand in one, without \"---\" "
-                         "or \"...\" between them");
+                         "a second YAML document begins here: remove the \"---\" or \"...\" "
+                         "between the settings");
         }
         fy_parse_document_destroy(parser, document);
     }
@@ -363,7 +362,7 @@ void host_yaml_file(struct host_config *config, const char *path)
         host_problem(&config->problems, HOST_ERROR, &place, "cannot read it: %s",
                      status_text(status));
     else if (size == 0 && stat(path, &info) == 0 && S_ISREG(info.st_mode))
-        host_problem(&config->problems, HOST_WARNING, &place, "it is empty");
+        host_problem(&config->problems, HOST_WARNING, &place, "the file is empty");
     else
         host_yaml_text(config, slice_of(bytes, size), path);
     free(bytes);

@@ -125,15 +125,14 @@ static bool list_next(struct slice *list, struct slice *word)
 static enum status field_length(struct proxy_head *head, struct slice value)
 {
     if (head->has_length)
-        return head_refuse(head, 400, "Content-Length stands there twice");
+        return head_refuse(head, 400, "duplicate Content-Length header");
     head->has_length = true;
     for (size_t i = 0; i < value.size; i++) {
         if (value.data[i] < '0' || value.data[i] > '9' || head->length > LENGTH_MAX / 10)
-            return head_refuse(head, 400, "Content-Length is not a number of bytes");
+            return head_refuse(head, 400, "invalid Content-Length header");
         head->length = head->length * 10 + (uint64_t)(value.data[i] - '0');
     }
-    return value.size > 0 ? STATUS_OK
-                          : head_refuse(head, 400, "Content-Length is not a number of bytes");
+    return value.size > 0 ? STATUS_OK : head_refuse(head, 400, "invalid Content-Length header");
 }
 
 static enum status field_connection(struct proxy_head *head, struct slice list)
@@ -148,7 +147,7 @@ static enum status field_connection(struct proxy_head *head, struct slice list)
         else if (word.size == 0 || proxy_is_word(word, "keep-alive") || proxy_is_word(word, "te"))
             continue;
         else if (head->named_count == PROXY_NAMED_MAX)
-            return head_refuse(head, 400, "Connection names more than 16 fields");
+            return head_refuse(head, 400, "the Connection header lists more than 16 fields");
         else
             head->named[head->named_count++] = word;
     }
@@ -160,7 +159,7 @@ static enum status field_take(struct proxy_head *head, const struct proxy_field 
     switch (field->known) {
     case PROXY_HOST:
         if (head->authority.data)
-            return head_refuse(head, 400, "Host stands there twice");
+            return head_refuse(head, 400, "duplicate Host header");
         head->authority = field->value;
         return STATUS_OK;
     case PROXY_LENGTH:
@@ -192,14 +191,14 @@ static enum status field_read(struct proxy_head *head, struct slice line)
     struct proxy_field *field = &head->fields[head->count];
 
     if (head->count == PROXY_FIELDS_MAX)
-        return head_refuse(head, 431, "the head has more than 128 fields");
+        return head_refuse(head, 431, "more than 128 header fields");
     if (!colon || !field_is_token(slice_of(line.data, (size_t)(colon - line.data))))
-        return head_refuse(head, 400, "a header line has no name that is a token");
+        return head_refuse(head, 400, "invalid header name");
     field->line = line;
     field->name = slice_of(line.data, (size_t)(colon - line.data));
     field->value = proxy_trim(slice_of(colon + 1, line.size - field->name.size - 1));
     if (!field_is_value(field->value))
-        return head_refuse(head, 400, "a header field has a control character");
+        return head_refuse(head, 400, "a header field contains a control character");
     field->known = field_known(field->name);
     head->count++;
     return field_take(head, field);
@@ -214,7 +213,7 @@ static enum status line_next(struct proxy_head *head, struct slice bytes, struct
 
     end = head->size < bytes.size ? memchr(start, '\n', bytes.size - head->size) : NULL;
     if ((size_t)((end ? end : bytes.data + bytes.size) - bytes.data) >= PROXY_HEAD_MAX)
-        return head_refuse(head, 431, "the head is larger than 16384 bytes");
+        return head_refuse(head, 431, "the headers are larger than 16384 bytes");
     if (!end)
         return STATUS_INCOMPLETE;
     if (end == start || end[-1] != '\r')
@@ -235,9 +234,9 @@ static enum status fields_read(struct proxy_head *head, struct slice bytes)
             return status;
     }
     if (status == STATUS_OK && head->is_chunked && head->has_length)
-        return head_refuse(head, 400, "both Content-Length and Transfer-Encoding are there");
+        return head_refuse(head, 400, "both Content-Length and Transfer-Encoding are present");
     if (status == STATUS_OK && head->is_chunked && head->is_http10)
-        return head_refuse(head, 400, "HTTP/1.0 has no Transfer-Encoding");
+        return head_refuse(head, 400, "Transfer-Encoding is not allowed in HTTP/1.0");
     return status;
 }
 
@@ -290,15 +289,15 @@ static enum status target_read(struct proxy_head *head)
         head->target =
             slash ? slice_of(slash, target.size - head->authority.size) : slice_text("/");
     } else if (target.data[0] != '/' && !slice_equal(target, slice_text("*"))) {
-        return head_refuse(head, 400, "the target is no path");
+        return head_refuse(head, 400, "the request target is not a path");
     }
     if (!head->authority.data)
-        return head->is_http10 ? STATUS_OK : head_refuse(head, 400, "Host is missing");
+        return head->is_http10 ? STATUS_OK : head_refuse(head, 400, "missing Host header");
     for (size_t i = 0; i < head->authority.size; i++)
         if (head->authority.data[i] <= ' ' || head->authority.data[i] >= 0x7f ||
             strchr(head->authority.data[0] == '[' ? ",/@?#\\" : ",/@?#\\%",
                    head->authority.data[i]))
-            return head_refuse(head, 400, "Host is no host");
+            return head_refuse(head, 400, "invalid Host header");
     head->host = host_of(head->authority);
     return STATUS_OK;
 }
@@ -309,19 +308,20 @@ static enum status request_line(struct proxy_head *head, struct slice line)
                   *last = memrchr(line.data, ' ', line.size);
 
     if (!first || first == last)
-        return head_refuse(head, 400, "the first line is no request of HTTP/1.1");
+        return head_refuse(head, 400, "invalid HTTP/1.1 request line");
     head->method = slice_of(line.data, (size_t)(first - line.data));
     head->target = slice_of(first + 1, (size_t)(last - first) - 1);
     if (!field_is_token(head->method) || head->target.size == 0)
-        return head_refuse(head, 400, "the first line is no request of HTTP/1.1");
+        return head_refuse(head, 400, "invalid HTTP/1.1 request line");
     for (size_t i = 0; i < head->target.size; i++)
         if (head->target.data[i] <= ' ' || head->target.data[i] >= 0x7f ||
             head->target.data[i] == '#')
-            return head_refuse(head, 400, "the target has a byte that must be percent-encoded");
+            return head_refuse(head, 400,
+                               "the request target contains a byte that must be percent-encoded");
     if (!version_read(head, slice_of(last + 1, line.size - (size_t)(last - line.data) - 1)))
-        return head_refuse(head, 505, "this is no HTTP/1.1");
+        return head_refuse(head, 505, "unsupported HTTP version");
     if (proxy_is_word(head->method, "CONNECT"))
-        return head_refuse(head, 501, "CONNECT is for proxies that browsers are set to");
+        return head_refuse(head, 501, "CONNECT is not supported: this is not a forward proxy");
     return STATUS_OK;
 }
 
@@ -354,14 +354,14 @@ enum status proxy_answer_read(struct proxy_head *head, struct slice bytes)
         return status;
     if (line.size < 12 || line.data[8] != ' ' || !version_read(head, slice_of(line.data, 8)) ||
         (line.size > 12 && line.data[12] != ' ') || !field_is_value(line))
-        return head_refuse(head, 502, "it speaks no HTTP/1.1");
+        return head_refuse(head, 502, "not an HTTP/1.1 response");
     for (unsigned i = 9; i < 12; i++) {
         if (line.data[i] < '0' || line.data[i] > '9')
-            return head_refuse(head, 502, "it speaks no HTTP/1.1");
+            return head_refuse(head, 502, "not an HTTP/1.1 response");
         head->status = head->status * 10 + line.data[i] - '0';
     }
     if (head->status < 100)
-        return head_refuse(head, 502, "its status is below 100");
+        return head_refuse(head, 502, "the status code is below 100");
     if (line.size > 13)
         head->reason = slice_of(line.data + 13, line.size - 13);
     return fields_read(head, bytes);

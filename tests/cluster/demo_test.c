@@ -49,18 +49,18 @@ TEST(test_kill_restart_cut)
     terminal_start(&terminal, argv, 100);
     expect(SAFE);
     expect("/ui/");
-    expect("the last: peer-"); /* some are good */
+    expect("latest: peer-"); /* some are good */
     assert_int_equal(client_get(&client, "/ui/").status, 200);
     client_close(&client);
     expect("redis-cli -p ");
     terminal_type(&terminal, "2k");
     expect("killed");
-    expect("Every key is served.");
+    expect("Every key is available.");
     terminal_type(&terminal, "r");
     expect(SAFE);
     terminal_type(&terminal, "3c");
     expect("cut off");
-    expect("Every key is served.");
+    expect("Every key is available.");
     terminal_type(&terminal, "c");
     expect(SAFE);
     assert_null(strstr(terminal.text, " 1 wrong"));
@@ -98,7 +98,7 @@ TEST(test_taken_ports_and_a_signal)
     assert_non_null(strstr(said, SAFE));
     snprintf(url, sizeof url, "127.0.0.1:%s", port);
     assert_null(strstr(said, url));
-    snprintf(url, sizeof url, "Port %s is taken", port);
+    snprintf(url, sizeof url, "Port %s or a following one is in use", port);
     assert_non_null(strstr(said, url));
     assert_int_equal(unlink(log), 0);
     assert_true(home_is_empty());
@@ -109,7 +109,7 @@ TEST(test_mistakes)
     char *argv[] = {(char *)(uintptr_t)cluster_daemon(), "demo", "http", NULL};
 
     terminal_start(&terminal, argv, 100);
-    expect("\"http\" is no port");
+    expect("invalid port \"http\"");
     assert_int_equal(terminal_end(&terminal), 2);
 }
 

@@ -52,7 +52,8 @@ static bool replay(const char *method, const char *path, const json_t *operation
     struct client_request request = {.method = verb, .path = target};
     char *text = NULL;
 
-    if (strcmp(wanted, "2XX") == 0 || !target_of(path, operation, target))
+    if (strcmp(wanted, "2XX") == 0 || json_object_get(operation, "x-gossamer-no-example") ||
+        !target_of(path, operation, target))
         return false;
     if (example)
         text =

@@ -60,7 +60,7 @@ static pid_t process_of(unsigned number)
     char line[4096], said[32];
     pid_t pid = 0;
 
-    snprintf(said, sizeof said, "peer %u runs as process ", number);
+    snprintf(said, sizeof said, "peer %u is running as process ", number);
     while (log && fgets(line, sizeof line, log)) {
         const char *at = strstr(line, said);
 

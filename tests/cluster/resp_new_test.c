@@ -84,7 +84,7 @@ static bool has_said(void *context)
 
     assert_non_null(file);
     while (!is_said && fgets(line, sizeof line, file))
-        is_said = strstr(line, "the namespace redis has keys and stays as it is");
+        is_said = strstr(line, "the namespace redis already has keys and was not made strong");
     fclose(file);
     return is_said;
 }

@@ -55,7 +55,7 @@ TEST(test_a_copy_has_no_peers_running)
     assert_said("stopped 0 peers");
     setenv("GOSSAMER_RUN", original, 1);
     assert_int_equal(script("up", "3", NULL), 0);
-    assert_said("all 3 peers were up already");
+    assert_said("all 3 peers were already running");
 }
 
 /* Another shell need not know the ports, and whoever reads a pid file finds one number in it. */
@@ -88,12 +88,12 @@ TEST(test_a_newcomer_that_is_known_stays)
     setenv("GOSSAMER_READY_S", "3", 1);
     assert_int_equal(script("add", NULL, NULL), 1);
     unsetenv("GOSSAMER_READY_S");
-    assert_said("nothing has moved for 3 s");
-    assert_said("peer-4 stays");
+    assert_said("no progress for 3 s");
+    assert_said("peer-4 was kept");
     assert_int_equal(script("kill", "2", "CONT"), 0);
     assert_int_equal(script("kill", "3", "CONT"), 0);
     assert_int_equal(script("up", "4", NULL), 0);
-    assert_said("all 4 peers were up already");
+    assert_said("all 4 peers were already running");
 }
 
 int main(void)

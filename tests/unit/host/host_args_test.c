@@ -28,7 +28,7 @@ static void expect_bad(const char *text, const char *message)
     snprintf(line, sizeof line, "%s", text);
     assert_false(read_args(&args, line, said, sizeof said));
     assert_non_null(strstr(said, message));
-    assert_non_null(strstr(said, "hint: gossamerd --help"));
+    assert_non_null(strstr(said, "hint: see gossamerd --help"));
 }
 
 static void expect_command(const char *text, enum host_command command)
@@ -64,12 +64,12 @@ TEST(test_mistakes)
     expect_bad("-x", "unknown option \"-x\"");
     expect_bad("-", "unknown option \"-\"");
     expect_bad("--stroe=memory", "did you mean \"--store\"?");
-    expect_bad("--store", "a value is missing after \"--store\"");
-    expect_bad("--help=1", "no value is taken by");
+    expect_bad("--store", "missing value after \"--store\"");
+    expect_bad("--help=1", "unexpected value in");
     expect_bad("--set log.lvel=debug", "did you mean \"log.level\"?");
-    expect_bad("--set log.level", "--set wants KEY=VALUE");
+    expect_bad("--set log.level", "--set expects KEY=VALUE");
     expect_bad("config chekc", "did you mean \"config check\"?");
-    expect_bad("completion", "a word is missing after \"completion\"");
+    expect_bad("completion", "missing argument after \"completion\"");
     expect_bad("config", "unknown command \"config\"");
     expect_bad("run more", "unexpected argument \"more\"");
 }

@@ -34,26 +34,25 @@ TEST(test_sentences)
 {
     struct demo demo = running();
 
-    assert_non_null(
-        strstr(drawn(&demo, true), "Your data is safe. Every key has its three copies."));
+    assert_non_null(strstr(drawn(&demo, true), "Your data is safe. Every key has three replicas."));
     demo.peers[0].pid = 0;
     demo.peers[0].facts = (struct demo_facts){0};
     for (unsigned i = 1; i < DEMO_PEERS; i++)
         demo.peers[i].facts.alive--;
-    assert_non_null(strstr(drawn(&demo, true), "Every key is served."));
+    assert_non_null(strstr(drawn(&demo, true), "Every key is available."));
     assert_non_null(strstr(drawn(&demo, true), "http://127.0.0.1:17002/ui/"));
     assert_non_null(strstr(drawn(&demo, true), "  peer-1  127.0.0.1:17001  killed"));
     assert_non_null(strstr(drawn(&demo, true), "> peer-2  127.0.0.1:17002  running"));
     demo.peers[1].facts.unavailable = 9;
-    assert_non_null(strstr(drawn(&demo, true), "Some keys are out of reach"));
+    assert_non_null(strstr(drawn(&demo, true), "Some keys are unavailable"));
     demo = running();
     demo.peers[3].has_joined = false; /* all are alive, and two of them may own everything */
-    assert_non_null(strstr(drawn(&demo, true), "The peers take over their shares."));
+    assert_non_null(strstr(drawn(&demo, true), "The peers are rebalancing their data."));
     assert_non_null(strstr(drawn(&demo, true), "  peer-4  127.0.0.1:17004  joining"));
     assert_null(strstr(drawn(&demo, true), "taken"));
     demo.taken = 16991;
     assert_non_null(
-        strstr(drawn(&demo, true), "Port 16991 is taken, or one behind it: peer-1 has 17001"));
+        strstr(drawn(&demo, true), "Port 16991 or a following one is in use: peer-1 uses 17001"));
     demo = (struct demo){0};
     assert_non_null(strstr(drawn(&demo, true), "The peers are starting."));
     assert_null(strstr(drawn(&demo, true), "killed")); /* nobody did that */

@@ -50,7 +50,7 @@ TEST(test_only_serving_passes)
     assert_int_equal(judged(BYTES("\0\0\0\0\x02\x08\x01"), 5, "unknown service"), HEALTH_CRITICAL);
     assert_string_equal(text, "grpc-status 5: unknown service");
     assert_int_equal(judged(SLICE_NONE, -1, "HTTP/2 404"), HEALTH_CRITICAL);
-    assert_string_equal(text, "no answer of gRPC: HTTP/2 404");
+    assert_string_equal(text, "not a gRPC response: HTTP/2 404");
 }
 
 TEST(test_fields_that_nobody_knows_are_passed_over)
@@ -73,7 +73,7 @@ TEST(test_what_is_cut_or_compressed_does_not_pass)
 
     for (unsigned i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         assert_int_equal(judged(bad[i], 0, ""), HEALTH_CRITICAL);
-        assert_string_equal(text, "the answer is none of grpc.health.v1.Health");
+        assert_string_equal(text, "not a grpc.health.v1.Health response");
     }
 }
 

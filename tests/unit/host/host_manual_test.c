@@ -37,7 +37,7 @@ static const char *setting_range(const struct host_setting *setting)
     case KIND_COUNT:
     case KIND_POWER:
         snprintf(text, sizeof text, "%s to %s%s%s%s", spell(setting->low), spell(setting->high),
-                 setting->kind == KIND_RATE ? " a second" : "", setting->choices[0] ? ", " : "",
+                 setting->kind == KIND_RATE ? " per second" : "", setting->choices[0] ? ", " : "",
                  setting->choices);
         return text;
     case KIND_SHARE:
@@ -69,7 +69,7 @@ TEST(test_settings)
     struct page page;
 
     page_begin(&page, "docs/reference/settings.md",
-               "| key | default | may be | changes | meaning |");
+               "| Setting | Default | Values | Takes effect | Description |");
     for (unsigned i = 0; i < SETTING_COUNT; i++) {
         const struct host_setting *setting = host_setting((enum host_setting_id)i);
         char key[80], initial[80] = "";
@@ -80,11 +80,9 @@ TEST(test_settings)
         if (setting->initial[0])
             snprintf(initial, sizeof initial, "`%s`", setting->initial);
         page_row(&page, key, initial, setting_range(setting),
-                 setting->flags & SETTING_SPACE
-                     ? "read at the birth of the cluster; then `gossamer namespaces set _default`"
-                 : setting->flags & SETTING_BORN    ? "never: the birth of the cluster fixes it"
-                 : setting->flags & SETTING_RESTART ? "at a start"
-                                                    : "at a reload",
+                 setting->flags & SETTING_BORN      ? "cluster creation"
+                 : setting->flags & SETTING_RESTART ? "restart"
+                                                    : "reload",
                  setting->help, NULL);
     }
     page_end(&page);

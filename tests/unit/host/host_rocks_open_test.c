@@ -200,7 +200,7 @@ TEST(test_another_format_is_refused)
         host_rocks_close(rocks);
         assert_int_equal(host_rocks_open(&rocks, directory, &refill, &is_recovering, detail),
                          STATUS_UNSUPPORTED);
-        assert_non_null(strstr(detail, "another format"));
+        assert_non_null(strstr(detail, "is not in storage format"));
         scratch_remove(directory);
     }
 }

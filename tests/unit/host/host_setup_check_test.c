@@ -59,7 +59,7 @@ TEST(test_what_a_start_refuses)
     expect(HOST_EXIT_CONFIG, "without a token", "http.listen", "0.0.0.0:1");
     expect(HOST_EXIT_CONFIG, "/t does not exist", "http.admin_token_file", token);
     write_token("0123456789abcdef0123456789abcdef", 0644);
-    expect(HOST_EXIT_PERMISSION, "others may use it", "http.admin_token_file", token);
+    expect(HOST_EXIT_PERMISSION, "other users can access it", "http.admin_token_file", token);
     assert_int_equal(chmod(token, 0600), 0);
     expect(HOST_EXIT_OK, "", "http.admin_token_file", token);
     expect(HOST_EXIT_CONFIG, "without TLS", "http.admin_token_file", token, "http.listen",
@@ -75,18 +75,18 @@ TEST(test_what_a_start_refuses)
            "n1");
     expect(HOST_EXIT_CONFIG, "seeds but no cluster key", "mesh.seeds", "10.0.0.1");
     expect(HOST_EXIT_CONFIG, "mesh.advertise", "mesh.advertise", "0.0.0.0:1");
-    expect(HOST_EXIT_BIND, "cannot listen at 192.0.2.1:1", "http.listen", "192.0.2.1:1",
+    expect(HOST_EXIT_BIND, "cannot listen on 192.0.2.1:1", "http.listen", "192.0.2.1:1",
            "http.admin_token_file", token, "http.allow_plaintext", "true");
-    expect(HOST_EXIT_BIND, "http.listen: cannot listen at 127.0.0.1:7480", "http.listen",
+    expect(HOST_EXIT_BIND, "http.listen: cannot listen on 127.0.0.1:7480", "http.listen",
            "127.0.0.1:7480,127.0.0.1:7480");
-    expect(HOST_EXIT_BIND, "resp.listen: cannot listen at 127.0.0.1:7480", "http.listen",
+    expect(HOST_EXIT_BIND, "resp.listen: cannot listen on 127.0.0.1:7480", "http.listen",
            "127.0.0.1:7480", "resp.listen", "127.0.0.1:7480");
-    expect(HOST_EXIT_BIND, "consul.listen: cannot listen at 127.0.0.1:7480", "http.listen",
+    expect(HOST_EXIT_BIND, "consul.listen: cannot listen on 127.0.0.1:7480", "http.listen",
            "127.0.0.1:7480", "consul.listen", "127.0.0.1:7480");
-    expect(HOST_EXIT_CONFIG, "http.listen: 127.0.0.1:5 is one too many", "http.listen",
+    expect(HOST_EXIT_CONFIG, "http.listen: cannot add 127.0.0.1:5", "http.listen",
            "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3,127.0.0.1:4,127.0.0.1:5");
     expect(HOST_EXIT_OK, "", "http.listen", "127.0.0.1:7480,127.0.0.2:7480,[::1]:7480");
-    expect(HOST_EXIT_CONFIG, "does not do for 3 peers", "node.peers", "3", "mesh.listen",
+    expect(HOST_EXIT_CONFIG, "for 3 peers: they need", "node.peers", "3", "mesh.listen",
            "127.0.0.1:65535");
     expect(HOST_EXIT_FAILURE, "storage.dir", "storage.dir", token);
     assert_int_not_equal(access(data, F_OK), 0); /* nothing was made */
@@ -110,12 +110,13 @@ TEST(test_data_that_is_there)
     assert_int_equal(host_directory_open(&directory, data, detail), STATUS_OK);
     host_directory_close(&directory);
     expect(HOST_EXIT_OK, "", "node.name", "n1");
-    expect(HOST_EXIT_CONFIG, "holds the data of one peer", "node.peers", "2");
+    expect(HOST_EXIT_CONFIG, "contains the data of a single peer", "node.peers", "2");
     assert_non_null(host_file_path(path, data, "identity.key"));
     assert_int_equal(truncate(path, 3), 0);
     expect(HOST_EXIT_DATA, "is damaged", "node.name", "n1");
     assert_int_equal(unlink(path), 0);
-    expect(HOST_EXIT_DATA, "is gone from a directory that has been in use", "node.name", "n1");
+    expect(HOST_EXIT_DATA, "is missing from a data directory that has been used", "node.name",
+           "n1");
 }
 
 TEST(test_files_of_services)

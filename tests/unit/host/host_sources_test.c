@@ -136,7 +136,7 @@ TEST(test_files_that_are_not_read)
     assert_int_equal(load(config, none, NULL), HOST_RUN);
     assert_string_equal(host_config_text(config, SETTING_NODE_NAME), "main");
     assert_non_null(strstr(host_problems_text(&config->problems),
-                           "10.yml: warning: it is not read, for its name does not end"));
+                           "10.yml: warning: ignored, because its name does not end"));
     host_config_delete(config);
     scratch_remove(scratch);
 }

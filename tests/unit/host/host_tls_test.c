@@ -47,7 +47,7 @@ TEST(test_what_is_wrong_is_told)
     assert_int_equal(open_with("/nowhere"), STATUS_MISSING);
     assert_string_equal(detail, "/nowhere does not exist");
     assert_int_equal(open_with(key), STATUS_BAD);
-    assert_non_null(strstr(detail, "cannot use the client authorities"));
+    assert_non_null(strstr(detail, "cannot use the client CA certificates"));
     assert_int_equal(chmod(key, 0644), 0);
     assert_int_equal(open_with(""), STATUS_PERMISSION);
     assert_non_null(strstr(detail, "chmod 600"));

@@ -36,7 +36,7 @@ TEST(test_every_problem_in_one_run)
            "f:3:38: error: http.value_max: must be from 1KiB to 8MiB\n"
            "    3 | http: { idle_timeout: 60, value_max: 9GiB }\n"
            "      |                                      ^~~~\n"
-           "f:4:1: error: \"mesh\" is a group: its settings stand indented below it\n"
+           "f:4:1: error: \"mesh\" is a group: indent its settings below it\n"
            "    4 | mesh: hello\n"
            "      | ^~~~\n");
 }
@@ -70,10 +70,9 @@ TEST(test_nothing_is_a_configuration)
     expect("# nothing but words\n", "");
     expect("---\n", "");
     expect("node:\nmesh: ~\nhttp: { value_max: ~ }\n", "");
-    expect("http:\n  value_max:\n",
-           "f:2:3: warning: http.value_max has no value, so this changes nothing\n"
-           "    2 |   value_max:\n"
-           "      |   ^~~~~~~~~\n");
+    expect("http:\n  value_max:\n", "f:2:3: warning: http.value_max has no value and is ignored\n"
+                                    "    2 |   value_max:\n"
+                                    "      |   ^~~~~~~~~\n");
 }
 
 /* What an editor did to a file does not change what it says. */
@@ -143,18 +142,17 @@ TEST(test_a_stray_byte_anywhere)
 TEST(test_nothing_is_passed_over)
 {
     expect("node: { name: a }\n---\nlog: { level: debug }\n",
-           "f:2:1: error: a second document begins here: settings stand in one, without \"---\" or "
-           "\"...\" between them\n"
+           "f:2:1: error: a second YAML document begins here: remove the \"---\" or \"...\" "
+           "between the settings\n"
            "    2 | ---\n"
            "      | ^\n");
     expect("---\nnode: { name: a }\n---\n...\n", "");
     expect("{ node: { name: a } } b\n", "f:1:23: error: missing document start\n"
                                         "    1 | { node: { name: a } } b\n"
                                         "      |                       ^\n");
-    expect("node: { name: a }\nnode.name: b\n",
-           "f:2:1: error: node.name stands here a second time\n"
-           "    2 | node.name: b\n"
-           "      | ^~~~~~~~~\n");
+    expect("node: { name: a }\nnode.name: b\n", "f:2:1: error: node.name is set twice\n"
+                                                "    2 | node.name: b\n"
+                                                "      | ^~~~~~~~~\n");
     expect("node:\n\tname: a\n", "f:2:1: error: tab character may not be used as indentation\n"
                                  "    2 | \tname: a\n"
                                  "      | ^\n");
@@ -162,12 +160,12 @@ TEST(test_nothing_is_passed_over)
 
 TEST(test_why_a_key_is_unknown)
 {
-    expect("mesh:\nseeds: [a]\n", "f:2:1: error: unknown key \"seeds\" here: there is "
-                                  "\"mesh.seeds\"\n"
-                                  "    2 | seeds: [a]\n"
-                                  "      | ^~~~~\n");
+    expect("mesh:\nseeds: [a]\n",
+           "f:2:1: error: unknown key \"seeds\" here (did you mean \"mesh.seeds\"?)\n"
+           "    2 | seeds: [a]\n"
+           "      | ^~~~~\n");
     expect("node: { \xc2\xa0name: a }\n",
-           "f:1:9: error: unknown key \"\xc2\xa0name\": it holds a character beyond ASCII, which "
+           "f:1:9: error: unknown key \"\xc2\xa0name\": it contains a non-ASCII character, which "
            "may look like a space or a letter\n"
            "    1 | node: { \xc2\xa0name: a }\n"
            "      |         ^~~~~\n");
@@ -223,7 +221,7 @@ TEST(test_tags)
         host_yaml_text(config, slice_text(i ? many : "node: { tags: [role] }"), "f");
         assert_int_equal(config->problems.errors, 1);
         assert_non_null(strstr(host_problems_text(&config->problems),
-                               i ? "more than 256 bytes in all" : "expected key=value"));
+                               i ? "more than 256 bytes in total" : "expected key=value"));
         host_config_delete(config);
     }
 }

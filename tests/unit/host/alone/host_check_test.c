@@ -200,7 +200,8 @@ TEST(test_half_an_answer_is_none)
 
     world_open(&world);
     assert_int_equal(answered(&world, "HTTP/1.1 200 OK\r\nContent-Le"), HEALTH_CRITICAL);
-    assert_string_equal(world.output, "the connection ended within the head of the answer");
+    assert_string_equal(world.output,
+                        "the connection closed before the response headers were complete");
     assert_int_equal(answered(&world, "HTTP/1.1 200 OK\r\nServer: x\r\n"), HEALTH_CRITICAL);
     assert_int_equal(answered(&world, "HTTP/1.1 200 O"), HEALTH_CRITICAL);
     assert_int_equal(answered(&world, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nwell"),
@@ -331,7 +332,7 @@ TEST(test_only_machines_of_the_cluster_are_reached)
     world_open(&world);
     look_outside(&world, &server, &outside);
     assert_int_equal(world.health, HEALTH_CRITICAL);
-    assert_non_null(strstr(world.output, "is no machine of this cluster"));
+    assert_non_null(strstr(world.output, "is not a machine of this cluster"));
     assert_non_null(strstr(world.output, "services.check_networks"));
     assert_string_equal(server.request, "");
     assert_non_null(inet_ntop(AF_INET, &at, network, sizeof network));

@@ -25,7 +25,7 @@ TEST(test_what_smuggles_is_refused)
 
     proxy_send(client, "POST / HTTP/1.1\r\nHost: a\r\nContent-Length: 4\r\n"
                        "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\nGET /admin HTTP/1.1\r\n\r\n");
-    assert_non_null(strstr(proxy_read(client, "are there"), "HTTP/1.1 400 "));
+    assert_non_null(strstr(proxy_read(client, "are present"), "HTTP/1.1 400 "));
     assert_string_equal(proxy_read(client, "HTTP"), ""); /* closed, and nothing more is said */
     close(client);
 }

@@ -59,7 +59,7 @@ TEST(test_only_what_may_be_repeated_is)
     server = proxy_accept(instances[1]);
     (void)proxy_read(server, "abc");
     close(server);
-    assert_non_null(strstr(proxy_read(client, "without an answer"), "HTTP/1.1 502 "));
+    assert_non_null(strstr(proxy_read(client, "without responding"), "HTTP/1.1 502 "));
     close(client);
 }
 
@@ -125,7 +125,7 @@ TEST(test_the_cause_is_named)
     assert_non_null(strstr(proxy_read(client, "itself"), "HTTP/1.1 502 "));
     proxy_register("two", &far, SERVICE_DRAINING);
     proxy_send(client, GET);
-    assert_non_null(strstr(proxy_read(client, "no instance that gets requests"), "HTTP/1.1 503 "));
+    assert_non_null(strstr(proxy_read(client, "no healthy instance"), "HTTP/1.1 503 "));
     close(client);
 }
 
@@ -142,7 +142,7 @@ TEST(test_a_peer_that_has_just_started_denies_no_route)
     assert_non_null(strstr(proxy_read(client, "just started"), "HTTP/1.1 503 "));
     world_is_new = false;
     proxy_send(client, GET);
-    assert_non_null(strstr(proxy_read(client, "no route leads"), "HTTP/1.1 404 "));
+    assert_non_null(strstr(proxy_read(client, "no route matches"), "HTTP/1.1 404 "));
     close(client);
 }
 
@@ -155,7 +155,7 @@ TEST(test_a_truncated_response_header_is_neither_retried_nor_kept)
     (void)proxy_read(server, "\r\n\r\n");
     proxy_send(server, "HTTP/1.1 410 Gone\r\nX-Cut: ");
     close(server);
-    assert_non_null(strstr(proxy_read(client, "without an answer"), "HTTP/1.1 502 "));
+    assert_non_null(strstr(proxy_read(client, "without responding"), "HTTP/1.1 502 "));
     proxy_send(client, GET);
     server = proxy_accept(instances[1]);
     (void)proxy_read(server, "\r\n\r\n");

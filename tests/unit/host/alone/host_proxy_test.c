@@ -156,7 +156,8 @@ TEST(test_requests_wait_for_an_instance_that_has_enough)
     proxy_send(clients[0], GET);
     queue_until(1);
     look_after(INSTANT_S(11));
-    assert_non_null(strstr(proxy_read(clients[0], "may have"), "HTTP/1.1 503 "));
+    assert_non_null(
+        strstr(proxy_read(clients[0], "limit of concurrent requests"), "HTTP/1.1 503 "));
     assert_true(host_proxy_tally(&world, 0, &tally));
     assert_int_equal(tally.waiting, 0);
     for (unsigned i = 0; i < 4; i++)

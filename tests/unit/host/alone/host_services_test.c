@@ -123,18 +123,19 @@ TEST(test_files_are_read_as_people_save_them)
     expect("remove two, remove one");
     put("b.yaml", "name: web\nmeta: {owner: M\xfcller}\n");
     expect("");
-    assert_non_null(strstr(host_services_problem(world.services), "save the file as UTF-8"));
+    assert_non_null(
+        strstr(host_services_problem(world.services), "not valid UTF-8: save it as UTF-8"));
     drop("b.yaml");
     put("web.yaml.txt", "name: web\n");
     expect("");
-    assert_non_null(strstr(host_services_problem(world.services), "web.yaml.txt is not read"));
+    assert_non_null(strstr(host_services_problem(world.services), "web.yaml.txt was ignored"));
     drop("web.yaml.txt");
     snprintf(path, sizeof path, "%s/pipe.yaml", directory);
     assert_int_equal(mkfifo(path, 0600), 0);
     expect(""); /* and does not wait for somebody who writes */
-    assert_non_null(strstr(host_services_problem(world.services), "this is no file"));
+    assert_non_null(strstr(host_services_problem(world.services), "not a regular file"));
     drop("pipe.yaml");
-    put("c.json", "[{\"name\":\"x\"},{\"name\":\"y\",\"port\":\"80\"}]");
+    put("c.json", "[{\"name\":\"x\"},{\"name\":\"y\",\"port\":\"http\"}]");
     expect("");
     assert_non_null(strstr(host_services_problem(world.services), "service 2 of the list: "));
 }
@@ -147,15 +148,30 @@ static void expect_problem(const char *text, const char *wanted)
         fail_msg("%s", host_services_problem(world.services));
 }
 
+TEST(test_quotes_make_no_difference)
+{
+    put("web.yaml", "name: 80\nport: \"8080\"\nweight: '2'\ntags: [1, true]\n"
+                    "meta: {port: 1, version: 1.10}\nchecks: [{tcp: \"true\", fails: \"3\"}]\n");
+    expect("put 80-8080");
+    put("web.yaml", "name: \"80\"\nport: 8080\nweight: 2\ntags: [\"1\", \"true\"]\n"
+                    "meta: {port: \"1\", version: \"1.10\"}\nchecks: [{tcp: true, fails: 3}]\n");
+    expect(""); /* the same registration */
+    assert_string_equal(host_services_problem(world.services), "");
+}
+
 TEST(test_mistakes_are_named)
 {
     put("web.yaml", "name: web\n");
     expect("put web");
-    expect_problem("", "it is empty");
+    expect_problem("", "the file is empty");
     expect_problem("name: web\nchecks:\n\t- tcp: true\n", "line 3 begins with a tab");
     expect_problem("name: \xe2\x80\x9cweb\xe2\x80\x9d\n", "has curly quotes: write it without");
+    expect_problem("// web\n{\"name\": \"web\"}\n", "line 1 begins with //");
+    expect_problem("name:\xc2\xa0web\nport: 80\n", "line 1 has a no-break space");
     expect_problem("name: web 1\n", "the name \"web 1\" has a space");
-    expect_problem("name: 80\n", "the name 80 is a number: write it in quotes");
+    expect_problem("name:\nport: 8080\n", "the name is empty");
+    expect_problem("- {name: \"\"}\n", "the name is empty");
+    expect_problem("name: web\nport: \"80x\"\n", "a number from 0 to 65535");
     expect_problem("- name: a\n- name: web 1\n", "the name \"web 1\" has a space");
     expect_problem("services:\n  - {name: web 1}\n", "the name \"web 1\" has a space");
     expect_problem("name: web\nport: [\n", "line 3, column 1");
@@ -194,7 +210,7 @@ TEST(test_a_folder_that_is_away_takes_nothing_out)
     assert_int_equal(rename(directory, other), 0);
     expect("");
     assert_non_null(
-        strstr(host_services_problem(world.services), "what it registered before stays"));
+        strstr(host_services_problem(world.services), "its existing registrations are unchanged"));
     assert_int_equal(rename(other, directory), 0);
     expect("");
 }
@@ -229,7 +245,7 @@ TEST(test_files_are_checked_without_registering)
     put("notes.txt", ""); /* is named, and no mistake */
     assert_true(host_services_check(&world));
     expect("put web-80");
-    assert_non_null(strstr(host_services_problem(world.services), "notes.txt is not read"));
+    assert_non_null(strstr(host_services_problem(world.services), "notes.txt was ignored"));
 }
 
 TEST(test_what_was_refused_is_tried_again)
@@ -257,6 +273,7 @@ int main(void)
         WITH_FILES(test_what_files_say_is_registered_and_goes_with_them),
         WITH_FILES(test_a_mistake_takes_nothing_out),
         WITH_FILES(test_files_are_read_as_people_save_them),
+        WITH_FILES(test_quotes_make_no_difference),
         WITH_FILES(test_mistakes_are_named),
         WITH_FILES(test_each_file_with_a_mistake_is_named),
         WITH_FILES(test_a_folder_that_is_away_takes_nothing_out),
