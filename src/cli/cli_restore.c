@@ -374,7 +374,7 @@ static void restore_report_kept(const struct restore *restore)
     if (!restore->cli->is_json && count > KEPT_SHOWN)
         fputs("left alone: more keys; -o json lists all\n", stderr);
     fputs(restore->is_replacing
-              ? "hint: locks are never replaced, nor are strong keys on peers of an older version\n"
+              ? "hint: locks are never replaced\n"
               : "hint: restore --replace overwrites them with the archived values, except locks\n",
           stderr);
 }
@@ -396,11 +396,10 @@ static int restore_report(const struct restore *restore)
                (double)restore->done.bytes / 1e6, rows - unchanged, unchanged);
     fflush(stdout);
     if (restore->is_old_peer)
-        fputs(
-            "warning: the peer runs an older version: keys that were deleted recently may not have "
-            "come back, and the counts are not exact\nhint: restore through an upgraded peer\n",
-            stderr);
-    else if (unchanged > 0)
+        return cli_fail(CLI_PARTIAL, "upgrade all peers, then run the restore again",
+                        "the peer runs an older version, so keys that were deleted after the "
+                        "backup may still be missing");
+    if (unchanged > 0)
         fprintf(stderr,
                 "note: %llu of them changed nothing: %llu differ from the cluster's, which stay; "
                 "the others are identical, or were deleted or expired in the archive\n",

@@ -340,12 +340,22 @@ static void restore_propose(struct node *node, struct node_task *child)
     node_task_begin(node, change);
 }
 
+static bool restore_answer_is(struct node *node, const struct node_outcome *outcome,
+                              const char *text)
+{
+    struct crdt_object *answer = &node->object_a;
+
+    return crdt_object_decode(outcome->object, answer) == STATUS_OK && answer->value_count == 1 &&
+           slice_equal(answer->values[0].body, slice_text(text));
+}
+
+/* A proposer of version 27d4c119 skips every key that was changed or deleted after the backup, and
+ * does not report why. The key may be absent, so the restore fails with STATUS_FOREIGN. */
 void node_restore_changed(struct node *node, struct node_task *change,
                           const struct node_outcome *outcome)
 {
     struct node_task *child = node_task_find(node, change->restores);
     bool is_live = change->op.etags[SAVED_KIND] != CRDT_TOMBSTONE;
-    struct crdt_object *answer = &node->object_a;
 
     node_task_end(node, change);
     if (!child)
@@ -354,11 +364,13 @@ void node_restore_changed(struct node *node, struct node_task *change,
         child->row.is_unfenced = true; /* the key has seen a later token, and keeps it */
         restore_propose(node, child);
     } else if (outcome->status == STATUS_OK && !outcome->is_created) {
-        bool is_same = crdt_object_decode(outcome->object, answer) == STATUS_OK &&
-                       answer->value_count == 1 &&
-                       slice_equal(answer->values[0].body, slice_text(SAVED_SAME));
+        bool is_kept = restore_answer_is(node, outcome, SAVED_KEPT);
 
-        restore_leave(node, child, is_live && !is_same);
+        if (is_kept || restore_answer_is(node, outcome, SAVED_SAME) ||
+            (!is_live && !child->op.replace))
+            restore_leave(node, child, is_live && is_kept);
+        else
+            node_restore_ended(node, child, STATUS_FOREIGN);
     } else {
         node_restore_ended(node, child, outcome->status);
     }

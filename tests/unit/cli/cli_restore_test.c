@@ -57,6 +57,7 @@ TEST(test_rows_are_sent)
 static struct {
     uint8_t received[4096];
     size_t received_size;
+    bool is_older;
     struct slice present; /* the row that the cluster has of the large collection */
 } * shared;
 
@@ -64,7 +65,7 @@ static void receive(int fd, struct slice rows)
 {
     memcpy(shared->received + shared->received_size, rows.data, rows.size);
     shared->received_size += rows.size;
-    stub_json(fd, "200 OK", "{}");
+    stub_json(fd, "200 OK", shared->is_older ? "{}" : "{\"kept\":0}");
 }
 
 /* Appends a row of namespace "large" with one value. */
@@ -128,9 +129,12 @@ TEST(test_one_key_or_prefix)
     stub_open(&stub);
     tool(&told, "restore", name, "--key", "large/a", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "a a ");
+    shared->is_older = true;
     tool(&told, "restore", name, "--ns", "large", "--key", "ab", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "ab ");
     assert_has(told.err, "the peer runs an older version"); /* its answer has no "kept" */
+    assert_int_equal(told.code, CLI_PARTIAL);
+    shared->is_older = false;
     tool(&told, "restore", name, "--prefix", "large/a", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
     assert_string_equal(received_keys(), "a a ab ");
