@@ -12,6 +12,12 @@
 #include "trace.h"
 #include "types.h"
 
+/* The strong namespace in which new clusters store the keys of Consul's clients. */
+#define CONSUL_KV_NS "consul-kv"
+/* The key of service metadata that holds further fields of a Consul registration, as compact JSON.
+ * A Warning weight other than 1 is its first field. */
+#define CONSUL_EXTRA "consul-fields"
+
 /* Ties an answer to its question. Chosen by the driver, never 0. */
 typedef uint64_t ticket;
 
@@ -281,7 +287,7 @@ struct route_hop {
 
 struct result_value {
     uint64_t etag;        /* hash of the dot: changes with every write of the value */
-    uint64_t modified_ms; /* wall clock of the write; with a revision only a lower bound of it */
+    uint64_t modified_ms; /* wall clock time of the write */
     uint64_t revision;    /* of a strong key; otherwise 0 */
     uint64_t expires_ms;  /* wall clock at which it turns into a tombstone, 0: never */
     bool is_tombstone;

@@ -8,8 +8,7 @@
 #include "edge_consul.h"
 
 #define CONSUL_TAGS_MAX 8u /* ?tag= of one request */
-/* Low bits of the index of a key, that are no time: jq and JavaScript keep 53 bits of a number. */
-#define CONSUL_EXTRA "consul-fields" /* a key of service metadata: see consul_register.c */
+/* The low bits of a key's index, below the time: jq and JavaScript keep 53 bits of a number. */
 #define CONSUL_INDEX_BITS 12u
 #define CONSUL_INDEX_MASK ((1u << CONSUL_INDEX_BITS) - 1)
 
@@ -19,6 +18,7 @@ enum consul_turn { TURN_READ, TURN_WAIT, TURN_LAST };
 /* How far a request for keys is (consul_kv.c, consul_list.c). */
 struct consul_keys {
     enum consul_turn turn;
+    struct edge *edge;          /* borrowed; remembers the indexes of listings */
     struct op read;             /* asked first, and again behind a wait */
     struct watch_cursor cursor; /* from before the first page of a listing */
     uint64_t newest, print;     /* of what was listed: the last change; a sum over all of it */
@@ -85,6 +85,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
 void consul_node_check(const struct edge *edge, uint64_t id8, enum health health, json_t *into);
 
 /* --- consul_reply.c */
+/* consul_reply_head writes the status line and the headers that blocking queries need. */
+void consul_reply_head(struct edge_answer *answer, unsigned status, uint64_t index);
 /* consul_reply is a whole answer with an index; it takes over `body`. */
 void consul_reply(struct edge_answer *answer, uint64_t index, json_t *body);
 /* consul_reply_text is the same with a document that is ready. */
@@ -174,7 +176,7 @@ bool consul_kv_again(struct edge_slot *slot, const struct op *op);
 /* consul_kv_row makes a key with its value. */
 json_t *consul_kv_row(struct slice key, const struct result_value *value);
 /* consul_kv_missing answers that there is no such key. */
-void consul_kv_missing(struct edge_answer *answer);
+void consul_kv_missing(struct edge_answer *answer, uint64_t index);
 /* consul_list begins a listing of all keys with a prefix. */
 enum edge_verdict consul_list(struct edge_call *call, struct slice prefix);
 void consul_list_reply(struct edge_answer *answer, const struct result *result);

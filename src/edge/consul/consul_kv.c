@@ -9,14 +9,16 @@
 #include <stdlib.h>
 
 #include "consul_impl.h"
+#include "crdt.h"
 
 #define INDEX_MISSING 1u /* of a key that does not exist */
 
 uint64_t consul_kv_index(const struct result_value *value)
 {
     uint64_t low = value->revision ? value->revision : value->etag;
+    uint64_t ms = value->revision ? crdt_stamp_ms(value->revision) : value->modified_ms;
 
-    return value->modified_ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
+    return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
 }
 
 bool consul_kv_again(struct edge_slot *slot, const struct op *op)
@@ -75,7 +77,8 @@ static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
 
     if (!ask || (call->parts[0].size > 0 && !edge_path_key(call, call->parts[0], &key)))
         return NULL;
-    if (key.size == 0 && (kind == OP_PUT || !(ask->is_recursive || ask->is_keys))) {
+    if (key.size == 0 &&
+        (kind == OP_PUT || !(ask->is_recursive || (ask->is_keys && kind == OP_GET)))) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing key name");
         return NULL;
     }
@@ -127,12 +130,9 @@ json_t *consul_kv_row(struct slice key, const struct result_value *value)
 }
 
 /* Clients tell a missing key by the status, and wait for it by the index. */
-void consul_kv_missing(struct edge_answer *answer)
+void consul_kv_missing(struct edge_answer *answer, uint64_t index)
 {
-    edge_answer_head(answer, 404);
-    edge_answer_no_store(answer);
-    EDGE_PUT(&answer->out, "X-Consul-Index: 1\r\nX-Consul-KnownLeader: true\r\n"
-                           "X-Consul-LastContact: 0\r\n");
+    consul_reply_head(answer, 404, index);
     edge_answer_body(answer, SLICE_NONE);
 }
 
@@ -155,14 +155,16 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
     if (ask->is_keys || ask->is_recursive) {
         consul_list_reply(answer, result);
     } else if (value && ask->is_raw) {
-        edge_answer_text(answer, 200, "text/plain; charset=utf-8", value->body);
+        consul_reply_head(answer, 200, consul_kv_index(value));
+        EDGE_PUT(&answer->out, "Content-Type: text/plain; charset=utf-8\r\n");
+        edge_answer_document(answer, value->body);
     } else if (value) {
         body = json_array();
         (void)json_array_append_new(body, consul_kv_row(ask->keys.read.key, value));
         consul_reply(answer, consul_kv_index(value), body);
     } else if (result->status == STATUS_MISSING ||
                (result->value_count > 0 && result->values[0].is_tombstone)) {
-        consul_kv_missing(answer);
+        consul_kv_missing(answer, INDEX_MISSING);
     } else if (result->status == STATUS_OK || result->status == STATUS_TYPE) {
         kv_mismatch(answer, result);
     } else {
@@ -232,6 +234,8 @@ enum edge_verdict consul_kv_delete(struct edge_call *call)
         return VERDICT_FAULT;
     if (!ask->is_recursive)
         return kv_write(call, ask);
+    if (ask->has_cas)
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Conflicting flags: recurse and cas");
     *call->op = (struct op){.kind = OP_ERASE,
                             .wait_ms = 1, /* its end is what counts */
                             .ns = ask->keys.read.ns,

@@ -26,12 +26,42 @@ static void list_anew(struct edge_slot *slot, struct consul_ask *ask)
     ask->keys.is_full = false;
 }
 
-/* Never 0, and another one when a key changes, comes or goes. */
+/* Returns the entry of a prefix. A new one replaces the least recently used. */
+static struct edge_listing *list_entry_of(struct edge *edge, const struct op *read)
+{
+    uint64_t name = hash_xxh64(hash_xxh64(0, read->ns.data, read->ns.size), read->prefix.data,
+                               read->prefix.size);
+    struct edge_listing *oldest = edge->listings;
+
+    for (size_t i = 0; i < EDGE_LISTINGS_MAX; i++) {
+        if (edge->listings[i].name == name)
+            return &edge->listings[i];
+        if (edge->listings[i].used_ms < oldest->used_ms)
+            oldest = &edge->listings[i];
+    }
+    *oldest = (struct edge_listing){.name = name};
+    return oldest;
+}
+
+/* Returns the index of a complete listing. It cannot be computed from the keys, because a deletion
+ * leaves no trace in them. So the peer remembers each listing, and issues a higher index when the
+ * content differs or the client has seen a higher one at another peer. The low bits keep apart
+ * different contents that two peers index in the same millisecond. */
 static uint64_t list_index(const struct consul_ask *ask)
 {
-    return ask->keys.newest == 0 ? 1
-                                 : (ask->keys.newest & ~(uint64_t)CONSUL_INDEX_MASK) |
-                                       (ask->keys.print & CONSUL_INDEX_MASK);
+    struct edge *edge = ask->keys.edge;
+    struct edge_listing *known = list_entry_of(edge, &ask->keys.read);
+    uint64_t above = known->index > ask->keys.newest ? known->index : ask->keys.newest;
+    uint64_t ms = (above >> CONSUL_INDEX_BITS) + 1;
+    bool is_behind = known->index < ask->index && ask->index >> CONSUL_INDEX_BITS < edge->wall_ms;
+
+    if (known->index == 0 || known->content != ask->keys.print || is_behind) {
+        known->content = ask->keys.print;
+        known->index = (ms > edge->wall_ms ? ms : edge->wall_ms) << CONSUL_INDEX_BITS |
+                       (ask->keys.print & CONSUL_INDEX_MASK);
+    }
+    known->used_ms = edge->wall_ms;
+    return known->index;
 }
 
 /* With ?keys&separator= what goes on behind a separator is told once, up to it. */
@@ -106,7 +136,7 @@ static bool list_again(struct edge_slot *slot, const struct result *result)
         list_page(ask, &op);
         return consul_kv_again(slot, &op);
     }
-    if (ask->keys.turn == TURN_LAST || ask->index == 0 || ask->index != list_index(ask))
+    if (ask->keys.turn == TURN_LAST || ask->keys.is_full || ask->index != list_index(ask))
         return false;
     ask->keys.turn = TURN_WAIT;
     op = (struct op){.kind = OP_WATCH,
@@ -126,6 +156,7 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
                                  .shows = !ask->is_keys,
                                  .ns = ask->keys.read.ns,
                                  .prefix = prefix};
+    ask->keys.edge = call->edge;
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;
     call->slot->again = list_again;
@@ -148,7 +179,7 @@ void consul_list_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     if (text->size == 0)
-        consul_kv_missing(answer);
+        consul_kv_missing(answer, list_index(ask));
     else
         consul_reply_text(answer, list_index(ask), slice_of(text->data, text->size));
 }

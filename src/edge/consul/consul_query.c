@@ -9,7 +9,7 @@
 
 #define WAIT_DEFAULT_MS 300000u
 
-enum param_kind { PARAM_TEXT, PARAM_FLAG, PARAM_NUMBER, PARAM_WAIT, PARAM_TAG };
+enum param_kind { PARAM_TEXT, PARAM_FLAG, PARAM_NUMBER, PARAM_WAIT, PARAM_TAG, PARAM_SCOPE };
 
 static const struct {
     const char *name;
@@ -42,6 +42,9 @@ static const struct {
     PARAM("release", TEXT, lock),
     PARAM("stale", FLAG, is_stale),
     PARAM("replace-existing-checks", FLAG, replaces_checks),
+    {"ns", PARAM_SCOPE, 0},
+    {"partition", PARAM_SCOPE, 0},
+    {"peer", PARAM_SCOPE, 0},
 #undef PARAM
 };
 #define PARAM_COUNT (sizeof params / sizeof params[0])
@@ -84,6 +87,8 @@ static bool param_take(struct consul_ask *ask, size_t row, struct slice value)
     case PARAM_NUMBER:
         ask->has_cas |= field == &ask->cas;
         return number_read(value, field);
+    case PARAM_SCOPE: /* ignoring it would read or change the data of the only scope there is */
+        return value.size == 0 || slice_equal(value, slice_text("default"));
     case PARAM_WAIT:
         return consul_duration(value, field);
     case PARAM_TAG:

@@ -3,9 +3,9 @@
 
 #include "consul_impl.h"
 
-static void reply_head(struct edge_answer *answer, uint64_t index)
+void consul_reply_head(struct edge_answer *answer, unsigned status, uint64_t index)
 {
-    edge_answer_head(answer, 200);
+    edge_answer_head(answer, status);
     edge_answer_no_store(answer);
     EDGE_PUT(&answer->out, "X-Consul-Index: ");
     edge_put_number(&answer->out, index > 0 ? index : 1);
@@ -15,13 +15,13 @@ static void reply_head(struct edge_answer *answer, uint64_t index)
 void consul_reply(struct edge_answer *answer, uint64_t index, json_t *body)
 {
     answer->slot->wants_msgpack = false;
-    reply_head(answer, index);
+    consul_reply_head(answer, 200, index);
     edge_answer_json(answer, body);
 }
 
 void consul_reply_text(struct edge_answer *answer, uint64_t index, struct slice body)
 {
-    reply_head(answer, index);
+    consul_reply_head(answer, 200, index);
     EDGE_PUT(&answer->out, "Content-Type: application/json\r\n");
     edge_answer_document(answer, body);
 }

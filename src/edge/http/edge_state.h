@@ -66,6 +66,14 @@ struct edge_script {
     struct blob *text;           /* NULL: free */
 };
 
+/* The index that this peer last returned for a listing of Consul's keys (consul_list.c). */
+#define EDGE_LISTINGS_MAX 1024u
+struct edge_listing {
+    uint64_t name, content; /* hashes of the prefix, and of the keys with their entity tags */
+    uint64_t index;
+    uint64_t used_ms; /* wall clock time of the last request; 0: the entry is free */
+};
+
 struct edge {
     struct edge_config config;
     struct prng prng;
@@ -105,6 +113,7 @@ struct edge {
     const struct resp_command *(*find_command)(struct slice name);
     uint64_t took_us; /* the core for all answers together */
     struct edge_traces traces;
+    struct edge_listing listings[EDGE_LISTINGS_MAX];
     uint64_t etcd_born; /* when the table of etcd's clients came into being; 0: it may be gone */
     uint64_t made_ms;   /* of the newest key made for POST */
     uint64_t made[2];   /* its random part: 16 and 64 bits, rising within one millisecond */
@@ -222,6 +231,7 @@ struct edge_slot {
     bool is_last; /* the connection closes behind this answer */
     bool is_http10;
     bool is_verbose;                   /* checks one per line */
+    bool is_write_only;                /* the token lacks the scope read */
     bool is_echo;                      /* return=body */
     bool has_trace;                    /* a valid traceparent came in, or an id was made */
     bool is_timed;                     /* timing=true */

@@ -11,6 +11,9 @@
 #include "quota/node_quota.h"
 
 #define SPACE_DEFAULT "_default"
+/* The peer switches Consul's keys to CONSUL_KV_NS once that is strong. This shares a feature bit,
+ * because both features came in the same version. */
+#define FEATURE_CONSUL_KV_NS FEATURE_TXN_REPLICAS
 
 static void space_show(struct node *node, const struct space_record *record,
                        struct result_space *shown)
@@ -76,9 +79,8 @@ static enum status space_check(const struct node *node, const struct op *op)
         return STATUS_UNSUPPORTED;
     if (is_strong && is_default)
         return STATUS_UNSUPPORTED;
-    /* Consul's keys move there once it is strong, but not at peers of 27d4c119 and older. */
-    if (is_strong && slice_equal(op->ns, slice_text("consul-kv")) &&
-        !node_all_have(node, FEATURE_TXN_REPLICAS))
+    if (is_strong && slice_equal(op->ns, slice_text(CONSUL_KV_NS)) &&
+        !node_all_have(node, FEATURE_CONSUL_KV_NS))
         return STATUS_FOREIGN;
     return is_strong && !node_all_have(node, FEATURE_STRONG) ? STATUS_FOREIGN : STATUS_OK;
 }

@@ -208,6 +208,44 @@ TEST(test_of_too_many_servers_the_same_ones_are_told_each_time)
     world_delete(world);
 }
 
+TEST(test_an_instance_with_a_warning_has_its_warning_weight)
+{
+    static const char meta[] = "\15consul-fields\0\17{\"Warning\":258}";
+    static const struct {
+        enum health health;
+        size_t meta_size;
+        const char *record; /* weight and port */
+    } rows[] = {{HEALTH_PASSING, sizeof meta - 1, "\0\7\0\120"},
+                {HEALTH_WARNING, sizeof meta - 1, "\1\2\0\120"},
+                {HEALTH_WARNING, 0, "\0\1\0\120"}};
+
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        struct world *world = world_new();
+        uint8_t record[256], check[128];
+        struct writer out = writer_over(record, sizeof record);
+        struct writer checks = writer_over(check, sizeof check);
+        struct service service = {.name = slice_text("web"), .port = 80, .weight = 7};
+        struct message_service added = {.home = 2, .id = slice_text("web-1"), .stamp = 1};
+
+        service_check_write(&(struct service_check){.kind = CHECK_TTL,
+                                                    .id = slice_text("c"),
+                                                    .interval_ms = 10000,
+                                                    .timeout_ms = 1000,
+                                                    .passes = 1,
+                                                    .fails = 1,
+                                                    .first = rows[i].health},
+                            &checks);
+        service.checks = writer_done(&checks);
+        service.meta = slice_of(meta, rows[i].meta_size);
+        service_write(&service, &out);
+        added.record = writer_done(&out);
+        assert_int_equal(catalog_take(world->catalog, &added), STATUS_OK);
+        assert_int_equal(world_ask(world, "web.service.consul", SRV), DNS_OK);
+        assert_non_null(memmem(world->answer, world->out.size, rows[i].record, 4));
+        world_delete(world);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -221,6 +259,7 @@ int main(void)
         cmocka_unit_test(test_an_address_of_its_own_has_a_name_that_means_it),
         cmocka_unit_test(test_a_name_of_two_peers_means_the_live_one),
         cmocka_unit_test(test_of_too_many_servers_the_same_ones_are_told_each_time),
+        cmocka_unit_test(test_an_instance_with_a_warning_has_its_warning_weight),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

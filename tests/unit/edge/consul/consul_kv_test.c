@@ -48,7 +48,9 @@ TEST(test_a_key)
     json_decref(json);
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?raw", ""));
     assert_false(found(&value));
-    assert_has(client_take(&consul.client), "\r\n\r\nhello");
+    reply = client_take(&consul.client);
+    assert_has(reply, "\r\n\r\nhello");
+    assert_has(reply, "X-Consul-Index: ");
     assert_true(client_ask(&consul.client, "GET /v1/kv/a", ""));
     assert_false(found(NULL));
     reply = client_take(&consul.client);
@@ -174,11 +176,31 @@ TEST(test_the_cluster_decides_the_namespace)
     assert_slice(consul.client.op.ns, "consul-kv");
 }
 
+TEST(test_parameters_that_limit_a_request_are_not_ignored)
+{
+    static const char *const lines[] = {"DELETE /v1/kv/a?recurse&cas=7", "DELETE /v1/kv/a?ns=team",
+                                        "GET /v1/kv/a?partition=eu",
+                                        "GET /v1/health/service/web?peer=other"};
+
+    for (size_t i = 0; i < sizeof lines / sizeof lines[0]; i++) {
+        assert_false(client_ask(&consul.client, lines[i], ""));
+        assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
+    }
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a?ns=default&peer=", ""));
+    assert_false(found(NULL));
+    assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {ANEW(test_the_cluster_decides_the_namespace),
-                                       ANEW(test_indexes_of_strong_keys_count_versions),
-                                       ANEW(test_a_key), ANEW(test_a_held_key), ANEW(test_writing)};
+    const struct CMUnitTest tests[] = {
+        ANEW(test_the_cluster_decides_the_namespace),
+        ANEW(test_indexes_of_strong_keys_count_versions),
+        ANEW(test_a_key),
+        ANEW(test_a_held_key),
+        ANEW(test_writing),
+        ANEW(test_parameters_that_limit_a_request_are_not_ignored),
+    };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

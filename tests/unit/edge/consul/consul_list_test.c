@@ -78,9 +78,40 @@ TEST(test_a_listing)
     assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
 }
 
+/* Lists `count` keys for a client that knows the index `known`, and returns the new index. */
+static unsigned long long index_of(unsigned count, unsigned long long known)
+{
+    char line[128];
+
+    (void)snprintf(line, sizeof line, "GET /v1/kv/a?recurse&index=%llu", known);
+    assert_true(client_ask(&consul.client, line, ""));
+    assert_false(listed(count, false));
+    return strtoull(strstr(client_take(&consul.client), "X-Consul-Index: ") + 16, NULL, 10);
+}
+
+TEST(test_the_index_of_a_listing_rises_with_every_change)
+{
+    static const unsigned counts[] = {3, 2, 0, 2, 3, 1};
+    unsigned long long index = 0, next;
+
+    for (size_t i = 0; i < sizeof counts / sizeof counts[0]; i++) {
+        next = index_of(counts[i], index);
+        assert_true(next > index);
+        index = next;
+        assert_int_equal(index_of(counts[i], 0), index);
+    }
+    edge_set_wall(consul.client.edge, CLIENT_WALL_MS + 5000);
+    assert_int_equal(index_of(1, 0), index);
+    index += 1000 << 12; /* from another peer */
+    assert_true(index_of(1, index) > index);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_listing)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_listing),
+        cmocka_unit_test(test_the_index_of_a_listing_rises_with_every_change),
+    };
 
     return cmocka_run_group_tests(tests, setup, teardown);
 }
