@@ -87,6 +87,8 @@ enum edge_verdict edge_crdt_post(struct edge_call *call)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "If-Match and If-None-Match are for /v1/kv: changes of these types "
                                "need no condition");
+    if (choice == 0 && !edge_auth_may_read(call))
+        return VERDICT_FAULT;
     call->op->shows = call->slot->is_echo = choice == 0;
     return edge_crdt_short(&changes) && edge_fence_parse(call) ? VERDICT_OP : VERDICT_FAULT;
 }

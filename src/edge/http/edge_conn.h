@@ -65,6 +65,7 @@ struct edge_conn {
     instant stall_since;          /* since when the output waits */
     bool is_fresh;                /* no byte ever came */
     bool is_listener;             /* it hears what it did not ask for */
+    bool is_database_uncreated;   /* Redis: SELECT lacked the scope to create its database */
     bool has_urgent_script;       /* its newest script must not be paused */
     size_t held;                  /* bytes of edge->held */
     bool is_stream; /* its newest request is answered by events: nothing comes behind */

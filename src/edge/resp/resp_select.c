@@ -26,23 +26,30 @@ static struct slice select_name(const struct resp_call *call, char text[NS_SIZE_
     return slice_of(text, name.size + 2);
 }
 
-RESP_BUILD(resp_select_build)
+/* Returns whether SELECT names a numbered database that should be strong and is not. */
+static bool select_is_new(const struct resp_call *call, struct slice name, int64_t *number)
 {
     const struct edge_config *config = &call->conn->edge->config;
+
+    return config->awaited && resp_integer(call->args[1], number) && *number != 0 &&
+           !config->ordered(config->context, name);
+}
+
+RESP_BUILD(resp_select_build)
+{
     char text[NS_SIZE_MAX + 1];
     struct slice name = select_name(call, text);
     int64_t number;
 
     if (call->slot->resp.step > 0)
         return resp_track_ask(call, slice_of(call->resp->ns, call->resp->ns_size), true);
-    if (!config->awaited || !resp_integer(call->args[1], &number) || number == 0 ||
-        config->ordered(config->context, name))
+    if (!select_is_new(call, name, &number))
         return RESP_DONE;
     if (number < 0 || number > RESP_DATABASE_LAST)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "DB index is out of range: databases are 0 to 15");
-    if (!resp_may_also(call, SCOPE_READ))
-        return RESP_FAULT;
+    if (!resp_may_also(call, SCOPE_WRITE))
+        return RESP_DONE; /* it is selected, but not created */
     if (!resp_text(call, name, &call->op->ns))
         return RESP_FAULT;
     call->op->kind = OP_SPACE_PUT;
@@ -57,6 +64,7 @@ RESP_RENDER(resp_select)
     struct edge_call check = {.slot = call->slot, .fault = call->fault};
     struct slice ns;
     char text[NS_SIZE_MAX + 1];
+    int64_t number;
 
     if (call->slot->resp.step > 0)
         return resp_tracked(call, result);
@@ -64,14 +72,15 @@ RESP_RENDER(resp_select)
         resp_args(call);
     if (result && result->status != STATUS_OK && result->status != STATUS_PRECONDITION &&
         result->status != STATUS_CONFLICT)
-        return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be made yet: ",
+        return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be created yet: ",
                           status_text(result->status));
     if (!buffer_reserve(&call->slot->text, NS_SIZE_MAX))
-        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        return resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
     if (!edge_path_ns(&check, select_name(call, text), &ns))
         return RESP_FAULT;
     memcpy(call->resp->ns, ns.data, ns.size);
     call->resp->ns_size = (uint8_t)ns.size;
+    call->conn->is_database_uncreated = !result && select_is_new(call, ns, &number);
     if (call->resp->track)
         return RESP_OP; /* of the keys there */
     EDGE_PUT(call->out, "+OK\r\n");
@@ -82,13 +91,23 @@ bool resp_is_early(struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;
     const struct resp_command *command = call->command;
+    struct slice ns = slice_of(call->resp->ns, call->resp->ns_size);
     bool is_about_keys = command->scope != SCOPE_NONE && strcmp(command->group, "pubsub") != 0 &&
                          command->render != resp_info && command->render != resp_config;
 
-    if (!config->awaited || !is_about_keys ||
-        !config->awaited(config->context, slice_of(call->resp->ns, call->resp->ns_size)))
+    if (!is_about_keys)
         return false;
-    (void)resp_fault(call, PROBLEM_NOT_READY,
-                     "-LOADING the database is being made: try again in a moment");
+    if (config->joined && !config->joined(config->context))
+        (void)resp_fault(call, PROBLEM_NOT_READY,
+                         "-LOADING the peer is starting: try again in a moment");
+    else if (config->awaited && config->awaited(config->context, ns))
+        (void)resp_fault(call, PROBLEM_NOT_READY,
+                         "-LOADING the database is being created: try again in a moment");
+    else if (call->conn->is_database_uncreated && command->scope == SCOPE_WRITE &&
+             !slice_equal(ns, slice_text(config->resp_ns)) && !config->ordered(config->context, ns))
+        (void)resp_fault(call, PROBLEM_CONFLICT,
+                         "the database was selected with a read-only token: SELECT it again");
+    else
+        return false;
     return true;
 }

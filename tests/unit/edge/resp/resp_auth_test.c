@@ -1,5 +1,6 @@
 /* resp_auth_test.c: tokens of Redis clients: the file's, the cluster's, their reach and their end.
  */
+#include "resp/resp.h"
 #include "resp_client.h"
 
 #define ADMIN "0123456789abcdef0123456789abcdef"
@@ -88,6 +89,79 @@ TEST(test_a_token_for_some_keys_until_it_is_revoked)
     tokens_delete(tokens);
 }
 
+static struct tokens *open_with_scopes(struct client *client, uint8_t scopes)
+{
+    struct token token = {.scopes = scopes};
+    struct tokens *tokens = tokens_new();
+
+    token_hash(slice_text(SECRET), token.hash);
+    assert_int_equal(tokens_merge(tokens, &token), STATUS_OK);
+    redis_open_with(client, ADMIN, tokens);
+    assert_false(redis_ask(client, "AUTH " SECRET));
+    redis_hears(client, "+OK\r\n");
+    return tokens;
+}
+
+static bool nothing_awaited(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return false;
+}
+
+TEST(test_a_write_only_token_reads_nothing)
+{
+    static const char *const refused[] = {"GETDEL k",
+                                          "GETEX k",
+                                          "GETSET k v",
+                                          "SET k v NX get",
+                                          "SORT k GET *",
+                                          "LPOP k",
+                                          "BRPOP k 0",
+                                          "LMOVE a b LEFT LEFT",
+                                          "SPOP k",
+                                          "ZPOPMIN k",
+                                          "ZADD k XX INCR 0 m",
+                                          "INCRBY k 0",
+                                          "SETBIT k 0 0",
+                                          "BITFIELD k GET u8 0",
+                                          "GEORADIUS k 0 0 1 m",
+                                          "XCLAIM k g c 0 1-1"};
+    struct client client;
+    struct tokens *tokens = open_with_scopes(&client, TOKEN_WRITE);
+
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        assert_false(redis_ask(&client, refused[i]));
+        assert_memory_equal(client_take(&client), "-NOPERM ", 8);
+    }
+    assert_false(redis_ask(&client, "ZADD k 1 incr 2 m")); /* the namespace is not strong */
+    assert_memory_equal(client_take(&client), "-ERR ", 5);
+    assert_true(redis_ask(&client, "SET get get"));
+    client_close(&client);
+    tokens_delete(tokens);
+}
+
+TEST(test_a_read_only_token_creates_no_database)
+{
+    struct client client;
+    struct tokens *tokens = open_with_scopes(&client, TOKEN_READ);
+
+    client.edge->config.awaited = nothing_awaited;
+    assert_false(redis_ask(&client, "SELECT 3"));
+    redis_hears(&client, "+OK\r\n");
+    assert_false(redis_ask(&client, "AUTH " ADMIN));
+    redis_hears(&client, "+OK\r\n");
+    assert_false(redis_ask(&client, "SET k v")); /* it would keep db3 from becoming strong */
+    assert_non_null(strstr(client_take(&client), "SELECT it again"));
+    assert_true(redis_ask(&client, "SELECT 3"));
+    assert_int_equal(client.op.kind, OP_SPACE_PUT);
+    assert_false(redis_reply(&client, &(struct result){.status = STATUS_CONFLICT}));
+    client_take(&client);
+    assert_true(redis_ask(&client, "SET k v"));
+    client_close(&client);
+    tokens_delete(tokens);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -95,6 +169,8 @@ int main(void)
         cmocka_unit_test(test_any_password_will_do_where_none_is_asked_for),
         cmocka_unit_test(test_H13_strangers_send_little),
         cmocka_unit_test(test_a_token_for_some_keys_until_it_is_revoked),
+        cmocka_unit_test(test_a_write_only_token_reads_nothing),
+        cmocka_unit_test(test_a_read_only_token_creates_no_database),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -155,6 +155,26 @@ TEST(test_nothing_is_done_to_keys_before_their_database_is_made)
     client_close(&client);
 }
 
+static bool never(void *context)
+{
+    (void)context;
+    return false;
+}
+
+TEST(test_a_peer_that_is_starting_replies_LOADING)
+{
+    struct client client;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "GET k"));
+    redis_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_NOT_READY});
+    assert_memory_equal(client_take(&client), "-LOADING ", 9);
+    client.edge->config.joined = never; /* it does not know yet which namespaces are strong */
+    assert_false(redis_ask(&client, "RPUSH l a"));
+    assert_memory_equal(client_take(&client), "-LOADING ", 9);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -165,6 +185,7 @@ int main(void)
         cmocka_unit_test(test_others_stay_what_they_are),
         cmocka_unit_test(test_databases_have_a_bound_where_they_get_an_order),
         cmocka_unit_test(test_nothing_is_done_to_keys_before_their_database_is_made),
+        cmocka_unit_test(test_a_peer_that_is_starting_replies_LOADING),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
