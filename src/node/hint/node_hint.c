@@ -107,7 +107,7 @@ void node_hint_spread(struct node *node, const struct quorum_output *spread)
 void node_hint_lose(struct node *node, struct hint *hint, bool is_lost)
 {
     metric_add(&node->metrics, METRIC_HINTS_DROPPED, is_lost);
-    if (hint->is_saved)
+    if (node_hint_may_have_row(node, hint))
         node_hint_gone(node, hint->owner->id8, hint_key(hint));
     hint_drop(node->hints->books, node->now, hint, is_lost);
 }

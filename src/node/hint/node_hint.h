@@ -11,6 +11,7 @@ struct node_hints {
     struct node_timer timer;
     uint64_t layout;    /* under which owners were found equal */
     struct buffer gone; /* rows to delete: n x (u16 size | key) */
+    bool was_refused;   /* a write failed, so hints that count as unsaved may have rows */
     bool is_giving;     /* hints are being looked at */
     bool is_loading;    /* a page of our rows is being read */
     bool is_loaded;     /* rows of an earlier process are in the books */

@@ -14,6 +14,7 @@ void node_hint_give(struct node *node, struct hint_owner *owner);
 
 /* node_hint_keep.c */
 void node_hint_gone(struct node *node, uint64_t owner, struct slice row_key);
+bool node_hint_may_have_row(const struct node *node, const struct hint *hint);
 void node_hint_save(struct node *node);
 void node_hint_load(struct node *node);
 

@@ -57,13 +57,19 @@ void node_hint_save(struct node *node)
     /* One place among the writes is left for others. */
     if (node->is_read_only || pool_used(&node->writes) + 1 >= node->writes.capacity)
         return;
-    rows = effects_alloc(node->fx, KEEP_ROWS * sizeof(*rows));
+    rows = effects_alloc(node->fx, 2 * KEEP_ROWS * sizeof(*rows));
     while (count < KEEP_ROWS && reader_left(&in) > 0)
         rows[count++] =
             (struct store_row){.family = STORE_HINT,
                                .is_delete = true,
                                .key = effects_copy(node->fx, read_slice(&in, read_u16(&in)))};
     buffer_consume(&hints->gone, in.at);
+    node_write_rows(node, rows, count); /* on their own: a full disk refuses new rows */
+    if (hints->gone.size > 0 || pool_used(&node->writes) + 1 >= node->writes.capacity)
+        return;
+    hints->was_refused &= hints_count(hints->books) > 0;
+    rows += count;
+    count = 0;
     while (count < KEEP_ROWS && (hint = hint_unsaved(hints->books)))
         keep_row(node, hint, &rows[count++]);
     ensure(count <= KEEP_ROWS);
@@ -72,8 +78,15 @@ void node_hint_save(struct node *node)
 
 void node_hints_unsave(struct node *node)
 {
-    if (node->hints)
-        hints_unsave(node->hints->books);
+    if (!node->hints)
+        return;
+    node->hints->was_refused = true;
+    hints_unsave(node->hints->books);
+}
+
+bool node_hint_may_have_row(const struct node *node, const struct hint *hint)
+{
+    return hint->is_saved || node->hints->was_refused;
 }
 
 /* --- the start */

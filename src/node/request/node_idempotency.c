@@ -36,6 +36,11 @@ struct idempotency_view {
 
 /* --- operations on the record: tasks of their own that report back */
 
+static bool idempotency_frees_space(const struct op *op)
+{
+    return op->kind == OP_DELETE || (op->kind == OP_UPDATE && op->type == TYPE_TOMBSTONE);
+}
+
 /* `op` on the record row; `replaces` is the one dot it discards, stamp 0: none. `parent` hears of
  * the end, 0: nobody does. The task may be over when this returns. */
 static void idempotency_ask(struct node *node, struct node_task *task, struct op *op,
@@ -70,6 +75,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     }
     child->request = phase == IDEMPOTENCY_NONE ? 0 : task->id;
     child->hash_prefix = task->hash_prefix;
+    /* On a full disk, deletes must still work, and a claim must get its result. */
+    child->may_use_reserve = phase != IDEMPOTENCY_CLAIM || idempotency_frees_space(&task->op);
     child->deadline = task->deadline;
     heap_set(&node->timers, &child->timer.in_timers, child->deadline + INSTANT_MS(50));
     node_task_begin(node, child);

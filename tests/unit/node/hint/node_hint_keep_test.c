@@ -62,12 +62,39 @@ TEST(test_damaged_rows_are_passed_over)
     net_delete(net);
 }
 
+TEST(test_no_row_of_a_hint_remains_on_a_full_disk)
+{
+    struct net *net = hint_formed(3, 3);
+
+    hint_kill(net, 2);
+    hint_write(net, 30, "v");
+    net_run(net, 300);
+    assert_int_equal(hint_rows(net, 0), 30);
+    net->peers[0].is_full = true;
+    for (unsigned i = 0; i < 10; i++) { /* these deletes add hints, whose rows are refused */
+        char key[8];
+        struct op op;
+
+        (void)snprintf(key, sizeof(key), "j%u", i);
+        assert_int_equal(net_put(net, 1, key, "v")->status, STATUS_NO_SPACE);
+        op = net_op(OP_DELETE, key, NULL);
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    }
+    net_run(net, 1000);
+    net_boot(net, 2);
+    hint_run(net, 8000);
+    assert_int_equal(hint_count(net, 0), 0);
+    assert_int_equal(hint_rows(net, 0), 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_D12_a_restart_keeps_them),
         cmocka_unit_test(test_what_came_and_went_in_one_tick_is_not_written),
         cmocka_unit_test(test_damaged_rows_are_passed_over),
+        cmocka_unit_test(test_no_row_of_a_hint_remains_on_a_full_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

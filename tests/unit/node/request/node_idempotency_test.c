@@ -1,7 +1,7 @@
 /* node_idempotency_test.c: a write with an idempotency key takes effect once, whoever is asked,
  * however often; what cannot be decided is said to be so. */
-#include "net.h"
 #include "room.h"
+#include "strong/strong_net.h"
 
 static struct op keyed(enum op_kind kind, const char *key, const char *body, const char *once)
 {
@@ -184,6 +184,28 @@ TEST(test_a_record_ends_after_ten_minutes)
     net_delete(net);
 }
 
+TEST(test_a_delete_with_a_key_works_on_full_disks)
+{
+    for (unsigned is_strong = 0; is_strong < 2; is_strong++) {
+        struct net *net = strong_net(3);
+        struct op put = keyed(OP_PUT, "k", "v", "key-1"),
+                  gone = keyed(OP_DELETE, "k", NULL, "key-2");
+
+        if (is_strong)
+            put.ns = gone.ns = slice_text(LOCKS);
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+        for (unsigned i = 0; i < 3; i++)
+            net->peers[i].is_full = true;
+        net_run(net, 8000);
+        put.idempotency = slice_text("key-3");
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_NO_SPACE);
+        assert_int_equal(net_do(net, 1, &gone)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 2, &gone)->status, STATUS_OK);
+        assert_int_equal(net->traces[TRACE_ONCE_REPLAYED], 1);
+        net_delete(net);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -196,6 +218,7 @@ int main(void)
         cmocka_unit_test(test_it_passes_through_an_edge_and_is_not_listed),
         cmocka_unit_test(test_an_increment_counts_once),
         cmocka_unit_test(test_a_record_ends_after_ten_minutes),
+        cmocka_unit_test(test_a_delete_with_a_key_works_on_full_disks),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
