@@ -9,20 +9,21 @@
  * silent, restarted, lost a notice or owns other partitions now is not whole for those who began
  * before; when too many are not, a watcher begins anew with a `reset`, as soon as it can.
  *
- * "Enough" is counted over the whole cell, not per partition: at most R - 1 peers may be missing.
- * That is when a listing can be had, which a watcher needs to begin with. */
+ * "Enough" means that at most R - 1 owners of each partition are missing. That holds if at most
+ * R - 1 peers are missing, but also if a whole zone is. */
 #include "node_watch_impl.h"
 
 #define GRACE_US INSTANT_S(1)  /* for a peer that may still answer: who begins whole stays it */
 #define SILENT_US INSTANT_S(4) /* a peer that missed so many of our questions is not heard */
 
 struct watch_count {
-    uint32_t listed; /* peers that may own something */
-    uint32_t heard;  /* of them, those that tell us all that this watcher wants */
-    uint32_t whole;  /* and did so since it went live */
-    uint32_t known;  /* those heard that have told all since its cursor */
-    uint32_t due;    /* those that could be heard, and are not yet */
-    uint64_t stamp;  /* up to which the whole ones have told all, each by its own clock */
+    uint32_t listed;                 /* peers that may own something */
+    uint32_t heard;                  /* of them, those that tell us all that this watcher wants */
+    uint32_t whole;                  /* and did so since it went live */
+    uint32_t known;                  /* those heard that have told all since its cursor */
+    uint32_t due;                    /* those that could be heard, and are not yet */
+    uint64_t heard_hash, whole_hash; /* of the ids in those two sets */
+    uint64_t stamp; /* up to which the whole ones have told all, each by its own clock */
 };
 
 /* How many peers of the cell may be missing: any R owners must have one of the others. */
@@ -60,10 +61,12 @@ static void watch_count_peer(struct node *node, const struct node_watch *watch, 
         return;
     }
     count->heard++;
+    count->heard_hash = hash_xxh64(count->heard_hash, &id8, sizeof(id8));
     count->known += tells->floor <= watch->op.cursor.stamp;
     if (watch->turn && tells->turn > watch->turn)
         return;
     count->whole += watch->turn != 0;
+    count->whole_hash = hash_xxh64(count->whole_hash, &id8, sizeof(id8));
     if (tells->stamp < count->stamp)
         count->stamp = tells->stamp;
 }
@@ -82,6 +85,46 @@ static struct watch_count watch_count(struct node *node, const struct node_watch
             watch_count_peer(node, watch, id8, &count);
     }
     return count;
+}
+
+/* Returns whether a peer is heard by a watcher, or has been ever since the watcher went live. */
+static bool watch_has_peer(struct node *node, const struct node_watch *watch, uint64_t id8,
+                           bool is_whole)
+{
+    struct watch_count count = {0};
+
+    watch_count_peer(node, watch, id8, &count);
+    return is_whole ? count.whole : count.heard;
+}
+
+/* Returns whether those peers include an owner of every read quorum. A set that is too small
+ * usually fails at one of the first partitions. One that is enough is remembered. */
+static bool watch_is_covered(struct node *node, const struct node_watch *watch,
+                             const struct watch_count *count, bool is_whole)
+{
+    unsigned class = node_class(node, watch->op.ns);
+    uint32_t first = place_class_first(node->place, class);
+    uint64_t hash = hash_xxh64(place_layout(node->place) + class,
+                               is_whole ? &count->whole_hash : &count->heard_hash, sizeof(hash));
+    uint64_t *known = &node->watches->enough[hash % WATCH_SETS_MAX];
+
+    for (uint32_t i = 0; *known != hash && i < place_class_count(node->place, class); i++) {
+        struct place_owners owners;
+        unsigned missing;
+
+        if (!place_is_ours(node->place, first + i))
+            continue;
+        place_owners(node->place, first + i, &owners);
+        missing = owners.gone_count;
+        for (uint8_t k = 0; k < owners.count; k++)
+            missing += owners.peers[k].is_base &&
+                       !watch_has_peer(node, watch, owners.peers[k].id8, is_whole);
+        if (owners.base_count == 0 ||
+            missing >= quorum_required(CONSISTENCY_QUORUM, owners.base_count))
+            return false;
+    }
+    *known = hash;
+    return true;
 }
 
 static uint8_t watch_missing(uint32_t count)
@@ -112,6 +155,7 @@ static void watch_go_live(struct node *node, struct node_watch *watch,
     bool is_new = watch->turn == 0, is_ours;
     uint32_t missing = count->listed - count->known + cursor->missing;
 
+    watch->stamp = count->stamp;
     watch->turn = node->watches->turn;
     watch->missing = watch_missing(count->listed - count->heard);
     watch->scope = watch_scope(node, &watch->op);
@@ -144,8 +188,9 @@ static void watch_judge(struct node *node, struct node_watch *watch)
     if (count.listed == 0)
         return;
     spare = watch_spare(node, watch->op.ns, count.listed);
-    watch->stamp = count.stamp;
-    if (watch->turn && count.listed - count.whole <= spare && node_far_is_whole(node, watch)) {
+    if (watch->turn && node_far_is_whole(node, watch) &&
+        (count.listed - count.whole <= spare || watch_is_covered(node, watch, &count, true))) {
+        watch->stamp = count.stamp; /* a cursor must not pass changes that may have been missed */
         watch->missing = watch_missing(count.listed - count.whole);
         watch->unsure = 0;
         return;
@@ -154,7 +199,8 @@ static void watch_judge(struct node *node, struct node_watch *watch)
         node->above->key_changed(node, watch->id, &(struct result){.event = WATCH_BEAT});
     if (!watch->unsure)
         watch->unsure = node->now;
-    if (count.listed - count.heard > spare || !node_far_is_heard(node, watch) ||
+    if ((count.listed - count.heard > spare && !watch_is_covered(node, watch, &count, false)) ||
+        !node_far_is_heard(node, watch) ||
         (count.due && watch->op.kind != OP_GET && node->now - watch->unsure < GRACE_US))
         return;
     watch->unsure = 0;

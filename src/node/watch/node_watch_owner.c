@@ -8,34 +8,41 @@
 
 #define LEASE_US INSTANT_S(10)
 
-/* Stands for who may be in the base sets of our cell, and with what weight. */
-uint64_t node_watch_layout(struct node *node)
+/* Hashes the peers that own partitions in this cell, with everything that decides which. */
+static uint64_t owner_hash_members(const struct node *node, uint64_t hash)
 {
-    struct node_watches *watches = node->watches;
-    uint64_t placed = place_layout(node->place);
-
-    if (placed == watches->placed)
-        return watches->layout;
-
-    uint64_t layout = node->classes + node_cell_depth(node);
-
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         const struct place_record *record = place_at(node->place, i);
-        uint64_t words[5] = {layout, id_prefix(&record->id), record->weight,
+        uint64_t words[5] = {hash, id_prefix(&record->id), record->weight,
                              hash_xxh64(1, record->host.text, record->host.size),
                              hash_xxh64(2, record->zone.text, record->zone.size)};
 
         if ((place_is_in_base(record->state) || record->state == PLACE_GONE) &&
             place_half(node->place, words[1]) == place_half(node->place, node->self))
-            layout = hash_xxh64(record->state == PLACE_GONE, words, sizeof(words));
+            hash = hash_xxh64(record->state == PLACE_GONE, words, sizeof(words));
     }
+    return hash;
+}
+
+/* Stands for who may be in the base sets of our cell, and with what weight. */
+uint64_t node_watch_layout(struct node *node)
+{
+    struct node_watches *watches = node->watches;
+    uint64_t placed = place_layout(node->place), members;
+
+    if (placed == watches->placed)
+        return watches->layout;
     watches->placed = placed;
-    if (layout != watches->layout) {
+    watches->layout = owner_hash_members(node, node->classes + node_cell_depth(node));
+    members = owner_hash_members(node, node_cell_depth(node));
+    /* A namespace changes its replicas or becomes strong only while it is empty, so no key moves
+     * and no watcher misses anything. */
+    if (members != watches->members) {
         watches->own_turn = ++watches->turn;
         node_watch_log_restart(node);
     }
-    watches->layout = layout;
-    return layout;
+    watches->members = members;
+    return watches->layout;
 }
 
 static bool owner_is_in_base(struct node *node, uint32_t partition)

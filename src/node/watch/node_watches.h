@@ -88,19 +88,23 @@ struct node_watch_log {
     instant until;  /* kept so long without being asked for */
 };
 
+#define WATCH_SETS_MAX 16u
+
 struct node_watches {
     struct node_watch *items[NODE_WATCHERS_MAX]; /* owned */
     uint32_t count;
-    uint64_t serial;    /* of the last id */
-    uint64_t reads;     /* begun so far */
-    uint32_t number;    /* of the list of what they want */
-    uint32_t turn;      /* counts streams that began, our own rows being one */
-    uint32_t own_turn;  /* when that did */
-    uint64_t placed;    /* layout for which `layout` was made */
-    uint64_t layout;    /* stands for who is in the base sets */
-    uint64_t lives;     /* streams to others that were begun */
-    bool is_reading;    /* reads are being started */
-    struct list others; /* peers that want to hear of our rows */
+    uint64_t serial;                 /* of the last id */
+    uint64_t reads;                  /* begun so far */
+    uint32_t number;                 /* of the list of what they want */
+    uint32_t turn;                   /* counts streams that began, our own rows being one */
+    uint32_t own_turn;               /* when that did */
+    uint64_t placed;                 /* layout for which `layout` was made */
+    uint64_t layout;                 /* stands for who is in the base sets */
+    uint64_t members;                /* the same hash without the settings of namespaces */
+    uint64_t enough[WATCH_SETS_MAX]; /* hashes of sets of peers that cover every partition */
+    uint64_t lives;                  /* streams to others that were begun */
+    bool is_reading;                 /* reads are being started */
+    struct list others;              /* peers that want to hear of our rows */
     struct node_timer timer;
     struct node_watch_log log;
 };

@@ -25,7 +25,10 @@ TEST(test_the_second_to_restart_costs_a_reset)
     struct net *net = net_formed(5, 3);
     ticket asker = watch_ready(net, 0, &watch_all);
 
-    for (unsigned i = 1; i < 3; i++) {
+    for (unsigned i = 1, count = 0; i < 5 && count < 2; i++) { /* two owners of one partition */
+        if (!place_owns(net->peers[0].node->place, 0, net->peers[i].node->self))
+            continue;
+        count++;
         assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 0);
         net_kill(net, i);
         watch_run(net, 0, asker, 3000);
@@ -129,6 +132,67 @@ TEST(test_a_cursor_of_other_keys_or_too_old_is_a_reset)
     net_delete(net);
 }
 
+TEST(test_a_new_strong_namespace_resets_no_watch)
+{
+    struct net *net = net_formed(3, 3);
+    ticket asker = watch_ready(net, 0, &watch_all);
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text("db3"),
+                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    net_put(net, 2, "a", "1");
+    watch_run(net, 0, asker, 6000);
+    assert_string_equal(watch_last(net, asker, "a")->body, "1");
+    assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 0);
+    net_delete(net);
+}
+
+TEST(test_watches_go_on_while_a_failure_domain_is_silent)
+{
+    static const char *const hosts[] = {"a", "b", "c"};
+    struct net *net = net_formed(6, 3);
+    ticket before, after;
+
+    for (unsigned i = 0; i < 6; i++) {
+        net->peers[i].host = hosts[i % 3];
+        net_kill(net, i);
+        net_boot(net, i);
+        net_run(net, 20000);
+    }
+    before = watch_ready(net, 0, &watch_all);
+    net_kill(net, 2);
+    net_kill(net, 5);
+    watch_run(net, 0, before, 8000);
+    after = watch_ready(net, 1, &watch_all);
+    assert_int_equal(net_put(net, 3, "a", "1")->status, STATUS_OK);
+    watch_run(net, 1, after, 100);
+    assert_string_equal(watch_last(net, before, "a")->body, "1");
+    assert_string_equal(watch_last(net, after, "a")->body, "1");
+    assert_int_equal(watch_told(net, 0, before, WATCH_RESET, NULL), 0);
+    net_delete(net);
+}
+
+TEST(test_a_cursor_does_not_advance_while_changes_may_be_missed)
+{
+    struct net *net = net_formed(5, 3);
+    ticket asker = watch_ready(net, 0, &watch_all);
+    uint64_t silent_from;
+
+    net_kill(net, 3);
+    net_kill(net, 4);
+    silent_from = net->peers[0].node->clock.last;
+    for (unsigned i = 0; i < 40; i++) {
+        for (unsigned peer = 0; peer < 3; peer++)
+            (void)node_stamp(net->peers[peer].node);
+        watch_run(net, 0, asker, 1000);
+    }
+    assert_int_equal(net->told[net->told_count - 1].event, WATCH_BEAT);
+    assert_true(crdt_stamp_ms(net->told[net->told_count - 1].cursor.stamp) <
+                crdt_stamp_ms(silent_from) + 5000);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -138,6 +202,9 @@ int main(void)
         cmocka_unit_test(test_a_cursor_goes_on_at_another_peer),
         cmocka_unit_test(test_gaps_before_and_behind_a_cursor_add_up),
         cmocka_unit_test(test_a_cursor_of_other_keys_or_too_old_is_a_reset),
+        cmocka_unit_test(test_a_new_strong_namespace_resets_no_watch),
+        cmocka_unit_test(test_watches_go_on_while_a_failure_domain_is_silent),
+        cmocka_unit_test(test_a_cursor_does_not_advance_while_changes_may_be_missed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
