@@ -7,6 +7,10 @@
  * What was written since stays: it may have been acknowledged while whoever tells us was away. */
 #include "node_gc_impl.h"
 
+/* While an owner is down, a purge drops only old tombstones and leaves this peer behind. Every
+ * message about the partition would start it again, and a purge blocks the partition's requests. */
+#define PURGE_PAUSE_US INSTANT_S(10)
+
 uint32_t node_gc_number_of(struct node *node, struct slice ns, struct slice key)
 {
     return sync_number(node->sync, node_partition_of(node, ns, key));
@@ -142,6 +146,8 @@ static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
 
     if (round && (round->state == GC_PROMISE || round->state >= GC_DROP))
         return; /* what it writes is on its way; we shall hear of it again */
+    if (!is_whole && node->now < node->gc->purge_after[partition])
+        return;
     if (round)
         node_gc_end(node, round);
     if ((!is_whole && sync_dead(node->sync, partition) == 0) || node->is_read_only ||
@@ -149,6 +155,7 @@ static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
         return;
     round->ballot = *theirs;
     round->keeps_live = !is_whole;
+    node->gc->purge_after[partition] = node->now + PURGE_PAUSE_US;
     sync_rows_gone(node->sync, partition);
     if (is_whole && level_is_base(node, partition))
         node_lack(node, partition);

@@ -100,6 +100,7 @@ struct node_gc {
     struct blob *root;       /* owned; in `going`: as in its last round */
     uint32_t going;          /* partition + 1 whose rest comes next; 0: none */
     instant *again;          /* owned: per partition, no round of ours before */
+    instant *purge_after;    /* owned: per partition, no partial purge starts before */
     uint32_t *ended;         /* owned: per partition, actors ended in this process */
     uint64_t *due;           /* owned: per partition, wall ms at which a row may be over; 0: none */
     bool is_awaiting;        /* somebody who was forgotten may return */

@@ -306,6 +306,31 @@ TEST(test_D1_nothing_is_acknowledged_into_a_purge)
     net_delete(net);
 }
 
+TEST(test_a_purge_that_cannot_finish_is_not_repeated_at_once)
+{
+    struct net *net = gc_formed(3);
+
+    gc_deleted(net, 20);
+    net_fill(net, 3, 10);
+    net_run(net, 100);
+    net_kill(net, 2);
+    others_went_on(net);
+    net_kill(net, 1);
+    net_run(net, 20000);
+    hand_old(net, 0, 500); /* so the rows of the two differ */
+    net_boot(net, 2);
+    net_run(net, 1000);
+    for (unsigned i = 0; i < 100; i++) {
+        struct op op = net_op(OP_DELETE, "k0", NULL);
+
+        (void)net_ask(net, 0, &op);
+        (void)net_ask(net, 2, &op);
+        net_run(net, 50);
+    }
+    assert_in_range(net->traces[TRACE_GC_PURGED], 1, 8); /* once for each partition */
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -319,6 +344,7 @@ int main(void)
         cmocka_unit_test(test_D1_a_purge_makes_no_other_partition_old),
         cmocka_unit_test(test_D1_nothing_is_purged_while_an_owner_is_suspect),
         cmocka_unit_test(test_D1_nothing_is_acknowledged_into_a_purge),
+        cmocka_unit_test(test_a_purge_that_cannot_finish_is_not_repeated_at_once),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
