@@ -13,31 +13,63 @@
 #define TRIES 8u            /* of a request that cannot be done now, a second each */
 #define LEAST_MS 1000       /* that a value can live */
 #define WORKERS 32u         /* keys at a time, each of which waits for disks */
+#define RAISE_AFTER 1000u   /* requests in a row that the peer accepts */
 
 struct convert {
     const struct cli *cli;
     const char *from, *to;
     struct cli_bar bar;
-    pthread_mutex_t lock;              /* for what follows */
-    unsigned long done, copied, there; /* keys: looked at; copied now; made before */
-    json_t *left;                      /* {"key", "why"} each: what stays behind */
-    const json_t *items;               /* of the present page */
-    size_t next;                       /* of them */
-    int code;                          /* the first that is not CLI_DONE ends all */
+    pthread_mutex_t lock; /* for what follows */
+    pthread_cond_t has_slot;
+    unsigned in_flight, limit, accepted; /* requests */
+    unsigned long done, copied, there;   /* keys: looked at; copied now; made before */
+    json_t *left;                        /* {"key", "why"} each: what stays behind */
+    const json_t *items;                 /* of the present page */
+    size_t next;                         /* of them */
+    int code;                            /* the first that is not CLI_DONE ends all */
 };
 
 /* --- requests */
 
+/* Sends a request when fewer than `limit` are in flight. Each uses a connection, and the peer may
+ * allow only a few (http.max_per_ip). So a refusal halves the limit, which then slowly recovers. */
+static int convert_ask_once(struct convert *convert, const struct cli_request *request,
+                            struct cli_reply *reply)
+{
+    unsigned limit;
+    int code;
+
+    pthread_mutex_lock(&convert->lock);
+    while (convert->in_flight >= convert->limit)
+        pthread_cond_wait(&convert->has_slot, &convert->lock);
+    convert->in_flight++;
+    limit = convert->limit;
+    pthread_mutex_unlock(&convert->lock);
+    code = cli_ask(convert->cli, request, reply);
+    pthread_mutex_lock(&convert->lock);
+    convert->in_flight--;
+    if (code == CLI_UNREACHABLE || reply->status == 503) {
+        convert->accepted = 0;
+        if (convert->limit == limit)
+            convert->limit = (limit + 1) / 2;
+    } else if (++convert->accepted % RAISE_AFTER == 0 && convert->limit < WORKERS) {
+        convert->limit++;
+    }
+    pthread_cond_signal(&convert->has_slot);
+    pthread_mutex_unlock(&convert->lock);
+    return code;
+}
+
 /* Asks again while the answer is that it cannot be done now. Other problems are the caller's. */
-static int convert_ask(const struct convert *convert, const struct cli_request *request,
+static int convert_ask(struct convert *convert, const struct cli_request *request,
                        struct cli_reply *reply)
 {
-    int code = cli_ask(convert->cli, request, reply);
+    int code = convert_ask_once(convert, request, reply);
 
     for (unsigned i = 1; i < TRIES && (code == CLI_UNREACHABLE || reply->status == 503); i++) {
         cli_reply_close(reply);
         sleep(1);
-        code = cli_ask(convert->cli, request, reply);
+        code = convert_ask_once(convert, request, reply);
     }
     return code;
 }
@@ -180,8 +212,7 @@ static bool convert_arguments(json_t *command, json_t *value)
 }
 
 /* Reads one page of a key; `next` is where the following one begins, or empty. */
-static int convert_page(const struct convert *convert, const json_t *item, char *next,
-                        json_t **page)
+static int convert_page(struct convert *convert, const json_t *item, char *next, json_t **page)
 {
     char path[CLI_URL_MAX];
     struct writer out = convert_path(path, "crdt", convert->from, item);
@@ -372,7 +403,7 @@ static unsigned long convert_count(const struct convert *convert)
 }
 
 /* Makes the new namespace strong, unless it is. What has no end gets none there. */
-static int convert_space(const struct convert *convert)
+static int convert_space(struct convert *convert)
 {
     char path[CLI_URL_MAX];
     struct cli_request request = {.method = "GET", .path = path};
@@ -435,6 +466,8 @@ int cli_space_convert(struct cli *cli)
                               .from = cli->arguments[0],
                               .to = cli->arguments[1],
                               .lock = PTHREAD_MUTEX_INITIALIZER,
+                              .has_slot = PTHREAD_COND_INITIALIZER,
+                              .limit = WORKERS,
                               .left = json_array()};
     char hint[CLI_HINT_MAX];
     int code = CLI_DONE;
