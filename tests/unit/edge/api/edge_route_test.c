@@ -26,7 +26,7 @@ TEST(test_unknown_and_reserved)
 TEST(test_methods)
 {
     expect("POST /v1/kv/app/k", " 405 ", "Allow: GET, HEAD, PUT, DELETE, OPTIONS\r\n");
-    expect("POST /v1/kv/app/k", " 405 ", "PUT stores what is sent");
+    expect("POST /v1/kv/app/k", " 405 ", "use PUT to store a body");
     expect("PUT /livez", " 405 ", "Allow: GET, HEAD, OPTIONS\r\n");
     expect("GET /v1/cluster/leave", " 405 ", "Allow: POST, OPTIONS\r\n");
     expect("OPTIONS /v1/kv/app", " 204 ", "Allow: GET, HEAD, POST, DELETE, OPTIONS\r\n");
