@@ -90,7 +90,7 @@ class ClientTest(unittest.TestCase):
             self.store.put("python/new", "theirs")
             return b"mine"
 
-        with self.assertRaisesRegex(Error, "others changed the key first"):
+        with self.assertRaisesRegex(Error, "lost to a concurrent write"):
             self.store.change("python/new", always)
 
     def test_a_change_whose_answer_is_lost_is_made_once(self) -> None:
@@ -148,7 +148,7 @@ class ClientTest(unittest.TestCase):
         self.assertEqual(Store("python", [int(port)]).get("here"), b"v")
         self.assertEqual(Store("python", int(port)).get("here"), b"v")
         for nobody in ("", [], [" "]):
-            self.assertRaisesRegex(ValueError, "no peer", Store, "python", nobody)
+            self.assertRaisesRegex(ValueError, "at least one peer", Store, "python", nobody)
         with self.assertRaisesRegex(Error, NOBODY):
             Store("python", NOBODY, patience=0.1).get("here")
 
@@ -157,7 +157,7 @@ class ClientTest(unittest.TestCase):
         with self.assertRaises(TypeError):
             self.store.change("kept", lambda _: None)  # type: ignore[arg-type, return-value]
         for other in ({"a": 1}, set(), 5):
-            self.assertRaisesRegex(TypeError, "a text or bytes", self.store.put, "kept", other)
+            self.assertRaisesRegex(TypeError, "str or bytes", self.store.put, "kept", other)
         self.assertEqual(self.store.get("kept"), b"v")
         for refused in (self.store.get, self.store.delete):
             with self.assertRaisesRegex(Error, "the key is empty"):

@@ -89,12 +89,22 @@ struct gossamer_bytes ask_value(const char *data, size_t size, const char *base6
     return value;
 }
 
-/* What a peer's address lacks to be a URL: people write host:port, or a port of this machine. */
-static const char *ask_scheme(const char *peer)
+/* Returns the prefix that turns a host:port pair or a local port into a URL. */
+static const char *ask_scheme(const struct gossamer *store, const char *peer)
 {
     if (!peer[0] || strstr(peer, "://"))
         return "";
-    return peer[strspn(peer, "0123456789")] ? "http://" : "http://127.0.0.1:";
+    if (peer[strspn(peer, "0123456789")])
+        return store->ca_file[0] ? "https://" : "http://";
+    return store->ca_file[0] ? "https://127.0.0.1:" : "http://127.0.0.1:";
+}
+
+void ask_trust(const struct gossamer *store, CURL *curl)
+{
+    if (!store->ca_file[0])
+        return;
+    curl_easy_setopt(curl, CURLOPT_CAINFO, store->ca_file);
+    curl_easy_setopt(curl, CURLOPT_CAPATH, (char *)NULL);
 }
 
 bool ask_url(struct gossamer *store, const struct ask *ask, char url[ASK_URL_MAX])
@@ -104,7 +114,7 @@ bool ask_url(struct gossamer *store, const struct ask *ask, char url[ASK_URL_MAX
     const char *query = ask->query ? ask->query : "", *ttl = ask->ttl ? ask->ttl : "";
     const char *peer = store->peer[store->at];
     int size =
-        snprintf(url, ASK_URL_MAX, "%s%s/v1/%s/%s%s%s%s%s%s%s", ask_scheme(peer), peer,
+        snprintf(url, ASK_URL_MAX, "%s%s/v1/%s/%s%s%s%s%s%s%s", ask_scheme(store, peer), peer,
                  ask->room ? ask->room : "kv", space ? space : "", key ? "/" : "", key ? key : "",
                  query[0] || ttl[0] ? "?" : "", query, ttl[0] ? "&ttl=" : "", ttl);
 
@@ -162,6 +172,7 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     curl_easy_reset(curl);
     if (ask_url(store, ask, url)) {
         curl_easy_setopt(curl, CURLOPT_URL, url);
+        ask_trust(store, curl);
         curl_easy_setopt(curl, CURLOPT_PATH_AS_IS, 1L);
         curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
         curl_easy_setopt(curl, CURLOPT_TIMEOUT_MS, ASK_MS);

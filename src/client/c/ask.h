@@ -12,7 +12,7 @@
 
 struct gossamer {
     struct gossamer_options options;
-    char *space, *peers, *token;
+    char *space, *peers, *token, *ca_file;
     const char *peer[ASK_PEERS_MAX]; /* in `peers` */
     unsigned peer_count, at;         /* the one that is asked */
     CURL *curl;                      /* keeps its connections */
@@ -51,6 +51,8 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
                                 struct answer *answer);
 /* ask_url writes where a request goes; false if it does not fit. */
 bool ask_url(struct gossamer *store, const struct ask *ask, char url[ASK_URL_MAX]);
+/* ask_trust makes `curl` trust only the store's certificate authorities, if it has any. */
+void ask_trust(const struct gossamer *store, CURL *curl);
 /* ask_fields makes the header fields of a request; curl_slist_free_all. */
 struct curl_slist *ask_fields(const struct gossamer *store, const struct ask *ask);
 /* ask_grow appends to a value that is being received; false without memory. */

@@ -55,12 +55,13 @@ struct gossamer *gossamer_open(const char *space, const struct gossamer_options 
     snprintf(token, sizeof token, "Bearer %s", options->token ? options->token : "");
     store->curl = curl_easy_init();
     store->space = strdup(space);
-    store->peers = strdup(options->peers ? options->peers : "http://127.0.0.1:7480");
+    store->peers = strdup(options->peers ? options->peers : "127.0.0.1:7480");
     store->token = strdup(options->token ? token : "");
+    store->ca_file = strdup(options->ca_file ? options->ca_file : "");
     if (options->session)
         snprintf(store->session, sizeof store->session, "%s", options->session);
     store_peers(store);
-    if (store->curl && store->space && store->peers && store->token)
+    if (store->curl && store->space && store->peers && store->token && store->ca_file)
         return store;
     gossamer_close(store);
     return NULL;
@@ -75,6 +76,7 @@ void gossamer_close(struct gossamer *store)
     free(store->space);
     free(store->peers);
     free(store->token);
+    free(store->ca_file);
     free(store);
 }
 
@@ -129,7 +131,7 @@ static enum gossamer_outcome siblings_merge(struct gossamer *store, struct answe
     answer->body = merged;
     if (is_made)
         return merged.data ? GOSSAMER_OK : GOSSAMER_MISSING;
-    snprintf(store->error, sizeof store->error, "its values could not be merged");
+    snprintf(store->error, sizeof store->error, "the concurrent values could not be merged");
     return GOSSAMER_REFUSED;
 }
 
@@ -204,7 +206,7 @@ static enum gossamer_outcome store_change(struct gossamer *store, const char *ke
 
     if (outcome == GOSSAMER_OK || outcome == GOSSAMER_MISSING) {
         outcome = GOSSAMER_REFUSED;
-        snprintf(store->error, sizeof store->error, "it was not changed");
+        snprintf(store->error, sizeof store->error, "the update function returned no new value");
         if (update(context, &shown.body, &ask.body) && ask.body.data)
             outcome = ask_peers(store, &ask, &answer);
     }
@@ -227,7 +229,7 @@ enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
         if (!ask_is_patient(&patience))
             break;
     }
-    snprintf(store->error, sizeof store->error, "others changed the key first, each time (412)");
+    snprintf(store->error, sizeof store->error, "every attempt lost to a concurrent write (412)");
     return GOSSAMER_REFUSED;
 }
 

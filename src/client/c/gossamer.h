@@ -1,4 +1,4 @@
-/* gossamer.h: keys of a Gossamer cluster, for C.
+/* gossamer.h: a Gossamer client for C.
  *
  *   struct gossamer_options options = {.peers = "http://n1:7480,http://n2:7480"};
  *   struct gossamer *shop = gossamer_open("shop", &options);
@@ -10,9 +10,10 @@
  *   gossamer_free(&value);
  *   gossamer_close(shop);
  *
- * The library asks one peer, goes on with the next when that is silent or busy, and repeats what
- * may be repeated until `patience_ms` is over. One thread at a time may use a store. cc program.c
- * $(pkg-config --cflags --libs libgossamer) */
+ * A store sends each request to one peer. If that peer is unreachable or overloaded, it retries at
+ * the next one for up to `patience_ms`. Use each store from only one thread at a time.
+ *
+ *   cc program.c $(pkg-config --cflags --libs libgossamer) */
 #ifndef GOSSAMER_CLIENT_H
 #define GOSSAMER_CLIENT_H
 
@@ -26,76 +27,80 @@ extern "C" {
 
 enum gossamer_outcome {
     GOSSAMER_OK,
-    GOSSAMER_MISSING, /* there is no value; of gossamer_create: there is one already */
-    GOSSAMER_REFUSED, /* the request is wrong, or not allowed: gossamer_error says why */
-    GOSSAMER_SILENT   /* no peer could do it in time; a write may appear later */
+    GOSSAMER_MISSING, /* the key does not exist; for gossamer_create, it already exists */
+    GOSSAMER_REFUSED, /* the request is invalid or not permitted; see gossamer_error */
+    GOSSAMER_SILENT   /* no peer completed the request in time; a write may still take effect */
 };
 
-/* A value. One that the library gives ends in a zero byte, which does not count, and belongs to the
- * caller: gossamer_free. */
+/* A value. Values returned by the library end in a zero byte that `size` does not include. The
+ * caller releases them with gossamer_free. */
 struct gossamer_bytes {
     char *data; /* NULL: no value */
     size_t size;
 };
 
-/* Makes one value of `count` that were written without seeing each other. `made` is allocated by
- * malloc, which gossamer_copy does. False gives the request up. */
+/* Combines `count` concurrent values into `made`, which must be allocated with malloc or
+ * gossamer_copy. Returning false aborts the request. */
 typedef bool gossamer_merge(void *context, const struct gossamer_bytes *values, unsigned count,
                             struct gossamer_bytes *made);
-/* Makes a new value of the present one, whose data is NULL if there is none. */
+/* Computes the new value from the current one, whose data is NULL if the key does not exist. */
 typedef bool gossamer_update(void *context, const struct gossamer_bytes *now,
                              struct gossamer_bytes *made);
-/* Is told a key and its value, or one without data when the key is gone. False ends the watch. */
+/* Receives a key and its value, whose data is NULL after a delete. Return false to stop. */
 typedef bool gossamer_hear(void *context, const char *key, const struct gossamer_bytes *value);
 
 struct gossamer_options {
-    const char *peers;     /* URLs, host:port, or ports of this machine, with commas between;
-                              NULL: http://127.0.0.1:7480 */
-    const char *token;     /* NULL: none */
-    const char *session;   /* "new", or what gossamer_seen of another store said; NULL: none */
-    gossamer_merge *merge; /* NULL: the newest value counts */
-    void *context;         /* of `merge` */
-    unsigned patience_ms;  /* 0: ten seconds */
+    const char *peers;     /* comma-separated URLs, host:port pairs or local ports; NULL means
+                              127.0.0.1:7480 */
+    const char *token;     /* an API token, or NULL */
+    const char *session;   /* "new", the result of gossamer_seen, or NULL for no session */
+    gossamer_merge *merge; /* if NULL, reads return the newest of concurrent values */
+    void *context;         /* passed to `merge` */
+    unsigned patience_ms;  /* how long to keep retrying a request; 0 means ten seconds */
+    const char *ca_file;   /* a PEM file of the certificate authorities to trust in place of the
+                              system's, or NULL. With it, peers without a scheme use HTTPS. */
 };
 
-/* gossamer_open returns the keys of a namespace, NULL without memory. Options may be NULL. */
+/* gossamer_open returns a client for one namespace, or NULL if memory runs out. `options` may be
+ * NULL. */
 struct gossamer *gossamer_open(const char *space, const struct gossamer_options *options);
 void gossamer_close(struct gossamer *store);
-/* gossamer_error says why the last call failed. It lives until the next. */
+/* gossamer_error returns the reason why the last call failed. It is valid until the next call. */
 const char *gossamer_error(const struct gossamer *store);
-/* gossamer_seen returns the token of the session: a store elsewhere that is opened with it reads
- * what this one has written, and nothing older than it has read. NULL: there is no session. */
+/* gossamer_seen returns the session token, or NULL without a session. A store opened with this
+ * token sees this store's writes and never reads anything older than this store has read. */
 const char *gossamer_seen(const struct gossamer *store);
 
-/* gossamer_get reads a key. `value` is set whatever comes. */
+/* gossamer_get reads a key. It sets `value` in every case. */
 enum gossamer_outcome gossamer_get(struct gossamer *store, const char *key,
                                    struct gossamer_bytes *value);
-/* gossamer_put stores a value in place of whatever is there. `ttl`, such as "30m", ends its life;
- * NULL: it stays. */
+/* gossamer_put stores a value, replacing any existing one. It expires after `ttl`, such as "30m",
+ * unless that is NULL. */
 enum gossamer_outcome gossamer_put(struct gossamer *store, const char *key,
                                    struct gossamer_bytes value, const char *ttl);
-/* gossamer_create stores a value if there is none. Two at the same moment may both be told OK, but
- * not in a namespace that is strong. */
+/* gossamer_create stores a value if the key does not exist. Concurrent calls may both succeed,
+ * except in a strong namespace. */
 enum gossamer_outcome gossamer_create(struct gossamer *store, const char *key,
                                       struct gossamer_bytes value, const char *ttl);
-/* gossamer_change stores what `update` makes in place of what it was made of. What somebody else
- * writes meanwhile stays beside it, until `merge` unites both. In a namespace that is strong
- * `update` is called again, with that; REFUSED if others were first until the patience was over. */
+/* gossamer_change reads the value and stores the result of `update`. A concurrent write is kept as
+ * a sibling, which `merge` combines on the next read. In a strong namespace, `update` is instead
+ * called again; the result is GOSSAMER_REFUSED if no attempt succeeds within `patience_ms`. */
 enum gossamer_outcome gossamer_change(struct gossamer *store, const char *key,
                                       gossamer_update *update, void *context);
-/* gossamer_delete deletes a key; one that is not there is no error. */
+/* gossamer_delete deletes a key. It is not an error if the key does not exist. */
 enum gossamer_outcome gossamer_delete(struct gossamer *store, const char *key);
-/* gossamer_add adds to a counter, once, and tells its value; `sum` may be NULL. */
+/* gossamer_add adds to a counter exactly once and stores its value in `sum`, unless that is NULL.
+ */
 enum gossamer_outcome gossamer_add(struct gossamer *store, const char *key, int64_t amount,
                                    int64_t *sum);
-/* gossamer_watch tells each key that begins with `prefix`, then each change, until `hear` ends it.
- * Keys with a zero byte are left out. */
+/* gossamer_watch calls `hear` for each existing key with `prefix` and then for each change, until
+ * `hear` returns false. Keys that contain a zero byte are skipped. */
 enum gossamer_outcome gossamer_watch(struct gossamer *store, const char *prefix,
                                      gossamer_hear *hear, void *context);
 
-/* gossamer_text makes bytes of a text, and copies nothing. */
+/* gossamer_text wraps a string without copying it. */
 struct gossamer_bytes gossamer_text(const char *text);
-/* gossamer_copy allocates a copy; its data is NULL without memory. */
+/* gossamer_copy allocates a copy; its data is NULL if memory runs out. */
 struct gossamer_bytes gossamer_copy(const void *data, size_t size);
 void gossamer_free(struct gossamer_bytes *bytes);
 

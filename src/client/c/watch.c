@@ -193,6 +193,7 @@ static void watch_stream(struct watch *watch)
     if (curl && ask_url(store, &ask, url)) {
         fields = curl_slist_append(fields, "Accept: text/event-stream");
         curl_easy_setopt(curl, CURLOPT_URL, url);
+        ask_trust(store, curl);
         curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
         curl_easy_setopt(curl, CURLOPT_HTTPHEADER, fields);
         curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);

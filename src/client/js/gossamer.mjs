@@ -1,84 +1,75 @@
-/* gossamer.mjs: keys of a Gossamer cluster, for browsers and Node 18 or newer. One file, nothing to build.
+/* A Gossamer client for browsers and Node 18 or newer, in one file with no dependencies.
  *
  *   import { Store } from "./gossamer.mjs";
  *
  *   const shop = new Store("shop", { peers: ["http://n1:7480", "http://n2:7480"], merge: (values) => values[0] });
  *   await shop.put("greeting", "hello");
  *   await shop.get("greeting");                                 // "hello"
- *   await shop.change("list", (now) => (now ?? "") + "tea,");   // reads, changes and writes
- *   await shop.add("visits");                                   // a counter that no two clients spoil
+ *   await shop.change("list", (now) => (now ?? "") + "tea,");   // read-modify-write
+ *   await shop.add("visits");                                   // a counter; concurrent adds all count
  *
- * The store asks one peer, goes on with the next when that is silent or busy, and repeats what may be repeated
- * until `patience` is over. A page of another origin needs http.cors_origins at the peers. */
+ * A Store sends each request to one peer. If that peer is unreachable or overloaded, it retries at the next one for
+ * up to `patience` milliseconds. A web page on another origin must be listed in the peers' http.cors_origins.
+ * gossamer.d.mts documents every option and method. */
 
 const PAUSE_MS = 50; // before the second round of all peers; then twice as long each time
 const PAUSE_MAX_MS = 1000;
 const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
 const QUIET_MS = 40000; // a watched stream says something every 15 seconds
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
-const OVERTAKEN = { type: "precondition-failed", detail: "others changed the key first, each time" };
+const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };
 
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
 /* Sleeps about so long, and returns the next pause. */
 const relax = (pause) => sleep(pause * (0.5 + Math.random() / 2)).then(() => Math.min(2 * pause, PAUSE_MAX_MS));
 
-/* What no peer could do. `status` is that of HTTP (0: nobody answered), `kind` the last part of the problem's type,
- * `outcome` what is known of a write: "not-stored", "stored-partial" or "unknown". */
+/* A request failed. */
 export class GossamerError extends Error {
   /* `before` is the outcome of an earlier try that may have been stored. */
   constructor(status, problem, before) {
-    super(`${problem.detail ?? "no answer"} (${status})`);
+    super(`${problem.detail ?? "no response"} (${status})`);
     this.status = status;
     this.kind = (problem.type ?? "").split("/").pop();
     this.outcome = before ?? problem.outcome ?? (status && status < 500 ? "not-stored" : "unknown");
   }
 }
 
-/* The keys of one namespace. Values are texts, or Uint8Arrays with `binary`. */
+/* A client for the keys of one namespace. */
 export class Store {
   #peers;
   #at;
   #token;
+  #ca;
   #last = Promise.resolve(); // requests of a session go one after the other
 
-  /* `peers` are URLs, host:port, or ports of this machine; a text has commas between them. `merge` makes one value of
-   * several that were written without seeing each other; without it the newest counts. `seen` is a session's token, see
-   * session(). */
-  constructor(namespace, { peers, merge, token, patience = 10000, seen = "", binary = false } = {}) {
+  constructor(namespace, { peers, merge, token, ca, patience = 10000, seen = "", binary = false } = {}) {
     Object.assign(this, { namespace, merge, patience, seen, binary });
-    this.#peers = origins(peers ?? globalThis.location?.origin ?? "http://127.0.0.1:7480");
+    this.#peers = origins(peers ?? globalThis.location?.origin ?? "127.0.0.1:7480", ca ? "https" : "http");
     this.#at = Math.floor(Math.random() * this.#peers.length);
     this.#token = token;
+    this.#ca = ca;
   }
 
-  /* Returns a store that reads its own writes, and nothing older than it has read, whichever peers it asks. Its
-   * `seen` goes on in another program: store.session(seen). */
   session(seen = "new") {
     const { namespace, merge, patience, binary } = this;
-    return new Store(namespace, { peers: this.#peers, token: this.#token, merge, patience, binary, seen });
+    const access = { peers: this.#peers, token: this.#token, ca: this.#ca };
+    return new Store(namespace, { ...access, merge, patience, binary, seen });
   }
 
-  /* Returns the value, or null. */
   async get(key) {
     return (await this.#read(key)).value;
   }
 
-  /* Stores a value in place of whatever is there; `ttl`, such as "30m", ends its life. */
   async put(key, value, { ttl } = {}) {
     await this.#ask("PUT", this.#path(key, { ttl }), { body: stored(value) });
   }
 
-  /* Stores a value if there is none, and tells whether it did. Two at the same moment may both be told so, but not
-   * in a namespace that is strong. */
   async create(key, value, { ttl } = {}) {
     const fields = { "If-None-Match": "*", "Idempotency-Key": number() };
     const answer = await this.#ask("PUT", this.#path(key, { ttl }), { body: stored(value), fields, also: [412] });
     return answer.status !== 412;
   }
 
-  /* Stores update(value) in place of the value it was made of. What somebody else writes meanwhile stays beside it,
-   * until `merge` unites both; in a namespace that is strong `update` is called again, with that. Returns the new
-   * value. */
   async change(key, update, { ttl } = {}) {
     const end = Date.now() + this.patience;
     for (let pause = PAUSE_MS; ; pause = await relax(pause)) {
@@ -95,12 +86,10 @@ export class Store {
     }
   }
 
-  /* Deletes a key; one that is not there is no error. */
   async delete(key) {
     await this.#ask("DELETE", this.#path(key), { also: [404] });
   }
 
-  /* Adds to a counter, once, and returns its value. */
   async add(key, amount = 1) {
     const path = this.#path(key, {}, "crdt");
     const body = JSON.stringify({ counter: { add: amount } });
@@ -111,7 +100,6 @@ export class Store {
     return JSON.parse(text(bytes)).value;
   }
 
-  /* Yields [key, value] of all keys that begin with `prefix`, in order. */
   async *items(prefix = "") {
     for (let next = ""; next !== null; ) {
       const page = await this.#page(prefix, { values: true, next });
@@ -139,8 +127,6 @@ export class Store {
     }
   }
 
-  /* Yields each key as it is, then each change as [key, value], or [key, null] when it is gone. Whoever keeps them in
-   * a Map has a copy that stays right. It ends when `signal` does. */
   async *watch(prefix = "", { signal } = {}) {
     const known = new Set();
     for (let since = ""; !signal?.aborted; ) {
@@ -170,7 +156,7 @@ export class Store {
   #path(key, query = {}, room = "kv") {
     const parts = (key ?? "").split("/");
     if (parts.includes(".") || parts.includes(".."))
-      throw new RangeError(`fetch would leave out the dots of "${key}"`);
+      throw new RangeError(`the key "${key}" has a "." or ".." segment, which fetch would remove`);
     const asked = new URLSearchParams(Object.entries(query).filter(([, value]) => value)).toString();
     const place = key === undefined ? "" : `/${parts.map(escaped).join("/")}`;
     return `/v1/${room}/${encodeURIComponent(this.namespace)}${place}${asked ? `?${asked}` : ""}`;
@@ -199,7 +185,7 @@ export class Store {
     try {
       const path = this.#path(undefined, { prefix, since, values: true }, "watch");
       const headers = this.#fields({ Accept: "text/event-stream" });
-      const answer = await fetch(this.#peer() + path, { headers, signal: stop.signal });
+      const answer = await this.#fetch(path, { headers, signal: stop.signal });
       if (answer.status >= 400 && answer.status < 500) throw new GossamerError(answer.status, await answer.json());
       const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
       let rest = "";
@@ -234,6 +220,11 @@ export class Store {
     return this.#peers[this.#at % this.#peers.length];
   }
 
+  #fetch(path, options) {
+    const url = this.#peer() + path;
+    return this.#ca && /^https:/i.test(url) ? fetchTrusting(this.#ca, url, options) : fetch(url, options);
+  }
+
   #fields(more) {
     const fields = { ...more };
     if (this.#token) fields.Authorization = `Bearer ${this.#token}`;
@@ -260,7 +251,7 @@ export class Store {
       try {
         const headers = this.#fields(fields);
         const signal = AbortSignal.timeout(ASK_MS);
-        const answer = await fetch(this.#peer() + path, { method, body, headers, signal, cache: "no-store" });
+        const answer = await this.#fetch(path, { method, body, headers, signal, cache: "no-store" });
         const bytes = new Uint8Array(await answer.arrayBuffer());
         status = answer.status;
         this.seen &&= answer.headers.get("Gossamer-Session") ?? this.seen;
@@ -308,14 +299,31 @@ const escaped = (part) =>
     byte ? `%${(c.charCodeAt(0) - 0xdc00).toString(16)}` : encodeURIComponent(c),
   );
 
-/* Addresses as people write them. */
-function origins(peers) {
+/* Like fetch, but trusts only the authorities in `ca`, for which Node's fetch has no option. */
+async function fetchTrusting(ca, url, { signal, ...options }) {
+  const [https, { Readable }] = await Promise.all([import("node:https"), import("node:stream")]);
+  const request = new Request(url, options); // encodes the body and derives its Content-Type as fetch does
+  const body = new Uint8Array(await request.arrayBuffer());
+  const headers = Object.fromEntries(request.headers);
+  const reply = await new Promise((resolve, reject) => {
+    const sent = https.request(url, { method: request.method, headers, ca, signal }, resolve);
+    sent.on("error", (cause) => reject(new TypeError("fetch failed", { cause }))).end(body.length ? body : undefined);
+  });
+  const head = { status: reply.statusCode, headers: reply.headers };
+  if (![204, 304].includes(head.status)) return new Response(Readable.toWeb(reply), head);
+  reply.resume();
+  return new Response(null, head);
+}
+
+/* Turns URLs, host:port pairs and local ports into origins. */
+function origins(peers, scheme) {
   const names = [peers].flat().flatMap((name) => String(name).split(","));
   const found = names.map((name) => name.trim().replace(/\/+$/, "")).filter((name) => name);
-  if (!found.length) throw new RangeError("no peer is named");
+  if (!found.length) throw new RangeError("at least one peer is required");
   return found.map((name) => {
     if (name.includes("://")) return name;
-    return /^\d+$/.test(name) ? `http://127.0.0.1:${name}` : `http://${name}${/:\d+$/.test(name) ? "" : ":7480"}`;
+    if (/^\d+$/.test(name)) return `${scheme}://127.0.0.1:${name}`;
+    return `${scheme}://${name}${/:\d+$/.test(name) ? "" : ":7480"}`;
   });
 }
 
@@ -324,7 +332,7 @@ function stored(value) {
   if (ArrayBuffer.isView(value) || [ArrayBuffer, Blob, FormData].some((kind) => value instanceof kind)) return value;
   const isObject = typeof value === "object" && /\[object \w+\]/.test(String(value));
   if (value === undefined || value === null || typeof value === "function" || isObject)
-    throw new TypeError("a value is a text or bytes; JSON.stringify makes a text of an object");
+    throw new TypeError("a value must be a string or bytes; use JSON.stringify to store an object");
   return value;
 }
 

@@ -1,15 +1,15 @@
-"""gossamer.py: keys of a Gossamer cluster, for Python 3.9 and newer. One file, no other packages.
+"""A Gossamer client for Python 3.9 and newer, in one file with no dependencies.
 
     from gossamer import Store
 
     shop = Store("shop", ["http://n1:7480", "http://n2:7480"], merge=lambda values: max(values))
     shop.put("greeting", "hello")
     shop.get("greeting")                                    # b"hello"
-    shop.change("list", lambda now: (now or b"") + b"tea,") # reads, changes and writes
-    shop.add("visits")                                      # a counter that no two clients spoil
+    shop.change("list", lambda now: (now or b"") + b"tea,") # read-modify-write
+    shop.add("visits")                                      # a counter; concurrent adds all count
 
-The store asks one peer, goes on with the next when that is silent or busy, and repeats what may be
-repeated until `patience` is over. A Store is used by one thread at a time.
+A Store sends each request to one peer. If that peer is unreachable or overloaded, it retries at the
+next one for up to `patience` seconds. Use each Store from only one thread at a time.
 """
 from __future__ import annotations
 
@@ -17,7 +17,9 @@ import base64
 import copy
 import http.client
 import json
+import os
 import random
+import ssl
 import time
 import urllib.parse
 import uuid
@@ -31,49 +33,60 @@ PAUSE_MAX_S = 1.0
 ASK_S = 5.0  # for one peer, which gives up by itself after two
 QUIET_S = 40.0  # a watched stream says something every 15 seconds
 AGAIN = (408, 429, 500, 502, 503, 504)
-OVERTAKEN = b'{"type": "precondition-failed", "detail": "others changed the key first, each time"}'
+OVERTAKEN = b'{"type": "precondition-failed", "detail": "every attempt lost to a concurrent write"}'
 
 
 class Error(OSError):
-    """What no peer could do. `status` is that of HTTP (0: nobody answered), `kind` the last part of
-    the problem's type, `outcome` what is known of a write: "not-stored", "stored-partial" or
-    "unknown"."""
+    """A request failed.
+
+    `status` is the HTTP status, or 0 if no peer responded. `kind` is the error's slug, such as
+    "quorum-timeout". For a write, `outcome` is "not-stored", "stored-partial" or "unknown".
+    """
 
     def __init__(self, status: int, body: bytes, before: str = "") -> None:
         """`before` is the outcome of an earlier try that may have been stored."""
         try:
             problem = json.loads(body)
         except ValueError:
-            problem = {"detail": body.decode(errors="replace") or "no answer"}
-        self.status = status
-        self.kind = str(problem.get("type", "")).rpartition("/")[2]
+            problem = {"detail": body.decode(errors="replace") or "no response"}
+        self.status: int = status
+        self.kind: str = str(problem.get("type", "")).rpartition("/")[2]
         likely = "not-stored" if 0 < status < 500 else "unknown"
-        self.outcome = before or problem.get("outcome", likely)
+        self.outcome: str = before or problem.get("outcome", likely)
         super().__init__(f"{problem.get('detail', self.kind)} ({status})")
 
 
 class Store:
-    """The keys of one namespace."""
+    """A client for the keys of one namespace."""
 
     def __init__(self, namespace: str,
-                 peers: str | int | Sequence[str | int] = "http://127.0.0.1:7480", *,
+                 peers: str | int | Sequence[str | int] = "127.0.0.1:7480", *,
                  merge: Merge | None = None, token: str = "", patience: float = 10.0,
-                 seen: str = "") -> None:
-        """`peers` are URLs, host:port, or ports of this machine; a text has commas between them.
-        `merge` makes one value of several that were written without seeing each other; without
-        it the newest counts. `seen` is a session's token, see session()."""
+                 seen: str = "", ca_file: str | os.PathLike[str] | None = None) -> None:
+        """Creates a client. It connects on the first request.
+
+        peers: a list or comma-separated string of URLs, host:port pairs or local ports.
+        merge: combines concurrent values into one. Without it, reads return the newest.
+        token: an API token.
+        patience: how many seconds to keep retrying a request.
+        seen: a session token; see session().
+        ca_file: a PEM file of the certificate authorities to trust in place of the system's.
+            With it, peers given without a scheme use HTTPS.
+        """
         self.namespace, self.merge, self.patience, self.seen = namespace, merge, patience, seen
         names = str(peers).split(",") if isinstance(peers, (str, int)) else map(str, peers)
-        self._peers = [_peer(name.strip()) for name in names if name.strip()]
+        self._tls = ssl.create_default_context(cafile=ca_file) if ca_file else None
+        scheme = "https" if ca_file else "http"
+        self._peers = [_peer(name.strip(), scheme) for name in names if name.strip()]
         if not self._peers:
-            raise ValueError("no peer is named")
+            raise ValueError("at least one peer is required")
         self._at = random.randrange(len(self._peers))
         self._token = token
         self._connection: http.client.HTTPConnection | None = None
 
     def session(self, seen: str = "new") -> Store:
-        """Returns a store that reads its own writes, and nothing older than it has read, whichever
-        peers it asks. Its `seen` goes on in another program: Store.session(seen)."""
+        """Returns a client with read-your-writes and monotonic reads across all peers. To continue
+        the session in another program, pass that client's `seen` to session() there."""
         other = copy.copy(self)
         other.seen, other._connection = seen, None
         return other
@@ -81,24 +94,26 @@ class Store:
     # --- keys
 
     def get(self, key: str) -> bytes | None:
-        """Returns the value, or None."""
+        """Returns the value, or None if the key does not exist."""
         return self._read(key)[0]
 
     def put(self, key: str, value: str | bytes, ttl: str = "") -> None:
-        """Stores a value in place of whatever is there; `ttl`, such as "30m", ends its life."""
+        """Stores a value, replacing any existing one. It expires after `ttl`, such as "30m"."""
         self._write("PUT", self._path(key, ttl=ttl), value)
 
     def create(self, key: str, value: str | bytes, ttl: str = "") -> bool:
-        """Stores a value if there is none, and tells whether it did. Two at the same moment may
-        both be told so, but not in a namespace that is strong."""
+        """Stores a value if the key does not exist, and returns whether it did. Concurrent calls
+        may both succeed, except in a strong namespace."""
         fields = {"If-None-Match": "*", "Idempotency-Key": str(uuid.uuid4())}
         return self._write("PUT", self._path(key, ttl=ttl), value, fields, (412,))[0] != 412
 
     def change(self, key: str, update: Callable[[bytes | None], str | bytes],
                ttl: str = "") -> bytes:
-        """Stores update(value) in place of the value it was made of. What somebody else writes
-        meanwhile stays beside it, until `merge` unites both; in a namespace that is strong `update`
-        is called again, with that. Returns the new value."""
+        """Reads the value, stores update(value) and returns the new value.
+
+        A concurrent write is kept as a sibling, which `merge` combines on the next read. In a
+        strong namespace, `update` is instead called again with the concurrent value.
+        """
         end, pause = time.monotonic() + self.patience, PAUSE_S
         while True:
             value, shown = self._read(key)
@@ -117,11 +132,11 @@ class Store:
             pause = _rest(pause)
 
     def delete(self, key: str) -> None:
-        """Deletes a key; one that is not there is no error."""
+        """Deletes a key. It is not an error if the key does not exist."""
         self._write("DELETE", self._path(key), b"", {}, (404,))
 
     def add(self, key: str, amount: int = 1) -> int:
-        """Adds to a counter, once, and returns its value."""
+        """Adds to a counter exactly once, even after retries, and returns its value."""
         body = json.dumps({"counter": {"add": amount}})
         path = self._path(key, "crdt")
         self._write("POST", path, body, {"Idempotency-Key": str(uuid.uuid4())})
@@ -132,7 +147,7 @@ class Store:
             raise
 
     def items(self, prefix: str = "") -> Iterator[tuple[str, bytes]]:
-        """Yields keys that begin with `prefix` and their values, in order; counters are none."""
+        """Yields (key, value) for each key with `prefix`, in order. CRDTs are skipped."""
         following = ""
         while True:
             path = self._path(prefix=prefix, values="true", next=following)
@@ -150,8 +165,8 @@ class Store:
                 return
 
     def watch(self, prefix: str = "") -> Iterator[tuple[str, bytes | None]]:
-        """Yields each key as it is, then each change as (key, value), or (key, None) when it is
-        gone. Whoever keeps them in a dict has a copy that stays right. It never ends by itself."""
+        """Yields (key, value) for each existing key with `prefix` and then for each change, without
+        end. The value is None for a deleted key. Apply the pairs to a dict to keep a local copy."""
         known: set[str] = set()
         since = ""
         while True:
@@ -237,7 +252,7 @@ class Store:
         peer = self._peers[self._at % len(self._peers)]
         place = (peer.hostname or "127.0.0.1", peer.port or 7480)
         if peer.scheme == "https":
-            return http.client.HTTPSConnection(*place, timeout=seconds)
+            return http.client.HTTPSConnection(*place, timeout=seconds, context=self._tls)
         return http.client.HTTPConnection(*place, timeout=seconds)
 
     def _fields(self, more: dict[str, str]) -> dict[str, str]:
@@ -289,9 +304,9 @@ def _rest(pause: float) -> float:
     return min(2 * pause, PAUSE_MAX_S)
 
 
-def _peer(name: str) -> urllib.parse.SplitResult:
+def _peer(name: str, scheme: str) -> urllib.parse.SplitResult:
     if "://" not in name:
-        name = "http://" + ("127.0.0.1:" if name.isdigit() else "") + name
+        name = scheme + "://" + ("127.0.0.1:" if name.isdigit() else "") + name
     return urllib.parse.urlsplit(name)
 
 
@@ -299,7 +314,7 @@ def _bytes(value: str | bytes) -> bytes:
     if hasattr(value, "read"):  # a file, of which a second try would find nothing left
         value = value.read()
     if not isinstance(value, (str, bytes, bytearray, memoryview)):
-        raise TypeError("a value is a text or bytes; json.dumps makes a text of an object")
+        raise TypeError("a value must be str or bytes; use json.dumps to store an object")
     return value.encode() if isinstance(value, str) else bytes(value)
 
 

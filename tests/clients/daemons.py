@@ -1,0 +1,56 @@
+"""Starts peers for the tests in this folder that need their own cluster."""
+import contextlib
+import os
+import socket
+import subprocess
+import time
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+BUILD = Path(os.environ.get("BUILD", "build")).resolve()
+
+
+@dataclass
+class Daemon:
+    http: int
+    mesh: int
+    process: subprocess.Popen[bytes]
+
+
+def wait_until(what: str, condition: Callable[[], object]) -> None:
+    deadline = time.monotonic() + 60
+    while not condition():
+        assert time.monotonic() < deadline, f"timed out waiting until {what}"
+        time.sleep(0.05)
+
+
+@contextlib.contextmanager
+def daemon(folder: Path, name: str, *settings: str) -> Iterator[Daemon]:
+    """Runs a peer on free ports until the block ends. Peers in one folder share a cluster key."""
+    key = folder / "cluster.key"
+    if not key.exists():
+        key.touch(0o600)
+        key.write_bytes(subprocess.check_output([BUILD / "gossamerd", "keygen"]))
+    with socket.create_server(("127.0.0.1", 0)) as a, socket.create_server(("127.0.0.1", 0)) as b:
+        http, mesh = a.getsockname()[1], b.getsockname()[1]
+    command = [str(BUILD / "gossamerd"), "--name", name, "--data", str(folder / name),
+               "--http", f"127.0.0.1:{http}", "--mesh", f"127.0.0.1:{mesh}"]
+    for setting in ("mesh.profile=local", f"node.host={name}", f"mesh.secret_file={key}",
+                    *settings):
+        command += ["--set", setting]
+    log = folder / f"{name}.log"
+    with log.open("wb") as output:
+        process = subprocess.Popen(command, stdout=output, stderr=output)
+
+    def listens() -> bool:
+        assert process.poll() is None, log.read_text()
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", http)) == 0
+
+    try:
+        wait_until(f"{name} listens", listens)
+        yield Daemon(http, mesh, process)
+    finally:
+        process.kill()
+        process.wait()
