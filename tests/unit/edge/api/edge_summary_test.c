@@ -97,7 +97,7 @@ TEST(test_a_cut_is_told_as_one)
     cluster.dead = 2;
     reply = ask("GET /v1/cluster", &result);
     assert_has(reply, "\"parted\":false");
-    assert_has(reply, "mend the network if they run");
+    assert_has(reply, "repair the network if they are running");
     assert_lacks(reply, "add peers");
     client_close(&client);
 }
