@@ -20,7 +20,8 @@ static bool crdt_may_end(struct edge_call *call, bool is_collection)
     if (call->op->type != TYPE_END)
         return true;
     if (call->op->ttl_ms == 0)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "ttl=none stands alone, without a change");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "ttl=none cannot be combined with a change");
     else if (is_collection)
         (void)edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
                               "sets and maps cannot expire yet: their members have rows of their "
@@ -103,7 +104,7 @@ static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
     if (changes.list->size > 0) {
         if (body.size > 0)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "a change stands in the query and another in the body");
+                                   "send the change in the query or in the body, not in both");
         changes.count = 1;
         return crdt_op(&changes);
     }
@@ -135,7 +136,8 @@ static bool crdt_cursor(struct edge_call *call)
                      !edge_base64_decode(&call->slot->text, slice_of(next.data + 3, next.size - 3),
                                          &call->op->after) ||
                      call->op->after.size > PATH_SIZE_MAX))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next is not what a page gave");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "next must be the cursor from the previous page");
     else if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "start_after is a member or a field");
     else if (has_next && has_start)
@@ -191,7 +193,7 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
                 !slice_equal(call->params[i].name, slice_text("consistency")) &&
                 !slice_equal(call->params[i].name, slice_text("timeout")))
                 return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                       "member stands alone: it asks about one");
+                                       "member allows only consistency and timeout");
     if (has_member && !crdt_place(call, TYPE_SET, member, &call->op->key))
         return VERDICT_FAULT;
     if (has_field && !crdt_place(call, TYPE_MAP, field, &call->op->prefix))

@@ -73,7 +73,7 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
     if ((code != NULL) == (text != NULL) || (text && !json_is_string(text)))
         return txn_fault(in, "a value is the text \"data\", or base64 as \"data_b64\"", NULL);
     if (code && !edge_base64_plain(&in->bytes, edge_txn_text(part, "data_b64"), data))
-        return txn_fault(in, "data_b64 is no base64 with padding", NULL);
+        return txn_fault(in, "data_b64 is not padded base64", NULL);
     return true;
 }
 
@@ -146,7 +146,7 @@ static bool txn_test(struct txn_in *in, const json_t *part)
     if (exists && !json_is_boolean(exists))
         return txn_fault(in, "exists is true or false, without quotes", NULL);
     if (count != 1)
-        return txn_fault(in, "a condition looks at one thing",
+        return txn_fault(in, "a condition must compare exactly one field",
                          "exists, data, data_b64, version, created, changed or lease");
     table_ask_test(&in->ask, &test);
     return true;
@@ -161,7 +161,7 @@ static bool txn_lease(struct txn_in *in, const json_t *value, struct table_act *
         return true;
     if (json_is_string(value) && strcmp(json_string_value(value), "new") == 0) {
         if (!in->has_grant)
-            return txn_fault(in, "\"new\" is the lease that a grant before it makes",
+            return txn_fault(in, "\"new\" requires an earlier grant in the same request",
                              "{\"grant\":\"10s\"}");
         act->flags |= TABLE_MADE;
     } else if (!edge_txn_number(value, &act->lease) || act->lease == 0)
@@ -215,7 +215,8 @@ static bool txn_renew(struct txn_in *in, const json_t *part, struct table_act *a
     act->verb = renew ? TABLE_RENEW : TABLE_REVOKE;
     return txn_knows(in, part, renew ? "renew" : "revoke") &&
            txn_lease(in, renew ? renew : json_object_get(part, "revoke"), act) &&
-           (!(act->flags & TABLE_MADE) || txn_fault(in, "a new lease is neither", NULL));
+           (!(act->flags & TABLE_MADE) ||
+            txn_fault(in, "a new lease cannot be renewed or revoked", NULL));
 }
 
 static bool txn_act(struct txn_in *in, const json_t *part)
@@ -236,7 +237,7 @@ static bool txn_act(struct txn_in *in, const json_t *part)
         table_ask_act(&in->ask, &act);
         return true;
     }
-    return txn_fault(in, "an act is put, get, delete, grant, renew or revoke",
+    return txn_fault(in, "an operation is put, get, delete, grant, renew or revoke",
                      "{\"put\":\"name\",\"data\":\"value\"}");
 }
 

@@ -137,7 +137,7 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
     uint64_t number = 0;
 
     if (!keys_is(item, "name exists revision data data_b64") || json_object_size(item) != 2)
-        return keys_fault(call, "a condition of a key looks at one thing",
+        return keys_fault(call, "a condition on a key must compare exactly one field",
                           "exists, data, data_b64 or revision");
     if (exists) {
         step->kind = EDIT_IF_THERE;
@@ -178,8 +178,8 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
     if (step->kind == EDIT_GET && !edge_auth_may_read(call))
         return false;
     return keys_is(item, "get delete") ||
-           keys_fault(call, "an act on a key is put, get or delete",
-                      "{\"put\":\"key\",\"data\":\"value\"}, with \"ttl\" if it is to end");
+           keys_fault(call, "an operation on a key is put, get or delete",
+                      "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");
 }
 
 static bool keys_steps(struct edge_call *call, const json_t *items, bool is_test,

@@ -127,9 +127,9 @@ TEST(test_mistakes_are_named)
         {"{\"if\":[{\"table\":\"a\\tb\",\"name\":\"x\",\"exists\":true}]}", "control characters"},
         {"{\"then\":[{\"data\":\"1\"}]}", "names a key"},
         {"{\"then\":[{\"get\":\"a\",\"prefix\":true}]}", "put, get or delete"},
-        {"{\"if\":[{\"name\":\"a\"}]}", "one thing"},
+        {"{\"if\":[{\"name\":\"a\"}]}", "exactly one field"},
         {"{\"if\":[{\"name\":\"a\",\"revision\":\"x\"}]}", "revision"},
-        {"{\"if\":[{\"table\":\"t\",\"name\":\"a\"}]}", "one thing"},
+        {"{\"if\":[{\"table\":\"t\",\"name\":\"a\"}]}", "exactly one field"},
         {"{\"then\":[{\"table\":7,\"put\":\"a\",\"data\":\"1\"}]}", "names a key"},
     };
 
