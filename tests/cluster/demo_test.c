@@ -73,7 +73,7 @@ TEST(test_kill_restart_cut)
 TEST(test_taken_ports_and_a_signal)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-    char port[16], url[40], log[SCRATCH_SIZE + 8];
+    char port[16], url[64], log[SCRATCH_SIZE + 8];
     char *argv[] = {(char *)(uintptr_t)cluster_daemon(), "demo", port, NULL};
     int taken = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
     socklen_t size = sizeof name;

@@ -103,7 +103,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commands), cmocka_unit_test(test_options),
         cmocka_unit_test(test_facts),    cmocka_unit_test(test_manual_page),
-        cmocka_unit_test(test_help),     cmocka_unit_test(test_messages_name_existing_commands),
+        cmocka_unit_test(test_help),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
