@@ -1,7 +1,7 @@
 /* host_services_json.c: converts the YAML of a service file to the JSON of a registration. */
 #include "host_services_json.h"
 
-#include <jansson.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -16,60 +16,84 @@ static bool services_is_among(const char *word, const char *words)
            snprintf(spaced, sizeof spaced, " %.13s ", word) > 0 && strcasestr(words, spaced);
 }
 
-/* Converts a scalar to the type of its field, so that quotes make no difference: port: "8080" is a
+static void services_string(FILE *out, const char *text, size_t size)
+{
+    fputc('"', out);
+    for (size_t i = 0; i < size; i++)
+        if (text[i] == '"' || text[i] == '\\' || (unsigned char)text[i] < ' ')
+            fprintf(out, "\\u%04x", (unsigned)text[i]);
+        else
+            fputc(text[i], out);
+    fputc('"', out);
+}
+
+/* Writes a scalar with the type of its field, so that quotes make no difference: port: "8080" is a
  * number, and version: 1.10 is text as written. */
-static json_t *services_scalar(struct fy_node *node, const char *field)
+static void services_scalar(FILE *out, struct fy_node *node, const char *field)
 {
     size_t size = 0, digits;
     const char *text = fy_node_get_scalar(node, &size);
+    bool is_quoted = fy_node_get_style(node) == FYNS_SINGLE_QUOTED ||
+                     fy_node_get_style(node) == FYNS_DOUBLE_QUOTED;
     char word[12] = "";
 
     if (text && size < sizeof word && !memchr(text, 0, size))
         memcpy(word, text, size);
     digits = strspn(word, "0123456789");
-    if (!text || (fy_node_get_style(node) != FYNS_SINGLE_QUOTED &&
-                  fy_node_get_style(node) != FYNS_DOUBLE_QUOTED &&
-                  (size == 0 || services_is_among(word, " ~ null "))))
-        return json_null();
-    if (services_is_among(field, " port weight passes fails ") && digits > 0 &&
-        (!word[digits] || strcmp(word + digits, ".0") == 0))
-        return json_integer(strtoll(word, NULL, 10));
-    if (services_is_among(field, " tcp grpc ") && services_is_among(word, " true yes on "))
-        return json_true();
-    return json_stringn_nocheck(text, size);
+    if (!text || (!is_quoted && (size == 0 || services_is_among(word, " ~ null "))))
+        fputs("null", out);
+    else if (services_is_among(field, " port weight passes fails ") && digits > 0 &&
+             (!word[digits] || strcmp(word + digits, ".0") == 0))
+        fprintf(out, "%lld", strtoll(word, NULL, 10));
+    else if (services_is_among(field, " tcp grpc ") && services_is_among(word, " true yes on "))
+        fputs("true", out);
+    else
+        services_string(out, text, size);
 }
 
-/* Converts the value of `field` to JSON. The fields inside meta and headers are all text. */
-static json_t *services_json(struct fy_node *node, const char *field, unsigned depth)
+/* Writes the value of `field`. The fields inside meta and headers are all text. */
+static void services_value(FILE *out, struct fy_node *node, const char *field, unsigned depth)
 {
     bool is_text = services_is_among(field, " meta headers ");
     struct fy_node_pair *pair;
     struct fy_node *item;
     void *at = NULL;
-    json_t *json;
 
-    if (!node || depth > DEPTH_MAX)
-        return json_null();
-    if (fy_node_is_scalar(node))
-        return services_scalar(node, field);
-    json = fy_node_is_sequence(node) ? json_array() : json_object();
-    while (json_is_array(json) && (item = fy_node_sequence_iterate(node, &at)))
-        (void)json_array_append_new(json, services_json(item, "", depth + 1));
-    while (json_is_object(json) && (pair = fy_node_mapping_iterate(node, &at))) {
-        const char *name = fy_node_get_scalar0(fy_node_pair_key(pair));
+    if (!node || depth > DEPTH_MAX) {
+        fputs("null", out);
+    } else if (fy_node_is_scalar(node)) {
+        services_scalar(out, node, field);
+    } else if (fy_node_is_sequence(node)) {
+        fputc('[', out);
+        for (unsigned i = 0; (item = fy_node_sequence_iterate(node, &at)); i++) {
+            fputs(i > 0 ? "," : "", out);
+            services_value(out, item, "", depth + 1);
+        }
+        fputc(']', out);
+    } else {
+        fputc('{', out);
+        for (unsigned i = 0; (pair = fy_node_mapping_iterate(node, &at)); i++) {
+            const char *name = fy_node_get_scalar0(fy_node_pair_key(pair));
 
-        name = name ? name : "";
-        (void)json_object_set_new_nocheck(
-            json, name, services_json(fy_node_pair_value(pair), is_text ? "" : name, depth + 1));
+            name = name ? name : "";
+            fputs(i > 0 ? "," : "", out);
+            services_string(out, name, strlen(name));
+            fputc(':', out);
+            services_value(out, fy_node_pair_value(pair), is_text ? "" : name, depth + 1);
+        }
+        fputc('}', out);
     }
-    return json;
 }
 
 char *host_services_json(struct fy_node *root)
 {
-    json_t *json = services_json(root, "", 0);
-    char *text = json_dumps(json, JSON_ENCODE_ANY | JSON_COMPACT);
+    char *text = NULL;
+    size_t size;
+    FILE *out = open_memstream(&text, &size);
 
-    json_decref(json);
+    if (!out)
+        return NULL;
+    services_value(out, root, "", 0);
+    (void)fclose(out);
     return text;
 }

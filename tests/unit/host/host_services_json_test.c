@@ -5,8 +5,10 @@
 static void assert_json(const char *yaml, const char *wanted)
 {
     struct fy_document *document = fy_document_build_from_string(NULL, yaml, FY_NT);
-    char *json = host_services_json(fy_document_root(document));
+    char *json;
 
+    assert_int_equal(fy_document_resolve(document), 0);
+    json = host_services_json(fy_document_root(document));
     assert_string_equal(json, wanted);
     free(json);
     fy_document_destroy(document);
@@ -25,6 +27,8 @@ TEST(test_text_stays_as_written)
     assert_json("{name: 007, tags: [1, true], meta: {port: 1, version: 1.10}}",
                 "{\"name\":\"007\",\"tags\":[\"1\",\"true\"],"
                 "\"meta\":{\"port\":\"1\",\"version\":\"1.10\"}}");
+    assert_json("a: \"\\\"\\\\\\n\"", "{\"a\":\"\\u0022\\u005c\\u000a\"}");
+    assert_json("a: &b [c]\nd: *b\n", "{\"a\":[\"c\"],\"d\":[\"c\"]}");
     assert_json("name:\nid: ~\naddress: 'null'\n",
                 "{\"name\":null,\"id\":null,\"address\":\"null\"}");
 }
