@@ -93,7 +93,7 @@ listen((store) => {
   $("view").classList.toggle("stale", Boolean(store.error));
   const text =
     store.error ??
-    (hasMoved() ? `${cameFrom()} does not answer. ${served()} answers in its place.` : "");
+    (hasMoved() ? `${cameFrom()} is not responding. The web UI is using ${served()} instead.` : "");
   if ($("notice").textContent !== text)
     show($("notice"), text && el("p", { class: store.error ? "bad" : "warn" }, text));
   if ($("about").dataset.by !== served() && !store.error)
@@ -102,7 +102,7 @@ listen((store) => {
         $("about").dataset.by = served();
         show(
           $("about"),
-          el("span", {}, `Gossamer ${version}, asked through `, el("b", {}, served())),
+          el("span", {}, `Gossamer ${version}, connected to `, el("b", {}, served())),
         );
       })
       .catch(() => null);

@@ -16,7 +16,7 @@ let asked = own,
   triedAt = 0;
 
 export const served = () => asked.name;
-export const cameFrom = () => own.name ?? "The peer of this page";
+export const cameFrom = () => own.name ?? "The peer that served this page";
 export const hasMoved = () => asked !== own;
 
 /* Tells who may be asked when this peer is gone. */
@@ -108,10 +108,10 @@ function enter(wasWrong) {
       el(
         "label",
         { for: "token" },
-        "This cluster asks for a token. The page keeps it until it is closed.",
+        "This cluster requires an API token. It is kept in memory until you close or reload this page.",
       ),
-      wasWrong ? el("p", { class: "bad", role: "alert" }, "No peer knows that token.") : "",
-      el("div", { class: "row" }, field, el("button", { class: "first" }, "Go on")),
+      wasWrong ? el("p", { class: "bad", role: "alert" }, "That token is not valid.") : "",
+      el("div", { class: "row" }, field, el("button", { class: "first" }, "Sign in")),
     );
     $("login").replaceChildren(form);
     field.focus();
@@ -130,11 +130,11 @@ export async function ask(path, options = {}) {
     if (options.signal?.aborted || options.at !== undefined) throw error;
     const silent = asked.name ?? "this peer";
     await moveOn().catch(() => {
-      throw new Error(`${silent} does not answer, and no other peer does`);
+      throw new Error(`${silent} is not responding, and no other peer is reachable`);
     });
     if (options.method && options.method !== "GET")
       throw new Error(
-        `${silent} did not answer. Look whether it was done; the page goes on with ${asked.name}`,
+        `${silent} did not respond, so the change may or may not have been applied. Check before you retry. The web UI is now using ${asked.name}`,
       );
     reply = await send(asked.base, path, options);
   }
@@ -154,7 +154,7 @@ export const read = (path, options) =>
     if (error.status !== 503) throw error;
     return Object.assign(await ask(`${path}&consistency=one`, options), { isAlone: true });
   });
-export const ALONE = "Too few peers answer. This is what one of them has, and may be old.";
+export const ALONE = "Too few replicas are reachable for a quorum. This data comes from a single replica and may be out of date.";
 export const askJson = async (path, options) => (await ask(path, options)).json();
 /* 20 kB a second are enough. */
 export const patienceFor = (size = 0) => PATIENCE_MS + size / 20;

@@ -17,7 +17,7 @@ function lost({ remove, weight }) {
     ? el(
         "p",
         { class: "warn" },
-        `Every key would have ${word(left)} ${left === 1 ? "copy" : "copies"} in place of ${word(left + 1)}: no other peer can take them.`,
+        `Every key would have ${word(left)} ${left === 1 ? "replica" : "replicas"} instead of ${word(left + 1)}, because no other peer can take over the data.`,
       )
     : null;
 }
@@ -31,13 +31,13 @@ async function preview(query) {
     moves,
   } = await askJson(`/v1/ring/preview?${new URLSearchParams(query)}`);
   if (!moves.length) return lost(query) ?? el("p", {}, "No data has to move.");
-  const name = (peer) => (peer === null ? "new copies" : idOf(peer) ? peer : "the new one"),
+  const name = (peer) => (peer === null ? "new replicas" : idOf(peer) ? peer : "new peer"),
     most = Math.max(...moves.map((move) => move.partitions));
   return [
     el(
       "p",
       {},
-      `${percent(partitions, of)} of all copies would move${all ? `: ${bytes(all)}` : ""}.`,
+      `${percent(partitions, of)} of all replicas would move${all ? `: ${bytes(all)}` : ""}.`,
     ),
     el(
       "ul",
@@ -63,12 +63,12 @@ async function preview(query) {
 
 export const forget = (peer) =>
   askFirst({
-    title: `Give up ${peer.name}?`,
-    button: `Give up ${peer.name}`,
+    title: `Remove ${peer.name}?`,
+    button: `Remove ${peer.name}`,
     isDangerous: true,
     text:
-      "Do this when the machine is gone for good. The others take over its share; what only it held is lost. " +
-      "If it runs again one day it hands over what its disk holds, and joins as new.",
+      "Remove a peer only if its machine is permanently gone. The other peers take over its share, and data that only this peer held is lost. " +
+      "If the peer ever returns, it hands over the data on its disk and joins as a new peer.",
     preview: preview({ remove: peer.name }),
     act: () =>
       done(
@@ -81,10 +81,10 @@ export const forget = (peer) =>
 
 export const leave = (peer) =>
   askFirst({
-    title: `Let ${peer.name} leave?`,
-    button: "Hand over and stop",
+    title: `Decommission ${peer.name}?`,
+    button: "Decommission",
     isDangerous: true,
-    text: "It hands its data to the others first, then its process ends.",
+    text: "The peer transfers its data to the other peers, leaves the cluster and shuts down.",
     preview: preview({ remove: peer.name }),
     act: () => done(ask("/v1/cluster/leave", { method: "POST", at: baseOf(peer.name) })),
   });
@@ -110,9 +110,9 @@ export function weigh(peer) {
     );
   field.addEventListener("change", look);
   askFirst({
-    title: `The share of ${peer.name}`,
-    button: "Change it",
-    text: "A peer of weight 2 holds twice as much as one of weight 1. With 0 it stores nothing.",
+    title: `Change the weight of ${peer.name}`,
+    button: "Change weight",
+    text: "A peer with weight 2 stores twice as much data as a peer with weight 1. A peer with weight 0 stores nothing.",
     preview: [el("p", {}, el("label", { for: "weight" }, "Weight "), field), shown],
     act: (form) =>
       done(
@@ -125,9 +125,9 @@ export function weigh(peer) {
 
 export const invite = () =>
   askFirst({
-    title: "One more machine",
-    button: "Make an invitation",
-    text: "Install Gossamer there, then start it with the invitation. It holds for an hour and for one machine.",
+    title: "Add a peer to the cluster",
+    button: "Create invite",
+    text: "Install Gossamer on the new machine and start it with an invite token. The token is valid for one hour and one machine.",
     preview: preview({ add: 1 }),
     act: async () => {
       const { token } = await (
@@ -135,7 +135,7 @@ export const invite = () =>
       ).json();
       const command = `gossamerd --data /srv/gossamer --join ${token}`;
       return [
-        el("p", {}, "On the new machine:"),
+        el("p", {}, "Run this on the new machine:"),
         el("pre", { tabindex: 0 }, command),
         el(
           "p",
@@ -161,27 +161,27 @@ const order = (job, state) =>
 export const resume = (job) => order(job, "running");
 export const pause = (job) =>
   askFirst({
-    title: "Pause this?",
+    title: "Pause this job?",
     button: "Pause",
     act: () => order(job, "paused"),
     text:
       job.kind === "delete"
-        ? "The keys that are left stay until it goes on."
-        : `${job.peer} takes nothing from others until it goes on, or is started again. Every key is served meanwhile.`,
+        ? "The remaining keys are kept until you resume the job."
+        : `${job.peer} stops receiving data from other peers until you resume the job or restart the peer. All keys remain available.`,
   });
 export const cancel = (job) =>
   askFirst({
-    title: "End this deletion?",
-    button: "End it",
+    title: "Stop this deletion?",
+    button: "Stop deleting",
     act: () => done(change("DELETE", `/v1/jobs/${encodeURIComponent(job.id)}`)),
-    text: `${number(job.done)} keys are gone. The others stay.`,
+    text: `${number(job.done)} keys have been deleted. The remaining keys are kept.`,
   });
 export const mend = () =>
   askFirst({
-    title: "Let it talk to all peers again?",
-    button: "Let it talk",
+    title: "Unblock traffic with all peers?",
+    button: "Unblock",
     act: () => done(ask("/v1/self/block", { method: "DELETE" })),
-    text: "Somebody had this peer drop what some others say, for a test.",
+    text: "This peer was told to drop traffic with some other peers, usually to simulate a network partition.",
   });
 export const canPause = (job) =>
   !["leave", "hand-off"].includes(job.kind) && ["running", "waiting"].includes(job.state);

@@ -64,7 +64,20 @@ export const table = (label, heads, body) =>
     ),
   );
 
+/* A row of labelled values; pairs without a value are left out. */
+export const facts = (pairs) =>
+  el(
+    "dl",
+    {},
+    pairs
+      .filter(([, value]) => value !== null && value !== undefined && value !== "")
+      .map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))),
+  );
+
 /* --- words */
+
+/* A dash stands for a value that is unknown, for example because the peer runs an older version. */
+export const optional = (value, format) => (value === null || value === undefined ? "–" : format(value));
 
 const SMALL = ["no", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
 export const word = (count) => SMALL[count] ?? count.toLocaleString("en");
@@ -96,8 +109,8 @@ export function bytes(count) {
 /* A part of a whole: never 0 or 100 % unless it is. */
 export function percent(part, whole) {
   const share = whole ? (100 * part) / whole : 0;
-  if (share > 0 && share < 1) return "below 1 %";
-  return `${share > 99 && share < 100 ? 99 : Math.round(share)} %`;
+  if (share > 0 && share < 1) return "<1%";
+  return `${share > 99 && share < 100 ? 99 : Math.round(share)}%`;
 }
 
 export const ms = (time) =>
@@ -116,8 +129,11 @@ export function lasting(seconds) {
   if (seconds < 129600) return many(Math.round(seconds / 3600), "hour");
   return many(Math.round(seconds / 86400), "day");
 }
+/* `left` is in milliseconds, or null for a key without an expiry. */
+export const ttl = (left) => (left === null ? "none" : lasting(left / 1000));
+export const ttlUntil = (time) => ttl(time ? new Date(time) - Date.now() : null);
 export const ago = (time) => `${lasting((Date.now() - new Date(time)) / 1000)} ago`;
-export const clock = (time) => new Date(time).toLocaleTimeString([], { hour12: false });
+export const clock = (time) => new Date(time).toLocaleTimeString("en-GB");
 export const moment = (time) => new Date(time).toLocaleString([], { hour12: false });
 
 /* --- addresses of views: #/view/part/part; each part may hold anything */
@@ -143,7 +159,7 @@ export const state = (name) =>
   el(
     "span",
     { class: toneOf(name) },
-    `${(STATES[name] ?? ["?"])[0]} ${name === "apart" ? "cut off" : name}`,
+    `${(STATES[name] ?? ["?"])[0]} ${name === "apart" ? "unreachable" : name}`,
   );
 export const byName = (a, b) => a.name.localeCompare(b.name, undefined, { numeric: true });
 
@@ -266,16 +282,16 @@ export function askFirst({ title, text, preview, button, isDangerous = false, ac
   document.body.append(dialog);
   dialog.showModal();
   if (preview) {
-    shown.append(el("p", { class: "soft" }, "Looking what would happen …"));
+    shown.append(el("p", { class: "soft" }, "Loading preview …"));
     Promise.resolve(preview)
       .then(
         (parts) => {
           shown.replaceChildren(...[parts].flat());
-          shown.querySelector("input")?.focus();
+          shown.querySelector("input, textarea")?.focus();
         },
         (error) =>
           shown.replaceChildren(
-            el("p", { class: "soft" }, `What would happen is not known: ${error.message}`),
+            el("p", { class: "soft" }, `The preview is unavailable: ${error.message}`),
           ),
       )
       .finally(() => {

@@ -19,6 +19,8 @@ ui_files:
     entry "", index.html
     file app.js
     file ask.js
+    file chart.js
+    file collection.js
     file deeds.js
     file dom.js
     file events.js
@@ -27,11 +29,11 @@ ui_files:
     file icon.svg
     file key.js
     file keys.js
-    file lanes.js
     file merge.js
     file mesh.js
     file peer.js
     file places.js
+    file redis.js
     file replay.js
     file services.js
     file store.js

@@ -5,12 +5,12 @@ import { showEvent } from "./peer.js";
 
 const MOST = 500,
   TOPICS = [
-    ["", "everything"],
-    ["members", "who is there"],
-    ["ring", "who owns what"],
-    ["jobs", "what moves"],
-    ["store", "the store"],
-    ["config", "settings"],
+    ["", "All"],
+    ["members", "Membership"],
+    ["ring", "Placement"],
+    ["jobs", "Jobs"],
+    ["store", "Storage"],
+    ["config", "Settings"],
   ];
 
 export function open(root, [topic = ""]) {
@@ -36,7 +36,7 @@ export function open(root, [topic = ""]) {
         ),
       ),
     ),
-    el("p", { class: "lead" }, `As ${served() ?? "this peer"} sees them, the newest first.`),
+    el("p", { class: "lead" }, `Events recorded by ${served() ?? "this peer"}, newest first.`),
     list,
   );
   follow(

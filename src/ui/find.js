@@ -6,8 +6,8 @@ import { askSpaces, store } from "./store.js";
 
 const SPACES_MAX = 12;
 const DEEDS = [
-  ["Invite a machine", invite],
-  ["Keys with several values", to("conflicts")],
+  ["Invite a peer", invite],
+  ["Keys with conflicts", to("conflicts")],
   ["Events", to("events")],
   ["Services", to("services")],
   ["Peers", to("peers")],
@@ -36,7 +36,7 @@ async function everywhere(text, has) {
     .slice(0, 9)
     .concat([
       [
-        `Keys that begin otherwise${rest > 0 ? `, or are in ${rest} more namespaces` : ""}`,
+        `Browse all keys${rest > 0 ? ` (${rest} more namespaces were not searched)` : ""}`,
         "choose a namespace",
         to("keys"),
       ],
@@ -69,15 +69,15 @@ async function search(text) {
 }
 
 export function makeFind(root) {
-  const list = el("ul", { id: "found", role: "listbox", "aria-label": "Found", hidden: true });
+  const list = el("ul", { id: "found", role: "listbox", "aria-label": "Search results", hidden: true });
   const field = el("input", {
     type: "search",
     role: "combobox",
     "aria-expanded": "false",
     "aria-controls": "found",
     "aria-autocomplete": "list",
-    "aria-label": "Find a key, a peer or a command",
-    placeholder: "Find a key, a peer, a command   /",
+    "aria-label": "Search keys, peers and commands",
+    placeholder: "Search keys, peers and commands ( / )",
     autocomplete: "off",
     spellcheck: "false",
     input: () => look(),

@@ -1,13 +1,18 @@
 /* home.js: the first sight: whether the data is safe, what happens now, what to do, and the mesh. */
-import { makeLanes } from "./lanes.js";
+import { askJson } from "./ask.js";
+import { charts } from "./chart.js";
 import { cancel, canPause, forget, invite, mend, pause, resume } from "./deeds.js";
 import { ago, el, many, named, number, short, show, to, toKey } from "./dom.js";
 import { makeMesh } from "./mesh.js";
+import { peerTable } from "./peer.js";
 import { makeReplay } from "./replay.js";
+import { outputOf, poll, stateOf } from "./services.js";
 import { listen } from "./store.js";
 import { barOf, lacks, lead, sentence, wants, warnings, work } from "./verdict.js";
 
-const CONFLICTS_SHOWN = 3;
+const CONFLICTS_SHOWN = 3,
+  CRITICAL_SHOWN = 3,
+  PEERS_SHOWN = 8;
 const button = (text, act, id) => el("button", { type: "button", click: act, "data-id": id }, text);
 const link = (text, href, id) => el("a", { class: "button", href, "data-id": id }, text);
 
@@ -28,9 +33,9 @@ function jobs({ jobs: all }) {
         text,
         facts,
         job.state === "paused"
-          ? button("Go on", () => resume(job), `on ${job.id}`)
+          ? button("Resume", () => resume(job), `on ${job.id}`)
           : canPause(job) && button("Pause", () => pause(job), `pause ${job.id}`),
-        job.kind === "delete" && button("End", () => cancel(job), `end ${job.id}`),
+        job.kind === "delete" && button("Stop", () => cancel(job), `end ${job.id}`),
       );
     item.firstChild.append(el("progress", { max: 1, value: part, "aria-label": text }));
     return item;
@@ -43,20 +48,20 @@ function silent({ peers, groups, cluster }) {
   const lost = dead.map((peer) =>
     task(
       "bad",
-      `${peer.name} has not answered for ${ago(peer.since).replace(" ago", "")}`,
-      `Start it again with its data.${lacks(peer)}`,
-      !cluster.parted && button("Give it up …", () => forget(peer), `forget ${peer.id}`),
+      `${peer.name} has been unreachable for ${ago(peer.since).replace(" ago", "")}`,
+      `Restart it with its existing data directory.${lacks(peer)}`,
+      !cluster.parted && button("Remove peer …", () => forget(peer), `forget ${peer.id}`),
     ),
   );
   if (!cluster.parted) return lost;
   const [text, note] = groups
     ? [
-        "Mend the network between them, and they find each other by themselves.",
-        "Each side serves the keys of which it has most copies. Nobody is to be given up.",
+        "Repair the network. The peers then reconnect automatically.",
+        "Each side serves the keys for which it has a majority of the replicas. Do not remove any peer.",
       ]
     : [
-        `Look whether ${named(dead.map((peer) => peer.name))} run. Start them if not.`,
-        "If they do, the network is cut between them and this peer.",
+        `Check ${named(dead.map((peer) => peer.name))}, and restart any that are not running.`,
+        "If they are running, a network partition separates them from this peer.",
       ];
   return [task("bad", text, note), ...(groups ? lost : [])];
 }
@@ -67,8 +72,8 @@ const doubted = ({ peers }) =>
     .map((peer) =>
       task(
         "warn",
-        `${peer.name} may be dead`,
-        "The others are asking around. It is known within seconds.",
+        `${peer.name} may be down`,
+        "The other peers are probing it. This takes a few seconds.",
       ),
     );
 
@@ -79,39 +84,60 @@ function conflicts({ conflicts: { total, keys } }) {
     .map(({ ns, key, since }) =>
       task(
         "warn",
-        `${short(`${ns}/${key}`)} has several values`,
-        `Written without knowing of each other${since ? `, ${ago(since)}` : ""}.`,
-        link("Choose", toKey(ns, key), `choose ${ns}/${key}`),
+        `${short(`${ns}/${key}`)} has conflicting values`,
+        `They were written concurrently${since ? ` ${ago(since)}` : ""}.`,
+        link("Resolve", toKey(ns, key), `choose ${ns}/${key}`),
       ),
     );
   if (total > items.length)
     items.push(
       task(
         "warn",
-        `${items.length ? `${number(total - items.length)} more` : many(total, "key")} with several values`,
+        `${items.length ? `${number(total - items.length)} more` : many(total, "key")} with conflicting values`,
         null,
-        link("Look", to("conflicts"), "conflicts"),
+        link("View", to("conflicts"), "conflicts"),
       ),
     );
   return items;
 }
 
-function tasks(store) {
+/* Service instances whose health checks fail, those of services without any available instance first. */
+function critical(services) {
+  const all = services
+    .toSorted((a, b) => a.healthy - b.healthy)
+    .flatMap(({ name, healthy, instances }) =>
+      instances
+        .filter((instance) => stateOf(instance) === "critical")
+        .map((instance) => [
+          `Instance ${instance.id} of service ${name} is critical`,
+          [`${healthy} of ${instances.length} available`, ...outputOf(instance)]
+            .join(" · ")
+            .slice(0, 200),
+        ]),
+    );
+  const rest = all.splice(CRITICAL_SHOWN).length;
+  if (rest) all.push([many(rest, "more instance is critical", "more instances are critical")]);
+  return all.map(([text, note], at) =>
+    task("bad", text, note, link("View", to("services"), `critical ${at}`)),
+  );
+}
+
+function tasks(store, services) {
   const said = warnings(store).map((warning) =>
     task(
       "warn",
       warning.text[0].toUpperCase() + warning.text.slice(1),
       warning.next,
-      warning.code === "blocked" && button("Let it talk", mend, "mend"),
+      warning.code === "blocked" && button("Unblock", mend, "mend"),
     ),
   );
   const few = wants(store, "too-few-peers")
     ? [
         task(
           "warn",
-          "Add a machine, and every key gets one more copy",
-          `${many(store.cluster.replicas, "copy", "copies")} are wanted.`,
-          button("Invite one", invite, "invite"),
+          "The cluster has fewer peers than replicas",
+          `Keys should have ${many(store.cluster.replicas, "replica")}. Add a peer to give every key one more.`,
+          button("Add a peer", invite, "invite"),
         ),
       ]
     : [];
@@ -121,7 +147,7 @@ function tasks(store) {
           task(
             "calm",
             "Store the first value",
-            "From here, or: gossamer set app/greeting hello",
+            "Create a key here, or run: gossamer set app/greeting hello",
             link("New key", to("keys", ""), "first"),
           ),
         ]
@@ -129,6 +155,7 @@ function tasks(store) {
   return [
     ...silent(store),
     ...doubted(store),
+    ...critical(services),
     ...first,
     ...few,
     ...said,
@@ -153,7 +180,7 @@ function showBar(bar, keys) {
   show(
     bar.lastChild,
     parts.map((part) =>
-      el("li", { class: part.count ? part.kind : "nothing" }, `${part.share}: ${part.text}`),
+      el("li", { class: part.count ? part.kind : "nothing" }, `${part.text}: ${part.share}`),
     ),
   );
 }
@@ -163,24 +190,26 @@ export function open(root) {
     about = el("p", { class: "lead" });
   const bar = el(
     "figure",
-    { class: "copies", "aria-label": "Keys by copies" },
+    { class: "copies", "aria-label": "Keys by number of reachable replicas" },
     el("div", { "aria-hidden": "true" }),
     el("ul"),
   );
   const now = el("ul", { class: "tasks" }),
     mesh = makeMesh(),
     replay = makeReplay(),
-    lanes = makeLanes(8);
+    peers = peerTable(PEERS_SHOWN),
+    allPeers = el("a", { href: to("peers") }),
+    graphs = el("div", { class: "charts" });
   const legend = el(
     "ul",
     { class: "legend" },
     [
       ["read", "reads"],
       ["write", "writes"],
-      ["move", "data that moves"],
+      ["move", "data transfer"],
       ["mend", "repairs"],
     ].map(([kind, text]) => el("li", { class: kind }, text)),
-    el("li", {}, "ring: its part of all keys"),
+    el("li", {}, "ring: share of all keys"),
   );
   root.append(
     title,
@@ -189,43 +218,57 @@ export function open(root) {
     el(
       "div",
       { class: "two" },
-      el("section", { "aria-label": "Mesh" }, mesh.root, replay.root, legend),
+      el(
+        "section",
+        { class: "card", "aria-label": "Traffic between peers" },
+        mesh.root,
+        replay.root,
+        legend,
+      ),
       el(
         "div",
-        {},
-        el("section", {}, el("h2", {}, "Now"), now),
+        { class: "stack" },
+        el("section", { class: "card" }, el("h2", {}, "Alerts and activity"), now),
         el(
           "section",
-          {},
-          el(
-            "h2",
-            {},
-            el("a", { href: to("peers") }, "Response time"),
-            " ",
-            el("small", {}, "of half of the requests, last 15 minutes"),
-          ),
-          lanes.root,
+          { class: "card" },
+          el("div", { class: "title" }, el("h2", {}, "Peers"), allPeers),
+          peers.root,
         ),
       ),
     ),
+    graphs,
   );
-  let latest = null;
+  let latest = null,
+    services = [];
+  function showTasks() {
+    const todo = tasks(latest, services);
+    about.textContent = lead(latest, todo.length);
+    show(now, todo.length ? todo : task("calm", "No alerts, and no data is being moved.", null));
+  }
   replay.onchange = (frame) => mesh.show(frame ?? latest);
   const end = listen((store) => {
     latest = store;
     const [tone, claim, more] = sentence(store),
-      todo = tasks(store),
       text = `${claim} ${more}`;
     if (title.textContent !== text) show(title, el("b", { class: tone }, claim), ` ${more}`);
-    about.textContent = lead(store, todo.length);
+    showTasks();
     showBar(bar, store.cluster);
-    show(now, todo.length ? todo : task("calm", "Nothing moves, nobody waits.", null));
-    lanes.show(store.peers);
+    peers.show(store.peers);
+    allPeers.textContent =
+      store.peers.length > PEERS_SHOWN ? `All ${store.peers.length} peers` : "Details";
+    show(graphs, charts());
     replay.show(store);
     if (!replay.isPast()) mesh.show(store);
   });
+  const stop = poll(async () => {
+    /* After a failed request the last known state stays. */
+    ({ services } = await askJson("/v1/services").catch(() => ({ services })));
+    if (latest) showTasks();
+  });
   return () => {
     end();
+    stop();
     mesh.close();
     replay.close();
   };

@@ -1,12 +1,13 @@
 /* key.js: one key: what it holds, where its copies are, editing and deleting. #/key/NS/KEY */
 import { ALONE, askJson, change, patienceFor, read } from "./ask.js";
+import { creators, showEntries, showRedis } from "./collection.js";
 import {
   askFirst,
   bytes,
   el,
+  facts,
   hold,
   keyOf,
-  lasting,
   moment,
   named,
   pathOf,
@@ -15,6 +16,7 @@ import {
   show,
   to,
   toKey,
+  ttlUntil,
   visible,
 } from "./dom.js";
 import {
@@ -31,7 +33,7 @@ import {
   throwAway,
 } from "./value.js";
 import { showValues } from "./merge.js";
-import { facts } from "./peer.js";
+import { mapType, REDIS } from "./redis.js";
 import { again } from "./store.js";
 import { showTable, showTyped } from "./typed.js";
 
@@ -48,30 +50,32 @@ export function trail(ns, key) {
     el("a", { href: to("keys", ns) }, ns),
     folders.map((name, at) => [
       " / ",
-      el("a", { href: to("keys", ns, `${folders.slice(0, at + 1).join("/")}/`) }, visible(name) || "·"),
+      el(
+        "a",
+        { href: to("keys", ns, `${folders.slice(0, at + 1).join("/")}/`) },
+        visible(name) || "·",
+      ),
     ]),
   );
 }
 
 /* Who has a copy, and whether they agree. */
 async function copies(ns, key) {
-  const { owners, agree } = await askJson(
-    `/v1/ring/lookup?${query({ ns, key, verify: true })}`,
-  );
+  const { owners, agree } = await askJson(`/v1/ring/lookup?${query({ ns, key, verify: true })}`);
   const silent = owners.filter((owner) => owner.answer !== "ok").map((owner) => owner.peer);
-  return `${named(owners.map((owner) => owner.peer))}${silent.length ? `; ${named(silent)} did not answer` : agree ? ", all the same" : ", not yet the same"}`;
+  return `${named(owners.map((owner) => owner.peer))}${silent.length ? `; ${named(silent)} did not respond` : agree ? " (in sync)" : " (not yet in sync)"}`;
 }
 
-/* Whether a namespace has conflict=lww, or may have. */
-const lastWins = (ns) =>
+/* The conflict setting of a namespace; lww, which needs the most care, if it is unknown. */
+const conflictOf = (ns) =>
   askJson("/v1/namespaces")
     .then(
       ({ namespaces }) =>
         namespaces.find((space) => space.namespace === ns) ?? askJson("/v1/namespaces/_default"),
     )
     .then(
-      ({ conflict }) => conflict === "lww",
-      () => true,
+      ({ conflict }) => conflict,
+      () => "lww",
     );
 
 async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
@@ -83,7 +87,7 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
     { headers } = reply,
     type = headers.get("Content-Type"),
     text = textOf(data),
-    [fields, ttl] = kept(headers);
+    [fields] = kept(headers);
   const where = el("span", {}, "…"),
     body = el("div", { class: "value" }, present(data, type ?? "")),
     ends = headers.get("Gossamer-Expires");
@@ -93,23 +97,25 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
         where.textContent = said;
       },
       (error) => {
-        where.textContent = "not known";
+        where.textContent = "unknown";
         again(where, error, seek);
       },
     );
   seek();
-  /* Where the last write wins, nothing stays beside ours: it must not be made over another one. */
+  /* The remaining TTL is computed when saving. With conflict=lww a concurrent write would be lost, so the save is
+   * conditional. */
   const save = async (value, as) =>
-    change("PUT", path + ttl, value, {
+    change("PUT", path + kept(headers)[1], value, {
       ...fields,
-      ...((await lastWins(ns)) && { "If-Match": headers.get("ETag") }),
+      ...((await conflictOf(ns)) === "lww" && { "If-Match": headers.get("ETag") }),
       ...(as && { "Content-Type": as }),
     });
   const told = el("p", { class: "bad", role: "alert" });
   async function replace(as = type) {
     const [file] = upload.files,
       fault = isJson(as) && faultOf(await file.text());
-    if (fault) return tellFault(told, fault, file.type && !isJson(file.type) ? file.type : TEXT, replace);
+    if (fault)
+      return tellFault(told, fault, file.type && !isJson(file.type) ? file.type : TEXT, replace);
     return save(file, as).then(reopen, (error) => {
       told.textContent = error.message;
     });
@@ -119,14 +125,15 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
   const edit = () =>
     openEditor(body, {
       ...{ place, name, text, type: type ?? TEXT, context: fields["Gossamer-Context"], save },
-      now: [el("h2", {}, "What is there now"), present(data, type ?? "")],
+      now: [el("h2", {}, "Current value"), present(data, type ?? "")],
       done: reopen,
     });
   const address = URL.createObjectURL(new Blob([data], { type: "application/octet-stream" }));
   show(
     acts,
-    canEdit && el("button", { type: "button", "data-id": "edit", click: () => edit().focus() }, "Edit"),
-    el("button", { type: "button", click: () => upload.click() }, "Replace by a file …"),
+    canEdit &&
+      el("button", { type: "button", "data-id": "edit", click: () => edit().focus() }, "Edit"),
+    el("button", { type: "button", click: () => upload.click() }, "Upload file …"),
     upload,
     el(
       "a",
@@ -141,18 +148,23 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
   );
   root.append(
     facts([
-      ["Type", type],
+      ["Type", "string"],
+      ["Content type", type],
       ["Size", bytes(data.length)],
-      ["Written", moment(headers.get("Gossamer-Modified"))],
-      ["Ends", ends && `in ${lasting((new Date(ends) - Date.now()) / 1000)}`],
-      ["Copies at", where],
+      ["Modified", moment(headers.get("Gossamer-Modified"))],
+      ["TTL", ttlUntil(ends)],
+      ["Stored on", where],
       ["Key", key.length > 100 ? el("div", { class: "whole", tabindex: 0 }, visible(key)) : null],
     ]),
     reply.isAlone ? el("p", { class: "warn" }, ALONE) : "",
     told,
     body,
     text?.length > EDIT_MAX
-      ? el("p", { class: "soft" }, "It is too long to be edited here: replace it by a file.")
+      ? el(
+          "p",
+          { class: "soft" },
+          "This value is too large to edit here. Upload a file to replace it.",
+        )
       : "",
   );
   /* A write may have been done although nobody said so. */
@@ -166,7 +178,7 @@ const remove = (ns, key, context) =>
     title: `Delete ${short(key)}?`,
     button: "Delete",
     isDangerous: true,
-    text: `It goes from ${ns} and all its copies.`,
+    text: `The key is deleted from all replicas in the namespace ${ns}. This cannot be undone.`,
     act: async () => {
       await change(
         "DELETE",
@@ -183,9 +195,9 @@ const leftOver = (place, done) =>
   el(
     "section",
     {},
-    el("h2", {}, "You have typed this, and not saved it"),
+    el("h2", {}, "Unsaved changes"),
     el("pre", { tabindex: 0 }, draftOf(place).text),
-    el("button", { type: "button", click: () => throwAway(place, done) }, "Throw it away"),
+    el("button", { type: "button", click: () => throwAway(place, done) }, "Discard"),
   );
 
 export function open(root, [ns = "", key = ""]) {
@@ -200,7 +212,12 @@ export function open(root, [ns = "", key = ""]) {
       });
   root.append(
     trail(ns, key),
-    el("div", { class: "title" }, el("h1", {}, short(key.split("/").at(-1) || key || "A new key")), acts),
+    el(
+      "div",
+      { class: "title" },
+      el("h1", {}, short(key.split("/").at(-1) || key || "New key")),
+      acts,
+    ),
     body,
   );
   let close = null;
@@ -218,7 +235,9 @@ export function open(root, [ns = "", key = ""]) {
     acts.replaceChildren();
     body.replaceChildren();
     if (!found) {
-      body.append(el("p", { class: "lead" }, "This key has no value yet."));
+      body.append(
+        el("p", { class: "lead" }, "This key does not exist yet. Enter a value to create it."),
+      );
       const form = el("div");
       body.append(form);
       openEditor(form, {
@@ -227,14 +246,28 @@ export function open(root, [ns = "", key = ""]) {
           change("PUT", pathOf(ns, key), value, { "If-None-Match": "*", "Content-Type": type }),
         done: reopen,
       }).focus();
+      conflictOf(ns).then(
+        (conflict) => conflict === "strong" && form.after(creators(ns, key, reopen)),
+      );
     } else if (found.type === "value") {
       close = await showOne(body, acts, { ns, key, place, name, size: found.size }, reopen);
     } else {
       show(acts, el("button", { type: "button", click: () => remove(ns, key) }, "Delete …"));
       if (found.type === "table") await showTable(body, (room) => pathOf(ns, key, room));
-      else await showTyped(body, pathOf(ns, key, "crdt"), found.type, reopen, { place, name });
+      else if (found.type === REDIS) await showRedis(body, acts, ns, key, reopen);
+      else {
+        body.append(
+          facts([
+            ["Type", found.type],
+            ["TTL", ttlUntil(found.expires)],
+          ]),
+        );
+        if (found.type === "map") await showEntries(body, mapType(pathOf(ns, key, "crdt")));
+        else await showTyped(body, pathOf(ns, key, "crdt"), found.type, reopen, { place, name });
+      }
     }
-    if (draftOf(place) && !body.querySelector("textarea, [data-id=member]")) body.append(leftOver(place, reopen));
+    if (draftOf(place) && !body.querySelector("textarea, [data-id=member]"))
+      body.append(leftOver(place, reopen));
     giveBack();
   }
   reopen();

@@ -16,19 +16,23 @@ import {
   table,
   to,
   toKey,
+  ttl,
+  ttlUntil,
   visible,
 } from "./dom.js";
 import { trail } from "./key.js";
+import { client, REDIS, TYPE_NAMES } from "./redis.js";
 import { again, askSpaces, listen } from "./store.js";
 
-const PAGE = 200;
+const PAGE = 200,
+  LOOKUPS_MAX = 3; /* concurrent requests for the details of Redis collections */
 
 /* A name typed here is opened, whether it exists or not. */
 const opener = (ns) => {
   const field = el("input", {
     required: true,
     "aria-label": ns === undefined ? "Namespace and key" : "Key",
-    placeholder: ns === undefined ? "app/greeting" : "a new key",
+    placeholder: ns === undefined ? "app/greeting" : "key name",
     spellcheck: "false",
     autocomplete: "off",
   });
@@ -53,7 +57,7 @@ function openSpaces(root, isNew) {
   const lead = el("p", { class: "lead" }, "…"),
     body = el("tbody"),
     hot = el("ul", { class: "keys" }),
-    cold = el("p", { class: "soft" }, "No key stands out.");
+    cold = el("p", { class: "soft" }, "No key is receiving much traffic.");
   root.append(
     el("div", { class: "title" }, el("h1", {}, "Keys"), opener()),
     lead,
@@ -62,15 +66,18 @@ function openSpaces(root, isNew) {
       { class: "two" },
       el(
         "section",
-        {},
+        { class: "card" },
         el("h2", {}, "Namespaces"),
         table(
           "Namespaces",
-          ["Namespace", "Keys", "Bytes", "", "Rules"].map((head, at) => [head, at === 1 || at === 2]),
+          ["Namespace", "Keys", "Size", "", "Settings"].map((head, at) => [
+            head,
+            at === 1 || at === 2,
+          ]),
           body,
         ),
       ),
-      el("section", {}, el("h2", {}, "Asked for most"), hot, cold),
+      el("section", { class: "card" }, el("h2", {}, "Hot keys"), hot, cold),
     ),
   );
   if (isNew) root.querySelector("input").focus();
@@ -86,7 +93,7 @@ function openSpaces(root, isNew) {
             "a",
             { href: toKey(ns, key), "data-id": `${ns}/${key}` },
             el("b", {}, short(`${ns}/${key}`)),
-            el("small", {}, `${number(rate)} a second`),
+            el("small", {}, `${number(rate)} requests/s`),
           ),
         ),
       ),
@@ -106,8 +113,12 @@ function openSpaces(root, isNew) {
       lead,
       `${many(namespaces.length, "namespace")}${all ? `, ${bytes(all)}` : ""}. `,
       conflicts.total
-        ? el("a", { href: to("conflicts") }, `${many(conflicts.total, "key")} with several values`)
-        : "No key has several values.",
+        ? el(
+            "a",
+            { href: to("conflicts") },
+            `${many(conflicts.total, "key")} with conflicting values`,
+          )
+        : "No key has conflicting values.",
     );
     show(
       body,
@@ -133,9 +144,9 @@ function openSpaces(root, isNew) {
               "td",
               { class: "soft" },
               [
-                space.conflict === "strong" && "one order",
-                space.ttl && `lives ${space.ttl}`,
-                space.replicas && `${many(space.replicas, "copy", "copies")}`,
+                space.conflict === "strong" && "strong (linearizable)",
+                space.ttl && `TTL ${space.ttl}`,
+                space.replicas && `${many(space.replicas, "replica")}`,
               ]
                 .filter(Boolean)
                 .join(", "),
@@ -149,13 +160,17 @@ function openSpaces(root, isNew) {
 
 function openList(root, ns, prefix) {
   const list = el("ul", { class: "keys" }),
-    more = el("button", { type: "button", hidden: true, click: () => look(more.value) }, "More"),
+    more = el(
+      "button",
+      { type: "button", hidden: true, click: () => look(more.value) },
+      "Load more",
+    ),
     told = el("p", { class: "soft" });
   const filter = el("input", {
     type: "search",
     value: visible(prefix),
-    "aria-label": "Keys that begin with",
-    placeholder: "begins with",
+    "aria-label": "Key prefix",
+    placeholder: "Filter by prefix",
     spellcheck: "false",
     input: () => {
       clearTimeout(timer);
@@ -173,12 +188,52 @@ function openList(root, ns, prefix) {
     trail(ns, prefix),
     el("div", { class: "title" }, el("h1", {}, short(prefix || ns)), opener(ns)),
     el("div", { class: "row filter" }, filter),
-    list,
+    el(
+      "div",
+      { class: "card listing" },
+      el(
+        "div",
+        { class: "columns", "aria-hidden": "true" },
+        ["Key", "Type", "Size", "TTL", "Modified"].map((text) => el("small", {}, text)),
+      ),
+      list,
+    ),
     told,
     more,
   );
   const row = (href, name, ...notes) =>
     el("li", {}, el("a", { href, title: visible(name) }, el("b", {}, short(name)), notes));
+  /* A listing lacks the type and size of Redis collections, so each is looked up. */
+  const lookups = [];
+  let running = 0;
+  async function lookUp() {
+    if (running === LOOKUPS_MAX) return;
+    for (running++; lookups.length && root.isConnected;) await lookups.shift()();
+    running--;
+  }
+  function keyRow(item) {
+    const key = keyOf(item),
+      isString = item.type === "value",
+      [type, size, left, modified] = [
+        isString ? "string" : item.type === REDIS ? "collection" : item.type,
+        isString ? bytes(item.size) : "–",
+        ttlUntil(item.expires),
+        item.modified ? ago(item.modified) : "–",
+      ].map((text) => el("small", {}, text));
+    if (isString && item.siblings > 1)
+      show(type, el("span", { class: "warn" }, `${item.siblings} values`));
+    if (item.type === REDIS)
+      lookups.push(async () => {
+        const info = await client(ns, key)
+          .describe()
+          .catch(() => null);
+        if (!TYPE_NAMES[info?.type]) return;
+        type.textContent = TYPE_NAMES[info.type];
+        size.textContent = `${many(info.length, "entry", "entries")}, ${bytes(info.size)}`;
+        left.textContent = ttl(info.ttl < 0 ? null : info.ttl);
+      });
+    return row(toKey(ns, key), key, type, size, left, modified);
+  }
   async function look(next) {
     const mine = ++turn,
       fields = { prefix, delimiter: "/", limit: PAGE, ...(next && { next }) };
@@ -187,32 +242,24 @@ function openList(root, ns, prefix) {
       (error) => ({ error }),
     );
     if (mine !== turn) return;
-    if (!next) list.replaceChildren();
+    if (!next) {
+      list.replaceChildren();
+      lookups.length = 0;
+    }
     list.append(
-      ...foldersOf(page).map((name) =>
-        row(to("keys", ns, name), name, el("small", {}, "folder")),
-      ),
-      ...(page.items ?? []).map((item) =>
-        row(
-          toKey(ns, keyOf(item)),
-          keyOf(item),
-          item.siblings > 1 && item.type === "value"
-            ? el("small", { class: "warn" }, `${item.siblings} values`)
-            : null,
-          el("small", {}, item.type === "value" ? bytes(item.size) : item.type),
-          el("small", { class: "when" }, item.modified ? ago(item.modified) : ""),
-        ),
-      ),
+      ...foldersOf(page).map((name) => row(to("keys", ns, name), name, el("small", {}, "folder"))),
+      ...(page.items ?? []).map(keyRow),
     );
+    for (let i = 0; i < LOOKUPS_MAX; i++) lookUp();
     if (page.error) again(list, page.error, () => mine === turn && look(next));
     told.textContent =
       page.error?.message ??
       (page.isAlone
         ? ALONE
         : !list.children.length
-          ? "No key begins like this."
+          ? "No keys have this prefix."
           : page.next
-            ? `The first ${number(list.children.length)}. Type above how a key begins, or go on.`
+            ? `Showing the first ${number(list.children.length)} keys. Filter by prefix or load more.`
             : "");
     more.hidden = !page.next;
     more.value = page.next ?? "";
@@ -227,16 +274,16 @@ function openConflicts(root) {
     list = el("ul", { class: "tasks" });
   root.append(
     el("p", { class: "trail" }, el("a", { href: to("keys") }, "Keys")),
-    el("h1", {}, "Keys with several values"),
+    el("h1", {}, "Keys with conflicts"),
     lead,
     list,
   );
   return listen(({ conflicts: { total, keys } }) => {
     lead.textContent = !total
-      ? "There are none."
-      : `${many(total, "key")} were written by people who did not see each other. Both values are kept until somebody chooses.` +
+      ? "No key has conflicting values."
+      : `${many(total, "key")} had concurrent writes. All values are kept until you or an application resolve the conflict.` +
         (total > keys.length
-          ? ` ${number(total - keys.length)} of them cannot be named here: lists of keys mark them.`
+          ? ` ${number(total - keys.length)} of them are not listed here; they are marked in the key list of their namespace.`
           : "");
     show(
       list,
@@ -244,8 +291,13 @@ function openConflicts(root) {
         el(
           "li",
           { class: "task" },
-          el("div", {}, el("p", {}, short(`${ns}/${key}`)), el("small", {}, since ? ago(since) : "")),
-          el("a", { class: "button", href: toKey(ns, key), "data-id": `${ns}/${key}` }, "Choose"),
+          el(
+            "div",
+            {},
+            el("p", {}, short(`${ns}/${key}`)),
+            el("small", {}, since ? ago(since) : ""),
+          ),
+          el("a", { class: "button", href: toKey(ns, key), "data-id": `${ns}/${key}` }, "Resolve"),
         ),
       ),
     );

@@ -145,7 +145,7 @@ export function showValues(root, { path, place, name }, { context, values }, reo
       { class: "card" },
       el("h2", {}, value.tombstone ? "Deleted" : "Written", ` ${ago(value.modified)}`),
       value.tombstone
-        ? el("p", {}, "Somebody deleted the key.")
+        ? el("p", {}, "A client deleted the key.")
         : value.type?.startsWith("image/") || text === null
           ? present(bytesOf(value), value.type)
           : text.length > MERGED_MAX
@@ -162,7 +162,7 @@ export function showValues(root, { path, place, name }, { context, values }, reo
               : keep(value),
           ),
         },
-        value.tombstone ? "Delete it" : "Keep this one",
+        value.tombstone ? "Delete the key" : "Keep this value",
       ),
     );
   });
@@ -170,7 +170,7 @@ export function showValues(root, { path, place, name }, { context, values }, reo
     el(
       "p",
       { class: "lead" },
-      `${many(values.length, "value")} were written without knowing of each other. All are kept until you choose.`,
+      `${many(values.length, "value")} were written concurrently. All are kept until you resolve the conflict.`,
     ),
     told,
     el("div", { class: "values" }, columns),
@@ -188,10 +188,10 @@ export function showValues(root, { path, place, name }, { context, values }, reo
         "h2",
         {},
         isMerged
-          ? "Merged: change it as you like"
+          ? "Merged value (editable)"
           : texts.length > 1
-            ? "These do not merge by themselves. Here are all of them, the newest first: make one of them"
-            : "Or keep it changed",
+            ? "These values cannot be merged automatically. Combine them below (newest first)."
+            : "Or edit the value and keep it",
       ),
       form,
     ),

@@ -274,7 +274,7 @@ export function makeMesh() {
               {},
               el("b", {}, zone.name || "no zone"),
               ` ${many(zone.peers.length, "peer")}`,
-              ill ? el("em", {}, `, ${ill} in trouble`) : "",
+              ill ? el("em", {}, `, ${ill} unhealthy`) : "",
             ),
           );
         label.style.transform = `translate(${(zone.x - zone.size).toFixed(1)}px, ${(zone.y - zone.size).toFixed(1)}px)`;
@@ -348,7 +348,7 @@ export function makeMesh() {
   root.addEventListener("pointermove", (event) => {
     const found = event.target.closest("a") ? null : nearest(event);
     root.classList.toggle("over", Boolean(found));
-    root.title = found ? `${nameAt(found.flow.from)} asks ${nameAt(found.flow.to)}` : "";
+    root.title = found ? `${nameAt(found.flow.from)} → ${nameAt(found.flow.to)}` : "";
   });
   root.addEventListener("click", (event) => {
     const found = event.target.closest("a") ? null : nearest(event);

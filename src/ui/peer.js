@@ -1,16 +1,18 @@
-/* peer.js: all peers in one table: what each holds, how much it is asked, how fast it answers; and one: whom it
- * talks to, what happened to it, what can be done with it. #/peers, #/peer/NAME */
+/* peer.js: the table of all peers (#/peers) and the details of one (#/peer/NAME). */
 import { askJson, baseOf } from "./ask.js";
 import { forget, invite, leave, weigh } from "./deeds.js";
+import { charts } from "./chart.js";
 import {
   ago,
   bytes,
   clock,
-  draw,
   el,
+  facts,
   lasting,
   ms,
   number,
+  optional,
+  pace,
   percent,
   rate,
   show,
@@ -18,117 +20,100 @@ import {
   table,
   to,
 } from "./dom.js";
-import { line, troubleFirst } from "./lanes.js";
-import { listen, nameOf, seriesOf } from "./store.js";
+import { listen, nameOf } from "./store.js";
 import { lacks } from "./verdict.js";
 
-const HEADS = [
-  ["Peer"],
-  ["State"],
-  ["Zone"],
-  ["Holds", "part of all keys of which it has a copy"],
-  ["Keys"],
-  ["Stored"],
-  ["Reads/s", "of clients, through this peer"],
-  ["Writes/s"],
-  ["Errors/s"],
-  ["Half within"],
-  ["99 % within"],
-  ["Last hour", "time of half of the requests"],
-];
-
-function row(peer, top) {
-  const cell = (text) => el("td", { class: "number" }, text),
-    told = (value, how) => (value === null || value === undefined ? "–" : how(value));
-  return el(
-    "tr",
-    {},
+const RANKS = ["dead", "apart", "suspect", "alive"];
+const cpu = (peer) => optional(peer.cpu_percent, (value) => `${value.toFixed(1)}%`);
+const memory = (peer) => optional(peer.memory_bytes, bytes);
+const disk = ({ disk_free_bytes: free, disk_size_bytes: size }) =>
+  optional(free, () =>
     el(
-      "th",
-      { scope: "row" },
-      el("a", { href: to("peer", peer.name), "data-id": peer.id }, peer.name),
-    ),
-    el("td", {}, state(peer.state), peer.place && peer.place !== "active" ? ` ${peer.place}` : ""),
-    el("td", {}, peer.zone || "–"),
-    cell(percent(peer.share, 1)),
-    cell(told(peer.keys, number)),
-    cell(told(peer.bytes, bytes)),
-    cell(told(peer.reads, rate)),
-    cell(told(peer.writes, rate)),
-    el("td", { class: peer.errors > 0 ? "number bad" : "number" }, told(peer.errors, rate)),
-    cell(ms(peer.p50_ms)),
-    cell(ms(peer.p99_ms)),
-    el(
-      "td",
-      { class: "spark" },
-      draw(
-        "svg",
-        { viewBox: "0 0 240 22", preserveAspectRatio: "none", "aria-hidden": "true" },
-        line(seriesOf(peer.id, "p50_ms", 360), top, 22),
-      ),
+      "span",
+      { class: free < size / 10 ? "warn" : null },
+      `${bytes(free)} (${percent(free, size)})`,
     ),
   );
+
+/* The numeric columns: heading, cell, explanation, and whether the overview has it too. */
+const FIGURES = [
+  [
+    "Share",
+    (peer) => percent(peer.share, 1),
+    "percentage of all keys that have a replica on this peer",
+  ],
+  ["Keys", (peer) => optional(peer.keys, number)],
+  ["Data", (peer) => optional(peer.bytes, bytes)],
+  ["Reads/s", (peer) => optional(peer.reads, rate), "client requests through this peer"],
+  ["Writes/s", (peer) => optional(peer.writes, rate), "client requests through this peer"],
+  [
+    "Errors/s",
+    (peer) => el("span", { class: peer.errors > 0 ? "bad" : null }, optional(peer.errors, rate)),
+  ],
+  ["p50", (peer) => pace(peer), "median latency", true],
+  ["p99", (peer) => pace(peer, peer.p99_ms), "99th percentile of latency"],
+  ["CPU", cpu, "of the Gossamer process; 100% is one core", true],
+  ["Memory", memory, "resident memory of the Gossamer process", true],
+  ["Free disk", disk, "on the file system of the data directory", true],
+];
+
+/* A table of peers, those with problems first. The overview's has fewer columns and at most `most` rows. */
+export function peerTable(most = Infinity) {
+  const isFull = most === Infinity,
+    figures = FIGURES.filter(([, , , isBrief]) => isFull || isBrief),
+    body = el("tbody");
+  const row = (peer) =>
+    el(
+      "tr",
+      {},
+      el(
+        "th",
+        { scope: "row" },
+        el("a", { href: to("peer", peer.name), "data-id": peer.id }, peer.name),
+      ),
+      el(
+        "td",
+        {},
+        state(peer.state),
+        peer.place && peer.place !== "active" ? `, ${peer.place}` : "",
+      ),
+      isFull && el("td", {}, peer.zone || "–"),
+      figures.map(([, cell]) => el("td", { class: "number" }, cell(peer))),
+    );
+  const worstFirst = (a, b) =>
+    RANKS.indexOf(a.state) - RANKS.indexOf(b.state) || b.errors - a.errors || 0;
+  return {
+    root: table(
+      "Peers",
+      [
+        ["Peer"],
+        ["State"],
+        ...(isFull ? [["Zone"]] : []),
+        ...figures.map(([text, , title]) => [text, true, title]),
+      ],
+      body,
+    ),
+    show: (peers) => show(body, peers.toSorted(worstFirst).slice(0, most).map(row)),
+  };
 }
 
 function openAll(root) {
-  const body = el("tbody");
+  const list = peerTable(),
+    graphs = el("div", { class: "charts" });
   root.append(
     el(
       "div",
       { class: "title" },
       el("h1", {}, "Peers"),
-      el("button", { type: "button", click: invite }, "Invite one more …"),
+      el("button", { type: "button", click: invite }, "Add a peer …"),
     ),
-    table(
-      "Peers",
-      HEADS.map(([text, title], at) => [text, at > 2 && at < 11, title]),
-      body,
-    ),
+    graphs,
+    el("div", { class: "card" }, list.root),
   );
   return listen(({ peers }) => {
-    const top = Math.max(1, ...peers.flatMap((peer) => seriesOf(peer.id, "p50_ms", 360)));
-    show(
-      body,
-      troubleFirst(peers).map((peer) => row(peer, top)),
-    );
+    show(graphs, charts());
+    list.show(peers);
   });
-}
-
-export const facts = (pairs) =>
-  el(
-    "dl",
-    {},
-    pairs
-      .filter(([, value]) => value !== null && value !== undefined && value !== "")
-      .map(([name, value]) => el("div", {}, el("dt", {}, name), el("dd", {}, value))),
-  );
-
-const CHARTS = [
-  ["p50_ms", "Half of the requests within", ms],
-  ["p99_ms", "99 % within", ms],
-  ["reads", "Reads a second", rate],
-  ["writes", "Writes a second", rate],
-];
-
-function chart(peer, [name, title, how]) {
-  const values = seriesOf(peer.id, name, 360),
-    top = Math.max(name.endsWith("ms") ? 1 : 5, ...values);
-  return el(
-    "figure",
-    { class: `chart ${name}` },
-    el("figcaption", {}, title, el("b", {}, how(peer[name]))),
-    draw(
-      "svg",
-      {
-        viewBox: "0 0 240 56",
-        preserveAspectRatio: "none",
-        role: "img",
-        "aria-label": `${title}, last hour`,
-      },
-      line(values, top, 56),
-    ),
-    el("small", {}, `last hour, up to ${how(top)}`),
-  );
 }
 
 /* What runs between this peer and each other one. */
@@ -166,69 +151,72 @@ function openOne(root, [name]) {
     acts = el("div", { class: "row" }),
     about = el("p", { class: "lead" }),
     list = el("div"),
-    charts = el("div", { class: "charts" }),
+    graphs = el("div", { class: "charts" }),
     body = el("tbody");
-  const heads = ["Peer", "State", "Round trip", "Reads/s", "Writes/s", "Moves", "Repairs/s"];
+  const heads = ["Peer", "State", "Round trip", "Reads/s", "Writes/s", "Transfer", "Repairs/s"];
   const events = el("ol", { class: "events" });
   root.append(
     el("div", { class: "title" }, title, acts),
     about,
     list,
-    charts,
+    graphs,
     el(
       "section",
-      {},
-      el("h2", {}, "With the others"),
+      { class: "card" },
+      el("h2", {}, "Traffic with other peers"),
       table(
         "Other peers",
         heads.map((head, at) => [head, at > 1]),
         body,
       ),
     ),
-    el("section", {}, el("h2", {}, `Lately at ${name}`), events),
+    el("section", { class: "card" }, el("h2", {}, "Recent events"), events),
   );
   let asked = false;
   const end = listen((store) => {
     const peer = store.peers.find((one) => one.name === name);
-    if (!peer) return show(title, `There is no peer ${name}`);
+    if (!peer) return show(title, `There is no peer named ${name}`);
     show(title, name, " ", el("small", {}, state(peer.state)));
     about.textContent =
       peer.state === "dead"
-        ? `It has not answered for ${ago(peer.since).replace(" ago", "")}. Start it again with its data.${lacks(peer)}`
-        : `It holds ${percent(peer.share, 1)} of the keys${peer.place && peer.place !== "active" ? `, and is ${peer.place}` : ""}.`;
+        ? `This peer has been unreachable for ${ago(peer.since).replace(" ago", "")}. Restart it with its existing data directory.${lacks(peer)}`
+        : `This peer stores replicas of ${percent(peer.share, 1)} of all keys${peer.place && peer.place !== "active" ? `, and is ${peer.place}` : ""}.`;
     show(
       acts,
       el(
         "button",
         { type: "button", "data-id": "weigh", click: () => weigh(peer) },
-        "Change its share …",
+        "Change weight …",
       ),
       peer.state === "dead"
         ? el(
             "button",
             { type: "button", "data-id": "forget", click: () => forget(peer) },
-            "Give it up …",
+            "Remove peer …",
           )
         : el(
             "button",
             { type: "button", "data-id": "leave", click: () => leave(peer) },
-            "Let it leave …",
+            "Decommission …",
           ),
     );
     show(
       list,
       facts([
-        ["Keys", peer.keys && number(peer.keys)],
-        ["Stored", peer.bytes && bytes(peer.bytes)],
+        ["CPU", cpu(peer)],
+        ["Memory", memory(peer)],
+        ["Free disk", disk(peer)],
+        ["Keys", optional(peer.keys, number)],
+        ["Data", optional(peer.bytes, bytes)],
         ["Zone", peer.zone],
-        ["Machine", peer.host],
+        ["Host", peer.host],
         ["Weight", peer.weight],
         ["Address", peer.http],
-        ["Several values", peer.conflicts ? number(peer.conflicts) : null],
-        ["Behind", peer.lag_s ? lasting(peer.lag_s) : null],
+        ["Keys with conflicts", peer.conflicts ? number(peer.conflicts) : null],
+        ["Replication lag", peer.lag_s ? lasting(peer.lag_s) : null],
       ]),
     );
-    show(charts, peer.answered ? CHARTS.map((one) => chart(peer, one)) : []);
+    show(graphs, charts([peer]));
     show(body, links(peer, store));
     if (asked || peer.state === "dead" || baseOf(name) === undefined) return;
     asked = true;

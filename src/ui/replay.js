@@ -1,8 +1,8 @@
 /* replay.js: the last 15 minutes again: a line of all requests, red where peers were in trouble, with a
  * handle on it. What is shown was seen by this page, or is remembered by the peers. */
 import { clock, draw, el, lasting, named } from "./dom.js";
-import { line } from "./lanes.js";
-import { frameAt, seriesOf, troubleAt } from "./store.js";
+import { combined, line, sum } from "./chart.js";
+import { frameAt, troubleAt } from "./store.js";
 
 const SPAN_S = 900,
   TICK_MS = 100,
@@ -20,14 +20,14 @@ export function makeReplay() {
     max: 0,
     step: 5,
     value: 0,
-    "aria-label": "Time of the picture",
+    "aria-label": "Time shown in the diagram",
     input: () => move(Number(handle.value)),
   });
   const play = el(
     "button",
     {
       type: "button",
-      "aria-label": "Play the last 15 minutes",
+      "aria-label": "Replay the last 15 minutes",
       click: () => (ticking ? stop() : begin()),
     },
     "▶",
@@ -38,7 +38,18 @@ export function makeReplay() {
       "div",
       { class: "replay" },
       play,
-      el("div", { class: "time" }, chart, handle, trouble),
+      el(
+        "div",
+        { class: "time" },
+        chart,
+        handle,
+        trouble,
+        el(
+          "div",
+          { class: "x" },
+          ["15 min ago", "10 min", "5 min", "now"].map((text) => el("span", {}, text)),
+        ),
+      ),
       told,
     );
   let ticking = 0,
@@ -63,7 +74,7 @@ export function makeReplay() {
     const frame = at ? frameAt(time) : null,
       ill = frame?.peers.filter((peer) => peer.state !== "alive").map((peer) => peer.name) ?? [];
     told.textContent = at ? clock(time) : "now";
-    trouble.textContent = ill.length ? `${named(ill)} in trouble` : "";
+    trouble.textContent = ill.length ? `${named(ill)} unhealthy` : "";
     handle.setAttribute(
       "aria-valuetext",
       at ? `${lasting(-at)} ago ${trouble.textContent}` : "now",
@@ -79,16 +90,9 @@ export function makeReplay() {
   }
   function show({ peers }) {
     const count = SPAN_S / 10,
-      all = Array(count).fill(0),
+      writes = combined(peers, "writes", sum, count),
+      all = combined(peers, "reads", sum, count).map((reads, i) => reads + writes[i]),
       bad = troubleAt(count);
-    for (const peer of peers)
-      seriesOf(peer.id, "reads", count).forEach((value, i) => {
-        all[i] += value ?? 0;
-      });
-    for (const peer of peers)
-      seriesOf(peer.id, "writes", count).forEach((value, i) => {
-        all[i] += value ?? 0;
-      });
     const edges = bad.flatMap((isBad, i) => (isBad !== (bad[i - 1] ?? false) ? i : [])),
       spans = [];
     for (let i = 0; i < edges.length; i += 2) spans.push([edges[i], edges[i + 1] ?? count]);

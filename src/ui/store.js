@@ -117,6 +117,10 @@ export function seriesOf(id, name, count = 90) {
   );
 }
 
+/* The start time of the sample that is `back` samples before the newest one. */
+export const timeOfSample = (back) =>
+  (past.last ? past.last * past.sample_s * 1000 : Date.now()) - back * past.sample_s * 1000;
+
 /* Times of peers that had no request in the last moments: what was seen within half a minute. */
 const times = new Map();
 function timesOf(peer) {

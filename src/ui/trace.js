@@ -1,8 +1,7 @@
 /* trace.js: what runs between two peers, and where the time of a request went: #/thread/A/B, #/trace/ID.
  * Peers remember requests that were slow or traced. One can be sent from here to have one. */
 import { ask, askJson, baseOf } from "./ask.js";
-import { bytes, clock, el, keyOf, ms, pathOf, rate, show, to } from "./dom.js";
-import { facts } from "./peer.js";
+import { bytes, clock, el, facts, keyOf, ms, pathOf, rate, show, to } from "./dom.js";
 import { askSpaces, known, listen, store } from "./store.js";
 
 const hex = (count) =>
@@ -88,7 +87,7 @@ async function sample(from, until) {
       if (reply.headers.get("Gossamer-Route")?.includes(until)) return;
     }
   }
-  throw new Error("No key was found whose request goes this way.");
+  throw new Error("No key was found whose reads pass between these two peers.");
 }
 
 function openThread(root, [a, b]) {
@@ -100,7 +99,7 @@ function openThread(root, [a, b]) {
       [a, b].every((name) => trace.peers.some((part) => part.peer === name)),
     );
     show(found, traces.slice(0, 20).map(item));
-    told.textContent = traces.length ? "" : "No request between them was slow or traced lately.";
+    told.textContent = traces.length ? "" : "No recent request between these peers was slow or traced.";
   };
   root.append(
     el("h1", {}, el("a", { href: to("peer", a) }, a), " and ", el("a", { href: to("peer", b) }, b)),
@@ -111,7 +110,7 @@ function openThread(root, [a, b]) {
       el(
         "div",
         { class: "title" },
-        el("h2", {}, "Where the time of requests went"),
+        el("h2", {}, "Request traces"),
         el(
           "button",
           {
@@ -142,11 +141,11 @@ function openThread(root, [a, b]) {
         el(
           "section",
           {},
-          el("h2", {}, `${from} asks ${end}`),
+          el("h2", {}, `From ${from} to ${end}`),
           facts([
             ["Reads/s", rate(now?.reads ?? 0)],
             ["Writes/s", rate(now?.writes ?? 0)],
-            ["Data that moves", now?.moved ? `${bytes(now.moved)}/s` : "none"],
+            ["Data transfer", now?.moved ? `${bytes(now.moved)}/s` : "none"],
             ["Repairs/s", rate(now?.repairs ?? 0)],
           ]),
         ),
@@ -157,12 +156,12 @@ function openThread(root, [a, b]) {
 
 function openTrace(root, [id]) {
   const found = el("ul", { class: "traces" });
-  root.append(el("h1", {}, "One request"), found);
+  root.append(el("h1", {}, "Request trace"), found);
   find(null).then((traces) => {
     const trace = traces.find((one) => one.id === id);
     show(
       found,
-      trace ? item(trace) : el("li", {}, "No peer remembers it: each keeps its last 128."),
+      trace ? item(trace) : el("li", {}, "This trace is no longer available. Each peer keeps its last 128 traces."),
     );
   });
 }

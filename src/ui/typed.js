@@ -5,17 +5,15 @@ import { el, keyOf, many, moment, number, table, visible } from "./dom.js";
 import { draftOf, keepDraft } from "./value.js";
 
 const SAID = {
-  counter: "All changes count.",
-  flag: "If two disagree, true wins.",
-  register: "The newest stays.",
-  set: "An addition wins over a removal that did not see it.",
-  map: "Each field merges as its type says.",
-  hll: "An estimate of how many different elements were seen.",
-  "value of Redis clients": "Redis clients change it.",
+  counter: "Concurrent increments and decrements are all counted.",
+  flag: "If concurrent writes disagree, true wins.",
+  register: "If writes are concurrent, the newest one wins.",
+  set: "If a member is added and removed concurrently, it stays in the set.",
+  hll: "A HyperLogLog estimates the number of distinct elements that were added.",
 };
 
 export async function showTyped(root, path, type, reopen, { place, name }) {
-  const { value, type: held, next } = await askJson(path),
+  const { value, next } = await askJson(path),
     told = el("p", { role: "alert", class: "bad" });
   const act = (body, then) => () =>
     change("POST", path, body).then(
@@ -29,7 +27,7 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
     );
   const button = (text, body) =>
     el("button", { type: "button", "data-id": text.slice(0, 3), click: act(body) }, text);
-  root.append(el("p", { class: "lead" }, `A ${held ?? type}. ${SAID[type] ?? ""}`), told);
+  root.append(el("p", { class: "lead" }, SAID[type] ?? ""), told);
   if (type === "counter")
     return root.append(
       el(
@@ -91,7 +89,7 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
           },
         ),
     },
-    "More",
+    "Load more",
   );
   root.append(part(value), more);
   if (type !== "set") return;
@@ -99,7 +97,7 @@ export async function showTyped(root, path, type, reopen, { place, name }) {
     required: true,
     "data-id": "member",
     "aria-label": "New member",
-    placeholder: "one more",
+    placeholder: "New member",
     input: () => keepDraft(place, field.value && { name, text: field.value }),
   });
   field.value = draftOf(place)?.text ?? "";
@@ -146,15 +144,15 @@ export async function showTable(root, pathOf) {
     const { holders, queue } = await askJson(pathOf("locks"));
     const row = (state) => (one) => [one.words || "–", state, moment(one.since)];
     root.append(
-      el("p", { class: "lead" }, `A lock. ${many(queue.length, "other waits", "others wait")}.`),
-      list(["Who", "State", "Since"], [...holders.map(row("holds it")), ...queue.map(row("waits"))]),
+      el("p", { class: "lead" }, `A lock. ${many(queue.length, "client is waiting", "clients are waiting")}.`),
+      list(["Client", "State", "Since"], [...holders.map(row("holding")), ...queue.map(row("waiting"))]),
     );
     return;
   }
   root.append(
     el("p", { class: "lead" }, `A table with ${many(entries.length, "entry", "entries")}.`),
     list(
-      ["Name", "Value", "Changes"],
+      ["Name", "Value", "Version"],
       entries.map((entry) => [
         visible(keyOf({ key: entry.name, key_b64: entry.name_b64 })),
         entry.data ?? `${entry.data_b64} (base64)`,

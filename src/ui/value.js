@@ -69,7 +69,7 @@ export function faultOf(json) {
       isName = wanted.startsWith("a name");
     at += all.length;
     if (close === "" && (isValue || isName)) {
-      wanted = json[at] === "\\" ? "a known escape" : "a closing quote";
+      wanted = json[at] === "\\" ? "a valid escape sequence" : "a closing quote";
       break;
     }
     if (quoted && isName) wanted = '":"';
@@ -89,7 +89,7 @@ export function faultOf(json) {
     }
   }
   const lines = json.slice(0, at).split("\n");
-  return { at, line: lines.length, column: [...lines.at(-1)].length + 1, text: wanted === "the end" ? "nothing may follow here" : `${wanted} is missing` };
+  return { at, line: lines.length, column: [...lines.at(-1)].length + 1, text: wanted === "the end" ? "unexpected text after the end" : `${wanted} is missing` };
 }
 /* What fits into a line stays on one. */
 function laidOut(value, depth = 0) {
@@ -145,7 +145,7 @@ export function present(data, type = "") {
     const address = URL.createObjectURL(new Blob([data], { type }));
     const picture = el("img", {
       src: address,
-      alt: "The value, a picture",
+      alt: "The value as an image",
       load: () => URL.revokeObjectURL(address),
       error: () => picture.replaceWith(el("pre", { tabindex: 0 }, dump(data))),
     });
@@ -156,7 +156,7 @@ export function present(data, type = "") {
     return [
       el("pre", { class: "bytes", tabindex: 0 }, dump(data)),
       data.length > BYTES_SHOWN
-        ? el("p", { class: "soft" }, `The first ${BYTES_SHOWN} of ${bytes(data.length)}.`)
+        ? el("p", { class: "soft" }, `Showing the first ${BYTES_SHOWN} bytes of ${bytes(data.length)}.`)
         : null,
     ];
   const isJson = jsonOf(text) !== undefined,
@@ -168,7 +168,7 @@ export function present(data, type = "") {
       isJson && text.length <= SHOWN_MAX ? colored(indented(text)) : shown || "(empty)",
     ),
     text.length > SHOWN_MAX
-      ? el("p", { class: "soft" }, `The first ${bytes(SHOWN_MAX)} of ${bytes(data.length)}.`)
+      ? el("p", { class: "soft" }, `Showing the first ${bytes(SHOWN_MAX)} of ${bytes(data.length)}.`)
       : null,
   ];
 }
@@ -210,7 +210,7 @@ export function showDrafts() {
       el(
         "p",
         {},
-        "Typed and not saved yet:",
+        "Unsaved changes:",
         others.map(([href, { name }]) => [" ", el("a", { href, "data-id": href }, short(name))]),
       ),
   );
@@ -220,8 +220,8 @@ addEventListener("beforeunload", (event) => drafts.size && event.preventDefault(
 
 export const throwAway = (place, done) =>
   askFirst({
-    title: "Throw away what you typed?",
-    button: "Throw it away",
+    title: "Discard your changes?",
+    button: "Discard",
     isDangerous: true,
     act: async () => {
       keepDraft(place);
@@ -233,7 +233,7 @@ export const throwAway = (place, done) =>
 export function tellFault(told, { line, column, text }, type, save) {
   show(
     told,
-    el("span", {}, `This is no JSON. Line ${line}, column ${column}: ${text}. `),
+    el("span", {}, `This is not valid JSON. Line ${line}, column ${column}: ${text}. `),
     el(
       "button",
       { type: "button", click: () => save(type) },
@@ -261,7 +261,7 @@ export function openEditor(root, { place, name, text, type, context, now, button
     input: () => {
       keepDraft(place, field.value !== begun && { name, text: field.value, context });
       told.textContent =
-        wasJson && jsonOf(field.value) === undefined ? "This is no JSON any more." : "";
+        wasJson && jsonOf(field.value) === undefined ? "This is no longer valid JSON." : "";
       cancel.hidden = !canCancel && !draftOf(place);
     },
   });
@@ -270,7 +270,7 @@ export function openEditor(root, { place, name, text, type, context, now, button
   /* A browser makes all ends of lines alike. */
   const typed = () => (field.value === begun ? text : field.value.replaceAll("\n", ends[0] ?? "\n"));
   if (new Set(ends).size > 1)
-    told.textContent = "Its lines end in several ways. Once changed, they end like the first.";
+    told.textContent = "This value has mixed line endings. If you change it, all lines get the ending of the first line.";
   async function write(as = type ?? guessed(field.value)) {
     const fault = isJson(as) && faultOf(field.value.replace(/^\ufeff/, ""));
     if (fault) {
@@ -285,7 +285,7 @@ export function openEditor(root, { place, name, text, type, context, now, button
       keepDraft(place);
       if (root.isConnected) done();
     } catch (error) {
-      told.textContent = `${error.message}. What you typed stays here.`;
+      told.textContent = `${error.message}. Your changes are kept here.`;
       if (error.status === 412) {
         /* somebody was faster */
         keepDraft(place, { name, text: field.value, context });
@@ -310,8 +310,8 @@ export function openEditor(root, { place, name, text, type, context, now, button
     field.value = draft.text;
     told.textContent =
       draft.context === context
-        ? "You have typed this, and not saved it."
-        : "The key was changed while you typed this. What is there now is shown too: saving replaces it.";
+        ? "You have unsaved changes."
+        : "Another client changed this key while you were editing it. The current value is shown below; saving replaces it.";
   }
   show(
     root,

@@ -1,15 +1,15 @@
 /* verdict.js: from numbers to sentences: whether the data is safe, what happens, what to do. Nothing in
  * here draws or asks, so that tests can hold it to what it says. */
-import { bytes, lasting, many, named, number, percent, word } from "./dom.js";
+import { bytes, lasting, many, named, percent, word } from "./dom.js";
 
-const copies = (count) => (count === 1 ? "one copy" : `${word(count)} copies`);
+const copies = (count) => (count === 1 ? "one replica" : `${word(count)} replicas`);
 const rest = (names) =>
   names.length ? ` until ${named(names)} ${names.length === 1 ? "is" : "are"} back` : "";
 
 /* The bar: keys by live copies. An older peer reports partitions instead. */
 export function barOf({ keys, replicas, partitions, members }) {
   const wanted = Math.min(replicas, Math.max(1, members.active + members.joining));
-  const fewer = wanted > 3 ? `2 to ${wanted - 1} copies` : "2 copies";
+  const fewer = wanted > 3 ? `2 to ${wanted - 1} replicas` : "2 replicas";
   const all = keys ?? {
     total: partitions.total,
     none: 0,
@@ -17,10 +17,10 @@ export function barOf({ keys, replicas, partitions, members }) {
     fewer: Math.max(0, partitions.under_replicated - partitions.unavailable),
     full: partitions.total - Math.max(partitions.under_replicated, partitions.unavailable),
   };
-  const parts = [["full", all.full, many(wanted, "copy", "copies")]];
+  const parts = [["full", all.full, many(wanted, "replica")]];
   if (wanted > 2) parts.push(["fewer", all.fewer, fewer]);
-  if (wanted > 1) parts.push(["single", all.single, "1 copy"]);
-  parts.push(["none", all.none, "out of reach"]);
+  if (wanted > 1) parts.push(["single", all.single, "1 replica"]);
+  parts.push(["none", all.none, "unavailable"]);
   return {
     total: all.total,
     wanted,
@@ -42,55 +42,59 @@ export function sentence({ cluster, peers, groups }) {
   if (groups)
     return [
       "bad",
-      "The network is cut.",
-      `${named(groups[0])} ${groups[0].length === 1 ? "does" : "do"} not reach ${named(groups.slice(1).flat())}.`,
+      "The network is partitioned.",
+      `${named(groups[0])} cannot reach ${named(groups.slice(1).flat())}.`,
     ];
   if (cluster.parted && away.length)
     return [
       "bad",
-      "Most peers are silent.",
-      `${named(away)} ${away.length === 1 ? "does" : "do"} not answer. What they hold is on their disks.`,
+      "Half or more of the peers are unreachable.",
+      `${named(away)} ${away.length === 1 ? "is" : "are"} not responding.`,
     ];
   if (!cluster.ready && !cluster.partitions.unavailable)
-    return ["warn", "This peer is getting ready.", "The others serve every key."];
+    return ["warn", "This peer is not ready yet.", "The other peers serve all keys."];
   const failing = (cluster.outages ?? []).map((one) => {
     const [reads, writes] = [one.unreadable, one.unwritable].map((n) => percent(n, one.partitions));
     return `${one.namespace}: ${reads} of the reads and ${writes} of the writes fail${rest(away)}.`;
   });
   if (failing.length)
-    return ["bad", "Some of your data is out of reach.", failing.slice(0, 3).join(" ")];
+    return ["bad", "Some of your data is unavailable.", failing.slice(0, 3).join(" ")];
   if (count("none"))
     return [
       "bad",
-      "Some of your data is out of reach.",
-      `${share("none")} of the keys can be neither read nor written${rest(away)}.`,
+      "Some of your data is unavailable.",
+      `${share("none")} of the keys cannot be read or written${rest(away)}.`,
     ];
   if (count("single"))
     return [
       "bad",
-      "Your data hangs by a thread.",
-      `${share("single")} of the keys have one copy left${rest(away)}.`,
+      "Your data is at risk.",
+      `${share("single")} of the keys have only one replica${rest(away)}.`,
     ];
-  if (!bar.total) return ["good", "Ready for your data.", "No key is stored yet."];
+  if (!bar.total) return ["good", "Ready for your data.", "No keys are stored yet."];
   if (bar.wanted === 1 && cluster.replicas > 1)
-    return ["warn", "Your data is on one machine.", "With two more, every key gets three copies."];
+    return [
+      "warn",
+      "Your data is on one machine.",
+      "Add two more peers to give every key three replicas.",
+    ];
   if (count("fewer"))
     return [
       "good",
       "Your data is safe.",
-      `${share("fewer")} of the keys have two copies${rest(away)}.`,
+      `${share("fewer")} of the keys have a missing replica${rest(away)}.`,
     ];
-  return ["good", "Your data is safe.", `Every key has its ${copies(bar.wanted)}.`];
+  return ["good", "Your data is safe.", `Every key has ${copies(bar.wanted)}.`];
 }
 
 const WORK = {
-  join: (job) => `${job.peer} joins and takes its share`,
-  leave: (job) => `${job.peer} hands its data over and leaves`,
-  weigh: (job) => `${job.peer} takes a new share`,
-  inherit: (job) => `${job.peer} takes over from ${job.of}`,
-  refill: (job) => `${job.peer} gets back what it lacks`,
-  "hand-off": (job) => `${job.peer} hands over what belongs to others`,
-  delete: (job) => `${job.peer} deletes keys of ${job.prefix}`,
+  join: (job) => `${job.peer} is joining and receiving its share of the data`,
+  leave: (job) => `${job.peer} is handing over its data and leaving`,
+  weigh: (job) => `${job.peer} is rebalancing after a weight change`,
+  inherit: (job) => `${job.peer} is taking over data from ${job.of}`,
+  refill: (job) => `${job.peer} is recovering its missing data`,
+  "hand-off": (job) => `${job.peer} is handing off data that belongs to other peers`,
+  delete: (job) => `${job.peer} is deleting keys under ${job.prefix}`,
 };
 
 /* A job in words: what, how far, how long. */
@@ -98,7 +102,7 @@ export function work(job) {
   const amount = job.unit === "bytes" ? bytes : (count) => many(count, "key");
   const facts = [job.total ? `${amount(job.done)} of ${amount(job.total)}` : amount(job.done)];
   if (job.state === "paused") facts.push("paused");
-  else if (job.rate) facts.push(`${amount(job.rate)} a second`);
+  else if (job.rate) facts.push(`${amount(job.rate)} per second`);
   if (job.eta_s !== null && job.state === "running") facts.push(`${lasting(job.eta_s)} left`);
   return {
     text: WORK[job.kind]?.(job) ?? job.id,
@@ -110,7 +114,7 @@ export function work(job) {
 /* Who is there and what happens, in one line below the sentence. */
 export function lead({ cluster, peers, jobs, groups }, tasks) {
   if (groups)
-    return `Nothing is lost: ${many(groups.flat().length, "peer")} run. The bar shows what ${named(groups[0])} ${groups[0].length === 1 ? "reaches" : "reach"}.`;
+    return `${many(groups.flat().length, "peer")} are running. The bar shows the replicas that ${named(groups[0])} can reach.`;
   const alive = peers.filter((peer) => peer.state === "alive").length,
     { total } = cluster.keys ?? {};
   const facts = [`${!total ? "" : `${many(total, "key")} on `}${many(alive, "peer")}.`];
@@ -121,7 +125,7 @@ export function lead({ cluster, peers, jobs, groups }, tasks) {
     facts.push(
       `${work(longest).text}${longest.eta_s === null ? "" : `: ${lasting(longest.eta_s)} left`}.`,
     );
-  else if (!tasks) facts.push("Nothing has to be done.");
+  else if (!tasks) facts.push("No action is needed.");
   return facts.join(" ");
 }
 
@@ -138,4 +142,4 @@ export const warnings = ({ cluster }) =>
 export const wants = ({ cluster }, code) =>
   cluster.warnings.some((warning) => warning.code === code);
 export const lacks = (peer) =>
-  peer.hints ? ` It lacks ${number(peer.hints)} writes, which it gets then.` : "";
+  peer.hints ? ` It then receives the ${many(peer.hints, "write")} that it missed.` : "";

@@ -31,33 +31,33 @@ def test_draft(browser: Browser, cluster: Cluster) -> None:
     browser.click("Edit")
     write(browser, "one\ntwo\nthree")
     browser.run("history.back()")
-    browser.see("Typed and not saved yet: desk/a")
+    browser.see("Unsaved changes: desk/a")
     browser.click("b\n")
     browser.see("other")
     browser.click("desk/a")
     browser.wait(f"{TYPED} === 'one\\ntwo\\nthree!'")
-    browser.see("You have typed this, and not saved it.")
-    assert "not saved yet:" not in browser.text()
+    browser.see("You have unsaved changes.")
+    assert "Unsaved changes:" not in browser.text()
     browser.reload()
-    browser.see("You have typed this, and not saved it.")
+    browser.see("You have unsaved changes.")
     assert browser.questions == ["beforeunload"]
     browser.tab("Save")
     browser.press("Enter")
-    browser.see("Copies at")
+    browser.see("Stored on")
     browser.wait("document.activeElement.innerText === 'Edit'")
     assert ask(f"{url}/v1/kv/desk/a")[2] == b"one\r\ntwo\r\nthree!"
     browser.click("Edit")
     write(browser, "nothing")
     browser.click("Cancel")
-    browser.see("Throw away what you typed?")
+    browser.see("Discard your changes?")
     browser.press("Escape")
     assert browser.run(TYPED) == "nothing!"
     browser.click("Cancel")
-    browser.click("Throw it away")
+    browser.click("Discard")
     browser.wait(f"{TYPED} === undefined")
     browser.run("location.hash = '#/keys/desk'")
     browser.see("b\n")
-    assert "not saved yet" not in browser.text()
+    assert "Unsaved changes" not in browser.text()
     browser.quiet()
 
 
@@ -70,7 +70,7 @@ def test_overtaken(browser: Browser, cluster: Cluster) -> None:
         write(browser, "mine")
         ask(f"{url}/v1/kv/{ns}/new", "PUT", b"theirs")
         browser.click("Save")
-        browser.see("The key was changed while you typed this.")
+        browser.see("Another client changed this key while you were editing it.")
         browser.see("theirs")
         assert browser.run(TYPED) == "mine!"
         ask(f"{url}/v1/kv/{ns}/new", "PUT", b"theirs too")
@@ -87,18 +87,19 @@ def test_overtaken(browser: Browser, cluster: Cluster) -> None:
 def test_last_write_wins(browser: Browser, cluster: Cluster) -> None:
     """Where no two values stay side by side, an edit replaces nothing that was not shown."""
     url = cluster.peers[0].url
-    ask(f"{url}/v1/namespaces/last", "PUT", b'{"conflict":"lww"}')
-    ask(f"{url}/v1/kv/last/k", "PUT", b"first")
-    browser.open(f"{url}/ui/#/key/last/k")
-    browser.click("Edit")
-    write(browser, "mine")
-    ask(f"{url}/v1/kv/last/k", "PUT", b"theirs")
-    browser.click("Save")
-    browser.see("The key was changed while you typed this.")
-    assert ask(f"{url}/v1/kv/last/k")[2] == b"theirs"
-    browser.click("Save")
-    browser.wait(f"{TYPED} === undefined")
-    assert ask(f"{url}/v1/kv/last/k")[2] == b"mine!"
+    for ns, conflict in (("last", "lww"), ("firm", "strong")):
+        ask(f"{url}/v1/namespaces/{ns}", "PUT", json.dumps({"conflict": conflict}).encode())
+        ask(f"{url}/v1/kv/{ns}/k", "PUT", b"first")
+        browser.open(f"{url}/ui/#/key/{ns}/k")
+        browser.click("Edit")
+        write(browser, "mine")
+        ask(f"{url}/v1/kv/{ns}/k", "PUT", b"theirs")
+        browser.click("Save")
+        browser.see("Another client changed this key while you were editing it.")
+        assert ask(f"{url}/v1/kv/{ns}/k")[2] == b"theirs"
+        browser.click("Save")
+        browser.wait(f"{TYPED} === undefined")
+        assert ask(f"{url}/v1/kv/{ns}/k")[2] == b"mine!"
     browser.errors = [error for error in browser.errors if "status of 412" not in error]
     browser.quiet()
 
@@ -131,7 +132,7 @@ def test_long_set(browser: Browser, cluster: Cluster) -> None:
     browser.open(f"{url}/ui/#/key/desk/long")
     browser.see("m0000")
     assert "m1999" not in browser.text()
-    browser.click("More")
+    browser.click("Load more")
     browser.see("m1999")
     browser.quiet()
 
@@ -144,7 +145,7 @@ FAULTS = [
     ("[1,2", 1, 5, '"," or "]" is missing'),
     ("{'a':1}", 1, 2, 'a name in quotes or "}" is missing'),
     ('["ü😀" 1]', 1, 7, '"," or "]" is missing'),
-    ("1 2", 1, 3, "nothing may follow here"),
+    ("1 2", 1, 3, "unexpected text after the end"),
     ("", 1, 1, "a value is missing"),
 ]
 
@@ -169,7 +170,7 @@ def test_json(browser: Browser, cluster: Cluster) -> None:
     browser.click("Edit")
     write(browser, '{"a":1')
     browser.click("Save")
-    browser.see('This is no JSON. Line 1, column 7: "," or "}" is missing.')
+    browser.see('This is not valid JSON. Line 1, column 7: "," or "}" is missing.')
     assert ask(f"{url}/v1/kv/desk/json")[2] == b'{"a":1}'
     browser.click("Save as text")
     browser.wait(f"{TYPED} === undefined")
@@ -178,9 +179,9 @@ def test_json(browser: Browser, cluster: Cluster) -> None:
     browser.run("location.hash = '#/key/desk/fresh'")
     write(browser, '{"b":')
     browser.click("Save")
-    browser.see("This is no JSON. Line 1, column 6: a value is missing.")
+    browser.see("This is not valid JSON. Line 1, column 6: a value is missing.")
     browser.click("Cancel")
-    browser.click("Throw it away")
+    browser.click("Discard")
     browser.wait(f"{TYPED} === ''")
     browser.quiet()
 
@@ -208,7 +209,7 @@ def test_file(browser: Browser, cluster: Cluster) -> None:
     url = cluster.peers[0].url
     ask(f"{url}/v1/kv/desk/file", "PUT", b"[1]", {"Content-Type": "application/json"})
     browser.open(f"{url}/ui/#/key/desk/file")
-    browser.see("Copies at")
+    browser.see("Stored on")
     browser.run(
         """void (() => {
         const field = document.querySelector("input[type=file]"), files = new DataTransfer();
@@ -217,7 +218,7 @@ def test_file(browser: Browser, cluster: Cluster) -> None:
         field.dispatchEvent(new Event("change"));
         })()"""
     )
-    browser.see("This is no JSON.")
+    browser.see("This is not valid JSON.")
     browser.click("Save as text/csv")
     browser.see("a,b")
     _, fields, body = ask(f"{url}/v1/kv/desk/file")
@@ -239,11 +240,11 @@ def test_last(browser: Browser) -> None:
             for peer in cluster.peers[1:]:
                 peer.kill()
             browser.click("Save")
-            browser.see("What you typed stays here.")
+            browser.see("Your changes are kept here.")
             browser.run("location.hash = '#/keys/desk'")
-            browser.see("may be old")
+            browser.see("may be out of date")
             browser.click("last")
-            browser.see("may be old")
+            browser.see("may be out of date")
             browser.wait(f"{TYPED} === 'two!'")
         finally:
             cluster.close()

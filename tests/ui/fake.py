@@ -99,6 +99,9 @@ def mesh(scene: Scene, since: int | None) -> dict[str, Any]:
             peer |= {"reads": total, "writes": round(total / 8, 1)}
             peer |= {"p50_ms": None if scene.calm else scene.half(i, sample), "p99_ms": 2.4}
             peer |= {"rtt_ms": [None if i == k else 0.4 for k in range(scene.peers)]}
+        if i == 0:  # the others are of an older version
+            peer |= {"cpu_percent": 12.5, "memory_bytes": 48_000_000}
+            peer |= {"disk_free_bytes": 20 * 10**9, "disk_size_bytes": 80 * 10**9}
         peers.append(peer)
     flows = []
     for i in range(scene.peers):
@@ -196,6 +199,8 @@ def answer(scene: Scene, path: str, since: int | None) -> dict[str, Any] | None:
         return {"peers": [{"id": f"{i:016x}", "share": part} for i in range(scene.peers)]}
     if path == "/v1/ring/preview":
         return {"partitions": 0, "of": 49152, "bytes": 0, "moves": []}
+    if path in ("/v1/services", "/v1/events"):
+        return {path.removeprefix("/v1/"): []}
     if path == "/v1/jobs":
         return {"jobs": scene.jobs, "peers_silent": 0}
     return {"version": "0.1.0"} if path == "/version" else None

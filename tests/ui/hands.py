@@ -30,20 +30,20 @@ def test_keyboard(browser: Browser) -> None:
         cluster = Cluster(Path(home))
         try:
             browser.open(f"{cluster.add(f'http.admin_token_file={secret}').url}/ui/")
-            browser.see("asks for a token")
+            browser.see("requires an API token")
             browser.type("wrong")
             browser.press("Enter")
-            browser.see("No peer knows that token")
+            browser.see("That token is not valid")
             browser.type(SECRET)
             browser.press("Enter")
             browser.see("Ready for your data.")
-            browser.tab("Invite one")
+            browser.tab("Add a peer")
             browser.press("Enter")
-            browser.see("One more machine")
+            browser.see("Add a peer to the cluster")
             time.sleep(2.5)  # the overview is drawn anew meanwhile
             browser.press("Escape")
             browser.wait("!document.querySelector('dialog')")
-            assert browser.focus() == "Invite one"
+            assert browser.focus() == "Add a peer"
             browser.press("Tab", back=True)
             assert browser.focus() == "New key"
             browser.press("Enter")
@@ -59,12 +59,12 @@ def write_alone(browser: Browser) -> None:
     """Writes, changes and deletes a value where the field for a new key has the focus."""
     browser.type("app/greeting")
     browser.press("Enter")
-    browser.see("This key has no value yet.")
+    browser.see("This key does not exist yet. Enter a value to create it.")
     browser.wait("document.activeElement.tagName === 'TEXTAREA'")
     browser.type("hello")
     browser.tab("Save", 1)
     browser.press("Enter")
-    browser.see("Copies at")
+    browser.see("Stored on")
     browser.wait("document.activeElement.innerText === 'Edit'")
     browser.press("Enter")
     browser.wait("document.activeElement.tagName === 'TEXTAREA'")
@@ -80,7 +80,7 @@ def write_alone(browser: Browser) -> None:
     browser.see("Delete greeting?")
     browser.tab("Delete", 2)
     browser.press("Enter")
-    browser.see("No key begins like this.")
+    browser.see("No keys have this prefix.")
     browser.wait("document.activeElement.id === 'view'")
 
 
@@ -89,15 +89,16 @@ def test_times(browser: Browser) -> None:
     fake = Fake(Scene(3, 1, calm=True))
     browser.open(f"{fake.url}/ui/")
     browser.see("Your data is safe.")
-    shown = browser.run("[...document.querySelectorAll('.lanes span')].map((one) => one.innerText)")
+    cells = "[...document.querySelectorAll('tbody td:nth-child(3)')]"
+    shown = browser.run(f"{cells}.map((one) => one.innerText)")
     assert len(shown) == 3 and all(text.endswith(" ms") for text in shown), shown
     browser.run("location.hash = '#/peer/peer-3'")
-    browser.click("Let it leave …")
-    browser.see("Every key would have two copies in place of three")
+    browser.click("Decommission …")
+    browser.see("Every key would have two replicas instead of three")
     fake.close()
     fake = Fake(Scene(3, 1, idle=True))
     browser.open(f"{fake.url}/ui/")
-    browser.see("idle\n")
+    browser.see("idle\t")
     fake.close()
     browser.quiet()
 
@@ -116,7 +117,7 @@ def test_back(browser: Browser, cluster: Cluster) -> None:
     browser.tab("b40", 50)
     scrolled = browser.run("scrollY")
     browser.press("Enter")
-    browser.see("Copies at")
+    browser.see("Stored on")
     assert scrolled > 0 and browser.run("scrollY") == 0
     browser.click("Delete …")
     browser.run("history.back()")
@@ -124,7 +125,7 @@ def test_back(browser: Browser, cluster: Cluster) -> None:
     assert browser.run("[scrollY, document.querySelectorAll('dialog').length]") == [scrolled, 0]
     assert "a00" not in browser.text()
     browser.run("history.forward()")
-    browser.see("Copies at")
+    browser.see("Stored on")
     browser.quiet()
 
 
@@ -148,9 +149,9 @@ def test_fast(browser: Browser, cluster: Cluster) -> None:
     browser.wait("document.getElementById('found').hidden")
     browser.run("document.activeElement.value = ''")
     browser.type("invite")
-    browser.see("Invite a machine")
+    browser.see("Invite a peer")
     browser.press("Enter")
-    browser.see("One more machine")
+    browser.see("Add a peer to the cluster")
     browser.press("Escape")
     browser.wait("document.activeElement.id === 'view'")
     browser.quiet()
@@ -236,7 +237,7 @@ def test_ended(browser: Browser) -> None:
     states = ("done", "failed", "cancelled", "running")
     fake = Fake(Scene(3, 1, jobs=[{**job, "id": state, "state": state} for state in states]))
     browser.open(f"{fake.url}/ui/")
-    browser.see("peer-1 deletes keys of app/")
+    browser.see("peer-1 is deleting keys under app/")
     assert browser.run("document.querySelectorAll('.task').length") == 1
     fake.close()
     browser.quiet()

@@ -59,7 +59,7 @@ def test_names(browser: Browser, cluster: Cluster) -> None:
                 browser.wait(f"Boolean({click})")
                 browser.run(f"{click}.click()")
         browser.see(f"<{name}>")
-        browser.see("all the same")
+        browser.see("(in sync)")
         browser.run("location.hash = '#/keys/odd'")
     for path in ("..", "b/./c", "%FF%C3%BC"):
         browser.run(f"location.hash = '#/key/odd/{path.replace('/', '%2F')}'")

@@ -17,15 +17,16 @@ from functools import cache, partial
 from pathlib import Path
 
 import drafts
+import entries
 import hands
 import names
 from browser import Browser, program
 from fake import FILES, Fake, Scene
 from peers import Cluster, ask, wait
 
-SIZE_MAX = 60_000  # bytes of all files, each compressed
+SIZE_MAX = 150_000  # bytes of all files, each compressed
 PICTURES = Path(os.environ.get("BUILD", "build")) / "ui"
-CHART = Path(__file__).resolve().parents[2] / "docs" / "benchmarks.svg"
+CHART = FILES / "icon.svg"
 
 
 def test_size(_: Browser) -> None:
@@ -39,32 +40,32 @@ def test_size(_: Browser) -> None:
 
 # Keys of 100 by copies, peers that hold data, who is dead: what is said.
 CLAIMS: list[tuple[dict[str, int], int, list[str], str]] = [
-    ({"full": 100}, 3, [], "Your data is safe. Every key has its three copies."),
-    ({"full": 100}, 2, [], "Your data is safe. Every key has its two copies."),
+    ({"full": 100}, 3, [], "Your data is safe. Every key has three replicas."),
+    ({"full": 100}, 2, [], "Your data is safe. Every key has two replicas."),
     (
         {"full": 90, "fewer": 10},
         3,
         ["b"],
-        "Your data is safe. 10 % of the keys have two copies until b is back.",
+        "Your data is safe. 10% of the keys have a missing replica until b is back.",
     ),
     (
         {"full": 99, "single": 1},
         3,
         ["b", "c"],
-        "Your data hangs by a thread. 1 % of the keys have one copy left until b and c are back.",
+        "Your data is at risk. 1% of the keys have only one replica until b and c are back.",
     ),
     (
         {"full": 97, "none": 3},
         3,
         [],
-        "Some of your data is out of reach. 3 % of the keys can be neither read nor written.",
+        "Some of your data is unavailable. 3% of the keys cannot be read or written.",
     ),
-    ({"total": 0}, 3, [], "Ready for your data. No key is stored yet."),
+    ({"total": 0}, 3, [], "Ready for your data. No keys are stored yet."),
     (
         {"full": 100},
         1,
         [],
-        "Your data is on one machine. With two more, every key gets three copies.",
+        "Your data is on one machine. Add two more peers to give every key three replicas.",
     ),
 ]
 # Values of one key, the newest first: what they become together.
@@ -105,7 +106,7 @@ def test_sentences(browser: Browser) -> None:
         return [claims, {json.dumps([merge[0] for merge in MERGES])}.map(merged)];
         }})()"""
     said, merged = browser.run(script)
-    assert said.pop() == "app: 30 % of the reads and 0 % of the writes fail."
+    assert said.pop() == "app: 30% of the reads and 0% of the writes fail."
     assert said == [claim[3] for claim in CLAIMS], said
     assert merged == [merge[1] for merge in MERGES], merged
     fake.close()
@@ -129,7 +130,7 @@ def test_fifty(browser: Browser) -> None:
     fake = Fake(Scene(50, 5, dead=(7,), suspect=(23,)))
     script = browser.ask("Page.addScriptToEvaluateOnNewDocument", source=COUNT)["identifier"]
     browser.open(f"{fake.url}/ui/")
-    browser.see("peer-8 has not answered")
+    browser.see("peer-8 has been unreachable")
     browser.shoot(PICTURES / "fifty.png")
     browser.ask("Performance.enable", timeDomain="threadTicks")
     best, cost, end = 0.0, 0.0, time.monotonic() + 20
@@ -155,6 +156,23 @@ def test_fifty(browser: Browser) -> None:
     browser.quiet()
 
 
+def test_charts(browser: Browser) -> None:
+    """Charts have labelled axes. A peer that reports no resource usage gets dashes."""
+    fake = Fake(Scene(3, 1))
+    browser.open(f"{fake.url}/ui/#/peers")
+    browser.see("12.5%\t48.0 MB\t20.0 GB (25%)")
+    assert browser.run("document.querySelector('tbody').innerText").endswith("\t\u2013" * 3)
+    browser.run("location.hash = '#/peer/peer-1'")
+    browser.see("Latency (ms)\nmedian (p50)\np99\n3\n1.5\n0\n")  # the p99 is always 2.4 ms
+    points = browser.run("document.querySelector('.chart g.move polyline').getAttribute('points')")
+    assert {point.split(",")[1] for point in points.split()} == {"20.0"}
+    labels = browser.run("document.querySelector('.chart .x').innerText").split()
+    first, middle, last = (int(text[3:5]) * 60 + int(text[6:]) for text in labels)
+    assert (middle - first) % 3600 == (last - middle) % 3600 == 1795, labels  # 360 samples
+    fake.close()
+    browser.quiet()
+
+
 def test_token(browser: Browser) -> None:
     """A peer that wants a token is asked with it, and invites another machine."""
     with tempfile.TemporaryDirectory(prefix="gossamer-ui-") as home:
@@ -165,14 +183,14 @@ def test_token(browser: Browser) -> None:
         try:
             peer = cluster.add(f"http.admin_token_file={secret}")
             browser.open(f"{peer.url}/ui/")
-            browser.see("asks for a token")
+            browser.see("requires an API token")
             browser.run(
                 "document.getElementById('token').value = 'open-sesame-open-sesame-open-sesame'"
             )
-            browser.click("Go on")
+            browser.click("Sign in")
             browser.see("Ready for your data.")
-            browser.click("Invite one")
-            browser.click("Make an invitation")
+            browser.click("Add a peer")
+            browser.click("Create invite")
             browser.see("gossamerd --data /srv/gossamer --join ")
         finally:
             cluster.close()
@@ -214,23 +232,39 @@ def test_trace(browser: Browser, cluster: Cluster) -> None:
     for i in range(20):
         ask(f"{cluster.peers[0].url}/v1/kv/app/many/{i}", "PUT", b"x")
     browser.open(f"{cluster.peers[0].url}/ui/#/thread/peer-1/peer-2")
-    browser.see("No request between them")
+    browser.see("No recent request between")
     browser.click("Trace a read now")
     browser.see("HEAD /v1/kv/app/")
     browser.click("HEAD /v1/kv/app/")
-    browser.see("One request")
+    browser.see("Request trace")
     browser.see("replica")
     browser.quiet()
 
 
 def test_services(browser: Browser, cluster: Cluster) -> None:
-    """Instances and what their checks say, as text."""
+    """Instances, tags and routes are shown as text, and an instance is drained and resumed."""
     service = f"{cluster.peers[0].url}/v1/services/%3Cb%3Eshop/%3Ci%3E1"
-    ask(service, "PUT", b'{"port":9,"checks":[{"ttl":"10m"}]}')
+    ask(service, "PUT", b'{"port":9,"tags":["<s>v2"],"checks":[{"ttl":"10m"}]}')
     ask(f"{service}/health?state=critical&output=%3Cu%3Efull", "PUT")
-    browser.open(f"{cluster.peers[1].url}/ui/#/services")
-    for words in ("<b>shop", "<i>1", "critical", "<u>full"):
+    route = f"{cluster.peers[0].url}/v1/routes/front"
+    ask(route, "PUT", b'{"host":"shop.example","path":"/cart","service":"<b>shop"}')
+    browser.open(f"{cluster.peers[1].url}/ui/")
+    browser.see("Instance <i>1 of service <b>shop is critical")
+    browser.run("location.hash = '#/services'")
+    for words in ("Instance\tHealth", "<i>1", "critical", "<u>full", "<s>v2", "shop.example/cart"):
         browser.see(words)
+
+    def is_draining() -> bool:
+        return bool(cluster.peers[0].get("/v1/services")["services"][0]["instances"][0]["draining"])
+
+    browser.click("Drain …")
+    entries.submit(browser, "The instance is drained")
+    assert is_draining()
+    browser.click("Close")
+    browser.click("Resume …")
+    entries.submit(browser)
+    wait("it is resumed", lambda: not is_draining())
+    ask(route, "DELETE")
     ask(service, "DELETE")
     browser.quiet()
 
@@ -245,7 +279,7 @@ def test_find(browser: Browser, cluster: Cluster) -> None:
     browser.see("app/img/seven")
     browser.type("\r")
     browser.wait("location.hash === '#/key/app/img%2Fseven'")
-    browser.see("all the same")
+    browser.see("(in sync)")
     browser.quiet()
 
 
@@ -257,10 +291,10 @@ def test_conflict(browser: Browser, cluster: Cluster) -> None:
     ask(two, "PUT", b"milk,eggs", seen)
     ask(three, "PUT", b"milk,bread", seen)
     browser.open(f"{cluster.peers[0].url}/ui/#/key/app/cart")
-    browser.see("Keep this one")
+    browser.see("Keep this value")
     browser.shoot(PICTURES / "conflict.png")
     browser.click("Keep the merged value")
-    browser.see("all the same")
+    browser.see("(in sync)")
     status, _, body = ask(f"{two}?siblings=all")
     assert (status, sorted(body.split(b","))) == (200, [b"bread", b"eggs", b"milk"])
     browser.quiet()
@@ -274,10 +308,10 @@ def test_both(browser: Browser, cluster: Cluster) -> None:
     ask(url, "PUT", b"call Ann", seen)
     ask(url, "PUT", b"buy milk", seen | {"Gossamer-Meta-Who": "me", "Content-Type": "text/x-memo"})
     browser.open(f"{cluster.peers[0].url}/ui/#/key/app/memo")
-    browser.see("do not merge by themselves")
+    browser.see("cannot be merged automatically")
     assert "Keep the merged value" not in browser.text()
     browser.click("Keep this text")
-    browser.see("all the same")
+    browser.see("(in sync)")
     status, fields, body = ask(f"{url}?siblings=all")
     assert (status, body.split(b"\n")) == (200, [b"buy milk", b"call Ann"]), body
     assert (fields["gossamer-meta-who"], fields["content-type"]) == ("me", "text/x-memo")
@@ -299,12 +333,13 @@ def test_tables(browser: Browser, cluster: Cluster) -> None:
 
 VIEWS = ["#/", "#/peers", "#/peer/peer-2", "#/thread/peer-1/peer-2", "#/trace/0", "#/keys"]
 VIEWS += ["#/keys/app", "#/key/app/chart", "#/conflicts", "#/services", "#/events"]
+VIEWS += ["#/keys/redis", "#/key/redis/user"]
 
 
 def test_safe(browser: Browser, cluster: Cluster) -> None:
     """All is well, and no view is wider than a small telephone."""
     browser.open(f"{cluster.peers[0].url}/ui/")
-    browser.see("Your data is safe. Every key has its three copies.")
+    browser.see("Your data is safe. Every key has three replicas.")
     browser.shoot(PICTURES / "safe.png")
     browser.paint("light")
     browser.resize(320, 1500)
@@ -326,7 +361,7 @@ def test_sixth(browser: Browser, cluster: Cluster) -> None:
     browser.open(f"{cluster.peers[0].url}/ui/")
     browser.see("peer-5")
     cluster.add()
-    browser.see("peer-6 joins")
+    browser.see("peer-6 is joining")
     time.sleep(1)  # the others make room
     browser.shoot(PICTURES / "sixth.png")
     wait("peer-6 has its share", lambda: cluster.active() == 6, 60)
@@ -338,10 +373,10 @@ def test_dead(browser: Browser, cluster: Cluster) -> None:
     browser.open(f"{cluster.peers[0].url}/ui/")
     browser.see("peer-6")
     cluster.peers.pop().kill()
-    browser.see("peer-6 has not answered")
+    browser.see("peer-6 has been unreachable")
     browser.see("Your data is safe.")
     browser.shoot(PICTURES / "dead.png")
-    browser.click("Give it up …")
+    browser.click("Remove peer …")
     browser.see("would move")
     browser.click("Cancel")
     browser.quiet()
@@ -351,11 +386,11 @@ def test_cut(browser: Browser, cluster: Cluster) -> None:
     """The page sees both sides of a cut, which no peer can."""
     cluster.part([0, 1], list(range(2, len(cluster.peers))))
     browser.open(f"{cluster.peers[0].url}/ui/")
-    browser.see("The network is cut.")
+    browser.see("The network is partitioned.")
     time.sleep(1)
     browser.shoot(PICTURES / "cut.png")
     cluster.heal()
-    browser.wait("!document.body.innerText.includes('The network is cut.')", 40)
+    browser.wait("!document.body.innerText.includes('The network is partitioned.')", 40)
     # A peer that died earlier is asked too, and does not answer.
     browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
     browser.quiet()
@@ -365,14 +400,14 @@ def test_moves_on(browser: Browser, cluster: Cluster) -> None:
     """Its own peer dies: the page goes on with another, until it is back."""
     browser.open(f"{cluster.peers[0].url}/ui/")
     browser.see("peer-1")
-    browser.see("Response time")
+    browser.see("Alerts and activity")
     cluster.peers[0].kill()
-    browser.see("peer-1 does not answer.")
-    browser.see("peer-1 has not answered")
+    browser.see("peer-1 is not responding.")
+    browser.see("peer-1 has been unreachable")
     browser.shoot(PICTURES / "moved.png")
     cluster.peers[0].again()
-    browser.wait("!document.body.innerText.includes('peer-1 does not answer.')")
-    browser.see("asked through peer-1")
+    browser.wait("!document.body.innerText.includes('peer-1 is not responding.')")
+    browser.see("connected to peer-1")
     browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
     browser.quiet()
 
@@ -387,14 +422,14 @@ def test_silence(browser: Browser) -> None:
             ask(f"{peer.url}/v1/kv/app/note", "PUT", b"here again")
             for view, words in (("key/app/note", "here again"), ("keys", "app\t")):
                 browser.open(f"{peer.url}/ui/#/events")
-                browser.see("asked through peer-1")
+                browser.see("connected to peer-1")
                 peer.process.send_signal(signal.SIGSTOP)
                 browser.run(f"location.hash = '#/{view}'")
-                browser.see("and no other peer does")
+                browser.see("and no other peer is reachable")
                 assert words not in browser.text()
                 peer.process.send_signal(signal.SIGCONT)
                 browser.see(words)
-                browser.wait("!document.body.innerText.includes('no other peer does')")
+                browser.wait("!document.body.innerText.includes('no other peer is reachable')")
         finally:
             cluster.close()
     browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
@@ -408,8 +443,8 @@ def main() -> int:
         return 0
     PICTURES.mkdir(parents=True, exist_ok=True)
     alone: list[Callable[[Browser], None]] = [test_size, test_sentences, test_fifty, test_token]
-    alone += [test_silence]
-    alone += hands.ALONE + drafts.ALONE
+    alone += [test_silence, test_charts]
+    alone += hands.ALONE + drafts.ALONE + entries.ALONE
     shared: list[Callable[[Browser, Cluster], None]] = [
         test_keys,
         test_trace,
@@ -420,6 +455,7 @@ def main() -> int:
         test_tables,
         *hands.SHARED,
         *drafts.SHARED,
+        *entries.SHARED,
         *names.SHARED,
         test_safe,
         test_sixth,
