@@ -6,10 +6,14 @@ LIMIT_clients := 300
 clients: all $(CLIENT_PROGRAMS) ## the clients of src/client and their examples, with three peers
 	@BUILD=$(BUILD) tests/clients/clients
 
+CHECK_STEPS += openapi
 CHECK_BESIDE += client-packages
+LIMIT_openapi := 120
 LIMIT_client-packages := 300
 DEPS_TEST += git openssl python3-pip python3-build python3-hatchling node-typescript
 
-.PHONY: client-packages
+.PHONY: openapi client-packages
+openapi: all ## check the responses of every route against /openapi.json
+	@BUILD=$(BUILD) python3 -B tests/clients/openapi.py
 client-packages: all $(CLIENT_PROGRAMS) ## install the clients with pip and npm, and use them over TLS
 	@BUILD=$(BUILD) python3 -B tests/clients/packages.py

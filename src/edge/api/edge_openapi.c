@@ -1,18 +1,50 @@
-/* edge_openapi.c: GET /openapi.json, an OpenAPI 3.1 document made of the route table. A route's
- * example, "201,204 /v1/kv/app/greeting hello", is what a peer answers to exactly this, and the
- * other successes there are; it is told as examples of the parameters and the body, and
- * tests/cluster/openapi_test.c asks a live peer each.
+/* edge_openapi.c: GET /openapi.json, an OpenAPI 3.1 document built from the route table,
+ * edge_openapi.def and edge_schema.def.
  *
- * Programs are generated from the document, and send and read what has a schema and nothing else.
+ * A route's example, "201,204 /v1/kv/app/greeting hello", supplies the examples of its parameters
+ * and body. tests/cluster/openapi_test.c sends each one to a live peer and expects the first
+ * status.
  */
 #include <stdio.h>
 #include "edge_api_impl.h"
 
-#define EXAMPLE_TEXT 160
+#define COUNT_OF(rows) (sizeof(rows) / sizeof(rows)[0])
+#define OPENAPI_NAME_MAX 80
+#define BYTES "application/octet-stream"
+#define JSON "application/json"
+#define TEXT "text/plain"
+#define LINES "application/x-ndjson"
+#define EVENTS "text/event-stream"
+
+enum schema_presence { AS_DECLARED, ALL_OPTIONAL, ALL_REQUIRED };
+
+/* A TYPE has no `type`, and an INCLUDE has no `name`. */
+static const struct schema_row {
+    const char *name, *type, *description;
+    enum schema_presence presence;
+} SCHEMA_ROWS[] = {
+#define TYPE(name, description) {#name, NULL, description, AS_DECLARED},
+#define FIELD(name, type, description) {name, type, description, AS_DECLARED},
+#define INCLUDE(type, presence) {NULL, #type, NULL, presence},
+#include "edge_schema.def"
+};
+
+static const struct openapi_row {
+    enum { OPENAPI_REQUEST, OPENAPI_RESPONSE, OPENAPI_PARAMETER } kind;
+    const char *name; /* of the operation or parameter */
+    const char *path, *status, *media, *type, *description;
+} OPENAPI_ROWS[] = {
+#define REQUEST(id, type) {OPENAPI_REQUEST, #id, NULL, NULL, JSON, type, NULL},
+#define RESPONSE(id, status, media, type, description)                                             \
+    {OPENAPI_RESPONSE, #id, NULL, #status, media, type, description},
+#define PARAMETER(name, path, description)                                                         \
+    {OPENAPI_PARAMETER, name, path, NULL, NULL, NULL, description},
+#include "edge_openapi.def"
+};
 
 /* An example taken apart. */
 struct example {
-    struct slice status, path, query, body;
+    struct slice path, query, body;
 };
 
 static struct slice example_take(struct slice *text, char end)
@@ -27,8 +59,9 @@ static struct slice example_take(struct slice *text, char end)
 static struct example example_read(const struct edge_route *route)
 {
     struct slice text = slice_text(route->example ? route->example : ""), target;
-    struct example example = {.status = example_take(&text, ' ')};
+    struct example example;
 
+    (void)example_take(&text, ' '); /* the statuses */
     target = example_take(&text, ' ');
     example.body = text;
     example.path = example_take(&target, '?');
@@ -36,10 +69,149 @@ static struct example example_read(const struct edge_route *route)
     return example;
 }
 
-/* Appends a parameter with its example; an empty one is none. Of tag. there are many: tag.{key}. */
-static void openapi_param(json_t *list, struct slice name, const char *in, struct slice value)
+/* --- schemas */
+
+static json_t *schema_parse(const char **text);
+
+/* Parses one alternative of a type and advances `*text` past it. */
+static json_t *schema_parse_one(const char **text)
 {
-    json_t *param = json_object(), *schema = json_object();
+    struct slice word = slice_of(*text, strcspn(*text, "|]}"));
+    char name[OPENAPI_NAME_MAX], first = **text;
+
+    if (first == '[' || first == '{') {
+        json_t *element;
+
+        ++*text;
+        element = schema_parse(text);
+        ++*text;
+        return first == '['
+                   ? json_pack("{s:s, s:o}", "type", "array", "items", element)
+                   : json_pack("{s:s, s:o}", "type", "object", "additionalProperties", element);
+    }
+    *text += word.size;
+    edge_text_copy(name, sizeof name, word);
+    if (first >= 'A' && first <= 'Z')
+        return json_pack("{s:o}", "$ref", json_sprintf("#/components/schemas/%s", name));
+    if (strcmp(name, "time") == 0)
+        return json_pack("{s:s, s:s}", "type", "string", "format", "date-time");
+    if (strcmp(name, "bytes") == 0)
+        return json_pack("{s:s, s:s}", "type", "string", "format", "binary");
+    return strcmp(name, "any") == 0 ? json_object() : json_pack("{s:s}", "type", name);
+}
+
+static json_t *schema_parse(const char **text)
+{
+    json_t *first = schema_parse_one(text), *choices;
+
+    if (**text != '|')
+        return first;
+    choices = json_pack("[o]", first);
+    while (**text == '|') {
+        ++*text;
+        (void)json_array_append_new(choices, schema_parse_one(text));
+    }
+    return json_pack("{s:o}", "anyOf", choices);
+}
+
+/* Returns the JSON Schema of a type in the notation of edge_schema.def. */
+static json_t *schema_of(const char *type)
+{
+    return schema_parse(&type);
+}
+
+/* Returns the object schema inside a list, a map or an "object|null". */
+static json_t *schema_element(json_t *schema)
+{
+    json_t *inner = json_object_get(schema, "items");
+
+    if (!inner)
+        inner = json_object_get(schema, "additionalProperties");
+    if (!inner)
+        inner = json_array_get(json_object_get(schema, "anyOf"), 0);
+    return inner ? inner : schema;
+}
+
+static void schema_add_field(json_t *schema, const struct schema_row *row,
+                             enum schema_presence presence)
+{
+    struct slice path = slice_of(row->name, strcspn(row->name, "?"));
+    bool is_required = presence == AS_DECLARED ? !row->name[path.size] : presence == ALL_REQUIRED;
+    json_t *field = schema_of(row->type);
+    char name[OPENAPI_NAME_MAX];
+
+    for (;;) {
+        edge_text_copy(name, sizeof name, example_take(&path, '.'));
+        if (!path.size)
+            break;
+        schema = schema_element(json_object_get(json_object_get(schema, "properties"), name));
+    }
+    edge_json_put(field, "description", json_string(row->description));
+    if (!json_object_get(schema, "properties"))
+        edge_json_put(schema, "properties", json_object());
+    edge_json_put(json_object_get(schema, "properties"), name, field);
+    if (is_required && !json_object_get(schema, "required"))
+        edge_json_put(schema, "required", json_array());
+    if (is_required)
+        (void)json_array_append_new(json_object_get(schema, "required"), json_string(name));
+}
+
+/* Adds the fields of the TYPE called `name` to `schema`. */
+static void schema_add_fields(json_t *schema, const char *name, enum schema_presence presence)
+{
+    size_t i = 0;
+
+    while (i < COUNT_OF(SCHEMA_ROWS) &&
+           (SCHEMA_ROWS[i].type || strcmp(SCHEMA_ROWS[i].name, name) != 0))
+        i++;
+    while (++i < COUNT_OF(SCHEMA_ROWS) && SCHEMA_ROWS[i].type) {
+        const struct schema_row *row = &SCHEMA_ROWS[i];
+
+        if (row->name)
+            schema_add_field(schema, row, presence);
+        else
+            schema_add_fields(schema, row->type,
+                              presence == AS_DECLARED ? row->presence : presence);
+    }
+}
+
+static json_t *schema_all(void)
+{
+    json_t *all = json_object();
+
+    for (const struct schema_row *row = SCHEMA_ROWS; row < SCHEMA_ROWS + COUNT_OF(SCHEMA_ROWS);
+         row++) {
+        json_t *schema;
+
+        if (row->type)
+            continue;
+        schema = json_pack("{s:s, s:s}", "type", "object", "description", row->description);
+        schema_add_fields(schema, row->name, AS_DECLARED);
+        edge_json_put(all, row->name, schema);
+    }
+    return all;
+}
+
+/* --- parameters */
+
+static const char *openapi_param_description(const struct edge_route *route, struct slice name)
+{
+    for (size_t i = 0; i < COUNT_OF(OPENAPI_ROWS); i++) {
+        const struct openapi_row *row = &OPENAPI_ROWS[i];
+
+        if (row->kind == OPENAPI_PARAMETER && slice_equal(name, slice_text(row->name)) &&
+            slice_has_prefix(slice_text(route->pattern), slice_text(row->path)))
+            return row->description;
+    }
+    return "";
+}
+
+/* Appends a parameter, with `value` as its example unless that is empty. A name that ends in a dot
+ * is a family of parameters: "tag." is published as "tag.{key}". */
+static void openapi_param(json_t *list, const struct edge_route *route, struct slice name,
+                          const char *in, struct slice value)
+{
+    json_t *param = json_object();
 
     edge_json_put(param, "name",
                   json_sprintf(name.data[name.size - 1] == '.' ? "%.*s{key}" : "%.*s",
@@ -47,8 +219,8 @@ static void openapi_param(json_t *list, struct slice name, const char *in, struc
     edge_json_put(param, "in", json_string(in));
     if (strcmp(in, "path") == 0)
         edge_json_put(param, "required", json_true());
-    edge_json_put(schema, "type", json_string("string"));
-    edge_json_put(param, "schema", schema);
+    edge_json_put(param, "description", json_string(openapi_param_description(route, name)));
+    edge_json_put(param, "schema", schema_of("string"));
     if (value.size)
         edge_json_put(param, "example", edge_json_text(value));
     (void)json_array_append_new(list, param);
@@ -64,7 +236,8 @@ static json_t *openapi_params(const struct edge_route *route, const struct examp
 
     (void)edge_route_matches(route->pattern, example->path, parts);
     for (const char *at = strchr(route->pattern, '{'); at; at = strchr(at + 1, '{'))
-        openapi_param(params, slice_of(at + 1, strcspn(at + 1, ".}")), "path", parts[count++]);
+        openapi_param(params, route, slice_of(at + 1, strcspn(at + 1, ".}")), "path",
+                      parts[count++]);
     while (edge_word_next(&list, &word)) {
         struct slice query = example->query, value = SLICE_NONE;
 
@@ -74,153 +247,61 @@ static json_t *openapi_params(const struct edge_route *route, const struct examp
             if (slice_equal(example_take(&pair, '='), word))
                 value = pair;
         }
-        openapi_param(params, word, "query", value);
+        openapi_param(params, route, word, "query", value);
     }
     return params;
 }
 
 /* --- bodies */
 
-#define OPENAPI_BYTES "application/octet-stream"
-
-/* Fields of JSON bodies as "name:type", with "!" behind a name that must be there. Types: s text,
- * i whole number, n number, b true or false, o object, a list of texts, l list of objects. */
-static const struct {
-    const char *pattern, *fields;
-} OPENAPI_FIELDS[] = {
-    {"/v1/crdt/{ns}/{key...}", "counter:o flag:b register:o mvregister:o set:o map:o hll:o"},
-    {"/v1/batch", "ops!:l"},
-    {"/v1/self/block", "peers!:a"},
-    {"/v1/cluster/join", "seeds:a token:s"},
-    {"/v1/cluster/invite", "ttl:s uses:i"},
-    {"/v1/tokens", "name!:s scopes!:a prefix:s ttl:s"},
-    {"/v1/members/{peer}/weight", "weight!:n"},
-    {"/v1/jobs/{id}", "state!:s"},
-    {"/v1/routes/{id}", "service!:s host:s path:s policy:s key:s reads:s writes:s "
-                        "max_requests:i rate:s burst:i cache_bytes:i tcp:i "
-                        "proxy_protocol:i sticky:b hedge:b"},
-    {"/v1/services/{name}/{id}", "port:i address:s tags:a meta:o weight:i checks:l"},
-    {"/v1/namespaces/{ns}",
-     "replicas:i consistency:s conflict:s ttl:s balance:s sloppy:b quota_bytes:i"},
-};
-
-static json_t *openapi_type(char type)
+/* Describes the request body of the operation `id`, with `text` as its example. */
+static json_t *openapi_body(const char *id, struct slice text, const json_t *schemas)
 {
-    switch (type) {
-    case 'i':
-        return json_pack("{s:s}", "type", "integer");
-    case 'n':
-        return json_pack("{s:s}", "type", "number");
-    case 'b':
-        return json_pack("{s:s}", "type", "boolean");
-    case 'o':
-        return json_pack("{s:s}", "type", "object");
-    case 'a':
-        return json_pack("{s:s, s:{s:s}}", "type", "array", "items", "type", "string");
-    case 'l':
-        return json_pack("{s:s, s:{s:s}}", "type", "array", "items", "type", "object");
-    default:
-        return json_pack("{s:s}", "type", "string");
-    }
-}
+    json_t *media = json_object(), *json = NULL;
+    const char *type = NULL;
 
-static json_t *openapi_fields(const char *fields)
-{
-    json_t *schema = openapi_type('o'), *properties = json_object(), *required = json_array();
-    struct slice word;
-
-    while (edge_word_next(&fields, &word)) {
-        bool is_needed = word.data[word.size - 3] == '!';
-        struct slice name = slice_of(word.data, word.size - 2 - is_needed);
-        char text[24];
-
-        edge_json_put(properties, edge_text_copy(text, sizeof text, name),
-                      openapi_type((char)word.data[word.size - 1]));
-        if (is_needed)
-            (void)json_array_append_new(required, edge_json_text(name));
-    }
-    edge_json_put(schema, "properties", properties);
-    if (json_array_size(required))
-        edge_json_put(schema, "required", json_incref(required));
-    json_decref(required);
-    return schema;
-}
-
-static json_t *openapi_bytes(void)
-{
-    return json_pack("{s:s, s:s}", "type", "string", "format", "binary");
-}
-
-/* What a request brings; NULL: nothing. */
-static json_t *openapi_body(const struct edge_route *route, struct slice text)
-{
-    json_t *content, *media = json_object(), *json = NULL;
-    const char *fields = NULL;
-
-    for (size_t i = 0; i < sizeof OPENAPI_FIELDS / sizeof OPENAPI_FIELDS[0]; i++)
-        if (strcmp(route->pattern, OPENAPI_FIELDS[i].pattern) == 0)
-            fields = OPENAPI_FIELDS[i].fields;
-    edge_json_put(media, "schema", fields ? openapi_fields(fields) : openapi_bytes());
-    if (fields)
+    for (size_t i = 0; i < COUNT_OF(OPENAPI_ROWS); i++)
+        if (OPENAPI_ROWS[i].kind == OPENAPI_REQUEST && strcmp(OPENAPI_ROWS[i].name, id) == 0)
+            type = OPENAPI_ROWS[i].type;
+    edge_json_put(media, "schema", schema_of(type ? type : "bytes"));
+    if (type)
         json = json_loadb((const char *)text.data, text.size, 0, NULL);
     if (text.size)
         edge_json_put(media, "example", json ? json : edge_json_text(text));
-    content = json_pack("{s:o}", fields ? "application/json" : OPENAPI_BYTES, media);
-    return json_pack("{s:b, s:o}", "required", !fields || strchr(fields, '!'), "content", content);
+    return json_pack("{s:b, s:{s:o}}", "required",
+                     !type || json_object_get(json_object_get(schemas, type), "required"),
+                     "content", type ? JSON : BYTES, media);
 }
 
-/* --- answers */
-
-/* What a success brings; NULL: nothing. */
-static json_t *openapi_content(const struct edge_route *route, struct slice status)
+/* OpenAPI 3.1 cannot describe the items of a stream. x-itemSchema is itemSchema of OpenAPI 3.2. */
+static json_t *openapi_media(const struct openapi_row *row)
 {
-    static const struct {
-        void (*reply)(struct edge_answer *answer, const struct result *result);
-        const char *type;
-    } types[] = {
-        {edge_kv_reply_read, OPENAPI_BYTES},     {edge_kv_reply_write, OPENAPI_BYTES},
-        {edge_backup_reply, OPENAPI_BYTES},      {edge_page_live, "text/plain"},
-        {edge_ready_reply, "text/plain"},        {edge_metrics_reply, "text/plain"},
-        {edge_page_welcome, "text/plain"},       {edge_page_problems, "text/plain"},
-        {edge_page_problem_one, "text/plain"},   {edge_ui_reply, "text/html"},
-        {edge_watch_reply, "text/event-stream"},
-    };
-    const char *type = "application/json";
-    json_t *schema;
-
-    for (size_t i = 0; i < sizeof types / sizeof types[0]; i++)
-        if (route->reply == types[i].reply)
-            type = types[i].type;
-    if (slice_equal(status, slice_text("204")) ||
-        (route->reply == edge_kv_reply_write && !slice_equal(status, slice_text("200"))))
-        return NULL;
-    schema = type[0] == 't'                     ? openapi_type('s')
-             : strcmp(type, OPENAPI_BYTES) == 0 ? openapi_bytes()
-                                                : openapi_type('o');
-    return json_pack("{s:{s:o}}", type, "schema", schema);
+    if (strcmp(row->media, LINES) != 0 && strcmp(row->media, EVENTS) != 0)
+        return json_pack("{s:o}", "schema", schema_of(row->type));
+    return json_pack("{s:o, s:o}", "schema", schema_of("string"), "x-itemSchema",
+                     schema_of(row->type));
 }
 
-static json_t *openapi_responses(const struct edge_route *route, struct slice statuses)
+static json_t *openapi_responses(const char *id)
 {
     json_t *all = json_object();
 
-    if (!statuses.size)
-        statuses = slice_text("2XX");
-    while (statuses.size) {
-        struct slice status = example_take(&statuses, ',');
-        json_t *good = json_pack("{s:s}", "description", "done");
-        json_t *content = openapi_content(route, status);
-        char text[4];
+    for (size_t i = 0; i < COUNT_OF(OPENAPI_ROWS); i++) {
+        const struct openapi_row *row = &OPENAPI_ROWS[i];
 
-        if (content)
-            edge_json_put(good, "content", content);
-        edge_json_put(all, edge_text_copy(text, sizeof text, status), good);
+        if (row->kind != OPENAPI_RESPONSE || strcmp(row->name, id) != 0)
+            continue;
+        if (row->description)
+            edge_json_put(all, row->status,
+                          json_pack("{s:s, s:o*}", "description", row->description, "content",
+                                    row->media ? json_object() : NULL));
+        if (row->media)
+            edge_json_put(json_object_get(json_object_get(all, row->status), "content"), row->media,
+                          openapi_media(row));
     }
     edge_json_put(all, "default",
-                  json_pack("{s:s, s:{s:{s:{s:s}}}}", "description",
-                            "a problem (RFC 9457), see /problems", "content",
-                            "application/problem+json", "schema", "$ref",
-                            "#/components/schemas/Problem"));
+                  json_pack("{s:s, s:{s:{s:o}}}", "description", "An error.", "content",
+                            "application/problem+json", "schema", schema_of("Problem")));
     return all;
 }
 
@@ -239,44 +320,47 @@ static void openapi_headers(json_t *params, const struct edge_route *route)
     if (strcmp(route->pattern, "/v1/kv/{ns}/{key...}") != 0)
         return;
     while (edge_word_next(&list, &word))
-        openapi_param(params, word, "header", SLICE_NONE);
+        openapi_param(params, route, word, "header", SLICE_NONE);
 }
 
-/* "put_kv_ns_key": what a generated function is called. */
-static json_t *openapi_id(const char *method, const char *pattern)
+/* Writes the operationId, such as "put_kv_ns_key". Generators use it as the function name. */
+static void openapi_id(char id[OPENAPI_NAME_MAX], const char *method, const char *pattern)
 {
-    char id[80];
-    size_t at = (size_t)snprintf(id, sizeof id, "%s", method);
+    size_t at = (size_t)snprintf(id, OPENAPI_NAME_MAX, "%s", method);
 
     if (strncmp(pattern, "/v1/", 4) == 0)
         pattern += 3;
     if (pattern[1] == 0)
         pattern = "/welcome";
-    for (; *pattern && at + 1 < sizeof id; pattern++) {
+    for (; *pattern && at + 1 < OPENAPI_NAME_MAX; pattern++) {
         if (*pattern == '/' || (*pattern == '.' && pattern[1] != '.' && pattern[1] != '}'))
             id[at++] = '_';
         else if (*pattern != '{' && *pattern != '}' && *pattern != '.')
             id[at++] = *pattern;
     }
     id[at] = 0;
-    return json_string(id);
 }
 
-static json_t *openapi_operation(const struct edge_route *route, const char *method)
+static json_t *openapi_operation(const struct edge_route *route, const char *method,
+                                 const json_t *schemas)
 {
     static const char *const scopes[] = {"none", "read", "write", "metrics", "admin"};
     struct example example = example_read(route);
     bool has_body = strcmp(method, "get") != 0 && (example.body.size || route->finish);
     json_t *operation = json_object(), *security = json_array();
     json_t *params = openapi_params(route, &example);
+    char id[OPENAPI_NAME_MAX];
 
+    openapi_id(id, method, route->pattern);
     openapi_headers(params, route);
-    edge_json_put(operation, "operationId", openapi_id(method, route->pattern));
+    edge_json_put(operation, "operationId", json_string(id));
     edge_json_put(operation, "summary", json_string(route->summary));
     edge_json_put(operation, "parameters", params);
     if (has_body)
-        edge_json_put(operation, "requestBody", openapi_body(route, example.body));
-    edge_json_put(operation, "responses", openapi_responses(route, example.status));
+        edge_json_put(operation, "requestBody", openapi_body(id, example.body, schemas));
+    edge_json_put(operation, "responses", openapi_responses(id));
+    if (!route->example)
+        edge_json_put(operation, "x-gossamer-no-example", json_true());
     if (route->scope != SCOPE_NONE) { /* the first: none, where no token was made yet */
         (void)json_array_append_new(security, json_object());
         (void)json_array_append_new(security, json_pack("{s:[]}", "token"));
@@ -287,7 +371,7 @@ static json_t *openapi_operation(const struct edge_route *route, const char *met
 }
 
 /* "/v1/kv/{ns}/{key...}" is "/v1/kv/{ns}/{key}" to others. */
-static void openapi_path(json_t *paths, const struct edge_route *route)
+static void openapi_path(json_t *paths, const struct edge_route *route, const json_t *schemas)
 {
     static const struct {
         unsigned method;
@@ -311,32 +395,27 @@ static void openapi_path(json_t *paths, const struct edge_route *route)
         edge_json_put(paths, path, item = json_object());
     for (size_t i = 0; i < sizeof methods / sizeof methods[0]; i++)
         if (route->methods & methods[i].method)
-            edge_json_put(item, methods[i].name, openapi_operation(route, methods[i].name));
-}
-
-/* What every refusal says. */
-static json_t *openapi_problem(void)
-{
-    return openapi_fields("type!:s title!:s status!:i detail!:s instance:s trace_id:s peer:s "
-                          "outcome:s definite:b acks:i required:i retryable!:b hint:s");
+            edge_json_put(item, methods[i].name,
+                          openapi_operation(route, methods[i].name, schemas));
 }
 
 void edge_openapi_reply(struct edge_answer *answer, const struct result *result)
 {
-    json_t *body =
-        json_pack("{s:s,s:{s:s,s:s,s:s},s:{s:{s:{s:s,s:s}},s:{s:o}}}", "openapi", "3.1.0", "info",
-                  "title", "Gossamer", "version", answer->edge->config.version, "description",
-                  "Any peer answers any request. HEAD works wherever GET does; a key is the rest "
-                  "of the path, "
-                  "with its slashes. A token is needed as soon as there is one.",
-                  "components", "securitySchemes", "token", "type", "http", "scheme", "bearer",
-                  "schemas", "Problem", openapi_problem());
-    json_t *paths = json_object();
+    static const char description[] =
+        "Any peer can serve any request. HEAD is supported wherever GET is. A key is the rest of "
+        "the path, including slashes. Requests need a bearer token once any token exists. Later "
+        "versions may add fields to responses.";
+    json_t *schemas = schema_all(), *paths = json_object();
+    json_t *body = json_pack("{s:s,s:{s:s,s:s,s:s},s:{s:{s:{s:s,s:s}},s:O}}", "openapi", "3.1.0",
+                             "info", "title", "Gossamer", "version", answer->edge->config.version,
+                             "description", description, "components", "securitySchemes", "token",
+                             "type", "http", "scheme", "bearer", "schemas", schemas);
     const struct edge_route *route;
 
     for (size_t i = 0; (route = edge_route_at(i)); i++)
         if (route->reply)
-            openapi_path(paths, route);
+            openapi_path(paths, route, schemas);
+    json_decref(schemas);
     edge_json_put(body, "paths", paths);
     edge_json_reply(answer, 200, result, body);
 }

@@ -92,7 +92,7 @@ static inline void client_reply(struct client *client, const struct result *resu
 /* Takes the output so far as text; it lives until the next call. */
 static inline const char *client_take(struct client *client)
 {
-    static char text[65536];
+    static char text[1 << 18];
     struct slice output = edge_conn_output(client->conn);
 
     assert_true(output.size < sizeof text);

@@ -47,7 +47,7 @@ TEST(test_generated_programs_send_bodies)
         if (!body)
             continue;
         media = json_object_iter_value(json_object_iter(json_object_get(body, "content")));
-        assert_non_null(json_object_get(json_object_get(media, "schema"), "type"));
+        assert_true(json_object_size(json_object_get(media, "schema")) > 0);
         bodies++;
     }
     assert_true(bodies >= 12);
@@ -65,6 +65,44 @@ TEST(test_generated_programs_send_bodies)
     assert_int_equal(json_object_size(json_array_get(json_object_get(operation, "security"), 0)),
                      0);
     json_decref(ids);
+    json_decref(json);
+    client_close(&client);
+}
+
+/* Checks that every reference below `json` resolves, and that no description is empty. */
+static void expect_complete(json_t *json, const json_t *schemas)
+{
+    const char *reference = json_string_value(json_object_get(json, "$ref")), *name;
+    const char *description = json_string_value(json_object_get(json, "description"));
+    json_t *child;
+    size_t i;
+
+    if (reference && !json_object_get(schemas, strrchr(reference, '/') + 1))
+        fail_msg("%s is not in edge_schema.def", reference);
+    if (description && !description[0])
+        fail_msg("%s is not described in edge_openapi.def", json_dumps(json, 0));
+    json_object_foreach(json, name, child) expect_complete(child, schemas);
+    json_array_foreach(json, i, child) expect_complete(child, schemas);
+}
+
+TEST(test_every_operation_is_described)
+{
+    struct client client;
+    json_t *json, *item, *operation;
+    const char *path, *method;
+
+    client_open(&client, NULL);
+    assert_false(client_ask(&client, "GET /openapi.json", ""));
+    json = client_json(client_take(&client));
+    expect_complete(json, json_object_get(json_object_get(json, "components"), "schemas"));
+    json_object_foreach(json_object_get(json, "paths"), path, item)
+    {
+        json_object_foreach(item, method, operation)
+        {
+            if (json_object_size(json_object_get(operation, "responses")) < 2)
+                fail_msg("%s %s has no RESPONSE in edge_openapi.def", method, path);
+        }
+    }
     json_decref(json);
     client_close(&client);
 }
@@ -94,6 +132,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_examples_are_of_their_routes),
                                        cmocka_unit_test(test_generated_programs_send_bodies),
+                                       cmocka_unit_test(test_every_operation_is_described),
                                        cmocka_unit_test(test_document)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);

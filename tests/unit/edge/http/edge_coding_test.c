@@ -78,7 +78,7 @@ static size_t unpacked(struct client *client, const char *coding, char *text, si
 
 TEST(test_the_same_document)
 {
-    static char plain[65536], text[65536];
+    static char plain[1 << 18], text[1 << 18];
     struct client client;
     const char *body;
 

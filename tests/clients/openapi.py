@@ -1,0 +1,361 @@
+"""Calls every route of a real cluster and validates the responses against /openapi.json.
+
+The validation is stricter than JSON Schema: a field, status or media type that the document does
+not declare is an error. So is a declared operation, status or field that no response contained,
+unless it is listed in RARE.
+"""
+import contextlib
+import http.client
+import json
+import re
+import sys
+import tempfile
+from collections.abc import Iterator
+from datetime import datetime
+from pathlib import Path
+from typing import Any
+
+from daemons import Daemon, daemon, wait_until
+
+Json = Any
+LINES, EVENTS = "application/x-ndjson", "text/event-stream"
+TYPES: dict[str, tuple[type, ...]] = {
+    "string": (str,), "integer": (int,), "number": (int, float), "boolean": (bool,),
+    "null": (type(None),), "array": (list,), "object": (dict,),
+}
+# These are validated if they appear, but most depend on timing, a network partition or a cluster
+# with several cells. A name includes everything below it.
+RARE = [
+    "delete_kv_ns_key.202", "delete_crdt_ns_key.202", "post_services_name_id_drain.202",
+    "get_crdt_ns_key.300", "MixedTypes", "Cell", "Members.cell", "Cluster.forgetting",
+    "Cluster.outages", "Job.partitions", "Mesh.flows", "MeshSamples", "SettingsChanged.problem",
+    "EntryName.name_b64", "Entry.name_b64", "TableChange.name_b64", "Mesh.peers.cpu_percent",
+    "Mesh.peers.memory_bytes", "Mesh.peers.disk_free_bytes", "Mesh.peers.disk_size_bytes",
+    "post_backup.200.application/octet-stream",
+]
+
+
+class Mismatch(Exception):
+    pass
+
+
+class Checker:
+    def __init__(self, peer: Daemon) -> None:
+        self.peer = peer
+        self.headers = {"Connection": "close"}
+        self.document: Json = json.load(self.send(peer, "GET", "/openapi.json", None, {}))
+        self.schemas: Json = self.document["components"]["schemas"]
+        self.seen: set[object] = set()
+        self.errors: set[str] = set()
+
+    def send(self, peer: Daemon, method: str, target: str, body: Json,
+             headers: dict[str, str]) -> http.client.HTTPResponse:
+        connection = http.client.HTTPConnection("127.0.0.1", peer.http, timeout=30)
+        data = json.dumps(body) if isinstance(body, dict) else body
+        connection.request(method, target, data, self.headers | headers)
+        return connection.getresponse()
+
+    def validate(self, value: Json, schema: Json, where: str) -> set[object]:
+        """Returns the fields that `value` contains. Included copies of a field count as one."""
+        if "$ref" in schema:
+            return self.validate(value, self.schemas[schema["$ref"].split("/")[-1]], where)
+        if "anyOf" in schema:
+            reasons = []
+            for choice in schema["anyOf"]:
+                try:
+                    return self.validate(value, choice, where)
+                except Mismatch as reason:
+                    reasons.append(str(reason))
+            raise Mismatch(", or ".join(reasons))
+        if "type" not in schema:
+            return set()
+        if type(value) not in TYPES[schema["type"]]:
+            raise Mismatch(f"{where} must be {schema['type']}, but is {value!r}")
+        if schema.get("format") == "date-time":
+            datetime.fromisoformat(value)
+        found: set[object] = set()
+        if isinstance(value, list):
+            for item in value:
+                found |= self.validate(item, schema["items"], where + "[]")
+        if isinstance(value, dict):
+            if missing := set(schema.get("required", [])) - set(value):
+                raise Mismatch(f"{where} lacks {sorted(missing)}")
+            for name, item in value.items():
+                field = schema.get("properties", {}).get(name, schema.get("additionalProperties"))
+                if field is None:
+                    raise Mismatch(f"{where}.{name} is not declared in edge_schema.def")
+                found |= self.validate(item, field, f"{where}.{name}")
+                found.add((name, field.get("description")))
+        return found
+
+    def check(self, method: str, target: str, response: http.client.HTTPResponse,
+              values: list[Json]) -> None:
+        """Validates the status and media type of a response, and the JSON values in its body."""
+        path = next(path for path, item in self.document["paths"].items()
+                    if method.lower() in item and re.fullmatch(
+                        re.sub(r"\{\w+\}", "[^/]+", path.replace("{file}", ".*")),
+                        target.partition("?")[0]))
+        operation = self.document["paths"][path][method.lower()]
+        status = "default" if response.status >= 400 else str(response.status)
+        where = f"{operation['operationId']}.{status}"
+        try:
+            if status not in operation["responses"]:
+                raise Mismatch(f"{where} is not declared in edge_openapi.def")
+            content = operation["responses"][status].get("content", {})
+            media = response.headers.get_content_type()
+            if not content and (response.headers["Content-Length"] or "0") != "0":
+                raise Mismatch(f"{where} has a body")
+            if content and media not in content:
+                raise Mismatch(f"{where} has the undeclared media type {media}")
+            self.seen.add(f"{where}.{media}" if content else where)
+            for value in values:
+                schema = content[media].get("x-itemSchema", content[media]["schema"])
+                self.seen |= self.validate(value, schema, where)
+        except Mismatch as error:
+            self.errors.add(str(error))
+
+    def __call__(self, request: str, body: Json = None, peer: Daemon | None = None,
+                 fails: bool = False, **headers: str) -> Json:
+        """Sends "METHOD TARGET", checks the response and returns its JSON or else its bytes."""
+        method, target = request.split()
+        fields = {name.replace("_", "-"): value for name, value in headers.items()}
+        response = self.send(peer or self.peer, method, target, body, fields)
+        data, media = response.read(), response.headers.get_content_type()
+        assert (response.status >= 400) == fails, f"{request}: {response.status} {data!r}"
+        self.last = response.headers
+        texts = data.splitlines() if media == LINES else [data] if "json" in media else []
+        values = [json.loads(text) for text in texts]
+        self.check(method, target, response, values)
+        return values[0] if len(values) == 1 else data
+
+    @contextlib.contextmanager
+    def stream(self, target: str, media: str, until: str) -> Iterator[None]:
+        """Runs the block after the first event, then checks all up to one that contains `until`."""
+        response = self.send(self.peer, "GET", target, None, {"Accept": media})
+        assert response.status == 200, f"{target}: {response.read()!r}"
+        lines = (line.decode().removeprefix("data: ") for line in response)
+        events = (line for line in lines if line.startswith("{"))
+        received = [next(events)]
+        yield
+        while until not in received[-1]:
+            received.append(next(events))
+        self.check("GET", target, response, [json.loads(event) for event in received])
+        response.close()
+
+    def fields(self, schema: Json, where: str) -> Iterator[tuple[str, object]]:
+        for inner in (schema.get("items"), schema.get("additionalProperties"),
+                      *schema.get("anyOf", [])):
+            yield from self.fields(inner, where) if inner else ()
+        for name, field in schema.get("properties", {}).items():
+            yield f"{where}.{name}", (name, field["description"])
+            yield from self.fields(field, f"{where}.{name}")
+
+    def unseen(self) -> Iterator[str]:
+        """Yields the declared responses and response fields that never appeared."""
+        operations = [one for item in self.document["paths"].values() for one in item.values()]
+        for operation in operations:
+            for status, response in operation["responses"].items():
+                where = f"{operation['operationId']}.{status}"
+                names = [f"{where}.{media}" for media in response.get("content", [])] or [where]
+                yield from (name for name in names if status != "default" and name not in self.seen)
+        requests = json.dumps([operation.get("requestBody") for operation in operations])
+        for name, schema in self.schemas.items():
+            if f'/{name}"' not in requests:
+                yield from (at for at, field in self.fields(schema, name) if field not in self.seen)
+
+
+def keys(call: Checker) -> None:
+    call("PUT /v1/kv/app/k?ttl=1h", "one")
+    context = call.last["Gossamer-Context"]
+    call("PUT /v1/kv/app/k?ttl=1h", b"\xff", Gossamer_Context=context, Gossamer_Meta_Color="red")
+    call("PUT /v1/kv/app/k?ttl=1h&return=body", "two", Gossamer_Context=context)
+    call("DELETE /v1/kv/app/k", Gossamer_Context=context)
+    call("GET /v1/kv/app/k?siblings=all")
+    call("GET /v1/kv/app/k")
+    call("GET /v1/kv/app/k", If_None_Match=call.last["ETag"])
+    call("GET /v1/kv/app/k", Range="bytes=0-0")
+    call("POST /v1/kv/app?return=body", "generated")
+    for key in ("%FF", "%FF:a", "dir:a"):
+        call(f"PUT /v1/kv/app/{key}", "text", Content_Type="text/plain")
+    for media in ("application/json", LINES):
+        call("GET /v1/kv/app?values=true&delimiter=:", Accept=media)
+    call("GET /v1/kv/app?limit=1")
+    updates = {"counter": {"add": 1}, "flag": True, "register": {"set": "v"},
+               "mvregister": {"set": "v"}, "set": {"add": ["a"]}, "hll": {"add": ["a"]},
+               "map": {"update": {"f": {"counter": {"add": 1}}}}}
+    for kind, update in updates.items():
+        call(f"POST /v1/crdt/app/{kind}", {kind: update})
+        call(f"POST /v1/crdt/app/{kind}?return=body", {kind: update})
+        call(f"GET /v1/crdt/app/{kind}")
+    call("POST /v1/crdt/app/brief?set=v&ttl=1h&return=body")
+    call("GET /v1/crdt/app/set?member=a")
+    call("GET /v1/crdt/app/map?field=f")
+    call("DELETE /v1/crdt/app/flag")
+    call("PUT /v1/kv/app/set", "wrong type", fails=True)
+    call("GET /v1/kv/app/k?consistancy=one", fails=True)
+    ops: list[Json] = [
+        {"op": "put", "key": "b", "data": "1", "ttl": "1h"}, {"op": "get", "key": "k"},
+        {"op": "get", "key": "absent"}, {"op": "delete", "key": "b"}, {"op": "wrong"},
+        {"op": "put", "key": "set", "data": "1"},
+        {"op": "crdt", "key": "counter", "update": {"counter": {"add": 1}}}]
+    call("POST /v1/batch", {"ops": [{"ns": "app", **op} for op in ops]})
+    for media in (EVENTS, LINES):
+        with call.stream("/v1/watch/app?values=true", media, until='"w"'):
+            call("PUT /v1/kv/app/w?ttl=1h", "v", Content_Type="text/plain")
+        with call.stream("/v1/watch/app", media, until='"delete"'):
+            call("DELETE /v1/kv/app/w")
+    foreign = call("GET /v1/kv/other")["cursor"]
+    with call.stream(f"/v1/watch/app?since={foreign}", LINES, until='"reset"'):
+        pass
+
+
+def strong(call: Checker) -> None:
+    call("PUT /v1/namespaces/strong", {"conflict": "strong"})
+    call("PUT /v1/namespaces/brief", {"ttl": "1h"})
+    call("PUT /v1/namespaces/brief", {"quota_bytes": 1 << 30})
+    for target in ("", "?sizes=true", "/brief"):
+        call("GET /v1/namespaces" + target)
+    call("DELETE /v1/namespaces/brief")
+    token = call("POST /v1/locks/strong/lock?ttl=1m", "note")["token"]
+    call(f"PUT /v1/locks/strong/lock?token={token}")
+    call("GET /v1/locks/strong/lock")
+    call("GET /v1/locks/strong/lock", If_None_Match=call.last["ETag"])
+    call(f"DELETE /v1/locks/strong/lock?token={token}")
+    call("GET /v1/locks/strong/lock")
+    table = {"then": [{"grant": "1m"}, {"put": "e", "data": "v", "lease": "new"}, {"get": "e"}]}
+    several = {"then": [{"put": "a", "data": "v"}, {"put": "b", "data_b64": "/w=="}, {"get": "a"},
+                        {"get": "b"}, {"delete": "b"}, {"table": "t", "get": "e"}]}
+    for _ in range(2):  # the second time, the responses have "repeated"
+        call("POST /v1/txn/strong/t", table, Idempotency_Key="table")
+        call("POST /v1/txn/strong", several, Idempotency_Key="several")
+        call("POST /v1/redis/strong/list", {"do": [["RPUSH", "a"]]}, Idempotency_Key="redis")
+    call("GET /v1/redis/strong/list?do=%5B%5B%22LLEN%22%5D%5D")
+    call("GET /v1/crdt/strong/list")
+    call("GET /v1/txn/strong/t")
+    for media in (EVENTS, LINES):
+        with call.stream("/v1/watch/strong/t", media, until='"last"'):
+            call("POST /v1/txn/strong/t", {"then": [{"delete": "last"}]})
+            call("POST /v1/txn/strong/t", {"then": [{"put": "last", "data": "v"}]})
+        call("POST /v1/txn/strong/t", {"then": [{"delete": "last"}]})
+
+
+def services(call: Checker) -> None:
+    instance = "/v1/services/shop/one"
+    for _ in range(2):
+        call(f"PUT {instance}", {"port": call.peer.http, "tags": ["v2"], "meta": {"a": "b"},
+                                 "checks": [{"name": "heartbeat", "ttl": "30s"}]})
+        call("PUT /v1/routes/shop", {
+            "service": "shop", "host": "shop.example", "policy": "key", "key": "X-User",
+            "reads": "v2", "writes": "v2", "max_requests": 9, "rate": "9/s",
+            "cache_bytes": 1 << 20, "hedge": True})
+    call("PUT /v1/routes/tcp", {"service": "shop", "tcp": call.peer.http, "proxy_protocol": 2})
+    call(f"PUT {instance}/health?state=passing")
+    call(f"PUT {instance}/load", {"load": 75})
+    for method in ("POST", "DELETE"):
+        call(f"{method} {instance}/drain")
+        call(f"{method} {instance}/maintenance")
+    for target in ("services", "services/shop", "services/shop/load", "routes", "routes/shop"):
+        call("GET /v1/" + target)
+    call("DELETE /v1/routes/shop")
+    call(f"DELETE {instance}")
+
+
+def administration(call: Checker) -> None:
+    backup = call("POST /v1/backup?ns=app")
+    call("PUT /v1/kv/app/dir:a", "changed after the backup")
+    call("POST /v1/restore", backup)
+    for batch in range(8):  # enough keys for the job to last three seconds
+        call("POST /v1/batch", {"ops": [{"op": "put", "ns": "many", "key": f"k{batch}-{i}",
+                                         "data": ""} for i in range(1000)]})
+    job = "/v1/jobs/" + call("DELETE /v1/kv/many?prefix=k&confirm=many")["id"]
+    call(f"PATCH {job}", {"state": "paused"})
+    call("GET /v1/jobs")
+    call(f"GET {job}")
+    call(f"DELETE {job}")
+    call("POST /v1/config/reload")
+    call("PUT /v1/config/log_level?level=info")
+    call("POST /v1/cluster/invite", {"ttl": "1h"})
+    old = call("GET /v1/cluster/keys")["keys"][0]["id"]
+    new = call("POST /v1/cluster/keys")["changed"]
+    for request in (f"PUT /v1/cluster/keys/{new}/use", f"DELETE /v1/cluster/keys/{old}"):
+        wait_until("all peers have the keys", lambda: call("GET /v1/cluster/keys")["complete"])
+        call(request)
+    call("GET /v1/kv/app/k?timing=true", traceparent=f"00-{'1' * 32}-{'2' * 16}-01")
+
+    def has_hot_keys() -> Json:
+        for _ in range(50):
+            call("GET /v1/kv/app/k")
+        return call("GET /v1/debug/hotkeys")["keys"]
+
+    wait_until("a key is hot", has_hot_keys)
+
+
+def status(call: Checker) -> None:
+    for target in (
+        "/livez", "/readyz", "/metrics", "/version", "/", "/problems", "/problems/not-found",
+        "/openapi.json", "/v1/self", "/v1/members", "/v1/members/b", "/v1/rtt", "/v1/mesh",
+        "/v1/mesh?since=0", "/v1/cluster", "/v1/events", "/v1/ring",
+        "/v1/ring/lookup?ns=app&key=k&verify=true", "/v1/ring/preview?add=1",
+        "/v1/overlay/lookup?ns=app&key=k", "/v1/config", "/v1/debug/connections",
+        "/v1/debug/conflicts", "/v1/debug/traces", "/v1/debug/gossip", "/ui/",
+    ):
+        call("GET " + target)
+    call("GET /ui/", If_None_Match=call.last["ETag"])
+    call("GET /v1/ring", Accept=LINES)
+
+
+def membership(call: Checker, second: Daemon, third: Daemon) -> None:
+    for method in ("POST", "DELETE"):
+        call(f"{method} /v1/self/drain")
+    call("PUT /v1/self/block", {"peers": []})
+    call("DELETE /v1/self/block")
+    call("POST /v1/cluster/join", {"seeds": [f"127.0.0.1:{second.mesh}"]})
+    with call.stream("/v1/events", EVENTS, until="dead"), \
+            call.stream("/v1/members", EVENTS, until='"state":"dead"'):
+        third.process.kill()
+    call("GET /v1/kv/app/k?consistency=all", fails=True)
+    call("PUT /v1/kv/app/all?consistency=all&timeout=200ms", "v", fails=True)
+    call("PUT /v1/namespaces/app", {"consistency": "all"})
+    for target in ("cluster", "mesh?since=0", "ring/lookup?ns=app&key=k&verify=true"):
+        call("GET /v1/" + target)
+    call("PUT /v1/members/b/weight", {"weight": 1.5})
+    dead = call("GET /v1/members/c")["id"]
+    call(f"DELETE /v1/members/{dead}?confirm={dead}")
+    call("GET /v1/jobs")
+    call("POST /v1/cluster/leave")
+    call("POST /v1/self/rejoin", peer=second)
+
+
+def tokens(call: Checker) -> None:
+    admin = call("POST /v1/tokens", {"name": "admin", "scopes": ["admin"]})
+    call.headers["Authorization"] = "Bearer " + admin["token"]
+    other = call("POST /v1/tokens", {"name": "app", "scopes": ["read"], "ttl": "1h"})
+    call("GET /v1/tokens")
+    call("DELETE /v1/tokens/" + other["id"])
+    del call.headers["Authorization"]
+
+
+def main() -> int:
+    with contextlib.ExitStack() as stack:
+        folder = Path(stack.enter_context(tempfile.TemporaryDirectory()))
+        first = stack.enter_context(daemon(folder, "a"))
+        second, third = (
+            stack.enter_context(daemon(folder, name, f"mesh.seeds=127.0.0.1:{first.mesh}"))
+            for name in "bc")
+        call = Checker(first)
+        wait_until("three peers are active",
+                   lambda: call("GET /v1/cluster")["members"]["active"] == 3)
+        for part in (keys, strong, services, administration, status):
+            part(call)
+        membership(call, second, third)
+        call.peer = stack.enter_context(daemon(folder, "alone"))
+        wait_until("the peer is ready", lambda: call("GET /v1/self")["state"] == "ready")
+        tokens(call)
+    errors = sorted(call.errors) + [
+        f"{name} is declared, but no response contained it" for name in call.unseen()
+        if not any(f"{name}.".startswith(f"{rare}.") for rare in RARE)]
+    print(*errors, f"{int(not errors)} passed, {len(errors)} failed", sep="\n")
+    return bool(errors)
+
+
+sys.exit(main())
