@@ -87,14 +87,16 @@ bool node_strong_edited(struct node_task *task, const struct crdt_once *known)
 
 /* --- restoring an archived value (request/node_restore.c) */
 
-/* A table without entries counts as absent: its row only remains for watchers. */
+/* A table without entries counts as absent: its row only remains for watchers. So does one with
+ * only the entry named by a zero byte, which the etcd listener writes on any first request. */
 static bool saved_is_absent(const struct crdt_object *object)
 {
     SCRATCH struct table table;
 
     return crdt_object_is_dead(object, 0) ||
            (object->values[0].kind == CRDT_TABLE && table_read(object->values[0].body, &table) &&
-            table.entry_count == 0);
+            (table.entry_count == 0 ||
+             (table.entry_count == 1 && slice_equal(table.entries[0].name, slice_of("", 1)))));
 }
 
 /* Returns the answer if the key is to be left alone, or NULL if `value` is to be written. */

@@ -312,6 +312,21 @@ TEST(test_an_emptied_table_comes_back_without_its_events)
     net_delete(net);
 }
 
+TEST(test_the_etcd_marker_does_not_prevent_a_restore)
+{
+    const struct table_act clear = {.verb = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
+    const struct table_act marker = {.verb = TABLE_PUT, .range = {slice_of("", 1), SLICE_NONE}};
+    struct net *net = strong_net(3);
+
+    assert_int_equal(table_put(net, 1, "a", "x", 0).status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    assert_int_equal(table_do(net, 2, &clear, 0).status, STATUS_OK);
+    assert_int_equal(table_do(net, 2, &marker, 0).status, STATUS_OK);
+    assert_int_equal(restore(net, 0, archive_size)->rows_known, 0);
+    assert_int_equal(table_get(net, 2, "a").result.total, 1);
+    net_delete(net);
+}
+
 /* With a number what is there is superseded, also what was deleted since; rows that are not in the
  * archive stay; and the same number again changes nothing. */
 TEST(test_rows_may_be_superseded)
@@ -589,6 +604,7 @@ int main(void)
         cmocka_unit_test(test_a_later_archive_supersedes_an_earlier_one),
         cmocka_unit_test(test_strong_keys_are_replaced),
         cmocka_unit_test(test_an_emptied_table_comes_back_without_its_events),
+        cmocka_unit_test(test_the_etcd_marker_does_not_prevent_a_restore),
         cmocka_unit_test(test_rows_may_be_superseded),
         cmocka_unit_test(test_a_damaged_page_writes_nothing),
         cmocka_unit_test(test_keys_with_one_order_take_only_their_own),
