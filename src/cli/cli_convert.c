@@ -123,7 +123,7 @@ static int convert_made(struct convert *convert, const json_t *item,
     if (reply.status == 412)
         convert_count_one(convert, &convert->there);
     else if (reply.status == 413)
-        convert_leave(convert, item, "it is larger than a value may be");
+        convert_leave(convert, item, "it exceeds the maximum value size");
     else if (reply.status >= 400)
         code = cli_problem(convert->cli, &reply);
     else
@@ -248,7 +248,7 @@ static int convert_make(struct convert *convert, const json_t *item, const json_
     (void)convert_path(path, "redis", convert->to, item);
     request.body = slice_text(text ? text : "");
     if (request.body.size > BODY_MAX)
-        convert_leave(convert, item, "it is larger than a value may be");
+        convert_leave(convert, item, "it exceeds the maximum value size");
     else
         code = convert_made(convert, item, &request);
     free(text);
@@ -279,7 +279,7 @@ static int convert_typed(struct convert *convert, const json_t *item, const char
     else if (code == CLI_DONE && json_array_size(command) > 1)
         code = convert_make(convert, item, command);
     if (code == CLI_DONE && !is_whole)
-        convert_leave(convert, item, "some of its fields hold sets or maps");
+        convert_leave(convert, item, "some of its fields are sets or maps");
     json_decref(command);
     return code;
 }
@@ -292,15 +292,15 @@ static int convert_key(struct convert *convert, const json_t *item)
     char why[128];
 
     if (json_string_length(json_object_get(item, "key")) == 0) {
-        convert_leave(convert, item, "the empty key has no path: gossamer redis copy takes it");
+        convert_leave(convert, item, "the empty key has no HTTP path; use gossamer redis copy");
         return CLI_DONE;
     }
     if (!type || strcmp(type, "value") == 0)
         return convert_value(convert, item);
     if (strcmp(type, "counter") == 0 || strcmp(type, "set") == 0 || strcmp(type, "map") == 0)
         return convert_typed(convert, item, type);
-    snprintf(why, sizeof(why), "it is of the type %.40s%s", type,
-             strstr(type, "Redis") ? ", and has one order: gossamer redis copy takes it" : "");
+    snprintf(why, sizeof(why), "it has the type %.40s%s", type,
+             strstr(type, "Redis") ? "; use gossamer redis copy" : "");
     convert_leave(convert, item, why);
     return CLI_DONE;
 }
@@ -421,8 +421,8 @@ static int convert_space(struct convert *convert)
     if (code == CLI_DONE && reply.status >= 400 && reply.status != 404)
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && json && (!conflict || strcmp(conflict, "strong") != 0))
-        code = cli_fail(CLI_CONFLICT, "name a new one", "%s has settings, and is not strong",
-                        convert->to);
+        code = cli_fail(CLI_CONFLICT, "choose a new namespace as the target",
+                        "%s already has settings and is not strong", convert->to);
     cli_reply_close(&reply);
     if (code == CLI_DONE && !json) {
         request =
@@ -450,14 +450,14 @@ static int convert_tell(const struct convert *convert)
                         "left", convert->left);
         (void)cli_put_json(row);
     } else {
-        printf("copied %lu keys of %s to %s; %lu were there already\n", convert->copied,
+        printf("copied %lu keys from %s to %s; %lu already existed\n", convert->copied,
                convert->from, convert->to, convert->there);
     }
     left = cli_left(convert->left);
     if (left == 0)
         return CLI_DONE;
-    return cli_fail(CLI_PARTIAL, "-o json names all of them; they are still in the old namespace",
-                    "%zu keys could not be copied, or not whole", left);
+    return cli_fail(CLI_PARTIAL, "-o json lists all of them; they are still in the old namespace",
+                    "%zu keys were not copied, or only in part", left);
 }
 
 int cli_space_convert(struct cli *cli)
@@ -473,7 +473,8 @@ int cli_space_convert(struct cli *cli)
     int code = CLI_DONE;
 
     if (strcmp(convert.from, convert.to) == 0)
-        code = cli_fail(CLI_USAGE, cli->command->example, "the new namespace needs another name");
+        code = cli_fail(CLI_USAGE, cli->command->example,
+                        "the source and target namespaces must differ");
     else if (cli_census_is_empty(cli, convert.from))
         code = cli_fail(CLI_NOT_FOUND, cli_census_hint(cli, convert.from, cli->timeout_ms, hint),
                         "there is nothing in namespace \"%s\"", convert.from);
@@ -486,7 +487,7 @@ int cli_space_convert(struct cli *cli)
         if (code == CLI_DONE)
             code = convert_tell(&convert);
         else
-            fprintf(stderr, "note: %lu keys are copied; the same command goes on\n",
+            fprintf(stderr, "note: %lu keys were copied; run the same command again to resume\n",
                     convert.copied + convert.there);
     }
     json_decref(convert.left);

@@ -156,7 +156,7 @@ static int restore_confirm(const struct restore *restore)
 
     if (restore->ns[0] && !json_object_get(restore->namespaces, restore->ns))
         return cli_fail(CLI_NOT_FOUND, cli_near_name(restore->ns, restore->namespaces, hint),
-                        "the archive has nothing of namespace \"%s\"", restore->ns);
+                        "the archive does not contain namespace \"%s\"", restore->ns);
     if (restore->name.size > 0 && restore->live == 0)
         return cli_fail(CLI_NOT_FOUND, "nothing was changed; try an older archive",
                         "the archive has no key %s\"%.*s\" in namespace \"%s\"",
@@ -166,10 +166,11 @@ static int restore_confirm(const struct restore *restore)
         return CLI_DONE;
     if (restore->ns[0] && restore->name.size == 0)
         return cli_consent(
-            cli, "The archive's rows of \"%s\" take the place of what is there, newer or not.",
+            cli,
+            "The archived rows of \"%s\" will overwrite the current data, even if it is newer.",
             restore->ns);
     return cli_consent(cli,
-                       "%llu rows of the archive take the place of what is there, newer or not.",
+                       "%llu archived rows will overwrite the current data, even if it is newer.",
                        (unsigned long long)restore->selected);
 }
 
@@ -336,7 +337,7 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
 
     while (restore->number == 0)
         if (getrandom(&restore->number, sizeof(restore->number), 0) != sizeof(restore->number))
-            return cli_fail(CLI_FAILURE, NULL, "the system gives no random bytes");
+            return cli_fail(CLI_FAILURE, NULL, "cannot get random bytes from the system");
     cli_bar_begin(&bar, "restore", total);
     while (code == CLI_DONE && status == STATUS_OK) {
         enum archive_kind kind;
@@ -344,7 +345,8 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
 
         status = archive_next(archive, &kind, &rows);
         if (status == STATUS_BAD)
-            code = cli_fail(CLI_FAILURE, NULL, "%s; it was whole a moment ago", archive->trouble);
+            code = cli_fail(CLI_FAILURE, NULL, "%s; the archive changed after it was verified",
+                            archive->trouble);
         /* Replacing some keys does not replace the settings of their namespace. */
         if (status == STATUS_OK && kind == ARCHIVE_SETTINGS)
             code = cli_settings_set(restore->cli, rows, restore->ns[0] ? restore->ns : NULL,
@@ -400,10 +402,11 @@ static int restore_report(const struct restore *restore)
                         "the peer runs an older version, so keys that were deleted after the "
                         "backup may still be missing");
     if (unchanged > 0)
-        fprintf(stderr,
-                "note: %llu of them changed nothing: %llu differ from the cluster's, which stay; "
-                "the others are identical, or were deleted or expired in the archive\n",
-                unchanged, (unsigned long long)restore->kept);
+        fprintf(
+            stderr,
+            "note: %llu of them changed nothing: for %llu, the cluster has a different value and "
+            "keeps it; the others are identical, or were deleted or expired in the archive\n",
+            unchanged, (unsigned long long)restore->kept);
     if (restore->kept > 0)
         restore_report_kept(restore);
     return code;
@@ -432,7 +435,7 @@ int cli_restore(struct cli *cli)
     if (code == CLI_DONE)
         code = restore_rows(&restore, archive, totals.rows);
     if (code != CLI_DONE && restore.done.rows > 0)
-        fprintf(stderr, "note: %llu rows are restored; begin again, what is there stays\n",
+        fprintf(stderr, "note: %llu rows were restored; it is safe to run the restore again\n",
                 (unsigned long long)restore.done.rows);
     if (code == CLI_DONE)
         code = restore_report(&restore);

@@ -280,8 +280,9 @@ TEST(test_convert)
               "curl -sf $P/crdt/old/hash -d '{\"map\":{\"update\":{\"n\":"
               "{\"counter\":{\"add\":5}}}}}'"),
         0);
-    expect("gossamer namespaces convert old new", 8, "copied 6 keys of old to new; 0 were there");
-    assert_non_null(strstr(said, "skipped: flag: it is of the type flag"));
+    expect("gossamer namespaces convert old new", 8,
+           "copied 6 keys from old to new; 0 already existed");
+    assert_non_null(strstr(said, "skipped: flag: it has the type flag"));
     expect("gossamer get new/text", 0, "hello");
     expect("curl -s http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/new/big | cmp - $TMPDIR/big && echo same",
            0, "same");
@@ -301,7 +302,7 @@ TEST(test_convert)
            0, "held");
     expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
     expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
-           "weak has settings, and is not strong");
+           "weak already has settings and is not strong");
 }
 
 TEST(test_doctor)

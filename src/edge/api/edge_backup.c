@@ -76,11 +76,13 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
     if (degraded == -2 || !edge_backup_timeout(call))
         return VERDICT_FAULT;
     if (!edge_backup_partition(call))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "partition is a number");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "partition must be a number");
     if (!edge_backup_after(call))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "after is not what a page gave");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "after must be the cursor from the previous page");
     if (!edge_backup_row(call))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "row is the name of a row of ns");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "row must name a row in the namespace given by ns");
     call->op->is_forced = degraded == 1;
     if (call->op->is_forced && !call->op->is_onward)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
@@ -166,7 +168,8 @@ enum edge_verdict edge_restore_page(struct edge_call *call)
     if (!edge_backup_timeout(call))
         return VERDICT_FAULT;
     if (!edge_restore_replace(call))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "replace is a number of 16 hex digits");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "replace must be 16 hex digits and not zero");
     call->op->kind = call->slot->kind = OP_RESTORE;
     return VERDICT_OP;
 }
@@ -180,7 +183,8 @@ enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
     while ((status = row_read(&in, &row)) == STATUS_OK)
         continue;
     if (status != STATUS_END)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the body is no packed rows");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the body is not in the packed row format");
     call->op->body = body;
     return VERDICT_OP;
 }
@@ -192,11 +196,11 @@ static void edge_restore_refuse(struct edge_answer *answer, const struct result 
     struct edge_fault fault;
 
     edge_text_copy(name, sizeof name, result->key);
-    edge_fault_set(
-        &fault, PROBLEM_ONE_ORDER,
-        "the namespace has conflict=strong now, and had not when this key was saved: ", name, NULL);
+    edge_fault_set(&fault, PROBLEM_ONE_ORDER,
+                   "the namespace is strong now, but was not when this key was backed up: ", name,
+                   NULL);
     edge_fault_hint(&fault, "restore the other namespaces one by one, with --ns",
-                    "; this one into a cluster where it is not strong", NULL);
+                    "; restore this one into a cluster where it is not strong", NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

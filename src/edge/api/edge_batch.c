@@ -194,12 +194,13 @@ enum edge_step edge_batch_begin(struct edge_conn *conn, struct slice body)
     struct edge_fault fault;
 
     if (problem != PROBLEM_NONE) {
-        edge_fault_set(&fault, problem,
-                       problem == PROBLEM_BAD_REQUEST ? "the body is not {\"ops\":[{...}, ...]}"
-                       : problem == PROBLEM_TOO_LARGE ? "a batch has at most 1000 operations, and "
-                                                        "one of them at most 16384 parts"
-                                                      : "no memory for the batch",
-                       NULL);
+        edge_fault_set(
+            &fault, problem,
+            problem == PROBLEM_BAD_REQUEST ? "the body must be {\"ops\":[{...}, ...]}"
+            : problem == PROBLEM_TOO_LARGE
+                ? "a batch may have at most 1000 operations, each with at most 16384 JSON elements"
+                : "out of memory for the batch",
+            NULL);
         edge_batch_delete(batch);
         edge_ring_at(&conn->ring, conn->number)->is_batch = false;
         edge_conn_refuse(conn, conn->number, &fault, false);
@@ -273,7 +274,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
         if (slice_equal(batch_text(op, "op"), slice_text(BATCH_VERBS[i].name)))
             verb = &BATCH_VERBS[i];
     if (!verb) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "op is get, put, delete or crdt");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "op must be get, put, delete or crdt");
         return NULL;
     }
     json_object_foreach(op, name, value)
@@ -284,7 +285,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "\"",
                               edge_text_copy(text, sizeof text, slice_text(name)),
                               "\" is not a field of this operation, or is not a string");
-        edge_fault_hint(call->fault, "it takes: ", verb->fields, NULL);
+        edge_fault_hint(call->fault, "allowed: ", verb->fields, NULL);
         return NULL;
     }
     return verb;
@@ -300,7 +301,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
     size_t path;
 
     if (ns.size == 0 || memchr(ns.data, '/', ns.size)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "ns is the name of a namespace");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "ns must be the name of a namespace");
         return false;
     }
     edge_out_begin(&out, target, 256);
@@ -315,7 +316,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
     }
     if (!edge_out_end(&out, 0) ||
         !buffer_reserve(&call->slot->text, 3 * (target->size + CONTEXT_SIZE_MAX + 1024))) {
-        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key has at most 1024 bytes");
+        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
         return false;
     }
     head->path = slice_of(target->data, path);
@@ -366,7 +367,7 @@ static bool batch_data(struct edge_call *call, struct edge_batch *batch, struct 
     else if (code && !edge_base64_plain(&batch->data, batch_text(batch->op, "data_b64"), data))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "data_b64 is not padded base64");
     else if (update && !edge_json_dump(&batch->data, update))
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the update");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the update");
     else if (data->size > call->edge->config.value_max)
         (void)edge_call_fault(call, PROBLEM_TOO_LARGE, "the value is larger than http.value_max");
     else {

@@ -52,7 +52,8 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
     if (!head->is_foreign && !edge_auth_host(call))
         return VERDICT_FAULT;
     if (!edge_call_expects(call))
-        return edge_call_fault(call, PROBLEM_EXPECTATION_FAILED, "Expect is not 100-continue");
+        return edge_call_fault(call, PROBLEM_EXPECTATION_FAILED,
+                               "the Expect header must be 100-continue");
     verdict = edge_route_call(call);
     if (!edge_call_has_place(call)) {
         metric_add(call->edge->config.metrics[0], METRIC_REJECTED, 1);

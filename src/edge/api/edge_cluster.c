@@ -122,7 +122,7 @@ static bool edge_cluster_target(struct edge_call *call)
     struct slice ns;
 
     if (!edge_query_get(call, "ns", &ns) || !edge_query_get(call, "key", &call->op->key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameters ns and key are needed");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameters ns and key are required");
         return false;
     }
     if (!edge_path_ns(call, ns, &call->op->ns) || !edge_call_key(call, &call->op->key))
@@ -162,8 +162,9 @@ enum edge_verdict edge_cluster_forget(struct edge_call *call)
 
     if (!edge_query_get(call, "confirm", &confirm) || !slice_equal(confirm, call->parts[0]) ||
         !edge_cluster_id(call, confirm))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "the path names 64 hex digits, and confirm repeats them");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the path must contain the peer id as 64 hex digits, and confirm must repeat it");
     revoke = edge_query_choice(call, "revoke", "true false");
     force = edge_query_choice(call, "force", "true false");
     if (revoke == -2 || force == -2)
@@ -182,7 +183,8 @@ enum edge_verdict edge_cluster_overlay(struct edge_call *call)
     if (!edge_query_get(call, "id", &id))
         return edge_cluster_target(call) ? edge_cluster_op(call, OP_OVERLAY) : VERDICT_FAULT;
     if (call->param_count > 1 || !edge_cluster_id(call, id))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "id is 64 hex digits, and stands alone");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "id must be 64 hex digits, and cannot be combined with ns or key");
     return edge_cluster_op(call, OP_OVERLAY);
 }
 
@@ -238,7 +240,7 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
             continue;
         edge_text_copy(text, sizeof text, slice_text(field));
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
-        edge_fault_hint(call->fault, "the body is {\"", name, "\":[...]}", NULL);
+        edge_fault_hint(call->fault, "the body must be {\"", name, "\":[...]}", NULL);
         json_decref(json);
         return VERDICT_FAULT;
     }
@@ -247,7 +249,7 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
     json_decref(json);
     if (!is_good)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "\"", name,
-                               "\" is no list of at most 64 names or addresses");
+                               "\" must be a list of at most 64 names or addresses");
     call->op->key = slice_of(list->data, list->size);
     return VERDICT_OP;
 }

@@ -388,7 +388,7 @@ static const struct edge_refusal {
      "use a peer that reaches the majority. If the others are gone for good: force=true, or "
      "gossamer forget --force. That can lose writes: gossamer forget --dry-run lists the keys"},
     {OP_FORGET, STATUS_CONFLICT, PROBLEM_CONFLICT,
-     "the peer is not dead: it answers, or it is only suspected so far",
+     "the peer is not dead: it is responding, or is only suspected so far",
      "a suspected peer is declared alive or dead within seconds, so retry then. To remove a live "
      "peer, run gossamer leave"},
     {OP_BLOCK, STATUS_MISSING, PROBLEM_NOT_FOUND,

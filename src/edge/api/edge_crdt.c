@@ -23,9 +23,9 @@ static bool crdt_may_end(struct edge_call *call, bool is_collection)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "ttl=none cannot be combined with a change");
     else if (is_collection)
-        (void)edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                              "sets and maps cannot expire yet: their members have rows of their "
-                              "own");
+        (void)edge_call_fault(
+            call, PROBLEM_NOT_IMPLEMENTED,
+            "sets and maps cannot expire, because each member is stored separately");
     else
         return true;
     return false;
@@ -67,7 +67,7 @@ static enum edge_verdict crdt_op(struct edge_changes *changes)
     write_u8(&out, 0);
     write_slice(&out, path);
     if (!buffer_append(list, name, out.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the update");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the update");
     op->key = slice_of(list->data + start, out.size);
     in = reader_over(slice_of(list->data, start)); /* the buffer may have moved */
     (void)read_slice(&in, read_u16(&in));
@@ -85,9 +85,9 @@ enum edge_verdict edge_crdt_post(struct edge_call *call)
     if (choice == -2 || !edge_kv_target(call) || !edge_kv_context(call) || !crdt_ttl(call))
         return VERDICT_FAULT;
     if (call->op->condition)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "If-Match and If-None-Match are for /v1/kv: changes of these types "
-                               "need no condition");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "If-Match and If-None-Match apply only to /v1/kv; CRDT updates need no condition");
     if (choice == 0 && !edge_auth_may_read(call))
         return VERDICT_FAULT;
     call->op->shows = call->slot->is_echo = choice == 0;
@@ -139,9 +139,10 @@ static bool crdt_cursor(struct edge_call *call)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "next must be the cursor from the previous page");
     else if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "start_after is a member or a field");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "start_after must be a member or a field name");
     else if (has_next && has_start)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next and start_after exclude each other");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next and start_after cannot be combined");
     else {
         call->op->body = has_start ? start : SLICE_NONE;
         return true;
@@ -158,9 +159,9 @@ static bool crdt_place(struct edge_call *call, enum value_type type, struct slic
     bool is_member = type == TYPE_SET;
 
     if (text.size == 0 || text.size > KEY_SIZE_MAX || !edge_is_utf8(text)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a member or field is 1 to 1024 bytes of UTF-8 without control "
-                              "characters");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "a member or field name must be 1 to 1024 bytes of UTF-8 without control characters");
         return false;
     }
     if (!(is_member ? buffer_append(echo, call->op->key.data, call->op->key.size) &&
@@ -168,7 +169,7 @@ static bool crdt_place(struct edge_call *call, enum value_type type, struct slic
                     : true) ||
         !buffer_append(echo, &kind, 1) || !buffer_append(echo, text.data, text.size) ||
         !(is_member || buffer_append(echo, &zero, 1))) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the request");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
         return false;
     }
     *name = slice_of(echo->data, echo->size);
@@ -219,9 +220,9 @@ enum edge_verdict edge_crdt_delete(struct edge_call *call)
         return VERDICT_OP;
     }
     if (edge_type_find(name) == TYPE_COUNT)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "no type has this name");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown type name");
     if (call->op->context.size)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "type and a context exclude each other");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "type cannot be combined with a context");
     call->op->type = (uint8_t)edge_type_find(name);
     call->op->is_many = call->op->type == TYPE_SET || call->op->type == TYPE_MAP;
     return VERDICT_OP;

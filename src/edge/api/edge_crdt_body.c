@@ -72,7 +72,7 @@ static bool place_push(struct edge_changes *changes, struct slice bytes)
     struct edge_place *place = &changes->place;
 
     if (bytes.size > sizeof place->bytes - place->size)
-        return body_too_large(changes, "fields and members of one path take more than 2304 bytes");
+        return body_too_large(changes, "the field and member names of one path exceed 2304 bytes");
     if (bytes.size)
         memcpy(place->bytes + place->size, bytes.data, bytes.size);
     place->size += bytes.size;
@@ -90,7 +90,7 @@ static bool place_push_byte(struct edge_changes *changes, unsigned byte)
 static bool body_has_room(struct edge_changes *changes, size_t count)
 {
     return count <= CRDT_CHANGES_MAX - changes->elements ||
-           body_too_large(changes, "an update names at most 1000 members and fields");
+           body_too_large(changes, "an update may name at most 1000 members and fields");
 }
 
 /* Members, fields and elements: text as in keys, and not too many in all. */
@@ -100,12 +100,12 @@ static bool body_name(struct edge_changes *changes, struct slice name)
         return false;
     changes->elements++;
     if (name.size > KEY_SIZE_MAX)
-        return body_too_large(changes, "a member or field has at most 1024 bytes");
+        return body_too_large(changes, "a member or field name may have at most 1024 bytes");
     if (name.size == 0 || !edge_is_utf8(name))
-        return body_fault(changes,
-                          "a member or field is 1 to 1024 bytes of UTF-8 without control "
-                          "characters",
-                          NULL);
+        return body_fault(
+            changes,
+            "a member or field name must be 1 to 1024 bytes of UTF-8 without control characters",
+            NULL);
     return true;
 }
 
@@ -136,7 +136,7 @@ static bool body_counter(struct edge_changes *changes, const json_t *update)
     if (!add)
         return false;
     if (!json_is_integer(add))
-        return body_fault(changes, "a counter adds a whole number of at most 64 bits", NULL);
+        return body_fault(changes, "a counter's add must be a 64-bit integer", NULL);
     bytes_store_u64(arg, (uint64_t)json_integer_value(add));
     return edge_crdt_add(changes, TYPE_COUNTER, slice_of(arg, sizeof arg));
 }
@@ -146,7 +146,7 @@ static bool body_flag(struct edge_changes *changes, const json_t *update)
     uint8_t arg = json_is_true(update);
 
     if (!json_is_boolean(update))
-        return body_fault(changes, "a flag is true or false", NULL);
+        return body_fault(changes, "a flag must be true or false", NULL);
     return edge_crdt_add(changes, TYPE_FLAG, slice_of(&arg, 1));
 }
 
@@ -336,7 +336,7 @@ static bool body_typed(struct edge_changes *changes, unsigned type, const json_t
     case TYPE_ALL:
         break;
     }
-    return body_fault(changes, "no type has this name",
+    return body_fault(changes, "unknown type name",
                       "types: counter flag register mvregister set map hll");
 }
 
@@ -350,7 +350,7 @@ static bool body_update(struct edge_changes *changes, const json_t *json)
     bool is_good;
 
     if (!json_is_object(json) || json_object_size(json) != 1)
-        return body_fault(changes, "an update is an object with one type",
+        return body_fault(changes, "an update must be an object with exactly one type",
                           "for example {\"counter\":{\"add\":1}}");
     type = edge_type_find(slice_text(json_object_iter_key(first)));
     if (changes->place.size > 0 && type >= TYPE_COUNTER && type < TYPE_COUNT &&
@@ -393,11 +393,11 @@ bool edge_crdt_short(struct edge_changes *changes)
                                                                       : (unsigned)TYPE_REGISTER;
 
         if (type != TYPE_REGISTER && type != TYPE_MVREGISTER)
-            return body_fault(changes, "set is for a register or a mvregister", NULL);
+            return body_fault(changes, "set applies only to a register or an mvregister", NULL);
         return edge_crdt_add(changes, (enum value_type)type, value);
     }
     if (!edge_number_parse(value, &number))
-        return body_fault(changes, "add is a whole number of at most 64 bits", NULL);
+        return body_fault(changes, "add must be a 64-bit integer", NULL);
     bytes_store_u64(arg, (uint64_t)number);
     return edge_crdt_add(changes, TYPE_COUNTER, slice_of(arg, sizeof arg));
 }

@@ -208,7 +208,7 @@ void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
     edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH,
                    crdt_is_mixed(types) ? "the key holds values of several types, one of them a "
                                         : "the key holds a ",
-                   held, "; this request is about a ",
+                   held, "; this request is for a ",
                    slot->wanted_type == TYPE_COUNT ? "CRDT type"
                    : slot->wanted_type             ? edge_type_text(slot->wanted_type)
                                                    : "value",

@@ -68,7 +68,7 @@ static bool events_topics(struct edge_call *call)
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                           "topics must be a comma-separated list of event topics");
-    edge_fault_hint(call->fault, "it takes: members,ring,jobs,config,store", NULL);
+    edge_fault_hint(call->fault, "allowed: members,ring,jobs,config,store", NULL);
     return false;
 }
 
@@ -110,7 +110,8 @@ static json_t *event_json(const struct result_event *event)
     trace_words(event->code, event->numbers, event->names, text, sizeof text - 40);
     size = strlen(text);
     if (event->folded > 0)
-        (void)snprintf(text + size, sizeof text - size, " (and %u like it before)", event->folded);
+        (void)snprintf(text + size, sizeof text - size, " (and %u similar events before it)",
+                       event->folded);
     edge_json_put(object, "at", edge_json_time(event->wall_ms));
     edge_json_put(object, "event", json_string(event_name(event->code, name)));
     edge_json_put(object, "topic", json_string(topic_names[event_topic(event->code)]));

@@ -61,18 +61,18 @@ bool edge_fence_parse(struct edge_call *call)
             return true;
         text = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_FENCE]);
     } else if (call->head->seen[EDGE_FIELD_IF_FENCE]) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "fence= and If-Fence exclude each other");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "fence= and If-Fence cannot be combined");
         return false;
     }
     fence = call->slot->asked_for = calloc(1, sizeof *fence);
     if (!fence)
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the request");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     else if (!fence_split(call, text, fence))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a fence is NS/NAME:TOKEN of a lock that the client holds");
+                              "a fence must be NS/NAME:TOKEN of a lock that the client holds");
     else if (call->slot->unmodified)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "fence= and If-Unmodified-Since exclude each other: use If-Match");
+                              "fence= and If-Unmodified-Since cannot be combined: use If-Match");
     else
         return edge_path_ns(call, fence->ns, &fence->ns) &&
                edge_key_check(call->fault, fence->name) && fence_may(call, fence);
@@ -115,7 +115,7 @@ enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdi
         op->body = slice_of(slot->echo.data, slot->echo.size);
     fence->has_condition = op->condition || op->context.size;
     if (!edge_slot_again(slot, op))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the request");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     *op = (struct op){.timeout_ms = op->timeout_ms, .ns = fence->ns, .key = fence->name};
     lock_read(op);
     slot->again = fence_again;

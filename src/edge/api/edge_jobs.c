@@ -81,8 +81,9 @@ enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body
         return VERDICT_FAULT;
     json_decref(json);
     if (!is_good)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "the body is {\"state\":\"paused\"} or {\"state\":\"running\"}");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the body must be {\"state\":\"paused\"} or {\"state\":\"running\"}");
     if (is_paused)
         call->op->job_order =
             call->op->job_order == JOB_DELETION_RUNS ? JOB_DELETION_PAUSES : JOB_MOVES_PAUSE;
@@ -177,7 +178,8 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
 
     if (result->status == STATUS_CONFLICT) {
         edge_fault_of_result(&fault, result);
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "this peer is deleting other keys", NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "this peer is already running a bulk deletion",
+                       NULL);
         edge_fault_hint(&fault, "ask another peer, or wait: GET /v1/jobs", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (result->status != STATUS_OK || result->job_count == 0) {
@@ -237,8 +239,9 @@ enum edge_verdict edge_weight_body(struct edge_call *call, struct slice body)
     json_decref(json);
     if (is_good)
         return VERDICT_OP;
-    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                           "the body is {\"weight\": N}, N from 0 to 64 in steps of 1/256");
+    return edge_call_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "the body must be {\"weight\": N}, with N from 0 to 64 in steps of 1/256");
 }
 
 void edge_weight_reply(struct edge_answer *answer, const struct result *result)

@@ -23,9 +23,9 @@ static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
         const char *digit = memchr(digits, text.data[i], 16);
 
         if (!digit || text.size != 4)
-            return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "the id of a key is four hex digits, as GET /v1/cluster/keys "
-                                   "shows them");
+            return edge_call_fault(
+                call, PROBLEM_BAD_REQUEST,
+                "a key id must be four hex digits, as shown by GET /v1/cluster/keys");
         id = id << 4 | (unsigned)(digit - digits);
     }
     call->op->key_id = (uint16_t)id;
@@ -100,16 +100,17 @@ static void keys_refuse(struct edge_answer *answer, const struct result *result)
         (void)snprintf(names, sizeof names, "%u in other cells", missing);
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_MISSING)
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the cluster has no key of this id", NULL);
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the cluster has no key with this id", NULL);
     else if (result->status == STATUS_FULL)
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "there are four keys already: remove one", NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "the cluster already has four keys: remove one first", NULL);
     else if (missing > 0)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "not every member has acknowledged the current keys; missing: ", names,
                        NULL);
     else
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "this is the primary: use another key first",
-                       NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "this is the primary key: switch to another key first", NULL);
     if (missing > 0 && result->status == STATUS_CONFLICT)
         edge_fault_hint(&fault,
                         "bring them back and try again. With force=true they are skipped, and need "
@@ -184,8 +185,9 @@ enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body)
     json_decref(json);
     if (is_good)
         return VERDICT_OP;
-    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                           "the body is {\"ttl\":\"1h\",\"uses\":1}, at most 30 days and 100 uses");
+    return edge_call_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "the body must be like {\"ttl\":\"1h\",\"uses\":1}, with at most 30 days and 100 uses");
 }
 
 void edge_invite_reply(struct edge_answer *answer, const struct result *result)

@@ -66,8 +66,9 @@ static bool edge_kv_form(struct edge_call *call)
     if (value.size == 13 && value.data[0] == '"' && value.data[12] == '"')
         value = slice_of(value.data + 1, 11);
     if (form == 0 || !edge_etag_parse(value, &call->slot->wanted)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "sibling takes one entity tag, and not together with siblings");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "sibling must be one entity tag, and cannot be combined with siblings");
         return false;
     }
     call->slot->form = FORM_ONE;
@@ -175,7 +176,7 @@ enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body)
     call->slot->body_size = body.size;
     if ((call->slot->is_echo || call->slot->unmodified || call->slot->asked_for) &&
         !buffer_append(&call->slot->echo, body.data, body.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for a copy of the body");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a copy of the body");
     return edge_fence_ask(call, VERDICT_OP);
 }
 
@@ -204,7 +205,7 @@ static bool edge_kv_behind(struct edge_call *call)
     struct slice prefix = call->op->after;
 
     if (!room) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the request");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
         return false;
     }
     memset(room, 0xff, KEY_SIZE_MAX);
@@ -226,13 +227,13 @@ static bool edge_kv_cursor(struct edge_call *call)
     if (has_start)
         call->op->after = start_after;
     if (has_next && has_start)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next and start_after exclude each other");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next and start_after cannot be combined");
     else if (!is_good ||
              (call->op->after.size > 0 && memchr(call->op->after.data, 0, call->op->after.size)))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "next or start_after is not what a listing gave");
+                              "next or start_after is not a valid listing position");
     else if (call->op->after.size > KEY_SIZE_MAX)
-        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key has at most 1024 bytes");
+        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
     else
         return !is_prefix || edge_kv_behind(call);
     return false;
@@ -280,7 +281,7 @@ enum edge_verdict edge_kv_erase(struct edge_call *call)
         return VERDICT_FAULT;
     if (edge_query_get(call, "confirm", &confirm) && slice_equal(confirm, op->ns))
         return VERDICT_OP;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "this deletes many keys, so confirm=",
-                          "NAMESPACE has to repeat the namespace");
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                          "this deletes many keys, so confirm=", "NAMESPACE is required");
     return VERDICT_FAULT;
 }

@@ -16,7 +16,7 @@ void *lock_begin(struct edge_call *call, size_t size)
     call->op->key = slot->key;
     slot->asked_for = calloc(1, size);
     if (!slot->asked_for)
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for the request");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     return slot->asked_for;
 }
 
@@ -61,7 +61,8 @@ void lock_refuse(struct edge_answer *answer, enum status status, const struct re
         edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key exists and is not a lock", NULL);
         edge_fault_hint(&fault, "give the lock another name", NULL);
     } else if (status == STATUS_TOO_LARGE) {
-        edge_fault_set(&fault, PROBLEM_OVERLOADED, "too many clients wait for this lock", NULL);
+        edge_fault_set(&fault, PROBLEM_OVERLOADED, "too many clients are waiting for this lock",
+                       NULL);
     } else if (status == STATUS_NO_ORDER) {
         edge_fault_set(&fault, PROBLEM_NO_ORDER, "locks need a strong namespace", NULL);
         edge_fault_hint(&fault, "use an empty or new namespace, and run: gossamer namespaces set ",

@@ -26,7 +26,7 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
     for (size_t i = 0; i < id.size; i++)
         if (id.size > SERVICE_ID_MAX || id.data[i] <= ' ' || id.data[i] >= 0x7f)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "the id of a route is 1 to 128 visible ASCII characters");
+                                   "a route id must be 1 to 128 visible ASCII characters");
     call->slot->key = call->op->key = edge_call_copy(call, id);
     call->op->service_step = SERVICE_ROUTE;
     call->op->is_on = is_on;
@@ -98,7 +98,7 @@ static const char *proxy_number(const char *name, const json_t *value, struct ro
         {"max_requests", 1, UINT16_MAX, "a number from 1 to 65535"},
         {"burst", 1, RATE_MAX, "a number from 1 to 1000000"},
         {"tcp", 1, UINT16_MAX, "a port, from 1 to 65535"},
-        {"proxy_protocol", 1, 2, "the version 1 or 2"},
+        {"proxy_protocol", 1, 2, "version 1 or 2"},
         {"cache_bytes", CACHE_MIN, CACHE_MAX, "a number of bytes from 1048576 (1 MiB) to 1 TiB"}};
     json_int_t number = json_integer_value(value);
 
@@ -119,8 +119,8 @@ static const char *proxy_number(const char *name, const json_t *value, struct ro
             route->cache = (uint64_t)number;
         return NULL;
     }
-    return "unknown: a route has host, path, service, policy, key, reads, writes, max_requests, "
-           "rate, burst, cache_bytes, sticky, hedge, tcp, proxy_protocol";
+    return "removed; the valid fields are host, path, service, policy, key, reads, writes, "
+           "max_requests, rate, burst, cache_bytes, sticky, hedge, tcp, proxy_protocol";
 }
 
 static const char *proxy_text(const char *name, struct slice text, struct route *route)
@@ -186,7 +186,7 @@ static const char *proxy_clash(const struct route *route)
         return "a TCP route cannot have host, path, key, reads, rate, cache_bytes, hedge or sticky";
     if (route->port == 0 && route->proxy_protocol > 0)
         return "proxy_protocol is only for TCP routes: HTTP routes use X-Forwarded-For";
-    return route->burst > 0 && route->rate == 0 ? "a burst needs a rate" : NULL;
+    return route->burst > 0 && route->rate == 0 ? "burst requires rate" : NULL;
 }
 
 static bool proxy_is_same_path(struct slice a, struct slice b)
@@ -246,7 +246,8 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
     other = proxy_other(call, &route);
     json_decref(json); /* what the route says lies there */
     if (wrong)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" is ", wrong);
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" must be ",
+                               wrong);
     if (clash)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, clash);
     if (other)
@@ -254,7 +255,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
                                edge_text_copy(id, sizeof id, other->id),
                                "\" has this host and path: change or remove that route");
     if (out.is_full || !buffer_append(echo, out.data, out.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     call->op->body = slice_of(echo->data, echo->size);
     return VERDICT_OP;
 }
@@ -321,7 +322,7 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
                         proxy_json(instance));
     } else if (!result || result->status == STATUS_MISSING) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route with this id", NULL);
-        edge_fault_hint(&fault, "GET /v1/routes shows all", NULL);
+        edge_fault_hint(&fault, "GET /v1/routes lists all routes", NULL);
         edge_answer_fault(answer, &fault, result);
     } else {
         edge_answer_head(answer, 204);

@@ -69,7 +69,7 @@ static bool service_parts(struct edge_call *call)
     edge_kv_kind(call, OP_SERVICE);
     if (!service_name_is_good(call->parts[0]) || !edge_is_utf8(call->parts[0])) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the name of a service is 1 to 128 bytes without spaces");
+                              "a service name must be 1 to 128 bytes without spaces");
         return false;
     }
     slot->filter = edge_call_copy(call, call->parts[0]);
@@ -79,7 +79,7 @@ static bool service_parts(struct edge_call *call)
         if (slot->key.size > SERVICE_ID_MAX || slot->key.data[i] <= ' ' ||
             slot->key.data[i] >= 0x7f) {
             (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "the id of an instance is 1 to 128 visible ASCII characters");
+                                  "an instance id must be 1 to 128 visible ASCII characters");
             return false;
         }
     return true;
@@ -120,9 +120,9 @@ enum edge_verdict edge_service_put(struct edge_call *call)
 
         if (slice_equal(other->id, call->op->key) && service_is_here(call->edge, other) &&
             service_name_compare(other->service.name, call->slot->filter) != 0)
-            return edge_call_fault(call, PROBLEM_CONFLICT, "this peer has an instance of \"",
-                                   edge_text_copy(name, sizeof name, other->service.name),
-                                   "\" with this id");
+            return edge_call_fault(
+                call, PROBLEM_CONFLICT, "this peer already has an instance of \"",
+                edge_text_copy(name, sizeof name, other->service.name), "\" with this id");
     }
     call->op->service_step = SERVICE_PUT;
     return VERDICT_OP;
@@ -139,7 +139,7 @@ enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
     if (!is_good)
         return VERDICT_FAULT;
     if (!buffer_append(echo, said.record, said.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     call->op->body = slice_of(echo->data, echo->size);
     return VERDICT_OP;
 }
@@ -157,7 +157,7 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
     instance = service_find(call->edge, call->slot->filter, call->op->key, peer, &count);
     if (!instance) {
         (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such instance");
-        edge_fault_hint(call->fault, "GET /v1/services shows all", NULL);
+        edge_fault_hint(call->fault, "GET /v1/services lists all instances", NULL);
         return VERDICT_FAULT;
     }
     if (count > 1) {
@@ -194,7 +194,8 @@ enum edge_verdict edge_service_hold(struct edge_call *call)
     if (is_on)
         (void)edge_query_get(call, "reason", &call->op->meta);
     if (call->op->meta.size > SERVICE_REASON_MAX || !edge_is_utf8(call->op->meta))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a reason has at most 255 bytes of text");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "reason must be a string of at most 255 bytes");
     return service_change(call, SERVICE_HOLD, is_on);
 }
 
@@ -207,7 +208,7 @@ enum edge_verdict edge_service_beat(struct edge_call *call)
     (void)edge_query_get(call, "check", &call->op->after);
     (void)edge_query_get(call, "output", &call->op->meta);
     if (!edge_is_utf8(call->op->meta))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "output is text");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "output must be a string");
     call->op->limit = state < 0 ? HEALTH_PASSING : (uint32_t)state;
     return service_change(call, SERVICE_BEAT, true);
 }
@@ -390,17 +391,16 @@ static void service_refuse(struct edge_answer *answer, const struct result *resu
                        NULL);
         if (home)
             edge_fault_hint(
-                &fault, "that is ",
+                &fault, "that peer is ",
                 edge_text_copy(name, sizeof name, slice_of(home->name.text, home->name.size)),
-                "; register it at another one", NULL);
+                "; register the instance at another peer", NULL);
     } else if (result->status == STATUS_MISSING) {
         edge_fault_set(
             &fault, PROBLEM_NOT_FOUND,
             instance ? "the instance has no such ttl check" : "there is no such instance", NULL);
     } else if (result->status == STATUS_FULL) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "the cluster has ",
-                       edge_text_number(max, CATALOG_INSTANCES_MAX),
-                       " instances, which is the limit", NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "the cluster already has the maximum of ",
+                       edge_text_number(max, CATALOG_INSTANCES_MAX), " instances", NULL);
     }
     edge_answer_fault(answer, &fault, result);
 }

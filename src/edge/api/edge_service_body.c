@@ -38,8 +38,8 @@ struct draft_field {
 
 static bool draft_refuse(struct draft *draft, const char *name, const char *wanted)
 {
-    edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST, "the field \"", draft->where, name, "\" is ",
-                   wanted, NULL);
+    edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST, "the field \"", draft->where, name,
+                   "\" must be ", wanted, NULL);
     return false;
 }
 
@@ -114,7 +114,7 @@ static bool check_kind(struct draft *draft, enum check_kind kind)
 {
     if (draft->check.kind != 0) {
         edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST,
-                       "a check has one of http, tcp, grpc and ttl: ", draft->where,
+                       "a check must have exactly one of http, tcp, grpc and ttl: ", draft->where,
                        " has several; list them as separate checks", NULL);
         return false;
     }
@@ -280,7 +280,7 @@ static const struct draft_field check_fields[] = {
     {"http", check_http, "a path such as /health, or a URL with http:// or https://"},
     {"tcp", check_tcp, "true for the port of the service, or host:port"},
     {"grpc", check_grpc, "true for the port of the service, /SERVICE, or host:port/SERVICE"},
-    {"ttl", check_ttl, DURATION_INTERVAL " in which heartbeats come"},
+    {"ttl", check_ttl, DURATION_INTERVAL ", the longest time between heartbeats"},
     {"interval", check_interval, DURATION_INTERVAL},
     {"timeout", check_timeout, "a duration from 10ms to 1m"},
     {"id", check_id, "1 to 128 visible ASCII characters"},
@@ -312,7 +312,7 @@ static bool check_finish(struct draft *draft)
     char made[48], number[EDGE_NUMBER_TEXT];
 
     if (check->kind == 0)
-        return draft_refuse(draft, "http", "missing: a check has one of http, tcp, grpc and ttl");
+        return draft_refuse(draft, "http", "set, unless the check has tcp, grpc or ttl");
     if (check->id.size == 0) {
         (void)snprintf(made, sizeof made, "%s", names[check->kind]);
         for (uint64_t i = 2; check_is_named(draft, slice_text(made)); i++)
@@ -321,7 +321,7 @@ static bool check_finish(struct draft *draft)
         check->id = slice_text(made);
     }
     if (check_is_named(draft, check->id))
-        return draft_refuse(draft, "id", "already used by another check of the same instance");
+        return draft_refuse(draft, "id", "unique among the checks of the instance");
     service_check_write(check, &draft->checks);
     draft->check_count++;
     return true;
@@ -444,11 +444,10 @@ static bool take_meta(struct draft *draft, const json_t *value)
 
 static const struct draft_field service_fields[] = {
     {"name", take_name,
-     "taken from the path; in a file, it must be a string without spaces or curly quotes (put a "
-     "number in quotes)"},
+     "given in the URL path, or in a file as a string without spaces or curly quotes (put a number "
+     "in quotes)"},
     {"id", take_id,
-     "taken from the path; in a file, it must be a string of visible ASCII (put a number in "
-     "quotes)"},
+     "given in the URL path, or in a file as a string of visible ASCII (put a number in quotes)"},
     {"port", take_port, "a number from 0 to 65535"},
     {"address", take_address,
      "the IP address of one machine or the name of a host, without a port"},
@@ -467,7 +466,7 @@ static bool draft_has_port(struct draft *draft)
 
     while (draft->service.port == 0 && service_check_next(&in, &check))
         if (check.kind != CHECK_TTL && (check.target.size == 0 || check.target.data[0] == '/'))
-            return draft_refuse(draft, "port", "missing, but a check needs it");
+            return draft_refuse(draft, "port", "set, because a check connects to it");
     return true;
 }
 
@@ -485,7 +484,7 @@ static bool draft_write(struct draft *draft, struct edge_service_said *said)
         return false;
     service_write(&draft->service, &out);
     if (out.is_full || draft->tags.is_full || draft->meta.is_full || draft->checks.is_full) {
-        edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST, "a registration has at most ",
+        edge_fault_set(draft->fault, PROBLEM_BAD_REQUEST, "a registration may have at most ",
                        edge_text_number(max, SERVICE_RECORD_MAX), " bytes", NULL);
         return false;
     }
@@ -501,7 +500,7 @@ bool edge_service_say(const json_t *object, struct edge_service_said *said,
 
     *fault = (struct edge_fault){.problem = PROBLEM_NONE};
     if (!draft) {
-        edge_fault_set(fault, PROBLEM_OVERLOADED, "no memory is left", NULL);
+        edge_fault_set(fault, PROBLEM_OVERLOADED, "out of memory", NULL);
         return false;
     }
     draft->fault = fault;
@@ -559,7 +558,7 @@ bool edge_services_read(struct slice json, const char *file, edge_registration *
     json_t *whole = json_loadb((const char *)json.data, json.size, JSON_REJECT_DUPLICATES, NULL);
     json_t *list = json_is_object(whole) ? json_object_get(whole, "services") : whole, *only = NULL;
     bool is_good = said && whole;
-    struct edge_fault fault = {.detail = "it holds no service"};
+    struct edge_fault fault = {.detail = "it contains no service"};
     char made[SERVICE_ID_MAX + 8], number[EDGE_NUMBER_TEXT];
     size_t at = 0;
 

@@ -49,7 +49,8 @@ static enum edge_verdict settings_change(struct edge_call *call, const char *key
     char why[EDGE_WHY_SIZE] = "";
 
     if (!config->configure)
-        return edge_call_fault(call, PROBLEM_CONFLICT, "settings of this peer cannot be changed");
+        return edge_call_fault(call, PROBLEM_CONFLICT,
+                               "the settings of this peer cannot be changed");
     if (config->configure(config->context, key, text, why)) {
         (void)buffer_append(&call->slot->echo, why, strlen(why));
         return VERDICT_LOCAL;

@@ -150,22 +150,22 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
     edge_text_copy(text, sizeof text, slice_text(name));
     if (!space_is_known(name)) {
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
-        edge_fault_hint(call->fault,
-                        "settings are replicas, consistency, conflict, ttl, balance, "
-                        "sloppy, quota_bytes",
-                        NULL);
+        edge_fault_hint(
+            call->fault,
+            "one of: replicas, consistency, conflict, ttl, balance, sloppy, quota_bytes", NULL);
         return false;
     }
     if (json_is_null(value))
         return true;
     wanted = space_set(&call->op->space, name, value);
     if (call->op->space.quota && slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
-        wanted = "allowed for one namespace at a time, not for _default";
+        wanted = "set for one namespace at a time, not for _default";
     if (call->op->space.conflict == CONFLICT_STRONG &&
         slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
-        wanted = "allowed to be \"strong\" for one namespace at a time, not for _default";
+        wanted = "set to \"strong\" for one namespace at a time, not for _default";
     if (wanted)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the setting \"", text, "\" is ", wanted);
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the setting \"", text, "\" must be ",
+                              wanted);
     return wanted == NULL;
 }
 
@@ -250,17 +250,19 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
                             : "PUT {} resets its other settings and keeps the keys and replicas",
                         NULL);
     } else if (result->status == STATUS_UNSUPPORTED) {
-        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
-                       "the replicas of the cluster are fixed when it is founded", NULL);
+        edge_fault_set(
+            &fault, PROBLEM_NOT_IMPLEMENTED,
+            "the cluster's default number of replicas is fixed when the cluster is created", NULL);
         edge_fault_hint(&fault,
                         "set replicas on a namespace instead (not possible with 65536 partitions)",
                         NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "a peer with an older version does not support conflict=strong here", NULL);
-        edge_fault_hint(&fault, "update every peer first, or forget those that are gone", NULL);
+        edge_fault_hint(&fault, "upgrade every peer first, or forget those that are gone", NULL);
     } else if (result->status == STATUS_FULL) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "256 namespaces have settings already", NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "at most 256 namespaces can have their own settings", NULL);
     }
     edge_answer_fault(answer, &fault, result);
 }

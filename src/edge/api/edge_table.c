@@ -74,7 +74,7 @@ enum edge_verdict edge_table_watch(struct edge_call *call)
     if (verdict != VERDICT_OP || edge_query_choice(call, "every", "true") == -2)
         return VERDICT_FAULT;
     if (!watch)
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory for a watcher");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a watcher");
     if (call->head->seen[EDGE_FIELD_LAST_EVENT_ID])
         since = call->head->fields[EDGE_FIELD_LAST_EVENT_ID];
     else

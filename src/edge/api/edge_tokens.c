@@ -57,7 +57,7 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
 
         if (!digit || text.size != 16)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "the id of a token is 16 hex digits, as GET /v1/tokens shows");
+                                   "a token id must be 16 hex digits, as shown by GET /v1/tokens");
         call->op->token = call->op->token << 4 | (uint64_t)(digit - digits);
     }
     if (tokens_is_last_admin(call, call->op->token)) {
@@ -66,8 +66,8 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
                        "revoke tokens",
                        NULL);
         edge_fault_hint(call->fault,
-                        "make another first (gossamer token add NAME admin), or revoke the others "
-                        "before it",
+                        "create another one first (gossamer token add NAME admin), or revoke all "
+                        "other tokens first",
                         NULL);
         return VERDICT_FAULT;
     }
@@ -126,7 +126,7 @@ static const char *tokens_field(struct edge_call *call, const char *name, const 
                        op->ttl_ms >= TTL_MIN_MS && op->ttl_ms <= TTL_MAX_MS
                    ? NULL
                    : "a duration from 1s to 3650d";
-    return "unknown: a token has name, scopes, prefix, ttl";
+    return "removed; the valid fields are name, scopes, prefix, ttl";
 }
 
 /* Whether nobody could make or revoke tokens any more once this one exists. */
@@ -155,11 +155,13 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
     }
     json_decref(json);
     if (wrong)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" is ", wrong);
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" must be ",
+                               wrong);
     if (call->op->key.size == 0 || call->op->scopes == 0)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a token needs a name and scopes");
     if (call->op->prefix.size > 0 && call->op->scopes & ~(TOKEN_READ | TOKEN_WRITE))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "only read and write have a prefix");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "a token with a prefix may have only the scopes read and write");
     if (tokens_lock_out(call))
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "the first token needs the scope admin, because all requests need a "

@@ -54,8 +54,8 @@ static bool txn_knows(struct txn_in *in, const json_t *part, const char *fields)
             continue;
         edge_text_copy(told, sizeof told, slice_text(name));
         (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "the field \"", told,
-                              "\" has no meaning here");
-        edge_fault_hint(in->call->fault, "fields here: ", fields, NULL);
+                              "\" is not allowed here");
+        edge_fault_hint(in->call->fault, "allowed fields: ", fields, NULL);
         return false;
     }
     return true;
@@ -69,9 +69,10 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
     buffer_clear(&in->bytes, EDGE_KEEP_MAX);
     *data = edge_txn_text(part, "data");
     if (json_is_number(text))
-        return txn_fault(in, "data is text: put the number into quotes", NULL);
+        return txn_fault(in, "data must be a string: put the number in quotes", NULL);
     if ((code != NULL) == (text != NULL) || (text && !json_is_string(text)))
-        return txn_fault(in, "a value is the text \"data\", or base64 as \"data_b64\"", NULL);
+        return txn_fault(
+            in, "give the value either as a string in \"data\" or as base64 in \"data_b64\"", NULL);
     if (code && !edge_base64_plain(&in->bytes, edge_txn_text(part, "data_b64"), data))
         return txn_fault(in, "data_b64 is not padded base64", NULL);
     return true;
@@ -86,7 +87,7 @@ static bool txn_range(struct txn_in *in, const json_t *part, const char *field,
 
     if (!json_is_string(json_object_get(part, field)) || name.size > TABLE_NAME_MAX ||
         (name.size == 0 && !is_prefix))
-        return txn_fault(in, "the name of an entry has 1 to 1024 bytes", NULL);
+        return txn_fault(in, "an entry name must have 1 to 1024 bytes", NULL);
     *range = is_prefix ? table_range_of(name, room) : (struct table_range){name, SLICE_NONE};
     return true;
 }
@@ -113,7 +114,7 @@ static bool txn_relation(struct txn_in *in, const json_t *part, struct table_tes
             test->relation = (enum table_relation)i;
             return true;
         }
-    return txn_fault(in, "\"is\" is one of = != < >", NULL);
+    return txn_fault(in, "\"is\" must be one of = != < >", NULL);
 }
 
 static bool txn_test(struct txn_in *in, const json_t *part)
@@ -135,7 +136,8 @@ static bool txn_test(struct txn_in *in, const json_t *part)
         count++;
         test.field = TXN_FIELDS[i].field;
         if (!edge_txn_number(value, &test.number))
-            return txn_fault(in, "versions, revisions and leases are numbers, also as text", NULL);
+            return txn_fault(
+                in, "versions, revisions and leases must be numbers, with or without quotes", NULL);
     }
     if (json_object_get(part, "data") || json_object_get(part, "data_b64")) {
         count++;
@@ -144,7 +146,7 @@ static bool txn_test(struct txn_in *in, const json_t *part)
             return false;
     }
     if (exists && !json_is_boolean(exists))
-        return txn_fault(in, "exists is true or false, without quotes", NULL);
+        return txn_fault(in, "exists must be true or false, without quotes", NULL);
     if (count != 1)
         return txn_fault(in, "a condition must compare exactly one field",
                          "exists, data, data_b64, version, created, changed or lease");
@@ -165,7 +167,7 @@ static bool txn_lease(struct txn_in *in, const json_t *value, struct table_act *
                              "{\"grant\":\"10s\"}");
         act->flags |= TABLE_MADE;
     } else if (!edge_txn_number(value, &act->lease) || act->lease == 0)
-        return txn_fault(in, "a lease is named by its number, or \"new\"", NULL);
+        return txn_fault(in, "a lease must be a number or \"new\"", NULL);
     return true;
 }
 
@@ -201,7 +203,7 @@ static bool txn_grant(struct txn_in *in, const json_t *part, struct table_act *a
         return false;
     if (!edge_duration_ms(edge_txn_text(part, "grant"), &ttl) || ttl < TABLE_TTL_MIN_MS ||
         ttl > TABLE_TTL_MAX_MS)
-        return txn_fault(in, "a lease is granted for 1s to 7d", NULL);
+        return txn_fault(in, "a lease must last from 1s to 7d", NULL);
     act->ttl_ms = (uint32_t)ttl;
     in->has_grant = true;
     return true;
@@ -250,11 +252,11 @@ static bool txn_list(struct txn_in *in, const json_t *list,
     size_t i;
 
     if (list && (!json_is_array(list) || json_array_size(list) > TABLE_ACTS_MAX))
-        return txn_fault(in, "if, then and else are lists of up to 128 objects", NULL);
+        return txn_fault(in, "if, then and else must be lists of up to 128 objects", NULL);
     json_array_foreach(list, i, part)
     {
         if (!json_is_object(part))
-            return txn_fault(in, "if, then and else are lists of up to 128 objects", NULL);
+            return txn_fault(in, "if, then and else must be lists of up to 128 objects", NULL);
         if (!read(in, part))
             return false;
     }

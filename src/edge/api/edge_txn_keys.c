@@ -55,8 +55,10 @@ static json_t *keys_document(struct edge_call *call, json_t *documents, const js
     json_t *document;
 
     if (!name) {
-        (void)keys_fault(call, "each part names a key, or a \"table\" and an entry of it",
-                         "{\"put\":\"key\",\"data\":\"value\"}");
+        (void)keys_fault(
+            call,
+            "each condition or operation must name a key, or a \"table\" and one of its entries",
+            "{\"put\":\"key\",\"data\":\"value\"}");
         return NULL;
     }
     if (!edge_key_check(call->fault, slice_text(name)))
@@ -82,7 +84,7 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
         const json_t *items = json_object_get(whole, LISTS[list]);
 
         if (items && (!json_is_array(items) || json_array_size(items) > TABLE_ACTS_MAX))
-            return keys_fault(call, "if, then and else are lists of up to 128 objects", NULL);
+            return keys_fault(call, "if, then and else must be lists of up to 128 objects", NULL);
         json_array_foreach(items, i, item)
         {
             bool is_table = json_object_get(item, "table") != NULL;
@@ -126,7 +128,9 @@ static bool keys_data(struct edge_call *call, const json_t *item, struct buffer 
     *data = edge_txn_text(item, "data");
     return ((code != NULL) != (text != NULL) && (!text || json_is_string(text)) &&
             (!code || edge_base64_plain(bytes, edge_txn_text(item, "data_b64"), data))) ||
-           keys_fault(call, "a value is the text \"data\", or base64 as \"data_b64\"", NULL);
+           keys_fault(call,
+                      "give the value either as a string in \"data\" or as base64 in \"data_b64\"",
+                      NULL);
 }
 
 static bool keys_test(struct edge_call *call, const json_t *item, struct buffer *bytes,
@@ -142,12 +146,12 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
     if (exists) {
         step->kind = EDIT_IF_THERE;
         step->flags = json_is_true(exists) ? 0 : EDIT_NX;
-        return json_is_boolean(exists) || keys_fault(call, "exists is true or false", NULL);
+        return json_is_boolean(exists) || keys_fault(call, "exists must be true or false", NULL);
     }
     if (revision) {
         step->kind = EDIT_IF_REVISION;
         if (!edge_txn_number(revision, &number) || number > INT64_MAX)
-            return keys_fault(call, "a revision is a number, also as text", NULL);
+            return keys_fault(call, "a revision must be a number, with or without quotes", NULL);
         step->number = (int64_t)number;
         if (number == 0) /* absent, whether or not a tombstone is left */
             *step = (struct edit_step){.kind = EDIT_IF_THERE, .flags = EDIT_NX};
@@ -168,7 +172,8 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
             step->flags = EDIT_AFTER;
             if (!edge_duration_ms(edge_txn_text(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
                 ttl > TTL_MAX_MS)
-                return keys_fault(call, "ttl is a time like 10s or 2h, at least 1s", NULL);
+                return keys_fault(call, "ttl must be a duration such as 10s or 2h, and at least 1s",
+                                  NULL);
             step->number = (int64_t)ttl;
         }
         if (keys_is(item, "put data data_b64 ttl"))
@@ -240,7 +245,7 @@ static bool keys_request(struct edge_call *call, json_t *documents, size_t size,
     struct writer work = writer_over(room, room ? size : 0);
     struct txn_part part;
     bool is_good =
-        json_object_size(documents) > 0 || keys_fault(call, "the request asks for nothing", NULL);
+        json_object_size(documents) > 0 || keys_fault(call, "the transaction is empty", NULL);
     const char *id;
     json_t *document;
     unsigned at = 0;
@@ -281,10 +286,11 @@ enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
     call->slot->asked_for = order;
     if (is_good)
         order->out = writer_over(order + 1, 2 * size);
-    is_good =
-        is_good &&
-        (keys_is(whole, "if then else") || keys_fault(call, "fields here: if then else", NULL)) &&
-        keys_sort(call, documents, whole, order) && keys_request(call, documents, size, order);
+    is_good = is_good &&
+              (keys_is(whole, "if then else") ||
+               keys_fault(call, "allowed fields: if then else", NULL)) &&
+              keys_sort(call, documents, whole, order) &&
+              keys_request(call, documents, size, order);
     json_decref(documents);
     json_decref(whole);
     if (is_good)

@@ -59,7 +59,8 @@ void edge_txn_refuse(struct edge_answer *answer, enum table_end end, const struc
     struct edge_fault fault;
 
     if (end == TABLE_LEASE_GONE)
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "a lease that the request names has ended", NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "a lease in the request has expired or was revoked", NULL);
     else
         edge_fault_set(&fault, PROBLEM_TOO_LARGE,
                        "a table holds 1,000 entries and 256 KiB; a response is limited to 1 MiB "

@@ -177,7 +177,7 @@ static void agent_missing(struct edge_answer *answer)
     edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no service \"",
                    edge_text_copy(name, sizeof name, consul_ask_of(answer->slot)->name),
                    "\" is registered at this peer", NULL);
-    edge_fault_hint(&fault, "/v1/health/service/NAME knows those of all peers", NULL);
+    edge_fault_hint(&fault, "/v1/health/service/NAME lists the instances at all peers", NULL);
     edge_answer_fault(answer, &fault, NULL);
 }
 

@@ -76,8 +76,7 @@ static enum edge_verdict beat_lost(struct edge_call *call)
 
     edge_text_copy(name, sizeof name, consul_ask_of(call->slot)->name);
     (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "Unknown check ID \"", name, "\"");
-    edge_fault_hint(call->fault, "the check of a service is called service:ID unless it says more",
-                    NULL);
+    edge_fault_hint(call->fault, "the default ID of a service's check is service:ID", NULL);
     return VERDICT_FAULT;
 }
 
@@ -104,8 +103,8 @@ enum edge_verdict consul_beat(struct edge_call *call)
         i++;
     if (i == 4)
         return edge_call_fault(call, PROBLEM_NOT_FOUND,
-                               "a check takes pass, warn, fail and update; checks are registered "
-                               "with their service");
+                               "checks support only pass, warn, fail and update; register a check "
+                               "together with its service");
     call->parts[0] = call->parts[1];
     if (change_begin(call, SERVICE_BEAT) != VERDICT_OP)
         return VERDICT_FAULT;
@@ -143,7 +142,7 @@ enum edge_verdict consul_beat_body(struct edge_call *call, struct slice body)
         is_good = health <= HEALTH_PASSING;
         if (!is_good)
             (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "Status is none of passing, warning and critical");
+                                  "Status must be passing, warning or critical");
         call->op->limit = health;
         beat_note(call->op, output);
         is_good =

@@ -21,7 +21,7 @@ static json_t *check_output(struct slice text)
         if (json)
             return json;
     }
-    return json_string(text.size ? "(bytes that are no text)" : "");
+    return json_string(text.size ? "(binary output)" : "");
 }
 
 /* instance is NULL for the check of a peer. */
@@ -72,11 +72,11 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
     struct service_check check;
 
     if (instance->flags & (SERVICE_HELD | SERVICE_DRAINING)) {
-        struct check_row row = {
-            .name = slice_text("Service Maintenance Mode"),
-            .notes = instance->reason,
-            .output =
-                slice_text(instance->flags & SERVICE_HELD ? "it is in maintenance" : "it drains")};
+        struct check_row row = {.name = slice_text("Service Maintenance Mode"),
+                                .notes = instance->reason,
+                                .output = slice_text(instance->flags & SERVICE_HELD
+                                                         ? "the instance is in maintenance"
+                                                         : "the instance is draining")};
 
         (void)json_array_append_new(into,
                                     check_made(edge, instance, "_service_maintenance:", &row));
@@ -85,7 +85,8 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
         catalog_health(catalog, instance) == HEALTH_CRITICAL && !(instance->flags & SERVICE_HELD)) {
         struct check_row row = {
             .name = slice_text("Service without checks"),
-            .output = slice_text("its peer is dead, and it has no check that others could make")};
+            .output =
+                slice_text("its peer is dead, and it has no check that other peers could run")};
 
         (void)json_array_append_new(into, check_made(edge, instance, "service:", &row));
     }
@@ -107,9 +108,9 @@ void consul_node_check(const struct edge *edge, uint64_t id8, enum health health
                                                                            : HEALTH_CRITICAL,
                             .type = ""};
 
-    row.output =
-        slice_text(is_alive                       ? "the peer is alive"
-                   : row.health == HEALTH_PASSING ? "the peer is dead; others check its services"
-                                                  : "the peer is dead");
+    row.output = slice_text(is_alive ? "the peer is alive"
+                            : row.health == HEALTH_PASSING
+                                ? "the peer is dead; other peers check its services"
+                                : "the peer is dead");
     (void)json_array_append_new(into, check_json(edge, id8, NULL, &row));
 }

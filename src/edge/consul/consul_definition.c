@@ -60,7 +60,7 @@ bool consul_text(struct edge_call *call, const json_t *object, const char *name,
         *text = slice_of(json_string_value(value), json_string_length(value));
         return true;
     }
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name, " is no text of at most ",
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name, " must be a string of at most ",
                           edge_text_number(most, max), " bytes");
     return false;
 }
@@ -99,7 +99,7 @@ static bool definition_duration(struct edge_call *call, const json_t *json, cons
         return true;
     }
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name,
-                          " is no duration; write it like 10s, 1m30s or 500ms");
+                          " must be a duration such as 10s, 1m30s or 500ms");
     return false;
 }
 
@@ -113,7 +113,7 @@ static bool definition_row(struct edge_call *call, const json_t *json, const cha
     *count = number > 0 ? (uint8_t)number : 1;
     if ((!value || json_is_integer(value)) && number >= 0 && number <= UINT8_MAX)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name, " is no number from 0 to 255");
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, name, " must be a number from 0 to 255");
     return false;
 }
 
@@ -173,8 +173,8 @@ static bool definition_kind(struct edge_call *call, const json_t *json, char url
 {
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++)
         if (is_set(consul_field(json, others[i]))) {
-            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "a check by ", others[i],
-                                  " is not possible here; use HTTP, TCP, GRPC or TTL");
+            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "a check of type ", others[i],
+                                  " is not supported; use HTTP, TCP, GRPC or TTL");
             return false;
         }
     for (size_t i = 0; i < sizeof kinds / sizeof kinds[0] && !check->kind; i++)
@@ -186,7 +186,7 @@ static bool definition_kind(struct edge_call *call, const json_t *json, char url
     }
     if (is_set(consul_field(json, "Body")) || is_set(consul_field(json, "TLSSkipVerify"))) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "Body and TLSSkipVerify of a check are not possible here");
+                              "Body and TLSSkipVerify are not supported in checks");
         return false;
     }
     if (check->kind == CHECK_TTL)
@@ -236,8 +236,7 @@ static bool definition_first(struct edge_call *call, const json_t *json, enum he
     *first = HEALTH_CRITICAL;
     if (status.size == 0)
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "Status is none of passing, warning and critical");
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "Status must be passing, warning or critical");
     return false;
 }
 

@@ -126,12 +126,12 @@ static bool lexeme_next(struct filter *filter, struct lexeme *lexeme)
         filter->at++;
         (void)lexeme_add(lexeme, c);
         if (filter_peek(filter) != '=')
-            return filter_fail(filter, "comparisons are == and !=", "");
+            return filter_fail(filter, "the only comparison operators are == and !=", "");
         filter->at++;
         return lexeme_add(lexeme, '=');
     }
     if (c >= 0 && !is_word_char(c))
-        return filter_fail(filter, "a character has no meaning here", (char[2]){(char)c, 0});
+        return filter_fail(filter, "unexpected character", (char[2]){(char)c, 0});
     return lexeme_word(filter, lexeme);
 }
 
@@ -282,7 +282,7 @@ static bool test_run(struct filter *filter, const char *path, const struct condi
     if (!kind)
         return filter_fail(filter, "this route has no field ", path);
     if (condition->test == TEST_EQUAL ? kind == 'l' || kind == 'm' : kind == 'n')
-        return filter_fail(filter, "the operator does not fit the field ", path);
+        return filter_fail(filter, "the operator does not apply to the field ", path);
     return true;
 }
 
@@ -308,13 +308,13 @@ static bool test_read(struct filter *filter, struct lexeme *first)
         return lexeme_next(filter, &field) && test_run(filter, field.text, &condition);
     }
     if (lexeme_is(&word, "matches"))
-        return filter_fail(filter, "regular expressions are not evaluated here", "");
+        return filter_fail(filter, "regular expressions are not supported", "");
     if (lexeme_is(&word, "==") || lexeme_is(&word, "!="))
         condition.test = TEST_EQUAL;
     else if (!lexeme_is(&word, "contains"))
-        return filter_fail(filter, "an operator is missing behind ", first->text);
+        return filter_fail(filter, "an operator is missing after ", first->text);
     if (first->is_value)
-        return filter_fail(filter, "a field has to stand before the operator, not ", first->text);
+        return filter_fail(filter, "expected a field before the operator, not ", first->text);
     if (!lexeme_next(filter, &condition.value))
         return false;
     if (condition.value.size == 0 && !condition.value.is_value)
@@ -340,7 +340,7 @@ static bool filter_term(struct filter *filter)
         if (!filter_takes(filter, ")"))
             return filter_fail(filter, "a parenthesis is not closed", "");
     } else if (lexeme.size == 0 && !lexeme.is_value) {
-        return filter_fail(filter, "something is missing at the end", "");
+        return filter_fail(filter, "the expression is incomplete", "");
     } else {
         is_true = test_read(filter, &lexeme);
     }
@@ -375,7 +375,7 @@ bool consul_filter_check(struct edge_fault *fault, struct slice text, const char
     (void)filter_any(&filter);
     filter_skip(&filter);
     if (!filter.why && filter.at < text.size)
-        (void)filter_fail(&filter, "there is more behind its end", "");
+        (void)filter_fail(&filter, "unexpected text after the expression", "");
     if (!filter.why)
         return true;
     edge_fault_set(fault, PROBLEM_BAD_REQUEST, "the filter cannot be evaluated: ", filter.why,

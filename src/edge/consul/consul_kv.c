@@ -142,7 +142,7 @@ static void kv_mismatch(struct edge_answer *answer, const struct result *result)
 
     edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds a counter, set or other type",
                    NULL);
-    edge_fault_hint(&fault, "/v1/crdt/ of Gossamer's own API reads and changes it", NULL);
+    edge_fault_hint(&fault, "read or change it with /v1/crdt/ in Gossamer's own API", NULL);
     edge_answer_fault(answer, &fault, result);
 }
 
@@ -214,7 +214,7 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
         return VERDICT_FAULT;
     if (ask->lock.size > 0 || ask->flags > 0)
         return edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                               "sessions, locks and flags of keys are not possible here");
+                               "sessions, locks and key flags are not supported");
     return kv_write(call, ask);
 }
 
@@ -222,7 +222,7 @@ enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
 {
     call->op->body = body;
     if (call->slot->again && !buffer_append(&call->slot->echo, body.data, body.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return VERDICT_OP;
 }
 

@@ -173,8 +173,8 @@ void consul_list_reply(struct edge_answer *answer, const struct result *result)
         return;
     if (ask->keys.is_full || (text->size > 0 && !buffer_append(text, "]\n", 2))) {
         edge_fault_set(&fault, PROBLEM_TOO_LARGE,
-                       "a listing has at most 8 MiB, and values of at most 64 KiB", NULL);
-        edge_fault_hint(&fault, "ask for a longer prefix, or for large keys one by one", NULL);
+                       "a listing is limited to 8 MiB, and each value in it to 64 KiB", NULL);
+        edge_fault_hint(&fault, "use a longer prefix, or read large keys one by one", NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }

@@ -116,7 +116,7 @@ static bool param_read(struct edge_call *call, struct consul_ask *ask, struct sl
     if (edge_percent_decode(&call->slot->text, raw, ' ', &value) && param_take(ask, row, value))
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameter ", params[row].name,
-                          " has a value it does not take");
+                          " has an invalid value");
     return false;
 }
 
@@ -127,7 +127,7 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
 
     call->slot->asked_for = ask;
     if (!ask) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return NULL;
     }
     ask->name = edge_call_copy(call, call->parts[0]);

@@ -37,7 +37,7 @@ static bool register_number(struct edge_call *call, const json_t *json, const ch
     if (!value)
         return true;
     if (!json_is_integer(value) || read < 0 || read > UINT16_MAX)
-        return register_fail(call, name, " is no number from 0 to 65535");
+        return register_fail(call, name, " must be a number from 0 to 65535");
     *number = (uint16_t)read;
     return true;
 }
@@ -48,11 +48,11 @@ static bool register_tags(struct edge_call *call, const json_t *json, struct wri
     size_t i;
 
     if (tags && !json_is_array(tags))
-        return register_fail(call, "Tags", " is no list of texts");
+        return register_fail(call, "Tags", " must be a list of strings");
     json_array_foreach(tags, i, tag)
     {
         if (!json_is_string(tag) || json_string_length(tag) > UINT8_MAX)
-            return register_fail(call, "Tags", " are texts of at most 255 bytes");
+            return register_fail(call, "Tags", " must be strings of at most 255 bytes");
         write_u8(out, (uint8_t)json_string_length(tag));
         write_bytes(out, json_string_value(tag), json_string_length(tag));
     }
@@ -109,12 +109,13 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
     const char *name;
 
     if (meta && !json_is_object(meta))
-        return register_fail(call, "Meta", " is no object of texts");
+        return register_fail(call, "Meta", " must be an object of strings");
     json_object_foreach(meta, name, value)
     {
         if (!json_is_string(value) || strlen(name) > UINT8_MAX ||
             json_string_length(value) > UINT16_MAX)
-            return register_fail(call, "Meta", " has names of at most 255 bytes, and texts");
+            return register_fail(call, "Meta",
+                                 " must have names of at most 255 bytes and string values");
         if (strcmp(name, CONSUL_EXTRA) == 0)
             return register_fail(call, "the Meta key " CONSUL_EXTRA, " is reserved");
         register_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
@@ -150,7 +151,7 @@ static bool register_keep_checks(struct edge_call *call, struct consul_definitio
         if (register_has_check(slice_of(all->out.data, all->out.size), check.id))
             continue;
         if (++all->count > SERVICE_CHECKS_MAX)
-            return register_fail(call, "a service has at most 16 checks",
+            return register_fail(call, "a service may have at most 16 checks",
                                  "; ?replace-existing-checks removes the earlier ones");
         service_check_write(&check, &all->out);
     }
@@ -171,7 +172,7 @@ static bool register_checks(struct edge_call *call, const json_t *json,
         all->count += !consul_definition_is_empty(check);
     }
     if (all->count > SERVICE_CHECKS_MAX)
-        return register_fail(call, "a service", " has at most 16 checks");
+        return register_fail(call, "a service", " may have at most 16 checks");
     if (has_one && !consul_definition(call, one, all))
         return false;
     json_array_foreach(many, i, check)
@@ -202,9 +203,9 @@ static bool register_service(struct edge_call *call, const json_t *json, struct 
     if (!service_name_is_good(service->name))
         return register_fail(call, "Name", " has spaces or control characters in it");
     if (address_parse_host(service->address, &address) && !address_is_host(&address))
-        return register_fail(call, "Address", " is not that of one machine");
+        return register_fail(call, "Address", " must be the address of a single machine");
     if (kind.size > 0)
-        return register_fail(call, "Kind", ": the proxies of a service mesh are not possible here");
+        return register_fail(call, "Kind", ": service mesh proxies are not supported");
     if (id->size == 0)
         *id = service->name;
     return true;
@@ -250,7 +251,7 @@ enum edge_verdict consul_register_body(struct edge_call *call, struct slice body
     bool is_good;
 
     if (!at)
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     json = edge_json_read(call, body);
     if (!json)
         return VERDICT_FAULT;

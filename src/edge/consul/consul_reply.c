@@ -34,8 +34,7 @@ bool consul_has_failed(struct edge_answer *answer, const struct result *result)
         return false;
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_OVERLOAD && answer->slot->is_stream)
-        edge_fault_set(&fault, PROBLEM_OVERLOADED, "this peer holds too many queries already",
-                       NULL);
+        edge_fault_set(&fault, PROBLEM_OVERLOADED, "this peer has too many blocking queries", NULL);
     edge_answer_fault(answer, &fault, result);
     return true;
 }
@@ -51,7 +50,7 @@ void consul_reply_done(struct edge_answer *answer, const struct result *result)
     } else if (result->status == STATUS_MISSING) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "Unknown service or check ID \"",
                        edge_text_copy(name, sizeof name, ask->name), "\"", NULL);
-        edge_fault_hint(&fault, "it is the ID that counts, not the name of the service", NULL);
+        edge_fault_hint(&fault, "use the service's ID, not its name", NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (result->status == STATUS_CONFLICT) {
         edge_fault_set(&fault, PROBLEM_CONFLICT, "several peers have a service with the ID \"",

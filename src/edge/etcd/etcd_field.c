@@ -16,7 +16,7 @@ json_t *etcd_in_open(struct etcd_in *in, struct edge_call *call, struct slice bo
     buffer_init(&in->bytes, ETCD_BODY_MAX * 2);
     /* Reserved at once, so that slices into it stay. */
     if (!buffer_reserve(&in->bytes, body.size + 4)) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return NULL;
     }
     json = edge_json_read(call, body.size > 0 ? body : slice_text("{}"));
@@ -52,7 +52,7 @@ json_t *etcd_field(const json_t *object, const char *name)
 
 static bool field_refuse(struct etcd_in *in, const char *name, const char *wanted)
 {
-    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "the field ", name, " is ", wanted);
+    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "the field ", name, " must be ", wanted);
     return false;
 }
 
@@ -65,10 +65,10 @@ bool etcd_field_bytes(struct etcd_in *in, const json_t *object, const char *name
     if (!text)
         return true;
     if (!json_is_string(text))
-        return field_refuse(in, name, "text in base64");
+        return field_refuse(in, name, "a base64 string");
     return edge_base64_plain(&in->bytes,
                              slice_of(json_string_value(text), json_string_length(text)), value) ||
-           field_refuse(in, name, "illegal base64 data: it is the standard alphabet with padding");
+           field_refuse(in, name, "illegal base64 data: use the standard alphabet with padding");
 }
 
 bool etcd_field_number(struct etcd_in *in, const json_t *object, const char *name, uint64_t *number)
@@ -81,7 +81,7 @@ bool etcd_field_number(struct etcd_in *in, const json_t *object, const char *nam
         read = json_integer_value(value);
     else if (value && !edge_number_parse(
                           slice_of(json_string_value(value), json_string_length(value)), &read))
-        return field_refuse(in, name, "a number of 64 bits");
+        return field_refuse(in, name, "a 64-bit integer");
     *number = (uint64_t)read;
     return true;
 }
@@ -109,7 +109,7 @@ bool etcd_field_word(struct etcd_in *in, const json_t *value, const char *words,
             *index = i;
             return true;
         }
-    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "a word is none of: ", words);
+    (void)edge_call_fault(in->call, PROBLEM_BAD_REQUEST, "expected one of: ", words);
     return false;
 }
 
@@ -123,11 +123,12 @@ bool etcd_field_range(struct etcd_in *in, const json_t *object, struct table_ran
     if (range->from.size == 0)
         return etcd_refuse(in, PROBLEM_BAD_REQUEST, "etcdserver: key is not provided");
     if (range->from.size > TABLE_NAME_MAX || range->to.size > TABLE_NAME_MAX)
-        return etcd_refuse(in, PROBLEM_BAD_REQUEST, "a key has at most 1024 bytes");
+        return etcd_refuse(in, PROBLEM_BAD_REQUEST, "a key may have at most 1024 bytes");
     /* One zero byte is the mark of the table (etcd_turn.c); the next name has two. */
     if (range->from.size == 1 && range->from.data[0] == 0) {
         if (range->to.size == 0)
-            return etcd_refuse(in, PROBLEM_BAD_REQUEST, "the key of one zero byte is reserved");
+            return etcd_refuse(in, PROBLEM_BAD_REQUEST,
+                               "the key that consists of a single zero byte is reserved");
         range->from = slice_of(second, sizeof second);
     }
     return true;

@@ -47,7 +47,7 @@ static enum edge_verdict kv_ask(struct edge_call *call, const struct table_act *
         return VERDICT_FAULT;
     buffer_init(&room, ETCD_BODY_MAX * 2);
     if (!buffer_reserve(&room, size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     asked->acts[0] = (struct etcd_act){.verb = act->verb, .wants_old = act->flags & TABLE_OLD};
     asked->then_count = 1;
     table_ask_begin(&ask, room.data, size);

@@ -46,7 +46,7 @@ struct etcd_ask *etcd_ask_new(struct edge_call *call, unsigned act_count)
     struct etcd_ask *ask = calloc(1, sizeof *ask + act_count * sizeof ask->acts[0]);
 
     if (!ask)
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     else
         ask->edge = call->edge;
     free(call->slot->asked_for);
@@ -163,7 +163,7 @@ static enum edge_verdict turn_begin(struct edge_call *call)
         return VERDICT_OP;
     }
     if (!turn_mark_again(call->slot, ask))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     *call->op = *call->slot->write;
     free(call->slot->write);
     call->slot->write = NULL;
@@ -190,7 +190,7 @@ enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_ask *ask)
     /* One more is reserved at once, so that the mark does not move it. */
     if (!buffer_reserve(&call->slot->echo, body.size + 128) ||
         !buffer_append(&call->slot->echo, body.data, body.size))
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     asked->op = turn_op(call->edge, OP_UPDATE);
     asked->op.type = TYPE_TABLE;
     asked->op.body = slice_of(call->slot->echo.data, call->slot->echo.size);
@@ -216,7 +216,7 @@ bool etcd_ask_keep(struct edge_call *call, const struct table_range *range)
     struct etcd_ask *ask = etcd_ask_of(call->slot);
 
     if (!buffer_reserve(echo, range->from.size + range->to.size + 128)) {
-        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return false;
     }
     (void)buffer_append(echo, range->from.data, range->from.size);

@@ -44,7 +44,7 @@ static bool txn_get(struct txn *txn, const json_t *object, struct table_act *act
         return false;
     if (view->revision != 0)
         return etcd_refuse(&txn->in, PROBLEM_NOT_IMPLEMENTED,
-                           "a transaction reads keys as they are, not at a revision");
+                           "a transaction cannot read at an earlier revision");
     return true;
 }
 
@@ -65,11 +65,11 @@ static bool txn_act(struct txn *txn, const json_t *request, struct table_act *ac
         is_good = etcd_delete_read(&txn->in, delete, act);
     else
         return etcd_refuse(&txn->in, PROBLEM_NOT_IMPLEMENTED,
-                           "a transaction takes request_range, request_put and "
-                           "request_delete_range; none inside another");
+                           "a transaction supports request_range, request_put and "
+                           "request_delete_range, but not nested transactions");
     if (is_good && act->flags & (TABLE_KEEP_VALUE | TABLE_KEEP_LEASE))
         return etcd_refuse(&txn->in, PROBLEM_NOT_IMPLEMENTED,
-                           "ignore_value and ignore_lease are for a put outside of transactions");
+                           "ignore_value and ignore_lease are not supported in transactions");
     shown->verb = act->verb;
     shown->wants_old = act->flags & TABLE_OLD;
     return is_good && (!get || edge_auth_may_read(txn->in.call));
@@ -144,7 +144,7 @@ enum edge_verdict etcd_txn(struct edge_call *call, struct slice body)
         table_ask_begin(&txn.ask, room.data, size);
         verdict = txn_read(&txn, call, json);
     } else {
-        verdict = edge_call_fault(call, PROBLEM_OVERLOADED, "no memory is left");
+        verdict = edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     }
     buffer_close(&room);
     etcd_in_close(&txn.in, json);

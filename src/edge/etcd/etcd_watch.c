@@ -170,8 +170,9 @@ enum edge_verdict etcd_watch(struct edge_call *call, struct slice body)
     if (!json)
         return VERDICT_FAULT;
     if (!create)
-        (void)edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                              "a watch begins with create_request, and ends with its connection");
+        (void)edge_call_fault(
+            call, PROBLEM_NOT_IMPLEMENTED,
+            "only create_request is supported; close the connection to cancel a watch");
     else if (ask && watch_read(&in, create, ask, &range) && etcd_ask_keep(call, &range))
         verdict = etcd_ask_read(call);
     etcd_in_close(&in, json);

@@ -107,8 +107,8 @@ static bool edge_host_check(const struct edge_call *call, struct slice host)
     if (edge_host_is_listed(&call->edge->config, name))
         return true;
     edge_text_copy(text, sizeof text, name);
-    edge_fault_set(call->fault, PROBLEM_MISDIRECTED, "this peer does not answer for \"", text, "\"",
-                   NULL);
+    edge_fault_set(call->fault, PROBLEM_MISDIRECTED, "this peer does not serve the host \"", text,
+                   "\"", NULL);
     edge_fault_hint(call->fault, "use an address or localhost, or list the name in http.hosts",
                     NULL);
     return false;
@@ -225,8 +225,7 @@ bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault
         edge_fault_set(fault, PROBLEM_FORBIDDEN, "this token lacks the scope ", needed[scope].name,
                        NULL);
     else
-        edge_fault_set(fault, PROBLEM_UNAUTHENTICATED, "this needs a token that this peer knows",
-                       NULL);
+        edge_fault_set(fault, PROBLEM_UNAUTHENTICATED, "a valid token is required", NULL);
     return false;
 }
 
@@ -317,7 +316,8 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
                          ? op->prefix
                          : op->key))
         return verdict;
-    return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is for other keys");
+    return edge_call_fault(call, PROBLEM_FORBIDDEN,
+                           "this token does not allow access to these keys");
 }
 
 /* "http://" and the Host of this very request, or with https. */

@@ -185,7 +185,7 @@ static enum status edge_body_data(struct edge_body *body, const uint8_t *data, s
     size_t take = body->left < size ? (size_t)body->left : size;
 
     if (body->is_keeping && !buffer_append(&body->bytes, data, take))
-        return edge_body_refuse(body, PROBLEM_OVERLOADED, "no memory for the body");
+        return edge_body_refuse(body, PROBLEM_OVERLOADED, "out of memory for the body");
     if (llhttp_execute(&body->parser, (const char *)data, take) != HPE_OK)
         return edge_body_refuse(body, PROBLEM_BAD_REQUEST, "the chunked framing is broken");
     body->left -= take;

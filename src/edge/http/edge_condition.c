@@ -76,7 +76,7 @@ bool edge_condition_parse(struct edge_call *call)
             continue;
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "If-Match and If-None-Match take * or up to 8 entity tags, and only "
-                              "one of them a list");
+                              "one of the two may list tags");
         return false;
     }
     return true;

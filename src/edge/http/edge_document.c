@@ -78,7 +78,7 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the JSON body is not an object");
     else
         (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST, "the body is no JSON: line ",
+            call, PROBLEM_BAD_REQUEST, "the body is not valid JSON: line ",
             edge_text_number(line, (uint64_t)(error.line > 0 ? error.line : 0)), ", column ",
             edge_text_number(column, (uint64_t)(error.column > 0 ? error.column : 0)));
     json_decref(json);
@@ -97,8 +97,8 @@ json_t *edge_json_read(struct edge_call *call, struct slice body)
         json = json_parse(call, slice_of(text.data, text.size));
     else
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the body is no msgpack that JSON could say as well: names are text, "
-                              "and bytes go as text in base64");
+                              "the body is not MessagePack that maps to JSON: keys must be "
+                              "strings, and binary data must be base64 strings");
     buffer_close(&text);
     return json;
 }

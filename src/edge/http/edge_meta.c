@@ -40,9 +40,9 @@ static bool edge_meta_standard(struct edge_call *call)
         struct slice value = call->head->fields[rows[i].field];
 
         if (value.size > EDGE_TYPE_SIZE_MAX) {
-            (void)edge_call_fault(call, PROBLEM_HEADERS_TOO_LARGE,
-                                  "Content-Type, Content-Encoding and Cache-Control have at most "
-                                  "255 bytes");
+            (void)edge_call_fault(
+                call, PROBLEM_HEADERS_TOO_LARGE,
+                "Content-Type, Content-Encoding and Cache-Control may have at most 255 bytes each");
             return false;
         }
         if (value.size == 0)
@@ -68,7 +68,7 @@ bool edge_meta_encode(struct edge_call *call, struct slice *meta)
         user_size += user.name.size + user.value.size;
         if (user_size > EDGE_USER_SIZE_MAX) {
             (void)edge_call_fault(call, PROBLEM_HEADERS_TOO_LARGE,
-                                  "Gossamer-Meta-* fields have at most 2048 bytes in all");
+                                  "Gossamer-Meta-* fields may have at most 2048 bytes in total");
             return false;
         }
         edge_meta_tag_copy(call, META_USER, user.name.size + 2 + user.value.size);

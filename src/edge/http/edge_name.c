@@ -36,8 +36,7 @@ bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns)
     bool is_good = raw.size >= 1 && raw.size <= NS_SIZE_MAX;
 
     if (raw.size && raw.data[0] == '_') {
-        (void)edge_call_fault(call, PROBLEM_FORBIDDEN,
-                              "namespaces that begin with _ belong to Gossamer");
+        (void)edge_call_fault(call, PROBLEM_FORBIDDEN, "namespaces that begin with _ are reserved");
         return false;
     }
     for (size_t i = 0; is_good && i < raw.size; i++)
@@ -46,7 +45,7 @@ bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns)
     if (!is_good) {
         (void)edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
-            "a namespace is a letter or digit, then up to 63 of A-Z a-z 0-9 . _ -");
+            "a namespace name must be a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -");
         return false;
     }
     *ns = edge_call_copy(call, raw);
@@ -61,7 +60,7 @@ bool edge_call_key(struct edge_call *call, struct slice *key)
     if (key->size == 0)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the key is empty");
     else if (!keyname_of(*key, room, &name))
-        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key has at most 1024 bytes",
+        (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes",
                               key->size > KEY_SIZE_MAX ? "" : "; the bytes 0 and 1 count twice");
     else {
         *key = name.data == room ? edge_call_copy(call, name) : name;
@@ -73,8 +72,7 @@ bool edge_call_key(struct edge_call *call, struct slice *key)
 bool edge_path_key(struct edge_call *call, struct slice raw, struct slice *key)
 {
     if (!edge_percent_decode(&call->slot->text, raw, '+', key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "an escape in the key is not % and two hex digits");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the key");
         return false;
     }
     return edge_call_key(call, key);

@@ -114,7 +114,7 @@ static int edge_on_value(llhttp_t *parser, const char *text, size_t size)
             continue;
         if (head->seen[i] && !EDGE_FIELD_ROWS[i].is_list)
             return edge_head_refuse(head, PROBLEM_BAD_REQUEST,
-                                    "a header field that must stand once is repeated");
+                                    "a header field that may appear only once is repeated");
         if (head->seen[i])
             return edge_head_join(head, &head->fields[i], value);
         head->seen[i] = 1;
@@ -162,9 +162,9 @@ static bool edge_head_frame(struct edge_head *head)
     head->has_length = head->seen[EDGE_FIELD_CONTENT_LENGTH] > 0;
     if (head->is_chunked && head->has_length)
         edge_head_refuse(head, PROBLEM_BAD_REQUEST,
-                         "both Content-Length and Transfer-Encoding are there");
+                         "the request has both Content-Length and Transfer-Encoding");
     else if (head->is_chunked && head->is_http10)
-        edge_head_refuse(head, PROBLEM_BAD_REQUEST, "HTTP/1.0 has no Transfer-Encoding");
+        edge_head_refuse(head, PROBLEM_BAD_REQUEST, "Transfer-Encoding is not allowed in HTTP/1.0");
     else if (head->is_chunked && (coding.size != 7 || !edge_name_is(coding, "chunked", 7)))
         edge_head_refuse(head, PROBLEM_BAD_REQUEST, "Transfer-Encoding is not chunked");
     else if (head->has_length &&
@@ -198,7 +198,7 @@ static bool edge_head_target(struct edge_head *head)
         return true;
     if (head->path.size && head->path.data[0] == '/')
         return true;
-    return edge_head_refuse(head, PROBLEM_BAD_REQUEST, "the target is no path") == 0;
+    return edge_head_refuse(head, PROBLEM_BAD_REQUEST, "the request target is not a path") == 0;
 }
 
 /* What the request line says. */
@@ -283,7 +283,7 @@ enum status edge_head_parse(struct edge_head *head, const struct edge_scan *scan
     if (!edge_head_frame(head) || !edge_head_target(head))
         return STATUS_BAD;
     if (error != (head->is_chunked ? HPE_OK : HPE_PAUSED)) {
-        edge_head_refuse(head, PROBLEM_BAD_REQUEST, "the head is not valid HTTP/1.1");
+        edge_head_refuse(head, PROBLEM_BAD_REQUEST, "the request header is not valid HTTP/1.1");
         return STATUS_BAD;
     }
     if ((parser->flags & F_CONNECTION_CLOSE) || head->seen[EDGE_FIELD_UPGRADE])

@@ -113,7 +113,7 @@ static void edge_query_refuse(struct edge_call *call, struct slice name)
                        "\" is repeated", NULL);
     else if (edge_words_have(call->route->later, name))
         edge_fault_set(call->fault, PROBLEM_NOT_IMPLEMENTED, "the parameter \"", text,
-                       "\" is not built yet", NULL);
+                       "\" is not implemented", NULL);
     else
         edge_query_unknown(call, name);
 }
@@ -129,8 +129,8 @@ static bool edge_query_one(struct edge_call *call, struct slice pair)
         !edge_percent_decode(text,
                              mark ? slice_of(mark + 1, pair.size - name_size - 1) : SLICE_NONE, ' ',
                              &param.value)) {
-        edge_fault_set(call->fault, PROBLEM_BAD_REQUEST,
-                       "an escape in the query is not % and two hex digits", NULL);
+        edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the query",
+                       NULL);
         return false;
     }
     if (slice_equal(param.name, slice_text("_")))
@@ -194,8 +194,8 @@ int edge_query_choice(struct edge_call *call, const char *name, const char *word
         if (slice_equal(word, value))
             return index;
     edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the parameter \"", name,
-                   "\" has a value it does not take", NULL);
-    edge_fault_hint(call->fault, "it takes: ", words, NULL);
+                   "\" has an invalid value", NULL);
+    edge_fault_hint(call->fault, "allowed: ", words, NULL);
     return -2;
 }
 
@@ -249,9 +249,9 @@ static bool edge_query_no_duration(struct edge_call *call, const char *name, uin
     char from[EDGE_NUMBER_TEXT], to[EDGE_NUMBER_TEXT];
 
     edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the parameter \"", name,
-                   "\" is no duration from ", edge_duration_text(from, low), " to ",
+                   "\" must be a duration from ", edge_duration_text(from, low), " to ",
                    edge_duration_text(to, high), NULL);
-    edge_fault_hint(call->fault, "write it like 250ms, 2s, 1m, 12h or 7d", NULL);
+    edge_fault_hint(call->fault, "for example 250ms, 2s, 1m, 12h or 7d", NULL);
     return false;
 }
 
@@ -291,6 +291,6 @@ bool edge_query_number(struct edge_call *call, const char *name, uint32_t max, u
         *number <= max)
         return true;
     edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the parameter \"", name,
-                   "\" is no number from 1 to ", edge_text_number(most, max), NULL);
+                   "\" must be a number from 1 to ", edge_text_number(most, max), NULL);
     return false;
 }

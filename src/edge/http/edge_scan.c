@@ -54,7 +54,7 @@ static enum status edge_scan_version(struct edge_scan *scan, const uint8_t *text
                                 "the request line does not end in an HTTP version");
     if (text[5] != '1' || text[7] > '1')
         return edge_scan_refuse(scan, PROBLEM_VERSION_NOT_SUPPORTED,
-                                "the request asks for another HTTP version than 1.0 or 1.1");
+                                "the request's HTTP version is neither 1.0 nor 1.1");
     scan->is_http10 = text[7] == '0';
     return STATUS_OK;
 }
@@ -116,7 +116,7 @@ static enum status edge_scan_limits(struct edge_scan *scan, const uint8_t *data,
                                 "the request line is longer than 8192 bytes");
     if (end > EDGE_HEAD_MAX)
         return edge_scan_refuse(scan, PROBLEM_HEADERS_TOO_LARGE,
-                                "the head is larger than 16384 bytes");
+                                "the request header is larger than 16384 bytes");
     return STATUS_OK;
 }
 

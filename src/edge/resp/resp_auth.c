@@ -88,8 +88,9 @@ bool resp_may_for_all(struct resp_call *call, enum edge_scope scope)
         return false;
     if (!token || token->prefix_size == 0)
         return true;
-    (void)resp_fault(call, PROBLEM_FORBIDDEN,
-                     "this token is for some keys only, and the command is not limited to them");
+    (void)resp_fault(
+        call, PROBLEM_FORBIDDEN,
+        "this token is limited to a key prefix, and this command affects all keys or clients");
     return false;
 }
 
@@ -159,13 +160,13 @@ bool resp_reaches(struct resp_call *call)
         return true;
     if (auth_is_channel(op) && token && token->prefix_size > 0) {
         (void)resp_fault(call, PROBLEM_FORBIDDEN,
-                         "this token is for some keys only, and channels are for all");
+                         "this token is limited to a key prefix, and cannot use channels");
         return false;
     }
     if (!token || (op->type == TYPE_TXN && op->is_many
                        ? auth_covers(token, op->body)
                        : token_covers(token, op->ns, op->kind == OP_LIST ? op->prefix : op->key)))
         return true;
-    (void)resp_fault(call, PROBLEM_FORBIDDEN, "this token is for other keys");
+    (void)resp_fault(call, PROBLEM_FORBIDDEN, "this token does not allow access to these keys");
     return false;
 }

@@ -87,7 +87,7 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
     else if (verdict != RESP_FAULT)
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && resp_is_alone(conn))
-        verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has gone");
+        verdict = resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
     if (verdict == RESP_FAULT && call->fault->problem == PROBLEM_NOT_READY &&
         call->fault->detail[0] != '-') /* client libraries retry after this prefix */
         (void)resp_fault(call, PROBLEM_NOT_READY,
@@ -276,8 +276,7 @@ static bool resp_fits(struct resp_call *call)
     for (uint32_t i = 0; i < call->count; i++)
         if (call->args[i].size > most)
             return resp_fault(call, PROBLEM_TOO_LARGE,
-                              "an argument is longer than this peer takes (http.value_max)") ==
-                   RESP_DONE;
+                              "an argument is longer than http.value_max") == RESP_DONE;
     return true;
 }
 
@@ -407,7 +406,7 @@ static enum edge_step resp_step_long(struct edge_conn *conn)
     if (resp->multi == MULTI_EMPTY || resp->multi == MULTI_QUEUED)
         resp_refuse(resp);
     resp_tell(conn, PROBLEM_TOO_LARGE, "",
-              "a command has at most 8 MiB, and a value http.value_max");
+              "a command is limited to 8 MiB, and a value to http.value_max");
     return STEP_AGAIN;
 }
 
@@ -531,7 +530,7 @@ static instant resp_deadline(const struct edge_conn *conn)
 static void resp_expire(struct edge_conn *conn)
 {
     if (edge_conn_unread(conn).size)
-        (void)resp_reject(conn, "the command was not complete in time");
+        (void)resp_reject(conn, "timed out while reading the command");
     else
         edge_conn_close(conn);
 }

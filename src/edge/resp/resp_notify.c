@@ -100,7 +100,7 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
     list->max = VALUE_SIZE_MAX;
     if ((list->size > 0 && !buffer_append(list, " ", 1)) ||
         !buffer_append(list, databases.data, databases.size)) {
-        (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+        (void)resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return false;
     }
     call->op->limit = call->conn->edge->notify;

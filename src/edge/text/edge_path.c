@@ -105,10 +105,10 @@ bool edge_key_check(struct edge_fault *fault, struct slice key)
     if (key.size == 0)
         edge_fault_set(fault, PROBLEM_BAD_REQUEST, "the key is empty", NULL);
     else if (key.size > KEY_SIZE_MAX)
-        edge_fault_set(fault, PROBLEM_URI_TOO_LONG, "a key has at most 1024 bytes", NULL);
+        edge_fault_set(fault, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes", NULL);
     else if (!edge_is_utf8(key))
         edge_fault_set(fault, PROBLEM_BAD_REQUEST,
-                       "a key is valid UTF-8 without control characters", NULL);
+                       "a key must be valid UTF-8 without control characters", NULL);
     else
         return true;
     return false;

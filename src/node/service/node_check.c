@@ -424,7 +424,7 @@ static void check_due(struct node *node, struct node_check *check)
     check_next(node, check, &said);
     check->row = said.fails; /* silence needs no second look */
     check->other = HEALTH_CRITICAL;
-    check_keep(check, slice_text("no heartbeat came in time"));
+    check_keep(check, slice_text("no heartbeat was received in time"));
     check_result(node, instance, check, &said, HEALTH_CRITICAL);
     (void)check_is_over(node, instance, check, &said);
 }

@@ -48,7 +48,7 @@ TEST(test_rows_are_sent)
     assert_int_equal(told.code, CLI_DONE);
     assert_null(strstr(told.err, "hint: restore --replace"));
     tool_asked(&told, "n\n", "restore", name, "--replace", "--ns", "n", "--addr", stub.addr, NULL);
-    assert_has(told.err, "rows of \"n\" take the place"); /* not those of all */
+    assert_has(told.err, "rows of \"n\" will overwrite"); /* not those of all */
     stub_close(&stub);
     unlink(name);
 }

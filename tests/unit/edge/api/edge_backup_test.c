@@ -154,7 +154,7 @@ TEST(test_rows_come_in)
     result.status = STATUS_ONE_ORDER;
     result.key = slice_text("locks/k");
     client_reply(&client, &result);
-    assert_has(client_take(&client), "when this key was saved: locks/k");
+    assert_has(client_take(&client), "when this key was backed up: locks/k");
     client_close(&client);
 }
 

@@ -100,20 +100,20 @@ TEST(test_reads_are_few_at_a_time)
 
 TEST(test_one_bad_operation_spoils_no_other)
 {
-    static const char *const details[] = {"op is get, put",
+    static const char *const details[] = {"op must be get, put",
                                           "\"data\" is not a field",
                                           "\"key\" is not a field",
-                                          "ns is the name",
+                                          "ns must be the name",
                                           "the key is empty",
                                           "data or data_b64",
                                           "data_b64 is not padded base64",
                                           "type must be a content type",
                                           "\"ttl\"",
                                           "the body is no JSON",
-                                          "an update is",
+                                          "an update must",
                                           "a put needs",
                                           "http.value_max",
-                                          "belong to Gossamer"};
+                                          "are reserved"};
     char text[8192], large[1002] = "";
     json_t *json;
 

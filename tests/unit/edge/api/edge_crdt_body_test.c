@@ -191,7 +191,7 @@ TEST(test_long_lists_are_counted_before_they_are_compared)
     update = json_pack("{s:{s:o, s:o}}", "set", "add", lists[0], "remove", lists[1]);
     assert_false(edge_crdt_changes(&changes, update));
     assert_int_equal(fault.problem, PROBLEM_TOO_LARGE);
-    assert_string_equal(fault.detail, "an update names at most 1000 members and fields");
+    assert_string_equal(fault.detail, "an update may name at most 1000 members and fields");
     assert_int_equal(changes.elements, 0);
     json_decref(update);
 }

@@ -100,18 +100,18 @@ TEST(test_other_types_are_named_on_both_routes)
 {
     struct result result = {.kind = OP_GET, .types = 1u << TYPE_VALUE};
 
-    expect(GET, &result, " 409 ", "holds a value; this request is about a CRDT type");
+    expect(GET, &result, " 409 ", "holds a value; this request is for a CRDT type");
     expect(GET, &result, " 409 ", "/v1/kv/app/KEY");
     result.types = 1u << TYPE_COUNTER;
-    expect("GET /v1/kv/app/k", &result, " 409 ", "holds a counter; this request is about a value");
+    expect("GET /v1/kv/app/k", &result, " 409 ", "holds a counter; this request is for a value");
     expect("GET /v1/kv/app/k", &result, " 409 ", "/v1/crdt/app/KEY");
     result = (struct result){.kind = OP_UPDATE,
                              .status = STATUS_TYPE,
                              .outcome = OUTCOME_NOT_STORED,
                              .types = 1u << TYPE_SET};
-    expect(ADD, &result, " 409 ", "holds a set; this request is about a counter");
+    expect(ADD, &result, " 409 ", "holds a set; this request is for a counter");
     expect(ADD, &result, " 409 ", "\"outcome\":\"not-stored\"");
-    expect("PUT /v1/kv/app/k", &result, " 409 ", "holds a set; this request is about a value");
+    expect("PUT /v1/kv/app/k", &result, " 409 ", "holds a set; this request is for a value");
 }
 
 TEST(test_updates)

@@ -23,7 +23,7 @@ TEST(test_events)
     reply = client_take(&client);
     assert_has(reply, "{\"at\":\"2026-11-21T10:40:00.000Z\",\"event\":\"member-dead\","
                       "\"topic\":\"members\",\"level\":\"warn\",\"text\":\"member peer-3 is dead, "
-                      "incarnation 7 (and 41 like it before)\",\"count\":42},");
+                      "incarnation 7 (and 41 similar events before it)\",\"count\":42},");
     assert_has(reply, "through 00000000000000cd\",\"count\":1}");
     assert_true(client_ask(&client, "GET /v1/events", "Accept: text/event-stream\r\n"));
     assert_true(client.op.is_watch);
@@ -62,7 +62,7 @@ TEST(test_topics)
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         snprintf(line, sizeof line, "GET /v1/events?topics=%s", bad[i]);
         assert_false(client_ask(&client, line, ""));
-        assert_has(client_take(&client), "it takes: members,ring,jobs,config,store");
+        assert_has(client_take(&client), "allowed: members,ring,jobs,config,store");
     }
     assert_true(
         client_ask(&client, "GET /v1/events?topics=members", "Accept: text/event-stream\r\n"));

@@ -113,7 +113,7 @@ TEST(test_a_prefix_is_deleted_when_confirmed)
     assert_slice(client.op.prefix, "img/");
     assert_int_equal(client.op.consistency, CONSISTENCY_ALL);
     client_reply(&client, &(struct result){.kind = OP_ERASE, .status = STATUS_CONFLICT});
-    assert_has(client_take(&client), "deleting other keys");
+    assert_has(client_take(&client), "already running a bulk deletion");
     assert_false(client_ask(&client, "DELETE /v1/kv/app?prefix=img/", ""));
     assert_has(client_take(&client), " 400 ");
     client_close(&client);

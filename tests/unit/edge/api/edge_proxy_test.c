@@ -93,7 +93,7 @@ TEST(test_a_bad_field_is_named)
         {"{\"service\":\"a\",\"rate\":\"100\"}", "100/s or 10/m"},
         {"{\"service\":\"a\",\"rate\":\"0/s\"}", "100/s or 10/m"},
         {"{\"service\":\"a\",\"rate\":100}", "100/s or 10/m"},
-        {"{\"service\":\"a\",\"burst\":5}", "needs a rate"},
+        {"{\"service\":\"a\",\"burst\":5}", "requires rate"},
         {"{\"service\":\"a\",\"cache_bytes\":\"64MB\"}", "number of bytes"},
         {"{\"service\":\"a\",\"tcp\":70000}", "a port"},
         {"{\"service\":\"a\",\"tcp\":5432,\"host\":\"a\"}", "a TCP route cannot have host"},

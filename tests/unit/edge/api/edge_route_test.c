@@ -92,9 +92,9 @@ TEST(test_keys_of_dots)
         assert_slice(client.op.key, rows[i].key);
         client_close(&client);
     }
-    expect("GET /v1/kv/app%2Fb", " 400 ", "a namespace is");
-    expect("GET /v1/kv/%2F..", " 400 ", "a namespace is");
-    expect("GET /v1/kv/app%2F...", " 400 ", "a namespace is");
+    expect("GET /v1/kv/app%2Fb", " 400 ", "a namespace name must");
+    expect("GET /v1/kv/%2F..", " 400 ", "a namespace name must");
+    expect("GET /v1/kv/app%2F...", " 400 ", "a namespace name must");
 }
 
 int main(void)

@@ -117,7 +117,7 @@ TEST(test_mistakes_are_named)
 {
     static const char *const BAD[][2] = {
         {"[]", "object"},
-        {"{}", "asks for nothing"},
+        {"{}", "is empty"},
         {"{\"when\":[]}", "if then else"},
         {"{\"then\":[{\"put\":\"a\"}]}", "data"},
         {"{\"then\":[{\"put\":\"a\",\"data\":\"1\",\"ttl\":\"soon\"}]}", "ttl"},

@@ -29,7 +29,7 @@ TEST(test_why_nothing_was_done)
 
     txn_open(&txn);
     assert_has(txn_do(&txn, "{\"then\":[{\"put\":\"a\",\"data\":\"x\",\"lease\":\"9\"}]}"),
-               "a lease that the request names has ended");
+               "a lease in the request has expired or was revoked");
     memset(name, 'x', sizeof name - 1);
     name[sizeof name - 1] = 0;
     (void)snprintf(large, sizeof large, "{\"then\":[{\"put\":\"%s%s\",\"data\":\"x\"}]}", name,

@@ -36,14 +36,14 @@ TEST(test_names_numbers_and_words_have_several_spellings)
 TEST(test_what_is_refused)
 {
     static const char *const bodies[][2] = {
-        {"{\"key\":5}", "the field key is text in base64"},
+        {"{\"key\":5}", "the field key must be a base64 string"},
         {"{\"key\":\"YQ\"}", "illegal base64 data"},
         {"{\"key\":\"_-8=\"}", "illegal base64 data"},
-        {"{\"key\":\"YQ==\",\"limit\":\"x\"}", "the field limit is a number"},
-        {"{\"key\":\"YQ==\",\"limit\":true}", "the field limit is a number"},
-        {"{\"key\":\"YQ==\",\"keys_only\":1}", "the field keys_only is true or false"},
+        {"{\"key\":\"YQ==\",\"limit\":\"x\"}", "the field limit must be a 64-bit integer"},
+        {"{\"key\":\"YQ==\",\"limit\":true}", "the field limit must be a 64-bit integer"},
+        {"{\"key\":\"YQ==\",\"keys_only\":1}", "the field keys_only must be true or false"},
         {"{\"key\":\"YQ==\",\"sort_order\":\"UP\"}", "none of: NONE ASCEND DESCEND"},
-        {"{\"key\":\"AA==\"}", "one zero byte is reserved"},
+        {"{\"key\":\"AA==\"}", "single zero byte is reserved"},
         {"{}", "\"error\":\"etcdserver: key is not provided\""},
         {"", "etcdserver: key is not provided"},
         {"{", "no JSON"},

@@ -1,4 +1,5 @@
-/* edge_budget_test.c: what is refused when clients hold too much memory, and what still works. */
+/* edge_budget_test.c: what is refused when client requests are using too much memory, and what
+ * still works. */
 #include "resp/resp_owner.h"
 
 #define LARGE 200000u
@@ -41,7 +42,7 @@ TEST(test_a_transaction_that_does_not_fit_is_refused_whole_and_freed)
     owner_says(owner, "MULTI", "+OK\r\n");
     assert_string_equal(ask_large(owner, SET_K), "+QUEUED\r\n");
     assert_true(owner->client.edge->held > before + LARGE);
-    assert_has(ask_large(owner, SET_K), "-OVERLOADED clients hold too much memory");
+    assert_has(ask_large(owner, SET_K), "-OVERLOADED client requests are using too much memory");
     assert_string_equal(ask_large(owner, SET_K), "+QUEUED\r\n");
     assert_int_equal(owner->client.edge->held, before);
     assert_has(owner_ask(owner, "EXEC"), "-EXECABORT ");

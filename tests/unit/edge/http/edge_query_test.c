@@ -27,12 +27,12 @@ TEST(test_refusals)
     expect("GET /v1/kv/a/b?x=1", "this route takes: consistency timeout");
     expect("GET /v1/self?x=1", "this route takes no parameters");
     expect("GET /v1/kv/a/b?timeout=1s&timeout=1s", "is repeated");
-    expect("GET /v1/kv/a/b?consistency=two", "it takes: one quorum all");
+    expect("GET /v1/kv/a/b?consistency=two", "allowed: one quorum all");
     expect("GET /v1/kv/a/b?timeout=", "no duration");
     expect("GET /v1/kv/a/b?timeout=1y", "no duration");
     expect("GET /v1/kv/a/b?timeout=4294967296ms", "no duration");
     expect("GET /v1/kv/a?limit=", "no number");
-    expect("PUT /v1/kv/a/b?sloppy=yes", "it takes: false true");
+    expect("PUT /v1/kv/a/b?sloppy=yes", "allowed: false true");
     expect("GET /v1/kv/a/b?sloppy=true", "unknown-parameter"); /* for writes */
     expect("DELETE /v1/members/b?revoke=true", "64 hex digits");
     expect("GET /v1/members?tag.=1", "unknown-parameter"); /* of whom? */

@@ -108,7 +108,7 @@ TEST(test_a_long_value_leaves_the_others)
     client.conn->edge->config.value_max = 200;
     memset(set + 6, 'x', 201);
     assert_false(redis_ask(&client, set));
-    redis_hears(&client, "-ERR an argument is longer than this peer takes (http.value_max)\r\n");
+    redis_hears(&client, "-ERR an argument is longer than http.value_max\r\n");
     set[206] = 0;
     assert_true(redis_ask(&client, set));
     client_close(&client);
@@ -129,7 +129,7 @@ static void send_long_command(struct client *client)
     }
     assert_false(client_send(client, "\r\n$2\r\nEX\r\n$"));
     assert_false(client_send(client, "1\r\n9\r\n"));
-    redis_hears(client, "-ERR a command has at most 8 MiB, and a value http.value_max\r\n");
+    redis_hears(client, "-ERR a command is limited to 8 MiB, and a value to http.value_max\r\n");
 }
 
 TEST(test_a_command_above_8_MiB_leaves_the_others)

@@ -135,7 +135,7 @@ TEST(test_documents_and_bodies)
     assert_has(client_take(&client), "HTTP/1.1 204 ");
     assert_false(batch_with("POST /v1/crdt/app/hits", "Content-Type: application/msgpack\r\n",
                             "{\"counter\":{\"add\":1}}"));
-    assert_has(client_take(&client), "the body is no msgpack");
+    assert_has(client_take(&client), "the body is not MessagePack");
     assert_true(
         batch_with("PUT /v1/kv/app/k", "Content-Type: application/msgpack\r\n", "\xc4\x01x"));
     assert_int_equal(client.op.body.size, 3); /* a value is whatever it is */
