@@ -6,7 +6,11 @@
 #include "watch/node_watch.h"
 
 #define GC_PAGE_BYTES (1u << 20) /* bytes of rows in one page */
-#define GC_YOUNG_MS 2000u /* rows others may not have yet; a hint only: no answer depends on it */
+#define GC_YOUNG_MS 2000u        /* other owners may not have such a row yet */
+/* Reads of several strong keys rely on a new row lasting for ATOMIC_GAP_US (resp_atomic.c), even
+ * if clocks differ by a second or the row's timestamp is ahead of the wall clock. */
+#define GC_YOUNG_STRONG_MS 2500u
+#define GC_AHEAD_MS 60000u
 #define GC_HELP_US INSTANT_S(8) /* whoever waits for a key gives its transaction up sooner */
 #define GC_HELPS_MAX 16u        /* keys that one round asks for */
 
@@ -183,6 +187,8 @@ static bool gc_is_young(const struct node *node)
 {
     uint64_t ms = crdt_stamp_ms(crdt_object_stamp_max(&node->object_a));
 
+    if (crdt_order_version(&node->object_a) > 0)
+        return ms < node->wall_ms + GC_AHEAD_MS && node->wall_ms < ms + GC_YOUNG_STRONG_MS;
     return ms <= node->wall_ms && node->wall_ms - ms < GC_YOUNG_MS;
 }
 
