@@ -150,9 +150,10 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
     edge_text_copy(text, sizeof text, slice_text(name));
     if (!space_is_known(name)) {
         (void)edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field \"", text, "\"");
-        edge_fault_hint(
-            call->fault,
-            "one of: replicas, consistency, conflict, ttl, balance, sloppy, quota_bytes", NULL);
+        edge_fault_hint(call->fault,
+                        "the valid settings are replicas, consistency, conflict, ttl, balance, "
+                        "sloppy, quota_bytes",
+                        NULL);
         return false;
     }
     if (json_is_null(value))

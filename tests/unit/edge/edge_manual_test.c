@@ -225,8 +225,8 @@ TEST(test_settings)
         snprintf(body, sizeof body, "{\"%s\":[]}", name);
         snprintf(cell, sizeof cell, "`%s`", name);
         detail = setting_refused(body, "detail");
-        page_row(&page, cell, strstr(json_string_value(detail), " is ") + 4, setting_meaning(name),
-                 NULL);
+        page_row(&page, cell, strstr(json_string_value(detail), " must be ") + 9,
+                 setting_meaning(name), NULL);
         json_decref(detail);
         names += strlen(name);
     }

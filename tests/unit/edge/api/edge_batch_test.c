@@ -109,7 +109,7 @@ TEST(test_one_bad_operation_spoils_no_other)
                                           "data_b64 is not padded base64",
                                           "type must be a content type",
                                           "\"ttl\"",
-                                          "the body is no JSON",
+                                          "not valid JSON",
                                           "an update must",
                                           "a put needs",
                                           "http.value_max",

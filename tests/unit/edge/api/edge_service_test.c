@@ -185,7 +185,7 @@ TEST(test_heartbeats_and_maintenance)
     answer(&client, STATUS_NOT_OWNER);
     reply = client_take(&client);
     assert_has(reply, " 409 ");
-    assert_has(reply, "that is peer-2");
+    assert_has(reply, "that peer is peer-2");
     assert_true(client_ask(&client, "POST /v1/services/shop/shop-1/maintenance?reason=disk", ""));
     assert_int_equal(client.op.service_step, SERVICE_HOLD);
     assert_slice(client.op.meta, "disk");

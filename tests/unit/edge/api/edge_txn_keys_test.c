@@ -125,12 +125,12 @@ TEST(test_mistakes_are_named)
         {"{\"then\":[{\"put\":\"a\\nb\",\"data\":\"1\"}]}", "control characters"},
         {"{\"then\":[{\"put\":\"\",\"data\":\"1\"}]}", "the key is empty"},
         {"{\"if\":[{\"table\":\"a\\tb\",\"name\":\"x\",\"exists\":true}]}", "control characters"},
-        {"{\"then\":[{\"data\":\"1\"}]}", "names a key"},
+        {"{\"then\":[{\"data\":\"1\"}]}", "must name a key"},
         {"{\"then\":[{\"get\":\"a\",\"prefix\":true}]}", "put, get or delete"},
         {"{\"if\":[{\"name\":\"a\"}]}", "exactly one field"},
         {"{\"if\":[{\"name\":\"a\",\"revision\":\"x\"}]}", "revision"},
         {"{\"if\":[{\"table\":\"t\",\"name\":\"a\"}]}", "exactly one field"},
-        {"{\"then\":[{\"table\":7,\"put\":\"a\",\"data\":\"1\"}]}", "names a key"},
+        {"{\"then\":[{\"table\":7,\"put\":\"a\",\"data\":\"1\"}]}", "must name a key"},
     };
 
     for (unsigned i = 0; i < sizeof BAD / sizeof *BAD; i++) {

@@ -86,7 +86,7 @@ TEST(test_what_is_refused)
         {"ServiceName ==", "value is missing"},
         {"ServiceName = web", "=="},
         {"ServiceName == \"web", "quote"},
-        {"ServiceName == web and", "missing at the end"},
+        {"ServiceName == web and", "is incomplete"},
         {"(ServiceName == web", "parenthesis"},
         {"ServiceName == web)", "after the expression"},
         {"ServiceName == web ServiceName == web", "after the expression"},
@@ -98,7 +98,7 @@ TEST(test_what_is_refused)
         {"\"web\" == ServiceName", "before the operator"},
         {"ServiceMeta[\"a == 1", "bracket"},
         {"ServiceName == web; x", "after the expression"},
-        {"; x", "no meaning"},
+        {"; x", "unexpected character"},
         {"((((((((((((((((((((((((((((((((((((ServiceName == web", "nested"},
     };
     struct edge_fault fault;

@@ -103,7 +103,7 @@ TEST(test_what_is_refused)
         {"{\"Port\":1}", "Missing service name"},
         {"{\"Name\":\"a b\"}", "Name"},
         {"{\"Name\":7}", "Name"},
-        {"{\"Name\":\"a\",\"Address\":\"0.0.0.0\"}", "one machine"},
+        {"{\"Name\":\"a\",\"Address\":\"0.0.0.0\"}", "single machine"},
         {"{\"Name\":\"a\",\"Port\":65536}", "Port"},
         {"{\"Name\":\"a\",\"Port\":\"80\"}", "Port"},
         {"{\"Name\":\"a\",\"Tags\":\"b\"}", "Tags"},

@@ -42,11 +42,11 @@ TEST(test_what_is_refused)
         {"{\"key\":\"YQ==\",\"limit\":\"x\"}", "the field limit must be a 64-bit integer"},
         {"{\"key\":\"YQ==\",\"limit\":true}", "the field limit must be a 64-bit integer"},
         {"{\"key\":\"YQ==\",\"keys_only\":1}", "the field keys_only must be true or false"},
-        {"{\"key\":\"YQ==\",\"sort_order\":\"UP\"}", "none of: NONE ASCEND DESCEND"},
+        {"{\"key\":\"YQ==\",\"sort_order\":\"UP\"}", "one of: NONE ASCEND DESCEND"},
         {"{\"key\":\"AA==\"}", "single zero byte is reserved"},
         {"{}", "\"error\":\"etcdserver: key is not provided\""},
         {"", "etcdserver: key is not provided"},
-        {"{", "no JSON"},
+        {"{", "not valid JSON"},
     };
 
     for (unsigned i = 0; i < sizeof bodies / sizeof bodies[0]; i++) {

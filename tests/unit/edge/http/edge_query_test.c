@@ -28,10 +28,10 @@ TEST(test_refusals)
     expect("GET /v1/self?x=1", "this route takes no parameters");
     expect("GET /v1/kv/a/b?timeout=1s&timeout=1s", "is repeated");
     expect("GET /v1/kv/a/b?consistency=two", "allowed: one quorum all");
-    expect("GET /v1/kv/a/b?timeout=", "no duration");
-    expect("GET /v1/kv/a/b?timeout=1y", "no duration");
-    expect("GET /v1/kv/a/b?timeout=4294967296ms", "no duration");
-    expect("GET /v1/kv/a?limit=", "no number");
+    expect("GET /v1/kv/a/b?timeout=", "must be a duration");
+    expect("GET /v1/kv/a/b?timeout=1y", "must be a duration");
+    expect("GET /v1/kv/a/b?timeout=4294967296ms", "must be a duration");
+    expect("GET /v1/kv/a?limit=", "must be a number");
     expect("PUT /v1/kv/a/b?sloppy=yes", "allowed: false true");
     expect("GET /v1/kv/a/b?sloppy=true", "unknown-parameter"); /* for writes */
     expect("DELETE /v1/members/b?revoke=true", "64 hex digits");

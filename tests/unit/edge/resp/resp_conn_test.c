@@ -81,7 +81,7 @@ TEST(test_a_slow_command_ends)
     client_send(&client, "*2\r\n$3\r\nGE");
     assert_int_equal(edge_conn_deadline(client.conn), INSTANT_S(10));
     edge_conn_expire(client.conn, INSTANT_S(10));
-    assert_non_null(strstr(client_take(&client), "in time"));
+    assert_non_null(strstr(client_take(&client), "timed out"));
     assert_true(edge_conn_wants_close(client.conn));
     client_close(&client);
 }
