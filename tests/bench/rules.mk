@@ -14,12 +14,6 @@ $(BUILD)/bench/large_floor: $(call objects,release,tests/bench/large_floor.c)
 bench: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## GET and PUT against floor, etcd, nginx, haproxy; idle peers; overload
 	@BUILD=$(BUILD) tests/bench/bench
 
-PROVIDES += bench-docs
-.PHONY: bench-docs
-bench-docs: ## make the report of the last `make bench` docs/explanation/benchmarks.md
-	sed 's/(report.svg)/(benchmarks.svg)/' run/bench/latest/report.md >docs/explanation/benchmarks.md
-	cp run/bench/latest/report.svg docs/explanation/benchmarks.svg
-
 bench-balance: $(BUILD)/gossamerd $(BUILD)/bench/load ## one of five peers slow or killed, and overload
 	@tests/bench/balance.py $(BUILD)
 

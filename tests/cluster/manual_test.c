@@ -14,6 +14,7 @@
 #include <sys/stat.h>
 
 #include "test.h"
+#include "proc.h"
 #include "scripts.h"
 
 #define PEERS 5
@@ -21,21 +22,32 @@
 #define LINE_MAX_SIZE 4096
 #define PRINTS "# prints "
 
-static const char HEAD[] =
-    "set -e\n"
-    "SAID=$GOSSAMER_RUN.step\n"
-    "exec 3>&1\n" /* a step that fails leaves its own output redirected */
-    "trap 'test $? = 0 || { echo \"$AT does not do what it says\"; cat \"$SAID\"; } >&3' EXIT\n";
+static const char HEAD[] = "set -e\n"
+                           "SAID=$GOSSAMER_RUN.step\n"
+                           "exec 3>&1\n" /* a step that fails leaves its own output redirected */
+                           "trap 'test $? = 0 || { echo \"$AT failed\"; cat \"$SAID\"; } >&3\n"
+                           "      kill $(jobs -p) 2>/dev/null || true' EXIT\n";
 
 /* What `load` stores when no file is named: as much as it asks for, not what this machine has. */
 static const char PACKAGES[] = "#!/bin/sh\n"
                                "seq 1200 | sed 's/.*/Package: name&\\nDescription: text &\\n/'\n";
 
 static char home[SCRATCH_SIZE];
+static unsigned app_ports[2]; /* replace 8081 and 8082 */
 
 /* --- a page as a script */
 
-/* Copies a line; what names the usual ports and programs names ours. */
+/* Returns the test's port for a number on a page, or 0 if the number is not a known port. */
+static unsigned test_port(unsigned long number)
+{
+    if (number == 8081 || number == 8082)
+        return app_ports[number - 8081];
+    if (number >= 17000 && number < 23000 && number % 1000 <= PEERS + 1)
+        return scripts_port((unsigned)number);
+    return 0;
+}
+
+/* Copies a line, replacing the default ports and programs with those of this test. */
 static void copy_line(FILE *out, const char *line)
 {
     static const struct {
@@ -43,10 +55,10 @@ static void copy_line(FILE *out, const char *line)
     } WORDS[] = {
         {"make up", "cluster-scripts/up 5"},
         {"make down", "cluster-scripts/down"},
+        {"make check", "true"}, /* it runs this test */
         {"$PWD/build", "$BUILD"},
         {"build/gossamer", "$BUILD/gossamer"},
     };
-    unsigned port;
 
     while (*line) {
         size_t i = 0, count = sizeof(WORDS) / sizeof(WORDS[0]);
@@ -56,9 +68,15 @@ static void copy_line(FILE *out, const char *line)
         if (i < count) {
             fputs(WORDS[i].ours, out);
             line += strlen(WORDS[i].usual);
-        } else if (sscanf(line, "170%2u", &port) == 1 && isdigit((unsigned char)line[4])) {
-            fprintf(out, "%u", scripts_port(17000 + port));
-            line += 5;
+        } else if (isdigit((unsigned char)*line)) {
+            size_t digits = strspn(line, "0123456789");
+            unsigned port = test_port(strtoul(line, NULL, 10));
+
+            if (port)
+                fprintf(out, "%u", port);
+            else
+                fwrite(line, 1, digits, out);
+            line += digits;
         } else {
             fputc(*line++, out);
         }
@@ -76,8 +94,11 @@ static void step_end(struct step *step)
     if (!step->is_open)
         return;
     fputs("} >\"$SAID\" 2>&1\n", step->out);
-    if (step->prints[0])
-        fprintf(step->out, "grep -qF -- '%s' \"$SAID\"\n", step->prints);
+    if (step->prints[0]) {
+        fputs("grep -qF -- '", step->out);
+        copy_line(step->out, step->prints);
+        fputs("' \"$SAID\"\n", step->out);
+    }
     step->is_open = false;
     step->prints[0] = 0;
 }
@@ -97,9 +118,8 @@ static void step_line(struct step *step, const char *path, unsigned number, cons
         sscanf(prints + strlen(PRINTS), "%4095[^\n]", step->prints);
 }
 
-/* Writes the blocks of `path` in front of the line that begins with `end` (NULL: all) as a script;
- * returns how many commands it has. */
-static unsigned page_script(const char *path, const char *end, const char *script)
+/* Writes the code blocks of the page at `path` as a script. Returns the number of their lines. */
+static unsigned page_script(const char *path, const char *script)
 {
     enum { TEXT, SHELL, PYTHON, OTHER } block = TEXT;
     struct step step = {.out = fopen(script, "w")};
@@ -111,8 +131,6 @@ static unsigned page_script(const char *path, const char *end, const char *scrip
     assert_non_null(step.out);
     fputs(HEAD, step.out);
     for (unsigned number = 1; fgets(line, sizeof(line), page); number++) {
-        if (block == TEXT && end && !strncmp(line, end, strlen(end)))
-            break;
         if (!strncmp(line, "```", 3)) {
             if (block == PYTHON)
                 fputs("PAGE\n", step.out);
@@ -136,14 +154,14 @@ static unsigned page_script(const char *path, const char *end, const char *scrip
     return steps;
 }
 
-static void follow(const char *path, const char *end)
+static void follow(const char *path)
 {
     static char said[20000];
     char script[SCRATCH_SIZE + 8];
     const char *const arguments[] = {"bash", script, NULL};
 
     snprintf(script, sizeof(script), "%s/page", home);
-    assert_true(page_script(path, end, script) > 0);
+    assert_true(page_script(path, script) > 0);
     if (scripts_run(arguments, SECONDS, said, sizeof(said)) != 0)
         fail_msg("%s", said);
 }
@@ -156,6 +174,12 @@ FIXTURE(set_up)
     FILE *file;
 
     scripts_begin(home, PEERS, "");
+    for (size_t i = 0; i < 2; i++) {
+        do /* The scripts use the first ports of each thousand above their base. */
+            app_ports[i] = proc_port();
+        while (app_ports[i] >= scripts_port(17000) &&
+               (app_ports[i] - scripts_port(17000)) % 1000 <= PEERS + 1);
+    }
     snprintf(path, sizeof(path), "%s/apt-cache", home);
     file = fopen(path, "w");
     assert_non_null(file);
@@ -173,31 +197,43 @@ FIXTURE(tear_down)
     return 0;
 }
 
-TEST(test_the_first_screen)
+TEST(test_readme)
 {
-    follow("README.md", "## ");
+    follow("README.md");
 }
 
-TEST(test_the_tour)
+TEST(test_first_cluster)
 {
-    follow("docs/tutorial/first-cluster.md", NULL);
+    follow("docs/tutorial/first-cluster.md");
+}
+
+TEST(test_redis_application)
+{
+    follow("docs/tutorial/redis-application.md");
+}
+
+TEST(test_service_behind_proxy)
+{
+    follow("docs/tutorial/service-behind-proxy.md");
 }
 
 TEST(test_clients)
 {
-    follow("docs/reference/clients.md", NULL);
+    follow("docs/reference/clients.md");
 }
 
 TEST(test_locks)
 {
-    follow("docs/reference/locks.md", NULL);
+    follow("docs/reference/locks.md");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_first_screen),
-        cmocka_unit_test(test_the_tour),
+        cmocka_unit_test(test_readme),
+        cmocka_unit_test(test_first_cluster),
+        cmocka_unit_test(test_redis_application),
+        cmocka_unit_test(test_service_behind_proxy),
         cmocka_unit_test(test_clients),
         cmocka_unit_test(test_locks),
     };
