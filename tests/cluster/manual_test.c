@@ -42,7 +42,7 @@ static unsigned test_port(unsigned long number)
 {
     if (number == 8081 || number == 8082)
         return app_ports[number - 8081];
-    if (number >= 17000 && number < 23000 && number % 1000 <= PEERS + 1)
+    if (number > 17000 && number < 23000 && (number - 1) % 1000 <= PEERS)
         return scripts_port((unsigned)number);
     return 0;
 }
