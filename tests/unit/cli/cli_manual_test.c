@@ -1,6 +1,7 @@
 /* cli_manual_test.c: the commands and options of gossamer, as the manual lists them, are those of
  * the code. */
 #include <ctype.h>
+#include <ftw.h>
 
 #include "cli_fixture.h"
 #include "page.h"
@@ -98,12 +99,108 @@ TEST(test_help)
     assert_has(told.err, "did you mean \"gossamer status\"?");
 }
 
+/* Tells whether `text` starts with the whole words `words`. */
+static bool starts_with(const char *text, const char *words, size_t size)
+{
+    return strncmp(text, words, size) == 0 && !isalnum((unsigned char)text[size]) &&
+           text[size] != '-';
+}
+
+/* Tells whether the text after "gossamer " names a command and only options that it accepts. The
+ * name of a group of commands may appear alone. */
+static bool names_command(const char *text)
+{
+    const struct cli_command *command;
+    size_t word = strspn(text, "abcdefghijklmnopqrstuvwxyz");
+    char full[256];
+
+    for (const struct cli_alias *alias = cli_aliases; alias->word; alias++)
+        if (alias->is_short && starts_with(text, alias->word, strlen(alias->word))) {
+            snprintf(full, sizeof full, "%s%.200s", alias->command, text + word);
+            return names_command(full);
+        }
+    for (unsigned i = 0; (command = cli_command_at(i)); i++) {
+        const char *at = text, *end = text + strcspn(text, ";,:|&\"\n\\");
+        const char *next = strstr(text, " gossamer");
+
+        end = next && next < end ? next : end;
+        if (text[word] != ' ' && starts_with(command->words, text, word))
+            return true;
+        if (!starts_with(text, command->words, strlen(command->words)))
+            continue;
+        while ((at = strstr(at, " --")) && at < end && isalpha((unsigned char)at[3])) {
+            unsigned option = 0;
+
+            at += 3;
+            while (option < OPTION_COUNT &&
+                   !starts_with(at, cli_options[option].name, strlen(cli_options[option].name)))
+                option++;
+            if (option == OPTION_COUNT || !((command->options | OPTIONS_COMMON) >> option & 1))
+                return false;
+        }
+        return true;
+    }
+    return false;
+}
+
+static unsigned mentions;
+
+/* Checks every "gossamer ..." in a source file. */
+static int check_mentions(const char *path, const struct stat *about, int kind)
+{
+    static char text[1 << 18];
+    FILE *file = kind == FTW_F && strchr("chf", path[strlen(path) - 1]) ? fopen(path, "r") : NULL;
+    size_t size, kept = 0;
+
+    if (!file) /* only .c, .h and .def */
+        return 0;
+    size = fread(text, 1, sizeof text - 1, file);
+    fclose(file);
+    assert_int_equal(size, about->st_size);
+    text[size] = 0;
+    for (size_t i = 0; i < size; i++) { /* drop comments, and join strings across lines */
+        size_t gap = strspn(text + i + 1, " \\\n");
+        const char *close = text[i] == ' ' || text[i] == '\n' || i == 0 ? text + i + (i > 0) : "";
+
+        close = strncmp(close, "/*", 2) == 0 ? strstr(close, "*/") : NULL;
+        if (close)
+            i = (size_t)(close - text) + 1;
+        else if (text[i] == '"' && memchr(text + i + 1, '\n', gap) && text[i + 1 + gap] == '"')
+            i += gap + 1;
+        else
+            text[kept++] = text[i];
+    }
+    text[kept] = 0;
+    for (const char *at = text + 1; (at = strstr(at, "gossamer ")); at++) {
+        const char *words = at + strlen("gossamer ");
+        bool is_key = at - text > 5 && strncmp(at - 5, "] = \"", 5) == 0 &&
+                      words[strcspn(words, " \"")] == '"'; /* the constant key of a hash */
+
+        if (!strchr(" \"`(B", at[-1]) || !islower((unsigned char)*words) || is_key)
+            continue;
+        if (!names_command(words))
+            fail_msg("%s names no command: %.60s", path, at);
+        mentions++;
+    }
+    return 0;
+}
+
+TEST(test_messages_name_existing_commands)
+{
+    assert_true(names_command("del NS/KEY --prefix, then"));
+    assert_false(names_command("keys rotate"));
+    assert_false(names_command("status --force"));
+    assert_int_equal(ftw("src", check_mentions, 8), 0);
+    assert_int_equal(ftw("proto", check_mentions, 8), 0);
+    assert_true(mentions > 100);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_commands), cmocka_unit_test(test_options),
         cmocka_unit_test(test_facts),    cmocka_unit_test(test_manual_page),
-        cmocka_unit_test(test_help),
+        cmocka_unit_test(test_help),     cmocka_unit_test(test_messages_name_existing_commands),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
