@@ -64,6 +64,7 @@ enum crdt_kind {
 struct crdt_value {
     uint64_t actor; /* with `stamp` the dot of the write */
     uint64_t stamp;
+    uint64_t changed; /* set by crdt_order_open: timestamp of the last change; not stored */
     uint64_t expires; /* wall ms at which it turns into a tombstone, 0: never; part of the value */
     enum crdt_kind kind;
     uint32_t body_size; /* bytes; told in a head too, where `body` is empty */

@@ -203,6 +203,21 @@ static struct crdt_value order_show(const struct crdt_value *value, struct crdt_
     return shown;
 }
 
+/* Returns when the value was last changed. The revision only has the time of its ballot, which may
+ * be much earlier, but an operation's id is a timestamp. If the operation is no longer listed, the
+ * latest forgotten id is an upper bound. */
+static uint64_t order_changed(const struct crdt_order *order)
+{
+    uint64_t changed = order->forgotten;
+
+    for (unsigned i = order->count; i-- > 0;)
+        if (order->done[i].revision == order->revision)
+            return order->done[i].id.stamp;
+    for (unsigned i = 0; i < order->forgot_count; i++)
+        changed = changed > order->forgot[i].stamp ? changed : order->forgot[i].stamp;
+    return changed > order->revision ? changed : order->revision;
+}
+
 void crdt_order_open(struct crdt_object *object, struct crdt_order *order)
 {
     const struct crdt_value *value = order_value(object);
@@ -214,6 +229,7 @@ void crdt_order_open(struct crdt_object *object, struct crdt_order *order)
         return;
     }
     object->values[0] = order_show(value, order);
+    object->values[0].changed = order_changed(order);
     object->entries[0] =
         (struct crdt_entry){.actor = CRDT_SHOWN_ACTOR, .seen = order->revision, .value_count = 1};
     object->entry_count = object->value_count = 1;

@@ -33,8 +33,8 @@ void edge_since_parse(struct edge_call *call)
         call->slot->modified = since_read(call, EDGE_FIELD_IF_MODIFIED_SINCE);
 }
 
-/* The date of a strong key is that of its Paxos ballot, which many writes share. So such a key may
- * have been modified since any date. */
+/* The dates of a strong key come from the clocks of different peers, and need not rise with its
+ * revisions. So such a key may have been modified since any date. */
 bool edge_since_fails(const struct edge_slot *slot, const struct result_value *value)
 {
     return slot->unmodified && (value->revision || value->modified_ms / 1000 >= slot->unmodified);

@@ -41,8 +41,10 @@ static void reply_route(struct node *node, const struct node_outcome *outcome,
 
 void node_value_show(const struct crdt_value *value, struct result_value *shown)
 {
+    uint64_t changed = value->changed ? value->changed : value->stamp;
+
     *shown = (struct result_value){.etag = crdt_etag(value->actor, value->stamp),
-                                   .modified_ms = crdt_stamp_ms(value->stamp),
+                                   .modified_ms = crdt_stamp_ms(changed),
                                    .revision = value->actor == CRDT_SHOWN_ACTOR ? value->stamp : 0,
                                    .expires_ms = value->expires,
                                    .is_tombstone = value->kind == CRDT_TOMBSTONE,
@@ -77,6 +79,9 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
     values = effects_alloc(node->fx, (count + 1u) * sizeof(*values));
     for (uint16_t i = 0; i < count; i++)
         node_value_show(&object->values[order[i]], &values[i]);
+    if (count > 0 && values[0].revision && !object->values[order[0]].changed &&
+        node_space_is_strong(node, op->ns, op->key))
+        values[0].modified_ms = node_wall_ms(node); /* it comes from the round that changed it */
     result->values = values;
     result->value_count = count;
     if (count > 0 && values[0].revision)

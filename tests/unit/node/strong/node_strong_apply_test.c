@@ -132,6 +132,27 @@ TEST(test_what_was_refused_is_not_done_later)
     net_delete(net);
 }
 
+TEST(test_the_time_of_a_strong_key_is_that_of_its_last_change)
+{
+    struct net *net = strong_net(3);
+    struct op refused = strong_op(OP_PUT, "c");
+    uint64_t first, second;
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);
+    first = strong_do(net, 1, OP_GET, NULL)->modified_ms;
+    for (unsigned i = 1; i <= 3; i++) { /* these changes share a ballot */
+        net_run(net, 5000);
+        assert_int_equal(strong_do(net, 0, OP_PUT, "b")->status, STATUS_OK);
+        second = strong_do(net, 1, OP_GET, NULL)->modified_ms;
+        assert_in_range(second - first, i * 5000, i * 5000 + 200);
+    }
+    net_run(net, 5000);
+    refused.condition = CONDITION_ABSENT;
+    assert_int_equal(net_do(net, 0, &refused)->status, STATUS_PRECONDITION);
+    assert_int_equal(strong_do(net, 2, OP_GET, NULL)->modified_ms, second);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -141,6 +162,7 @@ int main(void)
         cmocka_unit_test(test_a_write_under_an_old_token_is_refused),
         cmocka_unit_test(test_a_full_namespace_takes_no_more),
         cmocka_unit_test(test_what_was_refused_is_not_done_later),
+        cmocka_unit_test(test_the_time_of_a_strong_key_is_that_of_its_last_change),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
