@@ -95,8 +95,6 @@ typedef bool edge_is_awaited(void *context, struct slice ns);
 /* Returns whether the peer has joined its cluster and knows the settings of its namespaces. */
 typedef bool edge_is_joined(void *context);
 
-#define EDGE_CONSUL_NS "consul-kv"
-
 /* Tells where a member of the cluster answers HTTP: family 0 where nobody knows. False: there are
  * not so many members. */
 typedef bool edge_member_at(void *context, uint32_t index, struct address *http);
@@ -147,7 +145,7 @@ struct edge_config {
     const char *resp_notify;         /* notify-keyspace-events of theirs; NULL: "" */
     const char *const *resp_masters; /* names of masters that SENTINEL MASTERS lists */
     uint32_t resp_master_count;
-    /* Where those of Consul's clients are. NULL: in EDGE_CONSUL_NS if that is strong, as in new
+    /* Where those of Consul's clients are. NULL: in CONSUL_KV_NS if that is strong, as in new
      * clusters, otherwise in "default". */
     const char *consul_ns;
     bool has_consul;        /* the peer listens for Consul's clients */

@@ -354,7 +354,7 @@ static const char *host_consul_ns(const struct host *host)
 /* A new cluster makes the namespace of Consul's keys strong, unless all clients share that. */
 static const char *host_strong_ns(const struct host *host)
 {
-    const char *ns = host_consul_ns(host) ? host_consul_ns(host) : EDGE_CONSUL_NS;
+    const char *ns = host_consul_ns(host) ? host_consul_ns(host) : CONSUL_KV_NS;
 
     return host_has_consul(host) && strcmp(ns, "default") != 0 ? ns : NULL;
 }

@@ -112,7 +112,7 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
                    (int)ns.size, (const char *)ns.data);
     (void)snprintf(next, sizeof next,
                    "upgrade all peers, stop the programs that use Consul's keys, run gossamer "
-                   "namespaces convert %.*s " EDGE_CONSUL_NS "%s and start them again",
+                   "namespaces convert %.*s " CONSUL_KV_NS "%s and start them again",
                    (int)ns.size, (const char *)ns.data,
                    config->consul_ns ? ", restart the peers without consul.namespace," : "");
     edge_warn(warnings, true, "consul-not-strong", text, next);

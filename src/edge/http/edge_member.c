@@ -59,7 +59,7 @@ struct slice edge_consul_ns(const struct edge *edge)
 
     if (config->consul_ns)
         return slice_text(config->consul_ns);
-    if (config->ordered && config->ordered(config->context, slice_text(EDGE_CONSUL_NS)))
-        return slice_text(EDGE_CONSUL_NS);
+    if (config->ordered && config->ordered(config->context, slice_text(CONSUL_KV_NS)))
+        return slice_text(CONSUL_KV_NS);
     return !config->joined || config->joined(config->context) ? slice_text("default") : SLICE_NONE;
 }

@@ -213,6 +213,7 @@ struct node_task {
             bool is_read;          /* TASK_ROW: `object` supersedes what the owners hold */
             bool is_known;         /* TASK_ROW: the restore leaves the row alone */
             bool is_kept;          /* TASK_ROW: it does so although the archived row differs */
+            bool is_moving;        /* TASK_ROW: its namespace was changing partitions */
             bool is_unfenced;      /* TASK_ROW: the archived fencing token was refused */
             uint64_t carried_from; /* prefix of the row key it had */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */

@@ -420,8 +420,7 @@ static bool restore_awaits_move(struct node *node, struct node_task *child)
         node_task_pause_for(node, child, MOVE_PAUSE_US);
         return true;
     }
-    if (child->gc == 0)
-        child->gc = 1;
+    child->row.is_moving = true;
     return false;
 }
 
@@ -483,7 +482,7 @@ static uint64_t restore_epoch(const struct node *node, const struct node_task *c
     const struct space_record *space =
         node->spaces ? place_spaces_find(node->spaces, child->op.ns) : NULL;
 
-    if (child->gc == 0)
+    if (child->gc == 0 && !child->row.is_moving)
         return 0;
     return (space ? space->replicas_stamp : 0) + child->gc * UINT64_C(0x9e3779b97f4a7c15);
 }
