@@ -125,15 +125,15 @@ def test_list(browser: Browser, cluster: Cluster) -> None:
 
 
 def test_sorted_set(browser: Browser, cluster: Cluster) -> None:
-    """Scores are edited, and a refused edit changes nothing."""
+    """Scores keep all their digits, and a refused edit changes nothing."""
     key = Key(cluster, "ranks")
-    key("ZADD", "0.5", "a", "12.25", "b", "inf", "c")
+    key("ZADD", "0.30000000000000004", "a", "1766734684.123", "b", "inf", "c")
     browser.open(key.view)
-    see_rows(browser, [["a", "0.5"], ["b", "12.25"], ["c", "inf"]])
+    see_rows(browser, [["a", "0.30000000000000004"], ["b", "1766734684.123"], ["c", "inf"]])
     begin(browser, "edit 0")
     submit(browser, "not a valid float", Score="x")
     submit(browser, Score="2")
-    see_rows(browser, [["a", "2"], ["b", "12.25"], ["c", "inf"]])
+    see_rows(browser, [["a", "2"], ["b", "1766734684.123"], ["c", "inf"]])
     begin(browser, "remove 1")
     key("ZADD", 7, "b")
     submit(browser, "Another client changed this member")

@@ -156,9 +156,26 @@ static bool edge_json_escape(struct buffer *into, const char *text, size_t size)
     return buffer_append(into, text + from, size - from) && buffer_append(into, "\n", 1);
 }
 
+/* Returns whether 15 digits print every real number of a document exactly. That holds for the
+ * thousandths of rates and times, but not for every score of a sorted set. */
+static bool edge_json_is_short(const json_t *json)
+{
+    json_t *object = json_is_object(json) ? (json_t *)(uintptr_t)json : NULL;
+    double real = json_real_value(json), size = real < 0 ? -real : real;
+
+    for (size_t i = 0; i < json_array_size(json); i++)
+        if (!edge_json_is_short(json_array_get(json, i)))
+            return false;
+    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at))
+        if (!edge_json_is_short(json_object_iter_value(at)))
+            return false;
+    return size < 1e12 && (double)(uint64_t)(size * 1000 + 0.5) / 1000 == size;
+}
+
 bool edge_json_dump(struct buffer *into, const json_t *body)
 {
-    char *text = body ? json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(9)) : NULL;
+    size_t digits = edge_json_is_short(body) ? 15 : 17;
+    char *text = body ? json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(digits)) : NULL;
     bool is_good = text && edge_json_escape(into, text, strlen(text));
 
     free(text);
