@@ -55,6 +55,13 @@ struct mesh_sample {
     uint32_t median_us, slow_us; /* 50 and 99 of 100 took no longer; MESH_NONE: there were none */
 };
 
+/* Resource usage of a peer's process, as its host last measured it. */
+struct mesh_usage {
+    uint32_t cpu;                  /* thousandths of one core */
+    uint64_t memory;               /* resident bytes; 0: nothing was measured */
+    uint64_t disk_free, disk_size; /* bytes, of the data directory's file system; size 0: unknown */
+};
+
 /* Peers go by their places in the list of peers. */
 struct mesh_peer {
     struct node_id id;
@@ -62,6 +69,7 @@ struct mesh_peer {
     enum member_rank rank; /* as the asked peer sees it */
     bool is_answered;      /* else the rest is not known */
     uint64_t keys, bytes, conflicts;
+    struct mesh_usage usage;
     struct mesh_sample rates;          /* thousandths a second, of the last second or two */
     const uint32_t *rtt_us;            /* to each peer, 0: unknown */
     const struct mesh_sample *samples; /* as many as there are; number 0: none */

@@ -72,6 +72,8 @@ void node_delete(struct node *node);
  * sync_interval_ms, forget_after_ms, scrub_period_s, sync_rate, rebalance_rate,
  * is_rebalance_paused, balance. */
 void node_configure(struct node *node, const struct node_config *config);
+/* node_set_usage stores the resource usage that the node reports in mesh snapshots. */
+void node_set_usage(struct node *node, const struct mesh_usage *usage);
 /* node_step handles one event and appends effects. It cannot fail on anything from outside: bad
  * input is counted, traced and dropped. The first event is EVENT_OPENED. */
 void node_step(struct node *node, const struct event *event, struct effects *effects);

@@ -1,9 +1,12 @@
 /* host_gauges.c: what only the machine knows of itself, looked at whenever somebody asks. */
 #include <sys/resource.h>
 #include <sys/statvfs.h>
+#include <time.h>
 
 #include "host_files.h"
 #include "host_room.h"
+
+#define USAGE_INTERVAL_US INSTANT_S(5)
 
 struct edge_memory host_memory(void *context)
 {
@@ -32,4 +35,27 @@ void host_gauges(struct host *host)
         return;
     metric_set(&host->metrics, METRIC_DISK_SIZE, (uint64_t)disk.f_blocks * disk.f_frsize);
     metric_set(&host->metrics, METRIC_DISK_FREE, (uint64_t)disk.f_bavail * disk.f_frsize);
+}
+
+void host_usage(struct host *host)
+{
+    uint64_t elapsed_us = host->now - host->usage_at, cpu_us;
+    struct timespec cpu;
+
+    if ((host->usage_at && elapsed_us < USAGE_INTERVAL_US) ||
+        clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu) != 0)
+        return;
+    cpu_us = INSTANT_S(cpu.tv_sec) + (uint64_t)cpu.tv_nsec / 1000;
+    if (host->usage_at) { /* a rate needs two measurements */
+        struct mesh_usage usage = {
+            .cpu = (uint32_t)((cpu_us - host->usage_cpu_us) * 1000 / elapsed_us),
+            .memory = host_memory(NULL).now};
+
+        host_gauges(host);
+        usage.disk_free = host->metrics.values[METRIC_DISK_FREE];
+        usage.disk_size = host->metrics.values[METRIC_DISK_SIZE];
+        node_set_usage(host->node, &usage);
+    }
+    host->usage_at = host->now;
+    host->usage_cpu_us = cpu_us;
 }

@@ -54,6 +54,8 @@ struct host {
     struct metrics metrics;      /* the host's own */
     struct metrics node_metrics; /* the node's at the last look, for /metrics */
     struct metrics edge_metrics; /* written by the edge */
+    instant usage_at;            /* when host_usage last measured; 0: never */
+    uint64_t usage_cpu_us;       /* CPU time of the process at that moment */
     struct host_directory directory;
     struct seal_keyring keyring;
     struct host_storage *storage; /* owned, as everything below */
@@ -121,6 +123,8 @@ void host_wake_loop(void *context);
 struct edge_memory host_memory(void *context);
 /* host_gauges sets the metrics of disk, files and commits. */
 void host_gauges(struct host *host);
+/* host_usage measures CPU, memory and disk for the node, at most once every five seconds. */
+void host_usage(struct host *host);
 /* host_poll_storage hands completions of the store to the node. */
 void host_poll_storage(struct host *host);
 

@@ -340,6 +340,8 @@ def test_safe(browser: Browser, cluster: Cluster) -> None:
     """All is well, and no view is wider than a small telephone."""
     browser.open(f"{cluster.peers[0].url}/ui/")
     browser.see("Your data is safe. Every key has three replicas.")
+    usage = "/\\d%\\t[\\d.]+ MB\\t[\\d.]+ [MGT]B/g"  # CPU, memory and free disk
+    browser.wait(f"document.body.innerText.match({usage})?.length === 5")
     browser.shoot(PICTURES / "safe.png")
     browser.paint("light")
     browser.resize(320, 1500)

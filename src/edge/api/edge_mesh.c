@@ -24,7 +24,7 @@ enum edge_verdict edge_mesh(struct edge_call *call)
     call->slot->is_verbose = edge_auth_is_admin(call); /* whoever may see all keys hears names */
     call->op->is_on = edge_query_get(call, "since", &since);
     if (call->op->is_on && !mesh_number(since, &call->op->cursor.stamp))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "since is the number of a sample, or 0");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "since must be a sample number or 0");
     return VERDICT_OP;
 }
 
@@ -61,6 +61,14 @@ static json_t *mesh_peer(const struct mesh_peer *peer, uint32_t count)
     edge_json_put(object, "keys", edge_json_number(peer->keys));
     edge_json_put(object, "bytes", edge_json_number(peer->bytes));
     edge_json_put(object, "conflicts", edge_json_number(peer->conflicts));
+    if (peer->usage.memory > 0) {
+        edge_json_put(object, "cpu_percent", edge_json_thousandths(peer->usage.cpu * 100ull));
+        edge_json_put(object, "memory_bytes", edge_json_number(peer->usage.memory));
+    }
+    if (peer->usage.disk_size > 0) {
+        edge_json_put(object, "disk_free_bytes", edge_json_number(peer->usage.disk_free));
+        edge_json_put(object, "disk_size_bytes", edge_json_number(peer->usage.disk_size));
+    }
     edge_json_put(object, "reads", edge_json_thousandths(peer->rates.reads));
     edge_json_put(object, "writes", edge_json_thousandths(peer->rates.writes));
     edge_json_put(object, "errors", edge_json_thousandths(peer->rates.errors));

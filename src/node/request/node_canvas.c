@@ -166,6 +166,16 @@ static void canvas_notes(struct canvas *canvas, struct reader *in)
     }
 }
 
+static void canvas_usage(struct mesh_usage *usage, struct reader *in)
+{
+    if (reader_left(in) < PICTURE_USAGE)
+        return;
+    usage->cpu = read_u32(in);
+    usage->memory = read_u64(in);
+    usage->disk_free = read_u64(in);
+    usage->disk_size = read_u64(in);
+}
+
 /* --- all of it */
 
 /* What a peer says of now; the reader stays where the past begins. */
@@ -290,6 +300,7 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
             continue;
         canvas_samples(&canvas, &pasts[canvas.by]);
         canvas_notes(&canvas, &pasts[canvas.by]);
+        canvas_usage(&canvas.peers[canvas.by].usage, &pasts[canvas.by]);
     }
     mesh->wall_ms = node->wall_ms;
     mesh->has_past = task->op.is_on;

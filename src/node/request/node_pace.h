@@ -35,6 +35,7 @@ struct node_pace {
     struct mesh_sample samples[MESH_SAMPLES]; /* by number */
     struct pace_note notes[PACE_NOTES];
     uint64_t note_count; /* ever */
+    struct mesh_usage usage;
 };
 
 #endif

@@ -8,6 +8,7 @@
  *   u8 x (ns size u8 | ns | key size u16 | key | since u64)        conflicts
  *   u16 x (number u64 | rates)                                     samples
  *   u16 x (number u64 | id8 | is_view u8 | rank u8 | accuser u64 | moved u32 | mended u32)  notes
+ *   cpu u32 | memory u64 | disk free u64 | disk size u64           usage; older peers omit it
  *
  * `rates` are reads u32 | writes u32 | errors u32 | median u32 | slow u32: thousandths a second,
  * and microseconds. What moves is bytes a second. */
@@ -17,6 +18,14 @@
 #define NAMED_MAX 8u /* keys of a kind; longer names are left out */
 #define NAMED_SIZE_MAX 256u
 #define MEMBERS_MAX 2048u /* that are told of */
+
+/* Notes are read until too few bytes remain for another, so older peers ignore the usage. */
+_Static_assert(PICTURE_USAGE < PICTURE_NOTE, "the usage must not be read as a note");
+
+void node_set_usage(struct node *node, const struct mesh_usage *usage)
+{
+    node->pace->usage = *usage;
+}
 
 static void picture_rates(struct writer *out, const struct mesh_sample *rates)
 {
@@ -144,7 +153,8 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
     size_t named = 2 * (1 + NAMED_MAX * (NS_SIZE_MAX + NAMED_SIZE_MAX + 11));
     size_t past = ask->count ? MESH_SAMPLES * PICTURE_SAMPLE + PACE_NOTES * PICTURE_NOTE : 0;
     struct writer out = effects_writer(
-        node->fx, 64 + picture_count(node) * (PICTURE_MEMBER + PICTURE_FLOW) + named + past);
+        node->fx,
+        64 + PICTURE_USAGE + picture_count(node) * (PICTURE_MEMBER + PICTURE_FLOW) + named + past);
     struct result hot = {.kind = OP_HOT}, conflicts = {.kind = OP_CONFLICTS};
     uint64_t time_us = node_pace_mark(node);
     struct mesh_sample now = node_pace_now(node, time_us);
@@ -160,6 +170,10 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
     picture_keys(&out, &hot);
     picture_keys(&out, &conflicts);
     picture_past(node, &out, ask);
+    write_u32(&out, node->pace->usage.cpu);
+    write_u64(&out, node->pace->usage.memory);
+    write_u64(&out, node->pace->usage.disk_free);
+    write_u64(&out, node->pace->usage.disk_size);
     ensure(!out.is_full);
     return writer_done(&out);
 }

@@ -15,6 +15,7 @@
 #define PICTURE_KEY 11u
 #define PICTURE_SAMPLE 28u
 #define PICTURE_NOTE 34u
+#define PICTURE_USAGE 28u
 
 /* One peer's or one subtree's part of a listing (node_page.c). */
 struct node_page {

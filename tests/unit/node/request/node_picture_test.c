@@ -64,10 +64,33 @@ TEST(test_keys_that_stand_out_are_named_once)
     net_delete(net);
 }
 
+TEST(test_each_peer_reports_its_own_usage)
+{
+    struct net *net = net_formed(3, 3);
+    const struct net_picture *seen = &net->reply.picture;
+    const struct mesh_usage usage = {.cpu = 1, .memory = 2, .disk_free = 3, .disk_size = 4};
+    struct op op = picture;
+
+    node_set_usage(net->peers[2].node, &usage);
+    net_run(net, 30000); /* so that samples and notes precede the usage */
+    op.is_on = true;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++) {
+        bool is_set = id_compare(&seen->peers[i].id, &net->peers[2].identity.id) == 0;
+
+        assert_int_equal(seen->peers[i].usage.cpu, is_set ? 1 : 0);
+        assert_int_equal(seen->peers[i].usage.memory, is_set ? 2 : 0);
+        assert_int_equal(seen->peers[i].usage.disk_free, is_set ? 3 : 0);
+        assert_int_equal(seen->peers[i].usage.disk_size, is_set ? 4 : 0);
+    }
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_questions_and_moves_have_two_ends),
+        cmocka_unit_test(test_each_peer_reports_its_own_usage),
         cmocka_unit_test(test_keys_that_stand_out_are_named_once),
     };
 
