@@ -88,8 +88,6 @@ enum edge_verdict edge_crdt_post(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "If-Match and If-None-Match apply only to /v1/kv; CRDT updates need no condition");
-    if (choice == 0 && !edge_auth_may_read(call))
-        return VERDICT_FAULT;
     call->op->shows = call->slot->is_echo = choice == 0;
     return edge_crdt_short(&changes) && edge_fence_parse(call) ? VERDICT_OP : VERDICT_FAULT;
 }

@@ -187,8 +187,6 @@ static bool redis_command(struct edge_call *call, const json_t *words, struct bu
             args[i] = call->op->key;
         else
             is_good = redis_argument(call, json_array_get(words, at++), &kept[i], &args[i]);
-    if (is_good && (!redis_writes(args[0]) || edge_auth_write_reads(args, count)))
-        is_good = edge_auth_may_read(call);
     if (is_good && !redis_step_put(steps, EDIT_CALL, true, args, count))
         is_good = edge_call_fault(call, PROBLEM_TOO_LARGE, "the commands are larger than 8 MiB") ==
                   VERDICT_OP;

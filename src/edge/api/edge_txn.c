@@ -182,8 +182,7 @@ static bool txn_put(struct txn_in *in, const json_t *part, struct table_act *act
 static bool txn_get(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)
 {
     act->verb = TABLE_GET;
-    return edge_auth_may_read(in->call) && txn_knows(in, part, "get prefix") &&
-           txn_range(in, part, "get", &act->range, room);
+    return txn_knows(in, part, "get prefix") && txn_range(in, part, "get", &act->range, room);
 }
 
 static bool txn_delete(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)

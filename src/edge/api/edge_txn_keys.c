@@ -180,8 +180,6 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
             return keys_data(call, item, bytes, &step->text);
     }
     step->kind = json_object_get(item, "get") ? EDIT_GET : EDIT_DELETE;
-    if (step->kind == EDIT_GET && !edge_auth_may_read(call))
-        return false;
     return keys_is(item, "get delete") ||
            keys_fault(call, "an operation on a key is put, get or delete",
                       "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");

@@ -72,7 +72,7 @@ static bool txn_act(struct txn *txn, const json_t *request, struct table_act *ac
                            "ignore_value and ignore_lease are not supported in transactions");
     shown->verb = act->verb;
     shown->wants_old = act->flags & TABLE_OLD;
-    return is_good && (!get || edge_auth_may_read(txn->in.call));
+    return is_good;
 }
 
 /* Tells whether a key is put twice, or put and deleted: the order would count. */

@@ -235,74 +235,10 @@ static bool edge_auth_scope(struct edge_call *call)
     enum edge_scope scope = call->route->scope;
     unsigned scopes = scope == SCOPE_NONE ? 0 : edge_auth_scopes(call);
 
-    call->slot->is_write_only = scope != SCOPE_NONE && !(scopes & TOKEN_READ);
     if (edge_auth_permits(scope, scopes, call->fault))
         return true;
     if (scopes == 0)
         edge_fault_hint(call->fault, "send Authorization: Bearer TOKEN", NULL);
-    return false;
-}
-
-bool edge_auth_may_read(struct edge_call *call)
-{
-    return !call->slot->is_write_only || edge_auth_permits(SCOPE_READ, TOKEN_WRITE, call->fault);
-}
-
-static bool auth_is_word(struct slice text, const char *word)
-{
-    return text.size == strlen(word) && strncasecmp((const char *)text.data, word, text.size) == 0;
-}
-
-bool edge_auth_write_reads(const struct slice *args, uint32_t count)
-{
-    static const char *const always[] = {"bitfield",
-                                         "blmove",
-                                         "blmpop",
-                                         "blpop",
-                                         "brpop",
-                                         "brpoplpush",
-                                         "bzmpop",
-                                         "bzpopmax",
-                                         "bzpopmin",
-                                         "decr",
-                                         "decrby",
-                                         "georadius",
-                                         "georadiusbymember",
-                                         "getdel",
-                                         "getex",
-                                         "getset",
-                                         "hincrby",
-                                         "hincrbyfloat",
-                                         "incr",
-                                         "incrby",
-                                         "incrbyfloat",
-                                         "lmove",
-                                         "lmpop",
-                                         "lpop",
-                                         "rpop",
-                                         "rpoplpush",
-                                         "setbit",
-                                         "sort",
-                                         "spop",
-                                         "xautoclaim",
-                                         "xclaim",
-                                         "xreadgroup",
-                                         "zincrby",
-                                         "zmpop",
-                                         "zpopmax",
-                                         "zpopmin"};
-
-    for (size_t i = 0; i < sizeof always / sizeof always[0]; i++)
-        if (auth_is_word(args[0], always[i]))
-            return true;
-    if (auth_is_word(args[0], "set"))
-        for (uint32_t i = 3; i < count; i++)
-            if (auth_is_word(args[i], "get"))
-                return true;
-    if (auth_is_word(args[0], "zadd")) /* its options end at the first number */
-        for (uint32_t i = 2; i + 2 < count && args[i].size > 0 && args[i].data[0] > '9'; i++)
-            if (auth_is_word(args[i], "incr"))
-                return true;
     return false;
 }
 

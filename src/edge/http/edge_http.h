@@ -115,11 +115,6 @@ bool edge_auth_host(const struct edge_call *call);
 bool edge_auth_call(struct edge_call *call);
 /* edge_auth_is_admin tells whether the caller has the scope admin. */
 bool edge_auth_is_admin(struct edge_call *call);
-/* edge_auth_may_read checks the scope read for a write that returns stored data. It also works
- * while the body is parsed. False: call->fault. */
-bool edge_auth_may_read(struct edge_call *call);
-/* edge_auth_write_reads returns whether a Redis command that writes also returns stored data. */
-bool edge_auth_write_reads(const struct slice *args, uint32_t count);
 /* edge_auth_reach checks that a token of some keys is used for an op about them. */
 enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verdict);
 /* edge_auth_is_asked tells whether nobody is let in without a token. */

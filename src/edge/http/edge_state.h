@@ -231,7 +231,6 @@ struct edge_slot {
     bool is_last; /* the connection closes behind this answer */
     bool is_http10;
     bool is_verbose;                   /* checks one per line */
-    bool is_write_only;                /* the token lacks the scope read */
     bool is_echo;                      /* return=body */
     bool has_trace;                    /* a valid traceparent came in, or an id was made */
     bool is_timed;                     /* timing=true */

@@ -114,17 +114,13 @@ bool resp_may(struct resp_call *call)
     if (auth_is(call, "client", "tracking") &&
         !(call->count == 3 && resp_is_word(call->args[2], "off")))
         return resp_may_for_all(call, SCOPE_READ);
-    if (command->scope == SCOPE_WRITE && scopes & TOKEN_WRITE && !(scopes & TOKEN_READ) &&
-        edge_auth_write_reads(call->args, call->count))
-        return resp_may_also(call, SCOPE_READ);
     return edge_auth_permits(command->scope, scopes, call->fault);
 }
 
 bool resp_may_in_script(struct resp_call *call)
 {
     if (!call->command) /* perhaps one of the internal commands of programs.lua */
-        return resp_may_also(call, SCOPE_READ) &&
-               (!redis_writes(call->args[0]) || resp_may_also(call, SCOPE_WRITE));
+        return resp_may_also(call, redis_writes(call->args[0]) ? SCOPE_WRITE : SCOPE_READ);
     return resp_may(call);
 }
 

@@ -228,53 +228,6 @@ TEST(test_writes_of_other_sites)
     client_close(&client);
 }
 
-TEST(test_writes_that_return_stored_data_need_the_scope_read)
-{
-    static const struct {
-        const char *line, *body;
-        bool reads;
-    } rows[] = {
-        {"POST /v1/crdt/n/k", "{\"counter\":{\"add\":1}}", false},
-        {"POST /v1/crdt/n/k?return=body", "{\"counter\":{\"add\":1}}", true},
-        {"POST /v1/txn/n", "{\"then\":[{\"delete\":\"k\"}]}", false},
-        {"POST /v1/txn/n", "{\"else\":[{\"get\":\"k\"}]}", true},
-        {"POST /v1/txn/n", "{\"then\":[{\"table\":\"t\",\"get\":\"k\"}]}", true},
-        {"POST /v1/txn/n/t", "{\"then\":[{\"get\":\"k\"}]}", true},
-        {"POST /v1/redis/n/k", "{\"do\":[[\"RPUSH\",\"a\"]]}", false},
-        {"POST /v1/redis/n/k", "{\"do\":[[\"RPUSH\",\"a\"],[\"LPOP\"]]}", true},
-        {"POST /v1/redis/n/k", "{\"do\":[[\"GET\"]]}", true},
-        {"POST /v3/kv/put", "{\"key\":\"YQ==\"}", false},
-        {"POST /v3/kv/put", "{\"key\":\"YQ==\",\"prev_kv\":true}", true},
-        {"POST /v3/kv/deleterange", "{\"key\":\"YQ==\",\"prev_kv\":true}", true},
-        {"POST /v3/kv/txn", "{\"success\":[{\"request_range\":{\"key\":\"YQ==\"}}]}", true},
-    };
-    struct tokens *tokens = tokens_new();
-    const char *fields[] = {
-        token_make(tokens, 1, (struct token){.scopes = TOKEN_WRITE}),
-        token_make(tokens, 2, (struct token){.scopes = TOKEN_WRITE | TOKEN_READ})};
-
-    for (size_t i = 0; i < 2 * (sizeof rows / sizeof rows[0]); i++) {
-        const char *line = rows[i / 2].line, *body = rows[i / 2].body;
-        struct client client;
-        char request[512];
-
-        (void)snprintf(
-            request, sizeof request,
-            "%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: %s%sContent-Length: %zu\r\n\r\n%s",
-            line, strstr(line, "/v3/") ? "" : "Bearer ", strstr(fields[i % 2], "gos_"),
-            strlen(body), body);
-        client_open_with(&client, NULL, tokens);
-        if (strstr(line, "/v3/"))
-            edge_conn_speak_etcd(client.conn);
-        if (client_send(&client, request) != (i % 2 == 1 || !rows[i / 2].reads))
-            fail_msg("%s: %s", request, client_take(&client));
-        if (i % 2 == 0 && rows[i / 2].reads)
-            assert_non_null(strstr(client_take(&client), "HTTP/1.1 403 "));
-        client_close(&client);
-    }
-    tokens_delete(tokens);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -285,7 +238,6 @@ int main(void)
         cmocka_unit_test(test_a_trusted_connection),
         cmocka_unit_test(test_hosts),
         cmocka_unit_test(test_writes_of_other_sites),
-        cmocka_unit_test(test_writes_that_return_stored_data_need_the_scope_read),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -109,38 +109,6 @@ static bool nothing_awaited(void *context, struct slice ns)
     return false;
 }
 
-TEST(test_a_write_only_token_reads_nothing)
-{
-    static const char *const refused[] = {"GETDEL k",
-                                          "GETEX k",
-                                          "GETSET k v",
-                                          "SET k v NX get",
-                                          "SORT k GET *",
-                                          "LPOP k",
-                                          "BRPOP k 0",
-                                          "LMOVE a b LEFT LEFT",
-                                          "SPOP k",
-                                          "ZPOPMIN k",
-                                          "ZADD k XX INCR 0 m",
-                                          "INCRBY k 0",
-                                          "SETBIT k 0 0",
-                                          "BITFIELD k GET u8 0",
-                                          "GEORADIUS k 0 0 1 m",
-                                          "XCLAIM k g c 0 1-1"};
-    struct client client;
-    struct tokens *tokens = open_with_scopes(&client, TOKEN_WRITE);
-
-    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
-        assert_false(redis_ask(&client, refused[i]));
-        assert_memory_equal(client_take(&client), "-NOPERM ", 8);
-    }
-    assert_false(redis_ask(&client, "ZADD k 1 incr 2 m")); /* the namespace is not strong */
-    assert_memory_equal(client_take(&client), "-ERR ", 5);
-    assert_true(redis_ask(&client, "SET get get"));
-    client_close(&client);
-    tokens_delete(tokens);
-}
-
 TEST(test_a_read_only_token_creates_no_database)
 {
     struct client client;
@@ -169,7 +137,6 @@ int main(void)
         cmocka_unit_test(test_any_password_will_do_where_none_is_asked_for),
         cmocka_unit_test(test_H13_strangers_send_little),
         cmocka_unit_test(test_a_token_for_some_keys_until_it_is_revoked),
-        cmocka_unit_test(test_a_write_only_token_reads_nothing),
         cmocka_unit_test(test_a_read_only_token_creates_no_database),
     };
 
