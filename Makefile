@@ -93,7 +93,7 @@ DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsod
 	libcurl4-openssl-dev libsmartcols-dev libssl-dev libxxhash-dev libzstd-dev zlib1g-dev libnghttp2-dev \
 	liblua5.1-0-dev libhiredis-dev
 DEPS_TEST := clang lld llvm libclang-rt-14-dev clang-format libcmocka-dev python3 jq iproute2 shellcheck \
-	python3-venv mypy bind9-dnsutils nghttp2-client
+	python3-venv mypy bind9-dnsutils nghttp2-client redis-tools
 
 # ---------------------------------------------------------------- files
 core_sources = $(foreach r,$(ROOMS),$(wildcard src/$(r)/*.c src/$(r)/*/*.c))

@@ -241,8 +241,8 @@ enum status crdt_object_write(struct crdt_object *object, const struct crdt_cont
  * alone. OK; TOO_LARGE: no room to remember what is discarded, siblings stay. */
 enum status crdt_object_newest(struct crdt_object *object) MUST_USE;
 
-/* --- CRDT types (crdt_type.c): docs/internals/types.md#readings. A type is a rule for making a
- * write and a rule for reading the values; crdt_object_merge knows nothing of it. */
+/* --- CRDT types (crdt_type.c): docs/internals/types.md#one-merge-function. A type is a rule for
+ * making a write and a rule for reading the values; crdt_object_merge knows nothing of it. */
 
 /* One change of a typed row. `arg` is, by type:
  *   COUNTER     8 bytes big-endian, two's complement: what to add
@@ -311,7 +311,7 @@ bool crdt_hll_is_sound(struct slice body);
  * integers alone: every peer computes the same number. */
 uint64_t crdt_hll_estimate(const struct crdt_hll *hll);
 
-/* --- what is over (crdt_settle.c), docs/internals/versions.md#settling */
+/* --- what is over (crdt_settle.c), docs/internals/versions.md#pruning */
 
 #define CRDT_TOTALS_MAX 8u   /* of a counter: with more, those of ended actors are folded */
 #define CRDT_COUNTER_ROOM 20 /* bytes: two varints */
@@ -362,7 +362,7 @@ uint64_t crdt_etag(uint64_t actor, uint64_t stamp);
 
 /* crdt_object_fingerprint is XXH3-128, seeded with the hash seed, of the row key and the
  * dots of all values and tombstones; zero for an object without any. `row_key` is at most
- * CRDT_ROW_KEY_MAX bytes (ensured). docs/internals/repair.md#comparing adds these up. */
+ * CRDT_ROW_KEY_MAX bytes (ensured). docs/internals/repair.md#anti-entropy adds these up. */
 #define CRDT_ROW_KEY_MAX (8 + NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX)
 struct hash16 crdt_object_fingerprint(const uint8_t seed[HASH_SEED_SIZE], struct slice row_key,
                                       const struct crdt_object *object);

@@ -144,7 +144,7 @@ enum balance_policy {
 #undef BALANCE
     BALANCE_POLICIES
 };
-/* Whether others may stand in for owners in a write (docs/internals/absence.md#stand-ins). */
+/* Whether others may stand in for owners in a write (docs/internals/absence.md#sloppy-quorums). */
 enum sloppy_policy { SLOPPY_DEFAULT, SLOPPY_NO, SLOPPY_YES };
 struct space_settings {
     uint8_t set;         /* SPACE_* bits */

@@ -63,8 +63,8 @@ enum op_kind {
     OP_MESH = 40,
     /* Channels (channel/node_publish.c): */
     OP_PUBLISH = 41,   /* `body` for whoever listens to `key`, `listen` being CHANNEL or SHARD; the
-                          answer is `number`, of those that heard it. `shows`: only count the
-                          subscribers at this peer, and send nothing */
+                          answer is `number`, of those that heard it. `shows` and `is_on`
+                          are for scripts (node_publish.c) */
     OP_SUBSCRIBE = 42, /* the client `token` listens to the names in `body`, n x (size u32 | name);
                           `is_on`: false: no more, no names: to none of `listen`. Its first one is
                           never over: what is said comes as OP_PUBLISH under that ticket. One about
@@ -83,7 +83,7 @@ enum op_kind {
     OP_SPACE_PUT = 16,    /* replaces its settings by `space`; ABSENT: if it has none */
     OP_SPACE_LIST = 17,   /* all that have settings of their own; `shows`: or keys */
     OP_SPACE_DELETE = 18, /* back to the defaults; only while no key is in it */
-    /* CRDT types (docs/internals/types.md#readings): */
+    /* CRDT types (docs/internals/types.md#one-merge-function): */
     OP_COLLECTION = 20, /* what a typed key holds, of a set or map a page: elements with a path
                            behind `after`, or behind the member or field `body`, that begins with
                            `prefix`; `limit` of them */

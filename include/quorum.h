@@ -29,7 +29,8 @@ struct quorum_owner {
     bool is_new;       /* PUT: it may hold nothing of the partition yet; told with SEND_PUT */
     bool is_self;      /* this peer; always reachable */
     /* PUT: no owner, but stands in for one that fails or is slow: counts in both sets, and only
-     * beside a copy of this peer's own (docs/internals/absence.md#stand-ins). The best first. */
+     * beside a copy of this peer's own (docs/internals/absence.md#sloppy-quorums). The best first.
+     */
     bool is_fallback;
 };
 

@@ -1,6 +1,6 @@
 /* sync.h: do our copies match, and what is missing? Fingerprints of every partition, kept up by
  * the committer's reports, and pull rounds that fetch what another owner has and we lack
- * (docs/internals/repair.md#comparing; the idea is Merkle anti-entropy as in Dynamo, DeCandia et
+ * (docs/internals/repair.md#anti-entropy; the idea is Merkle anti-entropy as in Dynamo, DeCandia et
  * al. 2007, section 4.7, with a tree of sums in place of one of hashes). A round costs what
  * differs, and it only pulls; the other side pulls in rounds of its own. */
 #ifndef GOSSAMER_SYNC_H

@@ -12,8 +12,8 @@
  * sibling or a late copy of an older value from coming back, exactly as a tombstone does.
  *
  * A counter is written by all its owners, and each of them may replace its own totals only. So the
- * time of a typed row stands beside its values (docs/internals/types.md#ends), as a removal with a
- * date:
+ * time of a typed row stands beside its values (docs/internals/types.md#expiry), as a removal with
+ * a date:
  *
  *      totals of A, totals of B, END 12:00
  *

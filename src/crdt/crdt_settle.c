@@ -1,7 +1,7 @@
 /* crdt_settle.c: what of a row is over. An entry without values only remembers that its actor's
  * writes are discarded; the totals of a counter's actor that ended can be another actor's. Both
  * leave the row once every owner has said that it agrees (node_gc_settle.c,
- * docs/internals/versions.md#settling):
+ * docs/internals/versions.md#pruning):
  *
  *   trim   nobody holds a value of the actor       -> the entry goes
  *   fold   everybody holds one value, the same     -> its totals are added to another actor's,

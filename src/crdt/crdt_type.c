@@ -1,5 +1,5 @@
 /* crdt_type.c: CRDT types as readings of the set of values that every row is
- * (docs/internals/types.md#readings).
+ * (docs/internals/types.md#one-merge-function).
  *
  * The idea: a dotted version vector set already is a CRDT whose merge we have proved. A type only
  * chooses which of the values it sees a write replaces, and how the values that are left are read:

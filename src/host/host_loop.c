@@ -1,4 +1,4 @@
-/* host_loop.c: the turn (docs/internals/architecture.md#7-a-timer).
+/* host_loop.c: the turn (docs/internals/architecture.md#the-event-loop).
  *
  *   poll -> check: clocks
  *        -> datagrams          EV_MAXPRI, drained with recvmmsg

@@ -16,7 +16,7 @@
  * the state when owners fail so that the rest is not enough, or when they are slow. What fallbacks
  * hold counts only beside a durable copy of this peer's own: it is an owner, keeps hints for those
  * that lack the write, and lets nobody collect before they have it
- * (docs/internals/absence.md#stand-ins).
+ * (docs/internals/absence.md#sloppy-quorums).
  */
 #include "ensure.h"
 #include "quorum_room.h"

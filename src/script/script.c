@@ -1,5 +1,5 @@
 /* script.c: a script runs on a stack of its own and leaves it whenever it wants something, so the
- * caller goes on with other things meanwhile (docs/internals/scripts.md#its-own-stack).
+ * caller goes on with other things meanwhile (docs/internals/scripts.md#separate-stacks).
  *
  *   script_new   -> script_life: environment, text ... script_wait
  *   script_go    ->              the script runs   ... script_wait: a command, or the end

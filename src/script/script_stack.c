@@ -1,5 +1,5 @@
 /* script_stack.c: a function on a stack of its own, and the ways in and out
- * (docs/internals/scripts.md#its-own-stack). */
+ * (docs/internals/scripts.md#separate-stacks). */
 #include "script_room.h"
 #include <stdlib.h>
 

@@ -1,7 +1,7 @@
 /* sync_stable.c: what every owner holds may be forgotten. Cassandra forgets a tombstone by age and
  * gets deleted values back from replicas that were away for longer. Here no clock decides: a row
  * goes when every owner has confirmed that it holds nothing live of it, and copies that were read
- * before that are told from later ones by a number (docs/internals/deletion.md#numbers).
+ * before that are told from later ones by a number (docs/internals/deletion.md#gc-epochs).
  *
  *   number     of a partition at one peer: copies it sends carry it; a copy with a smaller one than
  *              the receiver's may be of the time before a drop, and brings back what is gone

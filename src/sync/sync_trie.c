@@ -1,5 +1,5 @@
 /* sync_trie.c: the sum over a partition. Fingerprints are added modulo 2^128 rather than XORed, so
- * that an even number of equal differences does not cancel (docs/internals/repair.md#comparing).
+ * that an even number of equal differences does not cancel (docs/internals/repair.md#anti-entropy).
  * Sums know no order, so commits may be reported in any. */
 #include "sync_private.h"
 

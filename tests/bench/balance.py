@@ -12,7 +12,8 @@
 Reads at a quorum through four peers; the fifth stands still for four fifths of the time, is killed,
 or serves as well. Requests are sent at a fixed rate and their time counts from when each was due.
 Servers run on core 0 and the load on core 1. Prints one line per row, then the ratios that
-docs/internals/testing.md#benchmarks asks for; other work on the machine shows in both sides of a ratio. Exit
+docs/internals/testing.md#benchmarks asks for;
+other work on the machine shows in both sides of a ratio. Exit
 1: a request failed that must not.
 """
 import json

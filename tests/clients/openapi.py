@@ -29,8 +29,7 @@ RARE = [
     "delete_kv_ns_key.202", "delete_crdt_ns_key.202", "post_services_name_id_drain.202",
     "get_crdt_ns_key.300", "MixedTypes", "Cell", "Members.cell", "Cluster.forgetting",
     "Cluster.outages", "Job.partitions", "Mesh.flows", "MeshSamples", "SettingsChanged.problem",
-    "EntryName.name_b64", "Entry.name_b64", "TableChange.name_b64", "Mesh.peers.cpu_percent",
-    "Mesh.peers.memory_bytes", "Mesh.peers.disk_free_bytes", "Mesh.peers.disk_size_bytes",
+    "EntryName.name_b64", "Entry.name_b64", "TableChange.name_b64",
     "post_backup.200.application/octet-stream",
 ]
 

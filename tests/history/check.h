@@ -1,7 +1,7 @@
 /* check.h: what a history must have been like. Each checker takes a history, looks at the keys that
  * begin with a prefix and counts what it found; nothing else goes in, nothing is kept.
  *
- * Two facts of Gossamer shape them (docs/internals/requests.md#repeats). An edge repeats a silent
+ * Two facts of Gossamer shape them (docs/internals/requests.md#failover). An edge repeats a silent
  * write elsewhere, so one PUT may leave two values with equal bytes and different entity tags; one
  * is known here by both. And the repeat may come long after the write was acknowledged. */
 #ifndef GOSSAMER_HISTORY_CHECK_H

@@ -9,7 +9,7 @@
  *   must be gone:   every add invoked before the read's end is surely taken by one that had ended
  *
  * An add that an edge sent twice may be carried out again long after
- * (docs/internals/requests.md#repeats); who records a history adds a second one of unknown outcome
+ * (docs/internals/requests.md#failover); who records a history adds a second one of unknown outcome
  * when the route names a peer that failed. */
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
-/* crdt_end_test.c: what a typed key loses when its time is over (docs/internals/types.md#ends), for
- * every history of five steps at two owners (counters; of other types for a part of them). A step
- * is a change or an end at one of them, and perhaps a merge. The first steps happen before the time
- * is over, the last after.
+/* crdt_end_test.c: what a typed key loses when its time is over (docs/internals/types.md#expiry),
+ * for every history of five steps at two owners (counters; of other types for a part of them). A
+ * step is a change or an end at one of them, and perhaps a merge. The first steps happen before the
+ * time is over, the last after.
  *
  * The model keeps only who had heard of what:
  *   - before its time nothing is missing;

@@ -1,6 +1,6 @@
 /* crdt_settle_test.c: taking out of rows what is over changes nothing that is shown. Three owners
  * write, count, restart under new actors, and merge copies that may be old; every so often all give
- * their word and lose what they agree to (docs/internals/versions.md#settling), some of them late
+ * their word and lose what they agree to (docs/internals/versions.md#pruning), some of them late
  * or never. Beside each owner stands a shadow to which the same happens, but which never loses
  * anything. After every step the owner must hold the values its shadow holds, and count what it
  * counts. */

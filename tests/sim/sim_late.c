@@ -1,8 +1,8 @@
 /* sim_late.c: profile `late`: writes without a context through edges that own no copy, while owners
  * stand still and paths stall for seconds. An owner that was silent is followed by another
- * (docs/internals/requests.md#repeats); what it finds in its socket afterwards must not be done any
- * more, or it discards what was acknowledged since (docs/internals/requests.md#deadlines). D11 says
- * so (sim_client.c):
+ * (docs/internals/requests.md#failover); what it finds in its socket afterwards must not be done
+ * any more, or it discards what was acknowledged since (docs/internals/requests.md#deadlines). D11
+ * says so (sim_client.c):
  *
  *   a write may discard what it finds for as long as its request lasts, and never after it was
  *   acknowledged

@@ -3,10 +3,10 @@
  *
  * First registers are written and deleted until every partition has dropped rows: from then on
  * copies carry numbers, and a copy with a smaller one is refused
- * (docs/internals/deletion.md#collection). Then come scenes: peers die, are cut off or lose their
- * disk, and around that others join, leave, change their weight, are forgotten by an operator, and
- * return. After each scene moves have to come to an end although somebody may still be away. What
- * must hold stands in sim_replace_check.c. Draws are of a generator of its own. */
+ * (docs/internals/deletion.md#garbage-collection). Then come scenes: peers die, are cut off or lose
+ * their disk, and around that others join, leave, change their weight, are forgotten by an
+ * operator, and return. After each scene moves have to come to an end although somebody may still
+ * be away. What must hold stands in sim_replace_check.c. Draws are of a generator of its own. */
 #include <stdio.h>
 #include <stdlib.h>
 

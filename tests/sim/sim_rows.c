@@ -4,7 +4,7 @@
  *   R1  a page holds every key of its range that was acknowledged before the page was asked for
  *   R2  after heal the pages hold exactly the rows that owners hold, with the same values; what is
  *       remembered of discarded ones may differ between owners
- * (docs/internals/deletion.md#collection)
+ * (docs/internals/deletion.md#garbage-collection)
  *
  * Draws come from a generator of its own: profiles without a reader run as they did. */
 #include <stdlib.h>

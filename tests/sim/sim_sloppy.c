@@ -1,6 +1,6 @@
 /* sim_sloppy.c: profile `sloppy`: most writes may use fallbacks, and often two of three owners are
- * away. A read may miss what fallbacks took (docs/internals/absence.md#stand-ins), so D11 is not
- * asked for; all else holds as ever:
+ * away. A read may miss what fallbacks took (docs/internals/absence.md#sloppy-quorums), so D11 is
+ * not asked for; all else holds as ever:
  *
  *   D14  an acknowledged write lies on the disks of W peers, whoever they are
  *   D1   in the end every owner holds it, though disks are lost and tombstones collected meanwhile

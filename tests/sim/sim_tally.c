@@ -1,5 +1,5 @@
 /* sim_tally.c: clients that count, and give what they counted a time to live (profile `ttl`,
- * docs/internals/types.md#ends). A tally is a counter that lives through one round and is never
+ * docs/internals/types.md#expiry). A tally is a counter that lives through one round and is never
  * used again:
  *
  *      counted by all ........... its time is set ... still counted | no more ....... read ........

@@ -1,5 +1,5 @@
 /* edge_debug.c: what this peer knows of its own work, for whoever looks for a fault
- * (docs/how-to/troubleshoot.md#first-look). */
+ * (docs/how-to/troubleshoot.md#inspect-one-peer). */
 #include "edge_api_impl.h"
 
 enum edge_verdict edge_debug_hot(struct edge_call *call)

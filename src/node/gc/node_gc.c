@@ -1,5 +1,5 @@
 /* node_gc.c: rows nobody needs any more are dropped by all owners of a partition at once, or not at
- * all (docs/internals/deletion.md#collection). The first owner runs the round:
+ * all (docs/internals/deletion.md#garbage-collection). The first owner runs the round:
  *
  *   first owner                                   every other owner
  *   reads rows in which nothing is live

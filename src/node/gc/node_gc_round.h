@@ -1,4 +1,4 @@
-/* node_gc.h: rounds of confirmation at this node (docs/internals/deletion.md#collection).
+/* node_gc.h: rounds of confirmation at this node (docs/internals/deletion.md#garbage-collection).
  *
  *   our round     READ -> ASK -> DROP -> FREE         we are the first owner of the partition
  *   another's     READ -> PROMISE -> WORD -> DROP -> FREE

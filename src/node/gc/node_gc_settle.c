@@ -1,5 +1,5 @@
 /* node_gc_settle.c: rows that live on lose what is over of them (crdt_settle.c,
- * docs/internals/versions.md#settling). A round that asks for dead rows asks for parts of live ones
+ * docs/internals/versions.md#pruning). A round that asks for dead rows asks for parts of live ones
  * as well, by marks:
  *
  *   no value of actor A is here     the entry of A goes, from every owner

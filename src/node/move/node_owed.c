@@ -1,9 +1,9 @@
 /* node_owed.c: what may be missing here after a disk was lost. Who is refilled has what the other
  * owners have. A sloppy write may lie with a fallback alone then
- * (docs/internals/absence.md#stand-ins), which is no owner and perhaps away. It could not bring its
- * copy home any more once a drop has made that old. So this peer, without whose vote nothing is
- * dropped, gives none before every peer of the placement list has told that it has nothing left of
- * our partitions:
+ * (docs/internals/absence.md#sloppy-quorums), which is no owner and perhaps away. It could not
+ * bring its copy home any more once a drop has made that old. So this peer, without whose vote
+ * nothing is dropped, gives none before every peer of the placement list has told that it has
+ * nothing left of our partitions:
  *
  *   a peer that was refilled                      any peer of the placement list
  *     |--- HAND_ASK layout, round -------------------->|  no rows of partitions the asker owns

@@ -5,7 +5,8 @@
  * At rest nobody needs rounds: every PING and ACK carries the sum of what its two ends share. While
  * they hear the same number from each other the next round is put off, so that comparing costs nine
  * bytes a ping. The more peers there are the rarer two of them ping each other, and the longer that
- * word holds: rounds do not grow in number with them (docs/internals/membership.md#at-rest). */
+ * word holds: rounds do not grow in number with them (docs/internals/membership.md#idle-traffic).
+ */
 #include "node_move_impl.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"

@@ -10,7 +10,7 @@
  * The question is that of node_new_owner.c, about a move that has not begun. A yes means "I act
  * under this layout". Nothing is promised and nothing expires, since nobody goes back to an older
  * list. A peer that waits and is away holds the others up until it is back or forgotten
- * (docs/internals/ownership.md#turns). */
+ * (docs/internals/ownership.md#permission-to-rebalance). */
 #include "node_move_impl.h"
 
 /* While the list is of two cells, those of the one the move is in; of both if it is a step. */

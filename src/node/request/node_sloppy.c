@@ -1,5 +1,5 @@
-/* node_sloppy.c: sloppy writes (docs/internals/absence.md#stand-ins). Where owners are away, the
- * peers of the next two ranks stand in for them: each keeps the row, and counts towards W.
+/* node_sloppy.c: sloppy writes (docs/internals/absence.md#sloppy-quorums). Where owners are away,
+ * the peers of the next two ranks stand in for them: each keeps the row, and counts towards W.
  *
  *   coordinator, an owner                     fallback                    owner that was away
  *     |--- PUT_OBJ with our ballot ------------->| learns the number,

@@ -1,5 +1,6 @@
-/* node_update.c: changes of typed rows at their coordinator (docs/internals/types.md#readings).
- * What a type replaces is crdt's; here is what it asks of the others and of the order of things.
+/* node_update.c: changes of typed rows at their coordinator
+ * (docs/internals/types.md#one-merge-function). What a type replaces is crdt's; here is what it
+ * asks of the others and of the order of things.
  *
  *   simple type     row --nothing live here--> quorum read --+--> write
  *   element         head --of its type----------------------------------> row of the element ->

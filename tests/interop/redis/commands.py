@@ -397,7 +397,7 @@ ALONE = (
 )
 
 
-# What only one of the two takes for a change of a key that is watched: docs/reference/redis.md names it.
+# Commands that only one of the two counts as a change of a watched key (docs/reference/redis.md).
 UNLIKE_CHANGES = "PFCOUNT XGROUP XACK XREADGROUP XCLAIM XAUTOCLAIM"
 
 

@@ -179,7 +179,7 @@ def smaller(runner: Runner, found: Difference) -> Difference:
 
 
 def is_late(runner: Runner, found: Difference) -> bool:
-    """A listing that was behind a transaction, as docs/reference/redis.md has it: it does not show again."""
+    """A listing lagged a transaction (docs/reference/redis.md) and does not when repeated."""
     again = Session(found.commands)
     if found.commands[-1][0] not in (b"KEYS", b"SCAN"):
         return False

@@ -194,7 +194,7 @@ TEST(test_no_older_value_returns)
     assert_int_equal(owner.value_count, 1);
 }
 
-/* --- typed rows: a removal with a date stands beside their values (docs/internals/types.md#ends)
+/* --- typed rows: a removal with a date stands beside their values (docs/internals/types.md#expiry)
  */
 
 static struct crdt_object rows[3];
