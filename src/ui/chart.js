@@ -25,14 +25,10 @@ function axisTop(most) {
   return unit * [1, 2, 3, 4, 6, 8, 10].find((factor) => factor * unit >= most);
 }
 
-/* `series` has [CSS class, label, the last hour's values]. The chart covers the shortest span that holds all data. */
-function chart(title, series) {
-  const age = Math.max(
-      ...series.map(([, , all]) => all.toReversed().findLastIndex((value) => value !== null) + 1),
-    ),
-    count = SPANS.find((span) => span >= age),
-    shown = series.map(([kind, label, all]) => [kind, label, all.slice(-count)]),
-    most = Math.max(0, ...shown.flatMap(([, , values]) => values)),
+/* `series` has [CSS class, label, values]; each has `count` values. */
+function chart(title, count, series) {
+  const most = Math.max(0, ...series.flatMap(([, , values]) => values)),
+    isEmpty = series.every(([, , values]) => values.every((value) => value === null)),
     top = axisTop(most || 1);
   const timeAt = (part) => clock(timeOfSample((1 - part) * (count - 1)));
   const plot = draw(
@@ -44,7 +40,7 @@ function chart(title, series) {
       "aria-label": `${title} from ${timeAt(0)} to ${timeAt(1)}, at most ${number(most)}`,
     },
     [0, HEIGHT / 2, HEIGHT].map((y) => draw("line", { x1: 0, x2: WIDTH, y1: y, y2: y })),
-    shown.map(([kind, , values]) => draw("g", { class: kind }, line(values, top))),
+    series.map(([kind, , values]) => draw("g", { class: kind }, line(values, top))),
   );
   const axis = (name, labels) =>
     el(
@@ -59,10 +55,10 @@ function chart(title, series) {
       "figcaption",
       {},
       el("h2", {}, title),
-      shown.map(([kind, label]) => el("small", { class: kind }, label)),
+      series.map(([kind, label]) => el("small", { class: kind }, label)),
     ),
     axis("y", [top, top / 2, 0].map(number)),
-    el("div", { class: "plot" }, plot, !age && el("p", { class: "soft" }, "No data yet")),
+    el("div", { class: "plot" }, plot, isEmpty && el("p", { class: "soft" }, "No data yet")),
     axis("x", [0, 0.5, 1].map(timeAt)),
   );
 }
@@ -77,15 +73,22 @@ export function combined(peers, name, combine, count = SPANS.at(-1)) {
 }
 export const sum = (a, b) => a + b;
 
-/* The request and latency charts of one peer or, by default, of the cluster. */
-export const charts = (peers = store.peers) => [
-  chart("Requests per second", [
-    ["read", "reads", combined(peers, "reads", sum)],
-    ["write", "writes", combined(peers, "writes", sum)],
-    ["bad", "errors", combined(peers, "errors", sum)],
-  ]),
-  chart(peers.length > 1 ? "Latency of the slowest peer (ms)" : "Latency (ms)", [
-    ["read", "median (p50)", combined(peers, "p50_ms", Math.max)],
-    ["move", "p99", combined(peers, "p99_ms", Math.max)],
-  ]),
-];
+/* The request and latency charts of one peer or, by default, of the cluster. Both cover the shortest span that
+ * holds all data. */
+export function charts(peers = store.peers) {
+  const age = combined(peers, "reads", sum)
+      .reverse()
+      .findLastIndex((value) => value !== null),
+    count = SPANS.find((span) => span > age);
+  return [
+    chart("Requests per second", count, [
+      ["read", "reads", combined(peers, "reads", sum, count)],
+      ["write", "writes", combined(peers, "writes", sum, count)],
+      ["bad", "errors", combined(peers, "errors", sum, count)],
+    ]),
+    chart(peers.length > 1 ? "Latency of the slowest peer (ms)" : "Latency (ms)", count, [
+      ["read", "median (p50)", combined(peers, "p50_ms", Math.max, count)],
+      ["move", "p99", combined(peers, "p99_ms", Math.max, count)],
+    ]),
+  ];
+}
