@@ -41,6 +41,10 @@ struct service_check {
     enum health first;     /* before the first result */
 };
 
+/* The key of service metadata that holds further fields of a Consul registration, as compact JSON.
+ * A Warning weight other than 1 is its first field. */
+#define CONSUL_EXTRA "consul-fields"
+
 struct service {
     struct slice name;    /* whatever its case */
     struct slice address; /* IP or name; empty: that of its home */

@@ -12,12 +12,6 @@
 #include "trace.h"
 #include "types.h"
 
-/* The strong namespace in which new clusters store the keys of Consul's clients. */
-#define CONSUL_KV_NS "consul-kv"
-/* The key of service metadata that holds further fields of a Consul registration, as compact JSON.
- * A Warning weight other than 1 is its first field. */
-#define CONSUL_EXTRA "consul-fields"
-
 /* Ties an answer to its question. Chosen by the driver, never 0. */
 typedef uint64_t ticket;
 

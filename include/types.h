@@ -75,4 +75,7 @@ struct label {
     char text[NAME_SIZE_MAX + 1]; /* zero-terminated for printing */
 };
 
+/* The strong namespace in which new clusters store the keys of Consul's clients. */
+#define CONSUL_KV_NS "consul-kv"
+
 #endif

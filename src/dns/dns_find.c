@@ -7,7 +7,6 @@
 #include "dns_private.h"
 
 #include "hash.h"
-#include "op.h"
 #include "prng.h"
 
 /* --- whom to tell */

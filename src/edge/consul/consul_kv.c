@@ -9,14 +9,14 @@
 #include <stdlib.h>
 
 #include "consul_impl.h"
-#include "crdt.h"
 
-#define INDEX_MISSING 1u /* of a key that does not exist */
+#define REVISION_LOW_BITS 16u /* of a revision, below the millisecond of its ballot */
+#define INDEX_MISSING 1u      /* of a key that does not exist */
 
 uint64_t consul_kv_index(const struct result_value *value)
 {
     uint64_t low = value->revision ? value->revision : value->etag;
-    uint64_t ms = value->revision ? crdt_stamp_ms(value->revision) : value->modified_ms;
+    uint64_t ms = value->revision ? value->revision >> REVISION_LOW_BITS : value->modified_ms;
 
     return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
 }

@@ -242,3 +242,16 @@ void node_locate_message(struct node *node, uint64_t peer, const struct frame *f
     else
         locate_answered(node, frame->request, &message->located);
 }
+
+/* Returns whether the owners of a task's rows are known, even if they are in another cell. If not,
+ * they are looked up and the task starts again. */
+bool node_rows_located(struct node *node, struct node_task *task)
+{
+    struct place_owners owners;
+    uint64_t layout;
+
+    if (node_owners_known(node, place_partition(node->place, task->hash_prefix), &owners, &layout))
+        return true;
+    node_locate(node, task);
+    return false;
+}

@@ -247,19 +247,6 @@ static enum status restore_read(struct node *node, struct node_task *child)
     return quorum_scan(node->quorum, node->now, &request);
 }
 
-/* Tells whether the owners of a task's rows are known, be they of another cell. False: they are
- * looked for, and the task begins again. */
-bool node_rows_located(struct node *node, struct node_task *task)
-{
-    struct place_owners owners;
-    uint64_t layout;
-
-    if (node_owners_known(node, place_partition(node->place, task->hash_prefix), &owners, &layout))
-        return true;
-    node_locate(node, task);
-    return false;
-}
-
 static bool restore_is_ordered(const struct node *node, const struct node_task *child)
 {
     return node_space_is_strong(node, child->op.ns, child->op.key);

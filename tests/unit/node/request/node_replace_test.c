@@ -1,4 +1,6 @@
 /* node_replace_test.c: what `restore --replace` makes of one row. */
+#include "gc_net.h"
+#include "strong/strong_net.h"
 #include "net.h"
 
 static struct node *node;
@@ -87,12 +89,43 @@ TEST(test_S8_a_tombstone_comes_back_alone)
     assert_int_equal(node->object_a.value_count, 1);
 }
 
+TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
+{
+    struct net *net = strong_net(3);
+    struct node *entry = net->peers[0].node;
+    struct node_task *change = NULL;
+    struct op op = {.kind = OP_RESTORE};
+    struct op scan = {.kind = OP_SCAN, .is_onward = true, .ns = slice_text(LOCKS)};
+    ticket asked;
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &scan)->status, STATUS_OK);
+    assert_int_equal(strong_do(net, 1, OP_DELETE, NULL)->status, STATUS_OK);
+    op.body = slice_of(net->packed, net->packed_size);
+    asked = net_ask(net, 0, &op);
+    for (uint32_t i = 0; i < entry->tasks.capacity; i++) {
+        struct node_task *task = pool_at(&entry->tasks, i);
+
+        if (task->id != 0 && task->kind != TASK_ROUND && task->op.type == TYPE_SAVED)
+            change = task;
+    }
+    assert_non_null(change);
+    entry->fx = &net->fx;
+    /* An older proposer reports success, no write, and neither SAVED_SAME nor SAVED_KEPT. */
+    node_finish(entry, change, &(struct node_outcome){.status = STATUS_OK});
+    gc_flush(net, 0);
+    assert_int_equal(net->reply.ticket, asked);
+    assert_int_equal(net->reply.status, STATUS_FOREIGN);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         ANEW(test_S8_the_archive_takes_the_place_of_what_is_there),
         ANEW(test_S8_the_same_restore_again_changes_nothing),
         ANEW(test_S8_a_tombstone_comes_back_alone),
+        cmocka_unit_test(test_a_strong_key_that_an_older_peer_skips_fails_the_restore),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -564,35 +564,6 @@ TEST(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing)
     net_delete(net);
 }
 
-TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
-{
-    struct net *net = strong_net(3);
-    struct node *node = net->peers[0].node;
-    struct node_task *change = NULL;
-    struct op op = {.kind = OP_RESTORE};
-    ticket asked;
-
-    assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
-    take(net, 0, LOCKS, 0);
-    assert_int_equal(strong_do(net, 1, OP_DELETE, NULL)->status, STATUS_OK);
-    op.body = slice_of(archive, archive_size);
-    asked = net_ask(net, 0, &op);
-    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
-        struct node_task *task = pool_at(&node->tasks, i);
-
-        if (task->id != 0 && task->kind != TASK_ROUND && task->op.type == TYPE_SAVED)
-            change = task;
-    }
-    assert_non_null(change);
-    node->fx = &net->fx;
-    /* An older proposer reports success, no write, and neither SAVED_SAME nor SAVED_KEPT. */
-    node_finish(node, change, &(struct node_outcome){.status = STATUS_OK});
-    gc_flush(net, 0);
-    assert_int_equal(net->reply.ticket, asked);
-    assert_int_equal(net->reply.status, STATUS_FOREIGN);
-    net_delete(net);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -614,7 +585,6 @@ int main(void)
         cmocka_unit_test(test_a_restored_lease_ends),
         cmocka_unit_test(test_a_deleted_strong_key_comes_back),
         cmocka_unit_test(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing),
-        cmocka_unit_test(test_a_strong_key_that_an_older_peer_skips_fails_the_restore),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
