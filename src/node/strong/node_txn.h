@@ -110,6 +110,8 @@ struct txn_drafts {
                                 back that had to wait for a draft */
     instant heard;           /* when one of them asked last */
     struct node_task *alarm; /* ends that, if they are silent */
+    instant late_at;         /* when a script last missed the locks that were held for it */
+    uint32_t hold_doublings; /* of the time for which locks are held for a script */
 };
 
 /* A script that is over. */

@@ -6,7 +6,9 @@
 
 #define HOLD_US INSTANT_MS(50) /* so long others wait for scripts */
 #define HOLD_KEY_US 200u       /* and longer for each key */
-#define RENEW_SIZE 512u        /* bytes of a draft below which that is not worth a look */
+#define HOLD_DOUBLINGS_MAX 4u
+#define HOLD_RESET_US INSTANT_S(10) /* without a late script, after which HOLD_US applies again */
+#define RENEW_SIZE 512u             /* bytes of a draft below which that is not worth a look */
 
 /* A task that has nobody to answer to, and ends after a while. NULL: there is no room. */
 struct node_task *node_script_alarm(struct node *node, uint64_t txn, uint64_t after)
@@ -77,6 +79,18 @@ static uint32_t script_again(struct node *node, struct list *scripts, uint64_t t
     return count;
 }
 
+/* How long a transaction keeps its locks for scripts that run again. It doubles whenever a script
+ * is late, because the scripts of an overloaded peer would otherwise never commit. */
+static uint64_t script_hold_us(struct node *node, const struct node_txn *txn)
+{
+    struct txn_drafts *drafts = node->txns->drafts;
+
+    if (node->now > drafts->late_at + HOLD_RESET_US)
+        drafts->hold_doublings = 0;
+    return (HOLD_US << drafts->hold_doublings) + txn->count * HOLD_KEY_US +
+           node_txn_latency(node) / 2;
+}
+
 void node_script_moved(struct node *node, struct node_txn *txn)
 {
     struct list lost;
@@ -95,8 +109,7 @@ void node_script_moved(struct node *node, struct node_txn *txn)
     txn->awaited += script_again(node, &lost, txn->number);
     txn->phase = PHASE_HOLD;
     if (txn->awaited > 0)
-        txn->alarm = node_script_alarm(
-            node, txn->number, HOLD_US + txn->count * HOLD_KEY_US + node_txn_latency(node) / 2);
+        txn->alarm = node_script_alarm(node, txn->number, script_hold_us(node, txn));
     if (!txn->alarm)
         node_script_resume(node, txn);
 }
@@ -167,6 +180,11 @@ void node_script_resume(struct node *node, struct node_txn *txn)
     struct txn_draft **all = node_script_drafts(node, txn, &txn->scripts, &count);
     struct node_txn *next;
 
+    if (txn->alarm && node->now >= txn->alarm->deadline) {
+        node->txns->drafts->hold_doublings +=
+            node->txns->drafts->hold_doublings < HOLD_DOUBLINGS_MAX;
+        node->txns->drafts->late_at = node->now;
+    }
     node_script_calm(node, &txn->alarm);
     next = script_rebuild(node, txn, all, count);
     if (!next) {

@@ -156,9 +156,43 @@ TEST(test_a_waiting_script_is_not_committed_after_what_it_read_has_changed)
     net_delete(net);
 }
 
+/* Returns for how many milliseconds peer 1 holds the locks for a script that never runs again. */
+static uint64_t held_ms(struct net *net)
+{
+    uint64_t revisions[2];
+    struct op op;
+    instant begun;
+
+    (void)script_ask(net, 1, 0, &revisions[0]);
+    (void)script_ask(net, 1, 1, &revisions[1]);
+    script_move(net, 2);
+    op = script_end(revisions);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    assert_int_equal(net->reply.bodies[0][0], 0);
+    begun = net->now;
+    (void)script_number(net, 0, "a");
+    return (net->now - begun) / 1000;
+}
+
+TEST(test_late_scripts_get_more_time)
+{
+    struct net *net = strong_net(3);
+
+    script_move(net, 1);
+    for (unsigned i = 0; i < 6; i++) {
+        uint64_t limit = 50u << (i < 4 ? i : 4);
+
+        assert_in_range(held_ms(net), limit - 20, limit + 100);
+    }
+    net_run(net, 11000);
+    assert_in_range(held_ms(net), 30, 150);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_late_scripts_get_more_time),
         cmocka_unit_test(test_a_client_that_is_gone_keeps_no_key),
         cmocka_unit_test(test_a_dead_peer_keeps_no_key),
         cmocka_unit_test(test_a_script_on_keys_of_two_held_transactions_keeps_its_place),
