@@ -63,9 +63,10 @@ static void row_counts(struct node *node, const struct node_write *done)
     if (done->is_delete) {
         node->keys -= node->keys > 0;
         node->bytes -= done->bytes < node->bytes ? done->bytes : node->bytes;
-    } else if (!done->had_before) {
-        node->keys++;
+    } else {
+        node->keys += !done->had_before;
         node->bytes += done->bytes;
+        node->bytes -= done->had_bytes < node->bytes ? done->had_bytes : node->bytes;
     }
 }
 
@@ -90,6 +91,7 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
     write->newest = node_watch_is_asked(node) ? crdt_object_stamp_max(object) : 0;
     write->is_quiet |= row_stays_absent(node, write, object);
     node_gc_touch(node, write->partition, row_key);
+    node_gc_written(node, row_key, object);
     node_gc_note(node, write->partition, object);
     node_orphans_seen(node, row_key, object);
     node_leases_seen(node, row_key, object);

@@ -68,6 +68,8 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
 uint64_t node_gc_row_id(const struct node *node, struct slice row_key);
 /* A row of the partition is being written, or was just committed. */
 void node_gc_touch(struct node *node, uint32_t partition, struct slice row_key);
+/* Records that a row is being written. If it is a strong key, it is kept for two seconds. */
+void node_gc_written(struct node *node, struct slice row_key, const struct crdt_object *object);
 
 /* --- node_gc_round.c */
 

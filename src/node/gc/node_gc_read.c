@@ -5,12 +5,10 @@
 #include "redis.h"
 #include "watch/node_watch.h"
 
-#define GC_PAGE_BYTES (1u << 20) /* bytes of rows in one page */
-#define GC_YOUNG_MS 2000u        /* other owners may not have such a row yet */
-/* Reads of several strong keys rely on a new row lasting for ATOMIC_GAP_US (resp_atomic.c), even
- * if clocks differ by a second or the row's timestamp is ahead of the wall clock. */
-#define GC_YOUNG_STRONG_MS 2500u
-#define GC_AHEAD_MS 60000u
+#define GC_PAGE_BYTES (1u << 20)   /* bytes of rows in one page */
+#define GC_YOUNG_MS 2000u          /* other owners may not have such a row yet */
+#define GC_TICK_US INSTANT_MS(500) /* the unit of node_gc.written */
+#define GC_RECENT_TICKS 4u
 #define GC_HELP_US INSTANT_S(8) /* whoever waits for a key gives its transaction up sooner */
 #define GC_HELPS_MAX 16u        /* keys that one round asks for */
 
@@ -183,12 +181,34 @@ static bool gc_is_watched(const struct node *node)
            value->expires - node->wall_ms <= 2 * EDIT_HOLD_MS;
 }
 
-static bool gc_is_young(const struct node *node)
+static uint8_t *gc_written(const struct node *node, struct slice row_key)
+{
+    return &node->gc->written[bytes_load_u64(row_key.data) % sizeof(node->gc->written)];
+}
+
+void node_gc_written(struct node *node, struct slice row_key, const struct crdt_object *object)
+{
+    if (node->gc && crdt_order_version(object) > 0)
+        *gc_written(node, row_key) = (uint8_t)(node->now / GC_TICK_US);
+}
+
+/* Returns whether the row in object_a is a strong key that may have been written in the last two
+ * seconds. Reads of several keys rely on such a row being kept (resp_atomic.c), so this uses the
+ * monotonic clock. A hash collision or a wrapped tick only delays a collection. */
+static bool gc_is_recent(const struct node *node, const struct store_row *row)
+{
+    uint8_t age = (uint8_t)(node->now / GC_TICK_US - *gc_written(node, row->key));
+
+    return crdt_order_version(&node->object_a) > 0 &&
+           (age <= GC_RECENT_TICKS || node->now < node->started + GC_RECENT_TICKS * GC_TICK_US);
+}
+
+static bool gc_is_young(const struct node *node, const struct store_row *row)
 {
     uint64_t ms = crdt_stamp_ms(crdt_object_stamp_max(&node->object_a));
 
     if (crdt_order_version(&node->object_a) > 0)
-        return ms < node->wall_ms + GC_AHEAD_MS && node->wall_ms < ms + GC_YOUNG_STRONG_MS;
+        return gc_is_recent(node, row);
     return ms <= node->wall_ms && node->wall_ms - ms < GC_YOUNG_MS;
 }
 
@@ -238,13 +258,14 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
     if (!is_over && item->marks == 0) {
         node_gc_note(node, round->partition, &node->object_a);
         if (crdt_object_is_dead(&node->object_a, node->wall_ms) &&
-            (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node) : gc_has_chunks(node, row)))
+            (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node, row)
+                                                   : gc_has_chunks(node, row)))
             gc_row_read(node, round, row);
         return true;
     }
     if (is_over && gc_is_watched(node))
         return true;
-    if (is_over && gc_is_young(node)) {
+    if (is_over && gc_is_young(node, row)) {
         node_gc_note(node, round->partition, &node->object_a);
         round->young++;
         return true;
@@ -268,7 +289,7 @@ static void gc_row_asked(struct node *node, struct gc_round *round, const struct
             continue;
         if (!gc_decode(node, row) || node_gc_is_kept_back(node, round->partition) ||
             (item->marks > 0 ? gc_is_queued(node, round, row)
-                             : !gc_is_done_with(node, round, row)) ||
+                             : !gc_is_done_with(node, round, row) || gc_is_recent(node, row)) ||
             !gc_item_fill(node, round, item, row))
             item->is_kept = true;
         else if (item->marks > 0)

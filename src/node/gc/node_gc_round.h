@@ -107,6 +107,7 @@ struct node_gc {
     uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */
     bool is_rich;            /* our last round brought much: the next comes sooner */
     struct node_timer timer; /* the tick */
+    uint8_t written[1u << 16]; /* by key hash: when a strong key was last written here */
 };
 
 static inline size_t gc_bits_size(const struct gc_round *round)

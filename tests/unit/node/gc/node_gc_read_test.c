@@ -98,9 +98,25 @@ TEST(test_a_long_partition_is_read_in_parts)
     net_delete(net);
 }
 
+TEST(test_no_bytes_are_counted_after_everything_is_collected)
+{
+    struct net *net = gc_formed(3);
+    uint64_t before = net->peers[0].node->bytes;
+
+    assert_int_equal(net_put(net, 0, "k0", "a value that is longer than its tombstone")->status,
+                     STATUS_OK);
+    gc_delete(net, 0, "k0");
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 10000);
+    assert_int_equal(net->peers[0].node->bytes, before);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_no_bytes_are_counted_after_everything_is_collected),
         cmocka_unit_test(test_a_row_written_after_it_was_read_is_kept),
         cmocka_unit_test(test_a_range_of_another_partition_is_none),
         cmocka_unit_test(test_more_rows_than_a_round_takes_go_in_several),

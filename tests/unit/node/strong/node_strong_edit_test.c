@@ -166,9 +166,31 @@ TEST(test_each_request_draws_anew)
     net_delete(net);
 }
 
+/* MGET relies on this to notice a key that was set and deleted between its two passes. */
+TEST(test_a_tombstone_is_kept_after_the_clocks_step_back)
+{
+    struct net *net = strong_net(3);
+
+    for (unsigned i = 0; i < 3; i++) {
+        gc_on(net, i);
+        net->wall_ahead_ms[i] = 120000;
+    }
+    net_run(net, 5000);
+    assert_int_equal(strong_do(net, 0, OP_PUT, "v")->status, STATUS_OK);
+    memset(net->wall_ahead_ms, 0, sizeof(net->wall_ahead_ms));
+    net_run(net, 5000);
+    assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+    net_run(net, 1900);
+    assert_true(crdt_order_revision(strong_row(net, 0)) > 1);
+    net_run(net, 10000);
+    assert_int_equal(strong_row(net, 0)->entry_count, 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_tombstone_is_kept_after_the_clocks_step_back),
         cmocka_unit_test(test_all_peers_count),
         cmocka_unit_test(test_who_repeats_gets_the_first_answer),
         cmocka_unit_test(test_a_lost_answer_is_unknown),
