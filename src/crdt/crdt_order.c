@@ -306,7 +306,7 @@ uint64_t crdt_order_locked(const struct crdt_object *object)
     if (!crdt_order_is_locked(object))
         return 0;
     (void)order_show(order_value(object), &order);
-    return order.lock.stamp & CRDT_STAMP_MAX; /* the highest bit is a flag of the name */
+    return order.lock.stamp;
 }
 
 uint64_t crdt_order_revision(const struct crdt_object *object)

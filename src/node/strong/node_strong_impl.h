@@ -121,8 +121,6 @@ bool node_txn_holds_up(struct node *node, struct node_task *task, const struct c
                        const struct crdt_order *order);
 
 /* node_txn_record.c */
-/* The HLC timestamp in the name of a transaction. */
-uint64_t node_txn_stamp(const struct dot *name);
 /* How many replicas the records of a request need; 0: as many as the cluster has by default. */
 uint8_t node_txn_replicas(const struct node *node, struct slice request);
 /* The owners of a key as the member list shows them. All is 0 for a key of another cell. */

@@ -237,7 +237,7 @@ void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
         for (uint32_t i = 0; i < txn->count && node->txns->scripts; i++)
             node->txns->scripts->news(node, txn->keys[i].part.ns, txn->keys[i].part.key);
         if (txn->client)
-            node_strong_answer(txn->client, SLICE_NONE, node_txn_stamp(&txn->name));
+            node_strong_answer(txn->client, SLICE_NONE, txn->name.stamp);
         txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
         txn_run(node, txn);
         return;
@@ -268,7 +268,7 @@ static bool txn_reply(struct node *node, struct node_txn *txn)
     struct slice reply = txn->client ? node_txn_reply(node, txn) : SLICE_NONE;
 
     if (reply.size > 0)
-        node_strong_answer(txn->client, reply, node_txn_stamp(&txn->name));
+        node_strong_answer(txn->client, reply, txn->name.stamp);
     return reply.size > 0;
 }
 
@@ -354,7 +354,7 @@ static void txn_took(struct node *node, struct node_txn *txn)
     if (is_made) {
         uint8_t reply = (uint8_t)(TXN_REPEATED | txn->was_then);
 
-        node_strong_answer(txn->client, slice_of(&reply, 1), node_txn_stamp(&txn->name));
+        node_strong_answer(txn->client, slice_of(&reply, 1), txn->name.stamp);
         txn_tell(node, txn, STATUS_OK, OUTCOME_NONE);
     } else if (txn->status != STATUS_OK) {
         txn_tell(node, txn, txn->status, OUTCOME_NOT_STORED);

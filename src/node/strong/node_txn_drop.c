@@ -49,7 +49,7 @@ bool node_drop_is_spared(struct node *node, const struct node_task *task,
                          const struct crdt_order *order)
 {
     if (task->kind != TASK_CLIENT || task->op.kind != OP_GET || !task->is_cancelled ||
-        crdt_stamp_ms(node_txn_stamp(&order->lock)) + REQUEST_TIMEOUT_MAX_MS < node_wall_ms(node))
+        crdt_stamp_ms(order->lock.stamp) + REQUEST_TIMEOUT_MAX_MS < node_wall_ms(node))
         return false;
     for (unsigned i = 0; i < order->count; i++)
         if (order->done[i].answers.size > 0 && order->done[i].answers.data[0] == TOLD_DROPPED)

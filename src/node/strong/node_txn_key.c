@@ -294,7 +294,6 @@ static enum status key_decide(struct node *node, struct node_task *task, struct 
     struct dot *dot = &task->coord.next;
     struct crdt_value value = {.kind = CRDT_VALUE, .body = ask->then};
     uint64_t forgot = crdt_order_forgot(order, ask->name.actor);
-    struct dot id = {ask->name.actor, node_txn_stamp(&ask->name)};
     uint8_t room[8];
 
     if (object->value_count > 0 && object->values[0].kind == CRDT_VALUE) {
@@ -302,12 +301,12 @@ static enum status key_decide(struct node *node, struct node_task *task, struct 
                  ask->step == TXN_ABORT ? object->values[0].body : SLICE_NONE);
         return STATUS_NOT_MODIFIED;
     }
-    if (crdt_order_find(order, &id) || id.stamp <= forgot) {
+    if (crdt_order_find(order, &ask->name) || ask->name.stamp <= forgot) {
         bytes_store_u64(room, forgot);
         key_tell(node, task, TOLD_OVER, slice_of(room, sizeof(room)));
         return STATUS_NOT_MODIFIED;
     }
-    crdt_order_note(order, &(struct crdt_once){.id = id, .revision = dot->stamp});
+    crdt_order_note(order, &(struct crdt_once){.id = ask->name, .revision = dot->stamp});
     if (ask->step == TXN_ABORT) {
         bytes_store_u64(room, 0);
         key_tell(node, task, TOLD_OVER, slice_of(room, sizeof(room)));

@@ -2,25 +2,27 @@
  *
  * A peer that finds a locked key knows only the transaction's name, so the name says where the
  * record is. A plain name means the namespace `_txn`, which has the cluster's number of replicas.
- * If the highest bit of the name's timestamp is set, the lowest three bits of its actor are a
- * number of replicas, and the record is in `_txn1` to `_txn7`. No clock sets that bit. */
+ * A marked name has an odd timestamp, and its actor ends in NAME_MARK and a number of replicas: the
+ * record is in `_txn1` to `_txn7`. Clocks issue odd timestamps only above one from the far future.
+ * To a peer that was downgraded, a marked name is an ordinary one, which it can abort safely. */
 #include "field.h"
 #include "node_txn.h"
 
-#define NAME_HAS_REPLICAS (~(uint64_t)CRDT_STAMP_MAX)
+#define NAME_SUFFIX UINT64_C(0xffff) /* the bits of the actor that a marked name replaces */
+#define NAME_MARK UINT64_C(0x5ad0)
 #define NAME_REPLICAS UINT64_C(7)
 #define NAME_TRIES 16u /* to find a name whose record has a quorum */
 
 _Static_assert(REPLICAS_MAX <= NAME_REPLICAS, "a name holds a number of replicas");
 
-uint64_t node_txn_stamp(const struct dot *name)
+static bool name_is_marked(const struct dot *name)
 {
-    return name->stamp & ~NAME_HAS_REPLICAS;
+    return name->stamp & 1 && (name->actor & NAME_SUFFIX & ~NAME_REPLICAS) == NAME_MARK;
 }
 
 bool node_txn_is_from(const struct dot *name, uint64_t actor)
 {
-    uint64_t ignored = name->stamp & NAME_HAS_REPLICAS ? NAME_REPLICAS : 0;
+    uint64_t ignored = name_is_marked(name) ? NAME_SUFFIX : 0;
 
     return (name->actor | ignored) == (actor | ignored);
 }
@@ -28,7 +30,7 @@ bool node_txn_is_from(const struct dot *name, uint64_t actor)
 struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME])
 {
     uint8_t bytes[TXN_RECORD_NAME / 2];
-    uint64_t replicas = name->stamp & NAME_HAS_REPLICAS ? name->actor & NAME_REPLICAS : 0;
+    uint64_t replicas = name_is_marked(name) ? name->actor & NAME_REPLICAS : 0;
 
     bytes_store_u64(bytes, name->actor);
     bytes_store_u64(bytes + 8, name->stamp);
@@ -88,8 +90,8 @@ void node_txn_name(struct node *node, struct node_txn *txn)
         node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
         txn->name = (struct dot){node->actor, node->named};
         if (replicas > 0)
-            txn->name = (struct dot){(node->actor & ~NAME_REPLICAS) | replicas,
-                                     node->named | NAME_HAS_REPLICAS};
+            txn->name =
+                (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | replicas, node->named | 1};
         record = node_txn_record(&txn->name, key);
         owners = node_txn_owners(node, record.ns, record.key);
         if (owners.reachable >= owners.quorum)

@@ -98,6 +98,24 @@ TEST(test_records_stay_where_an_older_peer_finds_them)
     net_delete(net);
 }
 
+/* A downgraded peer copies the name's timestamp into its ballots, so it must be a normal one. */
+TEST(test_a_name_with_replicas_has_an_ordinary_timestamp)
+{
+    struct net *net = strong_net_wide(5);
+    struct node *node = net->peers[0].node;
+    enum status why;
+    struct node_txn *txn = node_txn_new(node, add_to(0).body, &why);
+    char key[TXN_RECORD_NAME];
+
+    node_txn_name(node, txn);
+    assert_true(slice_equal(node_txn_record(&txn->name, key).ns, slice_text("_txn5")));
+    assert_in_range(txn->name.stamp, node->clock.last, node->clock.last + 1);
+    assert_true(node_txn_is_from(&txn->name, node->actor));
+    assert_false(node_txn_is_from(&txn->name, net->peers[1].node->actor));
+    node_txn_free(node, txn);
+    net_delete(net);
+}
+
 /* The partitions of a class that no namespace uses have no owners. */
 TEST(test_records_of_an_unused_class_have_owners)
 {
@@ -121,6 +139,7 @@ int main(void)
         cmocka_unit_test(test_five_replicas_survive_two_dead_peers),
         cmocka_unit_test(test_a_record_avoids_partitions_without_a_quorum),
         cmocka_unit_test(test_records_stay_where_an_older_peer_finds_them),
+        cmocka_unit_test(test_a_name_with_replicas_has_an_ordinary_timestamp),
         cmocka_unit_test(test_records_of_an_unused_class_have_owners),
     };
 
