@@ -21,6 +21,7 @@
  *
  * Every row here expires after ten minutes. */
 #include "node_request_impl.h"
+#include "edit.h"
 #include "gc/node_gc.h"
 #include "table.h"
 
@@ -175,10 +176,38 @@ static void idempotency_show(struct node *node, struct node_task *task)
     idempotency_ask(node, task, &op, (struct dot){0}, IDEMPOTENCY_SHOW);
 }
 
-/* What a request is told whose reply is not known any more: of a table which way it went, of
- * commands (edit.h) nothing. */
-static struct slice idempotency_lost(struct node *node, const struct node_record *done,
-                                     bool is_table)
+/* Tables and Redis commands report failure inside a reply whose status is OK. Returns the part of
+ * such a reply that a retry must receive too, or nothing if the request succeeded. */
+static struct slice idempotency_failure(struct node *node, const struct op *op, struct slice object)
+{
+    struct crdt_object *shown = &node->object_b;
+    struct table_reply table;
+    struct slice reply;
+    bool has_failed = false;
+
+    if (op->kind != OP_UPDATE || (op->type != TYPE_TABLE && op->type != TYPE_EDIT) ||
+        crdt_object_decode(object, shown) != STATUS_OK || shown->value_count == 0)
+        return SLICE_NONE;
+    reply = shown->values[0].body;
+    if (op->type == TYPE_TABLE)
+        has_failed = table_reply_open(reply, &table) &&
+                     (table.end == TABLE_LEASE_GONE || table.end == TABLE_FULL);
+    for (struct reader in = reader_over(reply);
+         op->type == TYPE_EDIT && reader_left(&in) > 0 && !in.is_bad;) {
+        size_t start = in.at;
+        struct edit_answer answer = edit_take_answer(&in);
+
+        if (answer.kind == ANSWER_STOP)
+            return slice_of(reply.data + start, in.at - start);
+        has_failed |= answer.kind == ANSWER_TEXT && slice_has_prefix(answer.text, slice_text("-"));
+    }
+    return has_failed && reply.size <= CONTEXT_SIZE_MAX ? reply : SLICE_NONE;
+}
+
+/* Builds the reply to a retry: the recorded failure, if there is one. Otherwise a table's reply
+ * names only the branch that ran, and the reply to commands (edit.h) is empty. */
+static struct slice idempotency_reply(struct node *node, const struct node_record *done,
+                                      bool is_table)
 {
     struct crdt_object *shown = &node->object_b;
     struct crdt_value value = {.kind = CRDT_VALUE};
@@ -186,7 +215,7 @@ static struct slice idempotency_lost(struct node *node, const struct node_record
 
     if (is_table)
         table_reply_again(done->dot.stamp, done->result.is_created, &reply);
-    value.body = writer_done(&reply);
+    value.body = done->result.object.size > 0 ? done->result.object : writer_done(&reply);
     value.body_size = (uint32_t)value.body.size;
     crdt_object_clear(shown);
     if (crdt_object_write(shown, NULL, CRDT_SHOWN_ACTOR, done->dot.stamp | 1, &value) != STATUS_OK)
@@ -210,7 +239,7 @@ static void idempotency_replay(struct node *node, struct node_task *task,
     if (done->dot.stamp)
         node_session_replayed(node, task, done->dot, &outcome);
     if (task->op.kind == OP_UPDATE && (task->op.type == TYPE_TABLE || task->op.type == TYPE_EDIT)) {
-        outcome.object = idempotency_lost(node, done, task->op.type == TYPE_TABLE);
+        outcome.object = idempotency_reply(node, done, task->op.type == TYPE_TABLE);
         node_finish(node, task, &outcome);
         return;
     }
@@ -318,6 +347,7 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
 
         record.body = node_record_body(node, task);
         record.dot = task->coord.dot;
+        record.result.object = idempotency_failure(node, &task->op, outcome->object);
         idempotency_put(node, task, &record, IDEMPOTENCY_RECORD);
         return NULL;
     }

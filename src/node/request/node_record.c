@@ -3,6 +3,8 @@
 #include "node_request_impl.h"
 
 #define RECORD_VERSION 1u
+/* In place of is_created: the record ends with the reply to a failed request, not a context. */
+#define RECORD_FAILED 2u
 
 /* What must be the same in a retry. */
 struct hash16 node_record_body(struct node *node, const struct node_task *task)
@@ -39,6 +41,8 @@ struct slice node_record_row(const struct op *op, uint8_t room[NODE_RECORD_NAME_
 
 void node_record_write(struct writer *out, const struct node_record *value)
 {
+    bool has_failed = value->result.object.size > 0;
+
     write_u8(out, RECORD_VERSION);
     write_u8(out, value->is_done);
     write_bytes(out, value->body.bytes, sizeof(value->body.bytes));
@@ -55,19 +59,20 @@ void node_record_write(struct writer *out, const struct node_record *value)
     write_u64(out, value->dot.stamp);
     write_u64(out, value->result.etag);
     write_u64(out, value->result.expires);
-    write_u8(out, value->result.is_created);
+    write_u8(out, has_failed ? RECORD_FAILED : value->result.is_created);
     write_u8(out, value->result.acks);
     write_u8(out, value->result.required);
     write_u8(out, value->result.total);
-    write_slice(out, value->result.context);
+    write_slice(out, has_failed ? value->result.object : value->result.context);
 }
 
-/* Reads what idempotency_write wrote; the context is a slice into `bytes`. */
+/* Reads what node_record_write wrote. The context or reply is a slice into `bytes`. */
 bool node_record_read(struct slice bytes, struct node_record *value)
 {
     struct reader in = reader_over(bytes);
     bool is_known = read_u8(&in) == RECORD_VERSION;
-    struct slice body;
+    struct slice body, rest;
+    uint8_t kind;
 
     *value = (struct node_record){.is_done = read_u8(&in) == 1};
     body = read_slice(&in, sizeof(value->body.bytes));
@@ -86,12 +91,14 @@ bool node_record_read(struct slice bytes, struct node_record *value)
     value->dot.stamp = read_u64(&in);
     value->result.etag = read_u64(&in);
     value->result.expires = read_u64(&in);
-    value->result.is_created = read_u8(&in) == 1;
+    kind = read_u8(&in);
+    value->result.is_created = kind == 1;
     value->result.acks = read_u8(&in);
     value->result.required = read_u8(&in);
     value->result.total = read_u8(&in);
-    value->result.context = read_slice(&in, reader_left(&in));
-    return is_known && !in.is_bad && value->result.context.size <= CONTEXT_SIZE_MAX;
+    rest = read_slice(&in, reader_left(&in));
+    *(kind == RECORD_FAILED ? &value->result.object : &value->result.context) = rest;
+    return is_known && !in.is_bad && rest.size <= CONTEXT_SIZE_MAX;
 }
 
 /* Keeps a good outcome while its record is written, or while what it shows is read. */

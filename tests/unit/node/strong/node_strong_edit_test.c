@@ -187,6 +187,29 @@ TEST(test_a_tombstone_is_kept_after_the_clocks_step_back)
     net_delete(net);
 }
 
+TEST(test_a_retry_of_a_failed_request_fails)
+{
+    struct net *net = strong_net(3);
+    struct op op = edit_op("incr", "");
+    struct writer out = writer_over(steps, sizeof(steps));
+
+    (void)strong_do(net, 0, OP_PUT, "word");
+    op.idempotency = slice_text("error");
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_true(slice_has_prefix(answer_of(net_do(net, peer, &op)).text, slice_text("-ERR")));
+        (void)strong_do(net, 0, OP_PUT, "1"); /* a new request would succeed now */
+    }
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_TEXT, .text = slice_text("2")});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE});
+    op.body = writer_done(&out);
+    op.idempotency = slice_text("condition");
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_int_equal(answer_of(net_do(net, peer, &op)).kind, ANSWER_STOP);
+        (void)strong_do(net, 0, OP_PUT, "2");
+    }
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -198,6 +221,7 @@ int main(void)
         cmocka_unit_test(test_who_repeats_a_pop_gets_its_element),
         cmocka_unit_test(test_a_held_tombstone_is_collected_late),
         cmocka_unit_test(test_each_request_draws_anew),
+        cmocka_unit_test(test_a_retry_of_a_failed_request_fails),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

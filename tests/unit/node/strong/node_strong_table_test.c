@@ -148,6 +148,33 @@ TEST(test_a_request_with_a_key_is_told_the_same_again)
     net_delete(net);
 }
 
+TEST(test_a_retry_of_a_refused_request_is_refused)
+{
+    struct net *net = strong_net(3);
+    struct table_act act = {.verb = TABLE_PUT, .lease = 9, .range = {slice_text("a"), SLICE_NONE}};
+    struct op op = strong_op(OP_UPDATE, NULL);
+    struct table_reply reply;
+    struct table_ask ask;
+    uint8_t buffer[512];
+
+    table_ask_begin(&ask, buffer, sizeof(buffer));
+    table_ask_then(&ask);
+    table_ask_act(&ask, &act);
+    table_ask_else(&ask);
+    op.type = TYPE_TABLE;
+    op.body = table_ask_end(&ask);
+    op.shows = true;
+    op.idempotency = slice_text("once");
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+        assert_true(table_reply_open(slice_of(net->reply.bodies[0], 64), &reply));
+        assert_int_equal(reply.end, TABLE_LEASE_GONE);
+        (void)table_lease(net, 0, TABLE_GRANT, 9000); /* a new request would succeed now */
+    }
+    assert_int_equal(table_get(net, 0, "a").result.total, 0);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -160,6 +187,7 @@ int main(void)
         cmocka_unit_test(test_a_table_goes_with_its_last_lease),
         cmocka_unit_test(test_renewals_are_no_news),
         cmocka_unit_test(test_a_request_with_a_key_is_told_the_same_again),
+        cmocka_unit_test(test_a_retry_of_a_refused_request_is_refused),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
