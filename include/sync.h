@@ -128,6 +128,10 @@ enum sync_verdict {
 const struct sync_ballot *sync_ballot(const struct sync *sync, uint32_t partition);
 /* sync_number returns the number of a ballot alone. */
 uint32_t sync_number(const struct sync *sync, uint32_t partition);
+/* sync_outdate records that another owner has GC epoch `number`, which this peer cannot adopt yet.
+ * sync_is_outdated returns true until it has. */
+void sync_outdate(struct sync *sync, uint32_t partition, uint32_t number);
+bool sync_is_outdated(const struct sync *sync, uint32_t partition);
 void sync_ballot_set(struct sync *sync, uint32_t partition, const struct sync_ballot *ballot);
 /* sync_ballot_judge compares; `self` is our id8, `is_continuous` false for a peer in recovery. */
 enum sync_verdict sync_ballot_judge(const struct sync_ballot *ours,

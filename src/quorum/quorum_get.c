@@ -21,6 +21,12 @@ static bool digest_equal(const struct hash16 *a, const struct hash16 *b)
     return memcmp(a->bytes, b->bytes, sizeof(a->bytes)) == 0;
 }
 
+/* Returns whether a strong row holds nothing but a promise (crdt_order_promise). */
+static bool get_is_blank(const struct crdt_object *object)
+{
+    return crdt_order_version(object) <= 1 && crdt_object_is_dead(object, 0);
+}
+
 /* --- asking */
 
 void quorum_get_send(struct quorum *quorum, instant now, struct quorum_op *op,
@@ -140,8 +146,28 @@ static void get_search(struct quorum *quorum, instant now, struct quorum_op *op)
         get_finish(quorum, now, op, STATUS_SESSION_BEHIND);
 }
 
+/* An owner with an outdated GC epoch may have purged the tombstone that it accepted for the value
+ * in `merged` (node_gc_level.c). If it shows no version, its promise must not count. */
+static void get_discount_blank(struct quorum *quorum, struct quorum_op *op)
+{
+    for (unsigned i = 0; i < op->part_count; i++) {
+        struct quorum_part *part = &op->parts[i];
+
+        if (part->state != PART_ANSWERED || !part->is_blank || part->gc >= op->gc)
+            continue;
+        if (crdt_object_decode(blob_slice(op->merged), &quorum->a) != STATUS_OK)
+            ensure_unreachable();
+        if (crdt_object_is_dead(&quorum->a, 0) && !crdt_order_is_locked(&quorum->a))
+            return;
+        part->state = PART_FAILED;
+        part->status = STATUS_LAYOUT;
+    }
+}
+
 static void get_judge(struct quorum *quorum, instant now, struct quorum_op *op)
 {
+    if (op->ballot)
+        get_discount_blank(quorum, op);
     if (quorum_op_suffices(op, 1u << PART_ANSWERED)) {
         if (op->is_covered)
             get_finish(quorum, now, op, STATUS_OK);
@@ -196,6 +222,8 @@ static enum status get_local(struct quorum *quorum, struct quorum_op *op,
         if (!part->owner.is_self)
             continue;
         part->digest = op->local_digest;
+        part->gc = request->gc;
+        part->is_blank = op->ballot && get_is_blank(&quorum->a);
         part->state = is_counted ? PART_ANSWERED : PART_FAILED;
         part->status = is_counted ? STATUS_OK : STATUS_RECOVERING;
     }
@@ -215,9 +243,7 @@ enum status quorum_get(struct quorum *quorum, instant now, const struct quorum_r
     if (!op)
         return STATUS_OVERLOAD;
     quorum_op_fill(op, request);
-    /* A proposer without a copy takes the GC epoch of the promises, because its own may be stale.
-     */
-    op->gc = request->ballot && request->object.size == 0 ? UINT32_MAX : request->gc;
+    op->gc = request->gc;
     op->is_ordered = request->is_ordered;
     op->ballot = request->ballot;
     status = get_local(quorum, op, request);
@@ -233,7 +259,7 @@ enum status quorum_get(struct quorum *quorum, instant now, const struct quorum_r
 /* --- answers */
 
 /* Joins one owner's state into what is read so far. OK; BAD, CORRUPT, TOO_LARGE, MEMORY: its answer
- * cannot be used, and nothing changed. */
+ * cannot be used, and nothing changed. The owner's state is left in quorum->b. */
 static enum status get_merge(struct quorum *quorum, struct quorum_op *op, struct slice bytes,
                              struct hash16 *digest)
 {
@@ -264,6 +290,20 @@ static enum status get_merge(struct quorum *quorum, struct quorum_op *op, struct
     return STATUS_OK;
 }
 
+/* Returns the GC epoch of `merged` after a copy has been merged into it. In general that is the
+ * older of the two epochs. A proposer writes only what it has merged, so if the result equals one
+ * of the two inputs, that input's epoch applies. Otherwise one owner that cannot adopt the current
+ * epoch would fail every Paxos round (docs/internals/deletion.md#gc-epochs). */
+static uint32_t get_epoch(const struct quorum_op *op, const struct hash16 *before,
+                          const struct hash16 *copy, uint32_t copy_gc)
+{
+    const struct hash16 *newer = copy_gc > op->gc ? copy : before;
+
+    if (op->ballot && digest_equal(newer, &op->merged_digest))
+        return copy_gc > op->gc ? copy_gc : op->gc;
+    return copy_gc < op->gc ? copy_gc : op->gc;
+}
+
 void quorum_get_answer(struct quorum *quorum, instant now, uint64_t id,
                        const struct quorum_answer *answer)
 {
@@ -275,8 +315,12 @@ void quorum_get_answer(struct quorum *quorum, instant now, uint64_t id,
     if (!part)
         return;
     if (status == STATUS_OK) {
+        struct hash16 before = op->merged_digest;
+
         status = get_merge(quorum, op, answer->object, &digest);
-        op->gc = answer->gc < op->gc ? answer->gc : op->gc;
+        op->gc = get_epoch(op, &before, &digest, answer->gc);
+        part->gc = answer->gc;
+        part->is_blank = op->ballot && status == STATUS_OK && get_is_blank(&quorum->b);
     } else if (status == STATUS_NOT_MODIFIED) {
         digest = op->local_digest;
         status = STATUS_OK;

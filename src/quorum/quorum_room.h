@@ -29,6 +29,8 @@ struct quorum_part {
     enum quorum_state state;
     enum status status;   /* ANSWERED: OK; REFUSED, FAILED: why */
     struct hash16 digest; /* GET, ANSWERED: what the owner holds */
+    uint32_t gc;          /* GET with a ballot, ANSWERED: the owner's GC epoch */
+    bool is_blank;        /* same: the owner has accepted no version */
     instant asked;        /* not of a SCAN */
     uint32_t took_us;     /* from then to its end */
 };
@@ -103,7 +105,7 @@ struct quorum_op {
     uint8_t base_count, target_count;       /* sizes of both sets */
     uint8_t part_count;
     uint64_t layout; /* of the request */
-    uint32_t gc;     /* GET: least number of all that is in `merged` */
+    uint32_t gc;     /* GET: the GC epoch under which `merged` may be sent */
     uint8_t ns_size;
     uint16_t key_size;
     struct quorum_part parts[SET_MAX];

@@ -33,7 +33,8 @@ bool sync_fingerprint_is_none(const struct hash16 *fingerprint);
 
 struct sync_stable {
     struct sync_ballot ballot;
-    uint32_t dead; /* rows with nothing live */
+    uint32_t newer; /* see sync_outdate */
+    uint32_t dead;  /* rows with nothing live */
 };
 
 /* sync_stable_fingerprint_add lets the number count in the partition's sum,

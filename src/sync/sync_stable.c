@@ -62,6 +62,17 @@ uint32_t sync_number(const struct sync *sync, uint32_t partition)
     return sync->numbers[partition];
 }
 
+void sync_outdate(struct sync *sync, uint32_t partition, uint32_t number)
+{
+    ensure(partition < sync->config.partitions);
+    sync->stables[partition].newer = number;
+}
+
+bool sync_is_outdated(const struct sync *sync, uint32_t partition)
+{
+    return sync_number(sync, partition) < sync->stables[partition].newer;
+}
+
 void sync_ballot_set(struct sync *sync, uint32_t partition, const struct sync_ballot *ballot)
 {
     ensure(partition < sync->config.partitions && ballot->count <= REPLICAS_MAX);

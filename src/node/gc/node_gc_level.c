@@ -118,12 +118,14 @@ static bool level_is_same(struct node *node, uint32_t partition, const struct ha
     return theirs && memcmp(&ours, theirs, sizeof(ours)) == 0 && !level_is_written(node, partition);
 }
 
-/* Tells whether rows of ours may go. What we hold as a coming owner is with a quorum of those that
- * count, and pulled from them before we do; what is left of a former owner is with those that took
- * over from it, and all of them have spoken (node_left.c). Else our rows may be the other copy
- * of what one of them holds, so all of them have to be there. */
+/* Returns whether this peer may drop all its old rows. The base set has a quorum of the rows of a
+ * joining owner, and of a former one (node_left.c). A base owner may hold the only reachable copy,
+ * so it waits until all owners are up. If it does not count in quorums anyway, it waits only for
+ * the N - W + 1 owners that it must pull from. Otherwise it would finish its recovery with an
+ * outdated epoch, and the others would reject every write that it coordinates. */
 static bool level_may_purge(struct node *node, uint32_t partition)
 {
+    unsigned up = 0, replicas;
     struct place_owners owners;
 
     place_owners(node->place, partition, &owners);
@@ -132,10 +134,12 @@ static bool level_may_purge(struct node *node, uint32_t partition)
     for (uint8_t i = 0; i < owners.count; i++) {
         const struct swim_view *view = swim_find(node->swim, owners.peers[i].id8);
 
-        if (owners.peers[i].is_base && (!view || view->rank != RANK_ALIVE))
-            return false;
+        up += owners.peers[i].is_base && view && view->rank == RANK_ALIVE;
     }
-    return !node->is_read_only;
+    replicas = owners.base_count + owners.gone_count;
+    if (node_lacks(node, partition) && up > replicas - replicas / 2) /* `up` includes this peer */
+        return !node->is_read_only;
+    return up == owners.base_count && !node->is_read_only;
 }
 
 static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
@@ -203,6 +207,7 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
         level_raise(node, peer, partition, &theirs);
         break;
     case SYNC_BEHIND:
+        sync_outdate(node->sync, partition, theirs.number);
         if (!node_is_counted(node))
             break; /* nobody can say yet whether there are rows */
         (void)sync_fingerprint(node->sync, partition, &rows);

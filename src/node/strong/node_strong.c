@@ -327,7 +327,8 @@ static void round_promise(struct node *node, struct node_task *round, const stru
         round_retry(node, round, status);
 }
 
-/* Tells whether the version in our row is ours, and a quorum has it. */
+/* Returns whether the version in our row is ours and a quorum has it. A peer with an outdated GC
+ * epoch cannot skip the promises, because it takes the epoch for its write from them. */
 static bool round_goes_on(struct node *node, struct node_task *round)
 {
     uint64_t row, version = crdt_order_version(&node->object_a);
@@ -337,6 +338,8 @@ static bool round_goes_on(struct node *node, struct node_task *round)
         !node_strong_votes(node, round) || held->layout != place_layout(node->place) ||
         crdt_order_promised(&node->object_a) != crdt_order_ballot(version) ||
         crdt_order_ballot(version + BALLOT_LEFT) != crdt_order_ballot(version))
+        return false;
+    if (sync_is_outdated(node->sync, place_partition(node->place, round->hash_prefix)))
         return false;
     round->round.version = version;
     round->round.ballot = crdt_order_ballot(version);

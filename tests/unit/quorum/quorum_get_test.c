@@ -346,7 +346,7 @@ TEST(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises)
         quorum_get_answer(bench.quorum, 1, 1, &promise);
     }
     assert_int_equal(bench.status, STATUS_OK);
-    assert_int_equal(bench.gc, 5);
+    assert_int_equal(bench.gc, 6); /* the copy from epoch 5 adds nothing */
 }
 
 int main(void)

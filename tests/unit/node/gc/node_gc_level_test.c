@@ -331,6 +331,32 @@ TEST(test_a_purge_that_cannot_finish_is_not_repeated_at_once)
     net_delete(net);
 }
 
+/* Simulator, profile `upkeep`, seed 280: the peer recovered but kept its old epoch. */
+TEST(test_a_recovering_owner_adopts_the_epoch_while_one_of_five_is_down)
+{
+    struct net *net = net_formed(5, 5);
+    uint32_t partition = gc_partition(net, "k0");
+    struct node *node = net->peers[2].node;
+
+    net_run(net, 2000);
+    net_kill(net, 4);
+    net_run(net, 20000);
+    hand_old(net, 2, 0); /* the others have dropped this row */
+    for (unsigned i = 0; i < 4; i++) {
+        struct sync_ballot ballot = {.number = 500, .confirmed = 500, .stamp = node->clock.last};
+
+        if (i != 2)
+            sync_ballot_set(net->peers[i].node->sync, partition, &ballot);
+    }
+    node_lack_all(node);
+    net_run(net, 20000);
+    assert_false(node->is_recovering);
+    assert_int_equal(sync_number(node->sync, partition), 500);
+    assert_int_equal(net_value(net, 2, "k0")->status, STATUS_MISSING);
+    assert_int_equal(net_put(net, 2, "k0", "new")->status, STATUS_OK);
+    net_delete(net);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -345,6 +371,7 @@ int main(void)
         cmocka_unit_test(test_D1_nothing_is_purged_while_an_owner_is_suspect),
         cmocka_unit_test(test_D1_nothing_is_acknowledged_into_a_purge),
         cmocka_unit_test(test_a_purge_that_cannot_finish_is_not_repeated_at_once),
+        cmocka_unit_test(test_a_recovering_owner_adopts_the_epoch_while_one_of_five_is_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

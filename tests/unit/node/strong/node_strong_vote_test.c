@@ -79,12 +79,76 @@ TEST(test_a_copy_spreads_by_a_round)
     net_delete(net);
 }
 
+/* Of peers 0 and 1, only `behind` is up. Starts the other one with a newer GC epoch, and stops peer
+ * 2. A row that the other one lacks keeps `behind` from adopting that epoch. */
+static void fall_behind(struct net *net, unsigned behind)
+{
+    struct node *node = net->peers[behind].node;
+    uint32_t partition = node_partition_of(node, slice_text(LOCKS), slice_text("k"));
+    struct sync_ballot ballot = {.number = 500, .confirmed = 500, .stamp = node->clock.last};
+    char key[16] = "other";
+
+    for (unsigned i = 0; node_partition_of(node, slice_text("n"), slice_text(key)) != partition;
+         i++)
+        (void)snprintf(key, sizeof(key), "other%u", i);
+    assert_int_equal(net_put(net, behind, key, "v")->status, STATUS_OK);
+    net_kill(net, 2);
+    net_kill(net, behind);
+    net_boot(net, 1 - behind);
+    net_run(net, 1000);
+    sync_ballot_set(net->peers[1 - behind].node->sync, partition, &ballot);
+    net_boot(net, behind);
+    net_run(net, 20000);
+    assert_int_equal(sync_number(net->peers[behind].node->sync, partition), 0);
+}
+
+TEST(test_an_owner_with_an_old_gc_epoch_votes_and_proposes)
+{
+    for (unsigned behind = 0; behind < 2; behind++) {
+        struct net *net = strong_net(3);
+
+        assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);
+        net_run(net, 100);
+        net_kill(net, 1 - behind);
+        fall_behind(net, behind);
+        for (unsigned i = 0; i < 6; i++) {
+            char body[2] = {(char)('b' + i), 0};
+
+            assert_int_equal(strong_do(net, i / 3, OP_PUT, body)->status, STATUS_OK);
+            assert_string_equal(strong_do(net, i / 3, OP_GET, NULL)->bodies[0], body);
+        }
+        net_delete(net);
+    }
+}
+
+/* The peer that is behind purges its tombstone, and the other one has missed the delete. */
+TEST(test_D4_a_purged_tombstone_does_not_bring_the_value_back)
+{
+    for (unsigned behind = 0; behind < 2; behind++) {
+        struct net *net = strong_net(3);
+
+        assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);
+        net_run(net, 100);
+        net_kill(net, 1 - behind);
+        net_run(net, 20000);
+        assert_int_equal(strong_do(net, behind, OP_DELETE, NULL)->status, STATUS_OK);
+        net_run(net, 100);
+        fall_behind(net, behind);
+        assert_true(net->traces[TRACE_GC_PURGED] > 0);
+        for (unsigned i = 0; i < 2; i++)
+            assert_int_not_equal(strong_do(net, i, OP_GET, NULL)->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_promise_is_on_the_disk_first),
         cmocka_unit_test(test_who_lost_its_disk_has_no_word),
         cmocka_unit_test(test_a_copy_spreads_by_a_round),
+        cmocka_unit_test(test_an_owner_with_an_old_gc_epoch_votes_and_proposes),
+        cmocka_unit_test(test_D4_a_purged_tombstone_does_not_bring_the_value_back),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
