@@ -27,7 +27,7 @@ int main(int count, char **arguments)
     gossamer_close(store);
 
     options.ca_file = arguments[3];
-    options.patience_ms = 1;
+    options.patience_ms = 3600000; /* would outlast the test's time limit if it were retried */
     store = gossamer_open("c", &options);
     assert(gossamer_delete(store, "key") == GOSSAMER_SILENT);
     assert(strstr(gossamer_error(store), "certificate"));

@@ -30,10 +30,11 @@ const binary = new Store("javascript", { peers: port, ca, binary: true });
 await binary.put("key", Uint8Array.of(255));
 expect<Uint8Array | null>(await binary.get("key"), Uint8Array.of(255));
 
+// These requests would outlast the test's time limit if they were retried.
 for (const untrusted of [otherCa, undefined]) {
-  const refused = new Store("javascript", { peers: `https://127.0.0.1:${port}`, ca: untrusted, patience: 0 });
+  const refused = new Store("javascript", { peers: `https://127.0.0.1:${port}`, ca: untrusted, patience: 36e5 });
   const error: unknown = await refused.get("key").catch((reason) => reason);
-  expect(error instanceof GossamerError && error.status === 0 && error.message.includes("certificate"), true);
+  expect(error instanceof GossamerError && error.status === 0 && /certificate$/.test(error.message), true);
 }
 
 // @ts-expect-error: an object is not a value

@@ -11,12 +11,12 @@ assert next(changes) == ("key", b"first")
 value: bytes = store.change("key", lambda old: (old or b"") + b"!")
 assert ("key", value) in changes  # arrives through the stream, which is a separate connection
 
-for untrusted in (other_ca_file, None):
+for untrusted in (other_ca_file, None):  # would outlast the test's time limit if it were retried
     try:
-        Store("python", f"https://127.0.0.1:{port}", ca_file=untrusted, patience=0).get("key")
+        Store("python", f"https://127.0.0.1:{port}", ca_file=untrusted, patience=3600).get("key")
         sys.exit("an untrusted certificate was accepted")
     except Error as error:
-        assert "CERTIFICATE_VERIFY_FAILED" in str(error)
+        assert "CERTIFICATE_VERIFY_FAILED" in str(error) and not str(error).endswith("(0)")
 
 
 def rejected_by_mypy() -> None:

@@ -39,7 +39,7 @@ const tests = {
     assert.equal(await store.get("a"), null);
   },
   async "lists and watches tell keys and values as they were written"() {
-    const written = new Map([["odd/tab\tü💀", "\ufeffa"], ["odd/\udcff", "b"]]);
+    const written = new Map([["odd/tab\tü💀", "\ufeffa"], ["odd/\u2028", "\u2029"], ["odd/\udcff", "b"]]);
     for (const [key, value] of written) {
       await store.put(key, value);
       assert.equal(await store.get(key), value);
@@ -50,6 +50,28 @@ const tests = {
       if (!written.size) break;
       await store.delete(key);
     }
+  },
+  async "a value that is not UTF-8 is never read as text"() {
+    const binary = new Store("javascript", { peers, binary: true });
+    const bytes = Uint8Array.of(255, 0, 200);
+    const refusal = { name: "TypeError", message: /"raw\/a" is not UTF-8/ };
+    await store.put("raw/0", "text");
+    const changes = store.watch("raw/");
+    await changes.next();
+    await store.put("raw/a", bytes);
+    await assert.rejects(async () => {
+      for await (const [key] of changes) assert.equal(key, "raw/0");
+    }, refusal);
+    await assert.rejects(store.get("raw/a"), refusal);
+    await assert.rejects(store.items("raw/a").next(), refusal);
+    await assert.rejects(store.change("raw/a", (old) => old), refusal);
+    assert.deepEqual(await binary.get("raw/a"), bytes);
+    await binary.change("raw/a", () => binary.put("raw/a", bytes).then(() => "a sibling"));
+    await assert.rejects(store.get("raw/a"), refusal);
+  },
+  async "a malformed token or CA is rejected at once, without showing it"() {
+    assert.throws(() => new Store("javascript", { token: "gos_a\nb" }), { message: "the token must be a single line" });
+    assert.throws(() => new Store("javascript", { ca: "/etc/ca.crt" }), /not its path/);
   },
   async "changes that did not see each other are merged"() {
     await store.put("list", "a");

@@ -35,6 +35,17 @@ static bool holds(struct gossamer *store, const char *key, const char *wanted)
     return is_it;
 }
 
+/* A newline inside a header would end the header section and become part of the value. */
+static void test_a_token_may_end_with_a_newline(void)
+{
+    struct gossamer_options options = {.peers = all, .token = "gos_a\r\n"};
+    struct gossamer *store = gossamer_open("c", &options);
+
+    assert(gossamer_put(store, "token", gossamer_text("value"), NULL) == GOSSAMER_OK);
+    assert(holds(store, "token", "value"));
+    gossamer_close(store);
+}
+
 /* Joins values with a plus between, in order. */
 static bool joined(void *context, const struct gossamer_bytes *values, unsigned count,
                    struct gossamer_bytes *made)
@@ -338,6 +349,7 @@ int main(int count, char **peers)
     snprintf(away, sizeof away, "http://127.0.0.1:%u", ntohs(name.sin_port));
     snprintf(all, sizeof all, "%s,%s,%s", peers[1], peers[2], peers[3]);
     test_reset();
+    test_a_token_may_end_with_a_newline();
     test_what_may_be_stored_is_not_refused();
     test_no_write_is_lost("c", "a+b");
     test_no_write_is_lost("strong", "ab");

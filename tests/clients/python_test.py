@@ -163,6 +163,15 @@ class ClientTest(unittest.TestCase):
             with self.assertRaisesRegex(Error, "the key is empty"):
                 refused("")
 
+    def test_a_token_may_end_with_a_newline(self) -> None:
+        real = http.client.HTTPConnection.request
+        with mock.patch.object(http.client.HTTPConnection, "request", autospec=True,
+                               side_effect=real) as request, contextlib.suppress(Error):
+            Store("python", PEERS, token="gos_a\n").get("k")
+        self.assertEqual(request.call_args.args[4]["Authorization"], "Bearer gos_a")
+        with self.assertRaisesRegex(ValueError, "^the token must be a single line$"):
+            Store("python", PEERS, token="gos_a\nb")
+
     def test_a_refusal_is_told_at_once(self) -> None:
         begun = time.monotonic()
         with self.assertRaises(Error) as caught:

@@ -191,7 +191,9 @@ static void ask_peer(struct gossamer *store, const struct ask *ask, const char *
     if (code != CURLE_OK) {
         snprintf(store->error, sizeof store->error, "%.400s: %s", store->peer[store->at],
                  curl_easy_strerror(code));
-        answer->is_unsent = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST;
+        answer->is_untrusted = code == CURLE_PEER_FAILED_VERIFICATION;
+        answer->is_unsent = code == CURLE_COULDNT_CONNECT || code == CURLE_COULDNT_RESOLVE_HOST ||
+                            answer->is_untrusted;
         return;
     }
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &answer->status);
@@ -224,6 +226,7 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
     struct patience patience = ask_patience(store);
     uint64_t once[2] = {0, 0};
     bool may_be_stored = false; /* by an earlier try, whatever is said of this one */
+    unsigned untrusted = 0;     /* consecutive certificate errors; waiting does not fix those */
     char number[40] = "";
 
     if (ask->is_once && getrandom(once, sizeof once, 0) == sizeof once)
@@ -241,7 +244,8 @@ enum gossamer_outcome ask_peers(struct gossamer *store, const struct ask *ask,
         gossamer_free(&answer->body);
         if (!ask_is_again(answer->status))
             return may_be_stored ? GOSSAMER_SILENT : GOSSAMER_REFUSED;
-        if (!ask_is_patient(&patience))
+        untrusted = answer->is_untrusted ? untrusted + 1 : 0;
+        if (untrusted == store->peer_count || !ask_is_patient(&patience))
             return GOSSAMER_SILENT;
         may_be_stored |= ask->method && !answer->is_unsent && answer->status / 100 != 4;
         store->at = (store->at + 1) % store->peer_count;

@@ -36,8 +36,9 @@ struct answer {
     long status; /* 0: nobody answered */
     struct gossamer_bytes body;
     char context[ASK_FIELD_MAX];
-    bool is_strong; /* the key has a revision */
-    bool is_unsent; /* no connection was made */
+    bool is_strong;    /* the key has a revision */
+    bool is_unsent;    /* no connection was made */
+    bool is_untrusted; /* the peer's certificate failed verification */
 };
 
 /* How long something is tried. */

@@ -53,6 +53,7 @@ struct gossamer *gossamer_open(const char *space, const struct gossamer_options 
         store->options = *options;
     options = &store->options;
     snprintf(token, sizeof token, "Bearer %s", options->token ? options->token : "");
+    token[strcspn(token, "\r\n")] = 0; /* a token that was read from a file ends with a newline */
     store->curl = curl_easy_init();
     store->space = strdup(space);
     store->peers = strdup(options->peers ? options->peers : "127.0.0.1:7480");

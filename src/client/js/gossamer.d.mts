@@ -23,7 +23,7 @@ export interface StoreOptions<Binary extends boolean = false> {
   patience?: number;
   /** A session token; see Store.session. */
   seen?: string;
-  /** Return values as Uint8Array in place of strings. */
+  /** Return values as Uint8Array in place of strings. Without it, reading a value that is not UTF-8 throws. */
   binary?: Binary;
 }
 

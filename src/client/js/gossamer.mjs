@@ -17,6 +17,7 @@ const PAUSE_MAX_MS = 1000;
 const ASK_MS = 5000; // for one peer, which gives up by itself after two seconds
 const QUIET_MS = 40000; // a watched stream says something every 15 seconds
 const AGAIN = new Set([408, 429, 500, 502, 503, 504]);
+const UNTRUSTED = /CERT|UNABLE_TO_VERIFY/; // Node's codes for a certificate that failed verification
 const OVERTAKEN = { type: "precondition-failed", detail: "every attempt lost to a concurrent write" };
 
 const sleep = (ms) => new Promise((done) => setTimeout(done, ms));
@@ -27,7 +28,7 @@ const relax = (pause) => sleep(pause * (0.5 + Math.random() / 2)).then(() => Mat
 export class GossamerError extends Error {
   /* `before` is the outcome of an earlier try that may have been stored. */
   constructor(status, problem, before) {
-    super(`${problem.detail ?? "no response"} (${status})`);
+    super(`${problem.detail ?? "no response"}${status ? ` (${status})` : ""}`);
     this.status = status;
     this.kind = (problem.type ?? "").split("/").pop();
     this.outcome = before ?? problem.outcome ?? (status && status < 500 ? "not-stored" : "unknown");
@@ -46,8 +47,11 @@ export class Store {
     Object.assign(this, { namespace, merge, patience, seen, binary });
     this.#peers = origins(peers ?? globalThis.location?.origin ?? "127.0.0.1:7480", ca ? "https" : "http");
     this.#at = Math.floor(Math.random() * this.#peers.length);
-    this.#token = token;
+    this.#token = token && String(token).trim();
     this.#ca = ca;
+    if (/[\0\r\n]/.test(this.#token)) throw new TypeError("the token must be a single line");
+    if (ca && typeof ca === "string" && !ca.includes("-----BEGIN") && this.#peers.some((peer) => /^https:/i.test(peer)))
+      throw new TypeError("ca must be the text of a PEM file, not its path");
   }
 
   session(seen = "new") {
@@ -106,7 +110,7 @@ export class Store {
       for (const item of page.items) {
         if (item.type !== "value") continue;
         const key = keyOf(item);
-        const value = ((item.siblings ?? 1) === 1 ? this.#data(item) : null) ?? (await this.get(key));
+        const value = ((item.siblings ?? 1) === 1 ? this.#data(key, item) : null) ?? (await this.get(key));
         if (value !== null) yield [key, value];
       }
       next = page.next;
@@ -143,7 +147,7 @@ export class Store {
         const key = keyOf(change);
         if (event === "delete" && known.delete(key)) yield [key, null];
         if (!["put", "conflict"].includes(event) || change.type !== "value") continue;
-        const value = (event === "put" ? this.#data(change) : null) ?? (await this.get(key));
+        const value = (event === "put" ? this.#data(key, change) : null) ?? (await this.get(key));
         if (value === null) continue;
         known.add(key);
         yield [key, value];
@@ -167,8 +171,8 @@ export class Store {
     const path = this.#path(key, { siblings: "all" });
     const { status, headers, bytes } = await this.#ask("GET", path, { also: [300, 404] });
     if (status === 404) return { value: null, headers };
-    if (status !== 300) return { value: this.#value(bytes), headers };
-    const values = JSON.parse(text(bytes)).values.map((one) => this.#data(one)).filter((one) => one !== null);
+    if (status !== 300) return { value: this.#value(key, bytes), headers };
+    const values = JSON.parse(text(bytes)).values.map((one) => this.#data(key, one)).filter((one) => one !== null);
     return { value: values.length > 1 && this.merge ? this.merge(values) : values[0] ?? null, headers };
   }
 
@@ -199,7 +203,7 @@ export class Store {
         const lines = (rest + value).split("\n");
         rest = lines.pop();
         for (const line of lines) {
-          const [, name, said] = /^(\w+): ?(.*?)\r?$/.exec(line) ?? [];
+          const [, name, said] = /^(\w+): ?(.*?)\r?$/s.exec(line) ?? [];
           if (name === "event") event = said;
           if (name === "id") id = said;
           if (name === "data") yield { event, id, change: JSON.parse(said) };
@@ -244,10 +248,11 @@ export class Store {
     const end = Date.now() + this.patience;
     let pause = PAUSE_MS;
     let before;
+    let untrusted = 0; // consecutive certificate errors; waiting does not fix those
     for (let tries = 1; ; tries++) {
       let status = 0;
-      let isSent = true;
       let problem = {};
+      let code = "";
       try {
         const headers = this.#fields(fields);
         const signal = AbortSignal.timeout(ASK_MS);
@@ -259,23 +264,30 @@ export class Store {
         problem = JSON.parse(text(bytes));
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
-        isSent = error.cause?.code !== "ECONNREFUSED";
+        code = error.cause?.code ?? "";
       }
+      untrusted = UNTRUSTED.test(code) ? untrusted + 1 : 0;
+      const isSent = code !== "ECONNREFUSED" && !untrusted;
       const failure = new GossamerError(status, problem, before);
-      if ((status && !AGAIN.has(status)) || Date.now() + pause > end) throw failure;
+      if ((status && !AGAIN.has(status)) || untrusted === this.#peers.length || Date.now() + pause > end) throw failure;
       if (isSent && failure.outcome !== "not-stored") before = failure.outcome;
       this.#at++;
       if (tries % this.#peers.length === 0) pause = await relax(pause);
     }
   }
 
-  #value(bytes) {
-    return this.binary ? bytes : text(bytes);
+  /* Decodes strictly, because change() would write replacement characters back over the original bytes. */
+  #value(key, bytes) {
+    try {
+      return this.binary ? bytes : text(bytes, true);
+    } catch (cause) {
+      throw new TypeError(`the value of "${key}" is not UTF-8; create the Store with binary: true`, { cause });
+    }
   }
 
   /* A value in a JSON document; null if it has none there. */
-  #data(one) {
-    if (one.data_b64 !== undefined) return this.#value(bytesOf(one.data_b64));
+  #data(key, one) {
+    if (one.data_b64 !== undefined) return this.#value(key, bytesOf(one.data_b64));
     if (one.data === undefined) return null;
     return this.binary ? new TextEncoder().encode(one.data) : one.data;
   }

@@ -53,7 +53,7 @@ class Error(OSError):
         self.kind: str = str(problem.get("type", "")).rpartition("/")[2]
         likely = "not-stored" if 0 < status < 500 else "unknown"
         self.outcome: str = before or problem.get("outcome", likely)
-        super().__init__(f"{problem.get('detail', self.kind)} ({status})")
+        super().__init__(f"{problem.get('detail', self.kind)}" + (f" ({status})" if status else ""))
 
 
 class Store:
@@ -81,7 +81,9 @@ class Store:
         if not self._peers:
             raise ValueError("at least one peer is required")
         self._at = random.randrange(len(self._peers))
-        self._token = token
+        self._token = (token or "").strip()
+        if not self._token.isprintable():  # http.client would put the secret in its error message
+            raise ValueError("the token must be a single line")
         self._connection: http.client.HTTPConnection | None = None
 
     def session(self, seen: str = "new") -> Store:
@@ -271,8 +273,9 @@ class Store:
              fields: dict[str, str] | None = None, none: Sequence[int] = ()) -> Answer:
         """Asks peers until one knows. Statuses in `none` are answers too."""
         end, pause, tries, before = time.monotonic() + self.patience, PAUSE_S, 0, ""
+        untrusted = 0  # consecutive certificate errors; waiting does not fix those
         while True:
-            status, said, is_sent = 0, b"", True
+            status, said, is_sent, is_untrusted = 0, b"", True, False
             try:
                 self._connection = self._connection or self._connect(ASK_S)
                 self._connection.request(method, path, body, self._fields(fields or {}))
@@ -284,9 +287,12 @@ class Store:
             except (http.client.HTTPException, OSError) as error:
                 peer = self._peers[self._at % len(self._peers)]
                 said = f"{peer.geturl()}: {error or type(error).__name__}".encode()
-                is_sent = not isinstance(error, ConnectionRefusedError)
+                is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
+                is_sent = not is_untrusted and not isinstance(error, ConnectionRefusedError)
+            untrusted = untrusted + 1 if is_untrusted else 0
             failure = Error(status, said, before)
-            if (status and status not in AGAIN) or time.monotonic() + pause > end:
+            is_final = (status and status not in AGAIN) or untrusted == len(self._peers)
+            if is_final or time.monotonic() + pause > end:
                 raise failure
             if is_sent and failure.outcome != "not-stored":
                 before = failure.outcome
