@@ -183,7 +183,8 @@ static bool gc_is_watched(const struct node *node)
 
 static uint8_t *gc_written(const struct node *node, struct slice row_key)
 {
-    return &node->gc->written[bytes_load_u64(row_key.data) % sizeof(node->gc->written)];
+    return &node->gc
+                ->written[hash_xxh64(0, row_key.data, row_key.size) % sizeof(node->gc->written)];
 }
 
 void node_gc_written(struct node *node, struct slice row_key, const struct crdt_object *object)
