@@ -34,6 +34,8 @@ enum edit_kind {
 #define EDIT_NX 2u
 #define EDIT_AFTER 4u
 #define EDIT_RESP3 8u /* the client speaks the newer protocol */
+/* With EDIT_IF_SAID: a status or a score matches `text` of any type that has the same value. */
+#define EDIT_BY_VALUE 16u
 
 struct edit_step {
     enum edit_kind kind;

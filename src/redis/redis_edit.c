@@ -134,12 +134,32 @@ static void edit_forget(struct edit_work *work, const struct edit_step *step)
     work->value = work->before;
 }
 
+/* Returns the contents of a RESP reply that is a string or a number. */
+static struct slice edit_contents(struct slice reply)
+{
+    const uint8_t *line_end = reply.size > 2 ? memchr(reply.data, '\n', reply.size) : NULL;
+    size_t from = line_end && reply.data[0] == '$' ? (size_t)(line_end - reply.data) + 1 : 1;
+
+    return reply.size >= from + 2 ? slice_of(reply.data + from, reply.size - from - 2) : SLICE_NONE;
+}
+
+static bool edit_is_expected(struct slice said, const struct edit_step *step)
+{
+    double score, expected;
+
+    if (step->flags & EDIT_NX)
+        return !slice_has_prefix(said, slice_text("-"));
+    if (step->flags & EDIT_BY_VALUE && slice_has_prefix(said, slice_text("+")))
+        return slice_equal(edit_contents(said), edit_contents(step->text));
+    if (step->flags & EDIT_BY_VALUE && slice_has_prefix(said, slice_text(",")))
+        return redis_double(edit_contents(said), &score) &&
+               redis_double(edit_contents(step->text), &expected) && score == expected;
+    return slice_equal(said, step->text);
+}
+
 static void edit_if_said(struct edit_work *work, const struct edit_step *step)
 {
-    struct slice said = slice_of(work->reply.data, work->reply.size);
-
-    if (step->flags & EDIT_NX ? !slice_has_prefix(said, slice_text("-"))
-                              : slice_equal(said, step->text))
+    if (edit_is_expected(slice_of(work->reply.data, work->reply.size), step))
         return;
     edit_forget(work, step);
     work->answer.kind = ANSWER_STOP;

@@ -108,6 +108,39 @@ TEST(test_commands_among_steps)
     hears(ANSWER_TEXT, 0, "1y");
 }
 
+/* Returns whether the RESP3 reply to a command matches `expected`. */
+static bool matches(const struct slice *args, uint32_t count, unsigned flags, const char *expected)
+{
+    uint8_t text[256];
+    struct writer out = writer_over(text, sizeof text);
+
+    begin();
+    redis_call_put(&out, args, count);
+    edit_put(&program, &(struct edit_step){.kind = EDIT_CALL,
+                                           .flags = EDIT_RESP3 | EDIT_QUIET,
+                                           .text = writer_done(&out)});
+    step(EDIT_IF_SAID, flags, 0, expected);
+    step(EDIT_FORGET, 0, 0, "");
+    (void)make();
+    return reader_left(&answers) == 0;
+}
+
+TEST(test_scores_and_statuses_match_by_value)
+{
+    const struct slice score[] = {slice_text("zincrby"), slice_text("k"), slice_text("2"),
+                                  slice_text("m")};
+    const struct slice type[] = {slice_text("type"), slice_text("k")};
+
+    crdt_object_clear(&object);
+    assert_true(matches(score, 4, EDIT_BY_VALUE, ":2\r\n"));
+    assert_true(matches(score, 4, EDIT_BY_VALUE, "$3\r\n2.0\r\n"));
+    assert_false(matches(score, 4, EDIT_BY_VALUE, ",2.5\r\n"));
+    assert_false(matches(score, 4, EDIT_BY_VALUE, "_\r\n"));
+    assert_true(matches(type, 2, EDIT_BY_VALUE, "$4\r\nnone\r\n"));
+    assert_false(matches(type, 2, EDIT_BY_VALUE, "$4\r\nzset\r\n"));
+    assert_false(matches(type, 2, 0, "$4\r\nnone\r\n"));
+}
+
 TEST(test_what_is_forgotten)
 {
     crdt_object_clear(&object);
@@ -145,6 +178,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_conditions),
         cmocka_unit_test(test_commands_among_steps),
+        cmocka_unit_test(test_scores_and_statuses_match_by_value),
         cmocka_unit_test(test_what_is_forgotten),
         cmocka_unit_test(test_other_types_are_left_alone),
     };
