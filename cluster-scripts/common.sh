@@ -139,7 +139,7 @@ running_peers() {
 }
 need_peer() {
     is_number "$1" || usage_error "invalid peer number \"$1\""
-    [[ -d $(peer_dir "$1") ]] || fail "there is no peer $1 in $RUN" "cluster-scripts/status lists them"
+    [[ -d $(peer_dir "$1") ]] || fail "there is no peer $1 in $RUN" "\`cluster-scripts/status\` lists the peers"
 }
 
 ask() { # ask I PATH: a short question, no talk
