@@ -8,10 +8,11 @@ node:
   # zone: default
   # name of the machine that this peer runs on; defaults to the hostname
   # host: 
-  # relative share of the data when the peer joins, 0 to 64; 0 stores nothing; change it later with
-  # gossamer weight
+  # this peer's relative share of the data when it joins, from 0 to 64; a peer with weight 0 stores
+  # nothing; `gossamer weight` changes the weight later
   # weight: 1
-  # number of peers to run on this host, sharing the client ports; auto runs one per core
+  # number of peers to run on this host, which share the client ports; `auto` runs one peer per CPU
+  # core
   # peers: 1
   # labels that other peers can see, such as role=cache, as a list or a map; at most 256 bytes in
   # total
@@ -20,13 +21,14 @@ node:
 mesh:
   # addresses to listen on for other peers (UDP and TCP)
   # listen: ["[::]:7440"]
-  # up to 3 addresses that other peers use to reach this one; defaults to the listen address, or
-  # that of the first network interface
+  # up to 3 addresses that other peers use to reach this peer; defaults to the listen address, or to
+  # the address of the first network interface
   # advertise: []
-  # peers to join, as host[:port]; the default port is 7440, and seeds are retried indefinitely
+  # addresses of existing peers (seeds) through which to join, as host[:port]; the default port is
+  # 7440; the peer keeps retrying seeds that do not respond
   # seeds: []
-  # file with the cluster key, mode 0600; defaults to cluster.key in the data directory, generated
-  # at the first start
+  # file with the cluster's encryption key, mode 0600; defaults to cluster.key in the data
+  # directory, which is generated at the first start
   # secret_file: 
   # type of network, which selects the timeouts of failure detection (local|lan|wan)
   # profile: lan
@@ -35,7 +37,7 @@ mesh:
   # the size of UDP packets is fixed (obsolete, ignored)
   # datagram_max: 1350B
   # maximum number of peers in a cell (a group in which all peers know each other); a larger cluster
-  # splits into cells; must be the same on all peers
+  # splits into cells; all peers must use the same value
   # cell_max: 2048
 
 cluster:
@@ -52,22 +54,23 @@ defaults:
   # how many replicas must respond to a request (one|quorum|all); applies only when the cluster is
   # created
   # consistency: quorum
-  # how concurrent writes are resolved: siblings keeps all values, lww keeps the last one written
-  # (siblings|lww); applies only when the cluster is created
+  # how concurrent writes are resolved: `siblings` keeps all values, and `lww` keeps the last one
+  # written (siblings|lww); applies only when the cluster is created
   # conflict: siblings
   # time to live of values that are written without one; if unset, they never expire; applies only
   # when the cluster is created
   # ttl: 
-  # let fallback peers accept a write when replicas of the key are down (sloppy quorum); applies
-  # only when the cluster is created
+  # let other peers store a write temporarily when replicas of the key are down (sloppy quorum);
+  # applies only when the cluster is created
   # sloppy: false
 
 http:
-  # addresses to listen on for HTTP clients, or unix:/path for a socket; /run/gossamer/api.sock is
-  # always added if its directory is writable
+  # addresses to listen on for HTTP clients, or unix:/path for a socket; the peer also listens on
+  # /run/gossamer/api.sock if that directory is writable
   # listen: ["127.0.0.1:7480"]
-  # let other peers of the same user listen on the same HTTP and Redis ports; use api.sock in the
-  # data directory to reach this peer; node.peers sets this automatically
+  # let other peers run by the same Unix user listen on the same HTTP and Redis ports; to reach this
+  # particular peer, use api.sock in its data directory; `node.peers` enables this setting
+  # automatically
   # shares_port: false
   # names accepted in the Host header, in addition to IP addresses and localhost
   # hosts: []
@@ -94,25 +97,27 @@ http:
   # idle_timeout: 60s
   # close a connection when the client has not read any of the response for this long
   # write_timeout: 30s
-  # timeout of requests that do not specify ?timeout=
+  # timeout for requests that have no `timeout` parameter
   # request_timeout: 2s
   # maximum size of a value
   # value_max: 1MiB
   # serve the web UI at /ui/
   # ui: true
-  # origins that may make cross-origin requests, such as https://app.example.net; * allows any
-  # origin and requires token authentication
+  # origins that may make cross-origin requests, such as https://app.example.net; `*` allows any
+  # origin, but only if the peer requires API tokens
   # cors_origins: []
 
 resp:
   # addresses to listen on for Redis clients, such as 127.0.0.1:7490; in a new cluster, also set
-  # namespace: redis and conflict: strong; uses the limits and timeouts under http
+  # `resp.namespace: redis` and `resp.conflict: strong`; the limits and timeouts in the `http`
+  # settings also apply here
   # listen: []
   # keyspace notifications for Redis clients of this peer, in the syntax of notify-keyspace-events
-  # (KEA enables all); CONFIG SET overrides it
+  # (`KEA` enables all of them); CONFIG SET overrides this setting
   # notify: 
-  # with strong, resp.namespace and each database that a client selects become strong namespaces if
-  # they have no keys or settings yet; some Redis commands require this (none|strong)
+  # if set to `strong`, the peer makes the namespace of each Redis database strong (linearizable),
+  # unless that namespace already has keys or settings; some Redis commands need a strong namespace
+  # (none|strong)
   # conflict: none
   # master names that this peer reports to Redis Sentinel clients; a client that asks for a specific
   # master may use any name
@@ -135,19 +140,19 @@ proxy:
   # listen: []
   # addresses on which the proxy listens for HTTPS requests, such as [::]:443
   # tls_listen: []
-  # PEM certificate chains for the proxy, selected by SNI; the first is the default; the key of
-  # a.crt is read from a.key, from privkey.pem in the same directory, or from a.crt itself; reloaded
-  # when the files change
+  # PEM certificate chains for the proxy, selected by SNI; the first is the default; for a
+  # certificate a.crt, the private key is read from a.key, from privkey.pem in the same directory,
+  # or from a.crt itself; changed files are reloaded
   # certificates: []
-  # networks of proxies in front of this one whose X-Forwarded-For, -Proto and -Host headers are
-  # trusted, such as 10.0.0.0/8
+  # networks of upstream proxies, such as 10.0.0.0/8; this proxy trusts their X-Forwarded-For,
+  # X-Forwarded-Proto and X-Forwarded-Host headers
   # trusted: []
   # add an X-Served-By header that names the instance that handled the request
   # shows_instance: true
   # how long to wait for an instance to respond, and for each further part of a body
   # timeout: 60s
-  # on routes with hedging, resend a GET, HEAD or OPTIONS request to another instance when the first
-  # has not responded to any request for this long; 0 disables this
+  # on routes with hedging, if an instance has not responded to any request for this long, the proxy
+  # resends a waiting GET, HEAD or OPTIONS request to another instance; 0 disables hedging
   # doubt_after: 3s
   # access log file, with one line per request; it is recreated if it is moved away, as in log
   # rotation
@@ -163,43 +168,45 @@ proxy:
   # accepts_proxy_protocol: false
 
 services:
-  # directory of services to register at this peer, one YAML or JSON file each; defaults to
-  # services.d next to the configuration file; read at startup and on reload
+  # directory of services to register at this peer, as YAML or JSON files; defaults to services.d
+  # next to the configuration file; read at startup and on reload
   # dir: 
   # networks that health checks and the proxy may connect to, in addition to loopback and the
   # machines of the cluster, such as 10.0.0.0/8
   # check_networks: []
-  # webhook that receives a JSON POST when the load of a service is below scale_low or above
-  # scale_high; if several peers set it, only one live peer sends the request
+  # URL of a webhook that receives a JSON POST when the load of a service is below `scale_low` or
+  # above `scale_high`; if several peers have this setting, only one live peer sends the request
   # scale_url: 
-  # load, in percent, below which the webhook is called
+  # load, in percent, below which the peer calls `scale_url`
   # scale_low: 30
-  # load, in percent, above which the webhook is called
+  # load, in percent, above which the peer calls `scale_url`
   # scale_high: 80
-  # how long the load must stay outside that range before the webhook is called
+  # how long the load must stay below `scale_low` or above `scale_high` before the peer calls
+  # `scale_url`
   # scale_after: 1m
   # minimum time between two webhook calls for the same service
   # scale_pause: 5m
 
 consul:
-  # addresses to listen on for the Consul HTTP API, such as 127.0.0.1:8500; uses the limits,
-  # timeouts, tokens and TLS settings under http
+  # addresses to listen on for the Consul HTTP API, such as 127.0.0.1:8500; the limits, timeouts,
+  # tokens and TLS options in the `http` settings also apply here
   # listen: []
-  # namespace for Consul keys; defaults to consul-kv if that namespace is strong (as in a cluster
-  # created with consul.listen set), and to default otherwise
+  # namespace for Consul keys; if unset, the peer uses `consul-kv` when that namespace is strong,
+  # and otherwise the namespace `default`; `consul-kv` is strong in a cluster that was created with
+  # `consul.listen` set
   # namespace: 
   # datacenter name reported to Consul clients
   # datacenter: dc1
 
 etcd:
-  # addresses to listen on for the etcd API, such as 127.0.0.1:2379; uses the limits, timeouts,
-  # tokens and TLS settings under http
+  # addresses to listen on for the etcd API, such as 127.0.0.1:2379; the limits, timeouts, tokens
+  # and TLS options in the `http` settings also apply here
   # listen: []
   # namespace for etcd keys; it becomes a strong namespace when the first key is written
   # namespace: etcd
 
 storage:
-  # storage engine; memory loses its data when the peer restarts (rocksdb|memory)
+  # storage engine; the `memory` engine loses its data when the peer restarts (rocksdb|memory)
   # engine: rocksdb
   # data directory; defaults to /var/lib/gossamer for root and to $XDG_DATA_HOME/gossamer for other
   # users
@@ -216,11 +223,12 @@ storage:
   # compression: zstd
   # reject new writes with status 507 when free disk space falls below this size
   # min_free: 512MiB
-  # the scrubber verifies every stored row once per period
+  # how often the background scrubber verifies every stored row
   # scrub_period: 24h
   # a peer always exits with status 74 when its store is lost (obsolete, ignored)
   # required: false
-  # rebuild a corrupt store from the other replicas; if false, exit with status 65 instead
+  # rebuild a corrupt store from the other replicas; if false, a peer with a corrupt store exits
+  # with status 65
   # refill: true
 
 sync:
@@ -240,9 +248,10 @@ rebalance:
 
 hints:
   # maximum number of hints (writes to deliver to a replica that was down) that a peer keeps;
-  # anti-entropy repairs the rest
+  # anti-entropy repairs any further missed writes
   # count_max: 1000000
-  # discard hints older than this; anti-entropy repairs those keys instead
+  # discard hints (writes kept for a replica that was down) that are older than this; anti-entropy
+  # then repairs their keys
   # age_max: 3h
 
 balance:
@@ -259,7 +268,7 @@ balance:
 log:
   # minimum severity of log messages (error|warn|info|debug|trace)
   # level: info
-  # log format; auto selects human on a terminal and logfmt otherwise (auto|human|logfmt|json)
+  # log format; `auto` selects `human` on a terminal and `logfmt` otherwise (auto|human|logfmt|json)
   # format: auto
 
 trace:

@@ -302,7 +302,7 @@ enum health catalog_check_health(const struct catalog *catalog,
     if (home_lives(catalog, instance->home))
         return home.health;
     if (check->kind == CHECK_TTL) { /* its heartbeats went there */
-        *output = slice_text("the peer that hears its heartbeats is dead");
+        *output = slice_text("the peer that receives its heartbeats is dead");
         return HEALTH_CRITICAL;
     }
     if (needed == 0 || stand_ins(entry, checkers, count, check->id, said) < needed)

@@ -65,7 +65,7 @@ int cli_rejoin(struct cli *cli)
 {
     struct cli_request request = {.method = "POST", .path = "/v1/self/rejoin"};
 
-    return cli_change(cli, &request, "rejoining; see gossamer members");
+    return cli_change(cli, &request, "rejoining; see `gossamer members`");
 }
 
 int cli_drain(struct cli *cli)

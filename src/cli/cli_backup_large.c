@@ -169,11 +169,13 @@ static void large_settle(struct cli_large *large)
         write_u8(&out, '/');
         cli_escape(&out, row.name, true);
         name[out.size] = 0;
-        large->code = tries == TRIES
-                          ? cli_fail(CLI_FAILURE, "try again when the key is written less often",
-                                     "%s changes faster than it can be read", name)
-                          : cli_fail(CLI_FAILURE, "delete the key, or restore it with --replace",
-                                     "parts of %s are missing from the cluster", name);
+        large->code =
+            tries == TRIES
+                ? cli_fail(CLI_FAILURE, "try again when the key is written less often",
+                           "%s changes faster than it can be read", name)
+                : cli_fail(CLI_FAILURE,
+                           "delete the key, or restore it with `gossamer restore --replace`",
+                           "parts of %s are missing from the cluster", name);
     }
     if (large->held.size > 0)
         large_put(large, &row);

@@ -46,13 +46,15 @@ int cli_conflicts(struct cli *cli)
     else if (code == CLI_DONE && json_array_size(rows) > 0)
         code = cli_table(rows, columns, 2);
     if (code == CLI_DONE && !cli->is_json)
-        fputs(json_array_size(rows) > 0 ? "use gossamer resolve NS/KEY to see the values of a key\n"
-                                        : "no key has conflicting values\n",
+        fputs(json_array_size(rows) > 0
+                  ? "use `gossamer resolve NS/KEY` to see the values of a key\n"
+                  : "no key has conflicting values\n",
               stderr);
     if (code == CLI_DONE && silent > 0)
-        fprintf(stderr,
-                "note: %u peers did not respond; conflicts that only they store are not listed\n",
-                silent);
+        fprintf(
+            stderr,
+            "note: %u peers did not respond; the list lacks conflicts stored only on those peers\n",
+            silent);
     json_decref(peers);
     json_decref(rows);
     json_decref(all);

@@ -292,7 +292,8 @@ static int convert_key(struct convert *convert, const json_t *item)
     char why[128];
 
     if (json_string_length(json_object_get(item, "key")) == 0) {
-        convert_leave(convert, item, "the empty key has no HTTP path; use gossamer redis copy");
+        convert_leave(convert, item,
+                      "the empty key cannot be addressed over HTTP; use `gossamer redis copy`");
         return CLI_DONE;
     }
     if (!type || strcmp(type, "value") == 0)
@@ -300,7 +301,7 @@ static int convert_key(struct convert *convert, const json_t *item)
     if (strcmp(type, "counter") == 0 || strcmp(type, "set") == 0 || strcmp(type, "map") == 0)
         return convert_typed(convert, item, type);
     snprintf(why, sizeof(why), "it has the type %.40s%s", type,
-             strstr(type, "Redis") ? "; use gossamer redis copy" : "");
+             strstr(type, "Redis") ? "; use `gossamer redis copy`" : "");
     convert_leave(convert, item, why);
     return CLI_DONE;
 }
@@ -456,8 +457,9 @@ static int convert_tell(const struct convert *convert)
     left = cli_left(convert->left);
     if (left == 0)
         return CLI_DONE;
-    return cli_fail(CLI_PARTIAL, "-o json lists all of them; they are still in the old namespace",
-                    "%zu keys were not copied, or only in part", left);
+    return cli_fail(CLI_PARTIAL,
+                    "`-o json` lists all of these keys; they are still in the old namespace",
+                    "%zu keys were not copied, or were copied only in part", left);
 }
 
 int cli_space_convert(struct cli *cli)

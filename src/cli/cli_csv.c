@@ -212,7 +212,7 @@ bool cli_csv_open(struct cli_csv *csv, struct slice text, char separator)
         separator = declared ? declared : csv_guess(csv, text);
     csv_start(csv, text, separator ? separator : ',');
     if (!separator)
-        csv->trouble = "more than one delimiter is possible";
+        csv->trouble = "cannot detect the delimiter, because several characters would fit";
     else if (declared)
         (void)csv_row(csv);
     return separator != 0;

@@ -60,9 +60,10 @@ static void doctor_members(const struct doctor *doctor)
 
         if (name && doctor_is_away(member))
             doctor_find(doctor, "problem",
-                        doctor_may_forget(doctor) ? "start it or fix its network; if it is gone "
-                                                    "for good, run gossamer forget PEER"
-                                                  : "start it or fix its network",
+                        doctor_may_forget(doctor)
+                            ? "start the peer or fix its network; if it is gone "
+                              "for good, run `gossamer forget PEER`"
+                            : "start the peer or fix its network",
                         "%s is %s", name, json_string_value(json_object_get(member, "state")));
     }
 }
@@ -81,13 +82,13 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
     json_int_t none = json_integer_value(json_object_get(keys, "none"));
     json_int_t split = json_integer_value(json_object_get(cluster, "siblings"));
     const char *next =
-        doctor_away(doctor) == 0 ? "gossamer jobs shows the transfers in progress"
-        : doctor_may_forget(doctor)
-            ? "restart the dead peers, or forget them so that other peers take over their data"
-            : "restart the dead peers";
+        doctor_away(doctor) == 0    ? "run `gossamer jobs` to see the transfers in progress"
+        : doctor_may_forget(doctor) ? "restart the dead peers, or run `gossamer forget` so that "
+                                      "other peers take over their data"
+                                    : "restart the dead peers";
 
     if (none > 0)
-        doctor_find(doctor, "problem", "restart the peers that store them",
+        doctor_find(doctor, "problem", "restart the peers that store these keys",
                     "%lld %s no reachable replica", (long long)none, have(none));
     if (single > 0)
         doctor_find(doctor, "problem", next, "%lld %s only one replica", (long long)single,
@@ -96,7 +97,7 @@ static void doctor_keys(const struct doctor *doctor, const json_t *cluster)
         doctor_find(doctor, "warning", next, "%lld %s a replica", (long long)fewer,
                     fewer == 1 ? "key lacks" : "keys lack");
     if (split > 0)
-        doctor_find(doctor, "warning", "run gossamer conflicts, then gossamer resolve NS/KEY",
+        doctor_find(doctor, "warning", "run `gossamer conflicts`, then `gossamer resolve NS/KEY`",
                     "%lld %s conflicting values", (long long)split, have(split));
 }
 
@@ -140,7 +141,7 @@ static void doctor_peers(const struct doctor *doctor)
     (void)cli_each_peer(doctor->cli, "/v1/members", &seen, &silent);
     if (silent > 0)
         doctor_find(doctor, "warning",
-                    "run gossamer doctor on those machines too; they may accept only local HTTP "
+                    "run `gossamer doctor` on those machines too; they may accept only local HTTP "
                     "connections",
                     "the machines of %u peers cannot be checked from here", silent);
     json_object_foreach(seen, name, peer)

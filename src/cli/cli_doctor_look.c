@@ -144,7 +144,7 @@ static bool pair_is_old(const json_t *view)
 static const struct pair_trouble {
     const char *level, *next, *text, *end;
 } pair_troubles[] = {
-    {"warning", "run gossamer unblock on that peer", "blocks traffic from", ""},
+    {"warning", "run `gossamer unblock` on that peer", "blocks traffic from", ""},
     {"problem", "open the mesh ports of both peers for UDP and TCP", "cannot reach",
      ", which other peers can reach"},
     {"warning", "open the mesh ports of both peers for UDP", "reaches",
@@ -240,17 +240,17 @@ void doctor_machine(const struct doctor *doctor, const char *peer, const char *m
     if (machine_metric(metrics, "gossamer_clock_wrong_seconds", &value) && value > 0 &&
         !machine_is_told(doctor, peer))
         doctor_find(doctor, "warning",
-                    "synchronize it with a time server, for example with apt install chrony",
+                    "synchronize it with a time server, for example with `apt install chrony`",
                     "the clock of %s is off by %llu s", peer, value);
     if (machine_metric(metrics, "gossamer_files_max", &value) && value < FILES_FEW)
         doctor_find(doctor, "warning",
-                    "set LimitNOFILE=65536 in its systemd unit, or raise ulimit -n",
+                    "set `LimitNOFILE=65536` in its systemd unit, or raise `ulimit -n`",
                     "%s can open only %llu files and connections", peer, value);
     if (machine_metric(metrics, "gossamer_disk_size_bytes", &size) && size > 0 &&
         machine_metric(metrics, "gossamer_disk_free_bytes", &value) &&
         value / (size / 100 + 1) < DISK_LOW)
         doctor_find(doctor, "warning",
-                    "free some space, or reduce its share of the data with gossamer weight",
+                    "free some space, or reduce its share of the data with `gossamer weight`",
                     "only %.1f GB of %.1f GB are free on the disk of %s", (double)value / 1e9,
                     (double)size / 1e9, peer);
     if (machine_metric(metrics, "gossamer_store_commit_microseconds", &value) &&

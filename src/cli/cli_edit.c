@@ -80,7 +80,7 @@ int cli_editor(struct buffer *text, char path[CLI_EDIT_PATH])
     if (!edit_has_screen())
         return cli_fail(
             CLI_USAGE,
-            "store a file with gossamer set NS/KEY @FILE, or set VISUAL to a graphical editor",
+            "store a file with `gossamer set NS/KEY @FILE`, or set VISUAL to a graphical editor",
             "the editor needs a terminal");
     snprintf(path, CLI_EDIT_PATH, "%.200s/gossamer-XXXXXX", room && room[0] ? room : "/tmp");
     fd = mkstemp(path);
@@ -126,7 +126,7 @@ int cli_editor_check(const struct cli *cli, const char *type, struct slice befor
 
     if (!is_meant || (before.size && !edit_is_json(before, NULL)) || edit_is_json(text, &error))
         return CLI_DONE;
-    return cli_fail(CLI_USAGE, "to store it anyway, run gossamer set NS/KEY @FILE",
+    return cli_fail(CLI_USAGE, "to store it anyway, run `gossamer set NS/KEY @FILE`",
                     "nothing was stored: invalid JSON at line %d, column %d", error.line,
                     error.column);
 }
@@ -173,7 +173,7 @@ int cli_rewrite(const struct cli *cli, const struct cli_request *request, const 
         code = cli_ask(cli, &asked, &reply);
     }
     if (code == CLI_DONE && (old.status == 404 || reply.status == 412))
-        code = cli_fail(CLI_CONFLICT, "gossamer get NS/KEY shows the current value",
+        code = cli_fail(CLI_CONFLICT, "`gossamer get NS/KEY` shows the current value",
                         "nothing was stored: %s was changed by another client or has expired",
                         cli->arguments[0]);
     else if (code == CLI_DONE)

@@ -112,11 +112,11 @@ static void risk_warn(const struct forget_risk *risk)
                 "  lost: all keys in %lld of %lld partitions, about %lld. No surviving peer knows "
                 "their names.\n",
                 (long long)risk->ownerless, (long long)risk->partitions, (long long)risk->lost);
-    fprintf(
-        stderr,
-        "  possibly stale: %zu keys whose surviving replicas may have missed the latest write or "
-        "delete, also in strong namespaces. Newer keys that they missed are lost.\n",
-        json_array_size(risk->keys));
+    fprintf(stderr,
+            "  possibly stale: %zu keys whose surviving replicas may have missed the latest write "
+            "or delete, even in strong namespaces. New keys that those replicas never received are "
+            "lost.\n",
+            json_array_size(risk->keys));
     if (!risk->is_listed)
         fputs("  The list of these keys is incomplete: the surviving replicas could not be read.\n",
               stderr);
@@ -167,7 +167,7 @@ static int forget_report(const struct cli *cli, const struct forget_risk *risk, 
         fprintf(stderr,
                 "warning: the %zu keys on standard output may be stale%s. Keep this list: it "
                 "cannot be generated again.\n"
-                "hint: gossamer restore FILE restores keys from a backup\n",
+                "hint: `gossamer restore FILE` restores keys from a backup\n",
                 json_array_size(risk->keys),
                 risk->ownerless > 0 ? ", and the keys of the lost partitions are gone" : "");
     return CLI_DONE;
@@ -243,7 +243,7 @@ static int forget_send(const struct cli *cli, const json_t *member, const struct
         code =
             forget_report(cli, risk,
                           is_expelled ? "expelled: other peers are taking over its data. It still "
-                                        "has the cluster key; rotate that key with gossamer keys"
+                                        "has the cluster key; rotate that key with `gossamer keys`"
                                       : "forgotten: other peers are taking over its data",
                           &reply);
     cli_reply_close(&reply);

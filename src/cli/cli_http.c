@@ -340,10 +340,11 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
         return "the peer closed the connection: if it has http.tls.client_ca_file set, pass a "
                "client certificate with --cert-file or GOSSAMER_CERT";
     if (peer->socket[0] && access(peer->socket, W_OK) != 0 && errno == EACCES)
-        return "you do not have permission to use the socket: join the group gossamer, or use sudo";
+        return "you do not have permission to use the socket: join the group `gossamer`, or use "
+               "sudo";
     if (!peer->socket[0] && !strchr(strstr(peer->base, "://") + 3, ':'))
         return "the address has no port: peers listen on port 7480 unless http.listen is set";
-    return "is it running? Check with systemctl status gossamerd (cluster-scripts/status in a "
+    return "is it running? Check with `systemctl status gossamerd` (`cluster-scripts/status` in a "
            "checkout), or set the address with --addr or GOSSAMER_ADDR";
 }
 

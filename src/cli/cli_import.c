@@ -245,14 +245,14 @@ static int import_tell(const struct import *import, const char *what, double too
             (double)import->bytes / 1e6, took_s, took_s > 0 ? import->done / took_s : 0,
             import->peer_count, import->peer_count == 1 ? "" : "s");
     if (import->is_alone)
-        return cli_fail(
-            import->done > import->failed ? CLI_PARTIAL : CLI_UNREACHABLE,
-            "run the same command again to retry; use --addr A,B,C to import through several peers",
-            "no peer is responding: %s", import->first_failure);
+        return cli_fail(import->done > import->failed ? CLI_PARTIAL : CLI_UNREACHABLE,
+                        "run the same command again to retry; use `--addr A,B,C` to import through "
+                        "several peers",
+                        "no peer is responding: %s", import->first_failure);
     if (import->failed == 0)
         return CLI_DONE;
     return cli_fail(import->failed < import->source.records.count ? CLI_PARTIAL : CLI_FAILURE,
-                    "see gossamer status and the logs of the peers",
+                    "see `gossamer status` and the logs of the peers",
                     "%u records failed; first error: %s", import->failed, import->first_failure);
 }
 

@@ -212,7 +212,7 @@ int cli_weight(struct cli *cli)
     request.body = slice_text(body);
     return cli_change(
         cli, &request,
-        "changing the weight; see gossamer jobs for the progress of the data transfer");
+        "changing the weight; run `gossamer jobs` to see the progress of the data transfer");
 }
 
 /* --- what if */

@@ -35,8 +35,8 @@ static int keys_ask(struct cli *cli, const char *method, const char *path)
                              sizeof(cell_columns) / sizeof(cell_columns[0]));
     }
     if (code == CLI_DONE && !is_complete) {
-        fprintf(stderr,
-                "not every member has acknowledged these keys yet; see gossamer keys list\n");
+        fprintf(stderr, "not every member has acknowledged these encryption keys yet; see "
+                        "`gossamer keys list`\n");
         code = CLI_PARTIAL;
     }
     json_decref(json);

@@ -66,7 +66,7 @@ static void kv_show(const struct cli *cli, const struct cli_reply *reply)
 
     if (value.size > 0 && memchr(value.data, 0, value.size)) {
         fprintf(stderr,
-                "note: the value is binary (%zu bytes); save it with gossamer get %s >FILE\n",
+                "note: the value is binary (%zu bytes); save it with `gossamer get %s >FILE`\n",
                 value.size, cli->arguments[0]);
         return;
     }
@@ -111,7 +111,7 @@ int cli_kv_get(struct cli *cli)
     if (code == CLI_DONE && reply.siblings[0])
         fprintf(stderr,
                 "note: this is the newest of %s concurrent values; to see all of them, run "
-                "gossamer resolve %s\n",
+                "`gossamer resolve %s`\n",
                 reply.siblings, cli->arguments[0]);
     cli_reply_close(&reply);
     return code;
@@ -211,8 +211,8 @@ bool cli_value(const char *value, struct buffer *file, struct cli_request *reque
     request->type = value_type(value);
     if (!cli_read_file(value[0] == '@' ? value + 1 : "-", file)) {
         if (value[0] == '@')
-            fputs("hint: @ introduces a file name; to store text that starts with @, pass - and "
-                  "use standard input\n",
+            fputs("hint: @ introduces a file name; to store text that starts with @, pass `-` as "
+                  "the value and send the text on standard input\n",
                   stderr);
         return false;
     }
@@ -336,9 +336,9 @@ static int ls_pages(struct cli *cli, unsigned long limit, unsigned long *count)
         cli_reply_close(&reply);
     } while (code == CLI_DONE && has_next && !cli->is_json && !ferror(stdout));
     if (code == CLI_DONE && next[0] && !ferror(stdout))
-        fputs(cli->is_json
-                  ? "note: this is one page of results; use \"next\" to get the following keys\n"
-                  : "note: there are more keys; see --limit\n",
+        fputs(cli->is_json ? "note: this is one page of results; use its \"next\" field to get the "
+                             "following keys\n"
+                           : "note: there are more keys; see --limit\n",
               stderr);
     return code;
 }
@@ -355,7 +355,8 @@ static void ls_empty(const struct cli *cli)
     snprintf(ns, sizeof(ns), "%.*s", (int)strcspn(text, "/"), text);
     if (cli_census_count(cli, ns, NULL)) {
         fprintf(stderr, "note: no key starts with %s%s\n", text,
-                text[strlen(text) - 1] == '*' ? "; leave out the *, which is not a wildcard" : "");
+                text[strlen(text) - 1] == '*' ? "; leave out the `*`, which is not a wildcard"
+                                              : "");
         return;
     }
     hint = cli_census_hint(cli, ns, LS_HINT_MS, room);

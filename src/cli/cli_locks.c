@@ -48,8 +48,9 @@ static int locks_run(struct cli_lock *lock, bool *is_ended)
         break;
     case LOCK_IS_LOST:
     case LOCK_IS_SILENT:
-        code = cli_fail(LOCK_EXIT_FAILED, "check gossamer status, or list several peers in --addr",
-                        "no peer responds at %s", lock->cli->addresses);
+        code =
+            cli_fail(LOCK_EXIT_FAILED, "check `gossamer status`, or list several peers in --addr",
+                     "no peer responds at %s", lock->cli->addresses);
         break;
     case LOCK_IS_FAILED:
         break;
@@ -221,7 +222,7 @@ int cli_locks(struct cli *cli)
     if (code == CLI_DONE && cli->is_json)
         code = json_dumpf(rows, stdout, JSON_INDENT(2)) == 0 ? CLI_DONE : cli_unwritten();
     else if (code == CLI_DONE)
-        code = cli_list(rows, columns, 5, "no locks are held or awaited there");
+        code = cli_list(rows, columns, 5, "no client holds or waits for a lock there");
     cli_reply_close(&reply);
     json_decref(json);
     json_decref(rows);

@@ -415,7 +415,7 @@ static int parse_check_options(struct cli *cli)
                             cli->command->words, cli_options[i].name);
     if (output && strcmp(output, "json") != 0 && strcmp(output, "table") != 0 &&
         strcmp(output, "wide") != 0)
-        return cli_fail(CLI_USAGE, "use -o table, -o wide or -o json",
+        return cli_fail(CLI_USAGE, "use `-o table`, `-o wide` or `-o json`",
                         "unknown output format \"%s\"", output);
     if (parse_check_times(cli) != CLI_DONE)
         return CLI_USAGE;

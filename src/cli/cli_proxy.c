@@ -38,7 +38,7 @@ int cli_routes(struct cli *cli)
     else if (code == CLI_DONE)
         code = cli_list(routes, columns,
                         cli->is_wide ? sizeof(columns) / sizeof(columns[0]) : COLUMNS_USUAL,
-                        "there are no routes; add one with gossamer route add shop.example shop");
+                        "there are no routes; add one with `gossamer route add shop.example shop`");
     json_decref(json);
     cli_reply_close(&reply);
     return code;
@@ -235,17 +235,17 @@ static void route_warn(const struct cli *cli)
 
     if (path && strchr(path, '*'))
         fprintf(stderr,
-                "warning: * in a path is not a wildcard; --path /api already matches /api/x\n");
+                "warning: * in a path is not a wildcard; `--path /api` already matches /api/x\n");
     if (cli->options[OPTION_KEY] && (!policy || strcmp(policy, "key") != 0))
-        fprintf(stderr, "warning: --key has no effect without --policy key\n");
+        fprintf(stderr, "warning: --key has no effect without `--policy key`\n");
     if (cli_service_path(service, url) != CLI_DONE || route_look(cli, url, &json) != CLI_DONE)
         return;
     instances = json_object_get(json, "instances");
     if (json_is_array(instances) && json_array_size(instances) == 0)
-        fprintf(
-            stderr,
-            "warning: %s has no instances yet; add one with gossamer service add %s --port 8080\n",
-            service, service);
+        fprintf(stderr,
+                "warning: %s has no instances yet; add one with `gossamer service add %s --port "
+                "8080`\n",
+                service, service);
     json_decref(json);
 }
 
@@ -260,7 +260,7 @@ int cli_route_add(struct cli *cli)
     int code;
 
     if ((cli->argument_count == 1) != (cli->options[OPTION_TCP] != NULL))
-        return cli_fail(CLI_USAGE, "to match every host, use gossamer route add '*' SERVICE",
+        return cli_fail(CLI_USAGE, "to match every host, use `gossamer route add '*' SERVICE`",
                         "a route needs either a host or --tcp PORT");
     if (cli->argument_count > 1 && !cli_is_ascii(cli->arguments[0]))
         return cli_fail(
@@ -280,7 +280,7 @@ int cli_route_add(struct cli *cli)
     if (code == CLI_DONE && !text)
         code = cli_fail(CLI_USAGE, NULL, "host and service names must be valid UTF-8");
     (void)snprintf(done, sizeof(done),
-                   "route %.*s is active on every reachable peer%s; see gossamer routes",
+                   "route %.*s is active on every reachable peer%s; see `gossamer routes`",
                    (int)id.size, (const char *)id.data,
                    cli->options[OPTION_TCP] ? " that has the port in proxy.tcp_ports" : "");
     if (code == CLI_DONE && text) {

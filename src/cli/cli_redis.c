@@ -122,7 +122,8 @@ static json_t *server_others(const struct copy_server *server)
 
         if (number == server->database || strncmp(at, ":keys=", 6) != 0)
             continue;
-        fprintf(stderr, "note: database %ld also has keys; append /%ld to FROM to copy them\n",
+        fprintf(stderr,
+                "note: database %ld also has keys; append /%ld to the source URL to copy them\n",
                 number, number);
         (void)json_array_append_new(others, json_integer(number));
     }
@@ -173,7 +174,7 @@ static int copy_tell(const struct cli *cli, const struct copy *copy, const struc
     json_decref(others);
     left = cli_left(copy->left);
     return left == 0 ? CLI_DONE
-                     : cli_fail(CLI_PARTIAL, "use -o json to list all of them",
+                     : cli_fail(CLI_PARTIAL, "use `-o json` to list all of these keys",
                                 "%zu keys could not be copied", left);
 }
 
@@ -195,7 +196,7 @@ static int copy_between(const struct cli *cli, const struct copy_server *from,
                      "%s and %s are the same database", from->shown, to->shown);
     else if (gone)
         code = cli_fail(CLI_UNREACHABLE,
-                        "run the same command again; it also completes partly copied keys",
+                        "run the same command again; that also completes partly copied keys",
                         "lost the connection to %s after %lu keys: %s", gone->shown, copy.copied,
                         gone->link->errstr);
     else if (why[0])

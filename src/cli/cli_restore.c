@@ -374,10 +374,10 @@ static void restore_report_kept(const struct restore *restore)
         fputc('\n', stderr);
     }
     if (!restore->cli->is_json && count > KEPT_SHOWN)
-        fputs("left alone: more keys; -o json lists all\n", stderr);
-    fputs(restore->is_replacing
-              ? "hint: locks are never replaced\n"
-              : "hint: restore --replace overwrites them with the archived values, except locks\n",
+        fputs("left alone: more keys; `-o json` lists all\n", stderr);
+    fputs(restore->is_replacing ? "hint: locks are never replaced\n"
+                                : "hint: `gossamer restore --replace` overwrites these keys, "
+                                  "except locks, with the archived values\n",
           stderr);
 }
 
@@ -402,11 +402,11 @@ static int restore_report(const struct restore *restore)
                         "the peer runs an older version, so keys that were deleted after the "
                         "backup may still be missing");
     if (unchanged > 0)
-        fprintf(
-            stderr,
-            "note: %llu of them changed nothing: for %llu, the cluster has a different value and "
-            "keeps it; the others are identical, or were deleted or expired in the archive\n",
-            unchanged, (unsigned long long)restore->kept);
+        fprintf(stderr,
+                "note: %llu of them changed nothing: for %llu, the cluster has a different value "
+                "and keeps it. The other rows already match the cluster, or the archive has them "
+                "as deleted or expired\n",
+                unchanged, (unsigned long long)restore->kept);
     if (restore->kept > 0)
         restore_report_kept(restore);
     return code;

@@ -402,7 +402,7 @@ void cli_print(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 /* --- services (cli_service.c, cli_scale.c) */
 
-#define CLI_SAY_PEER "specify the instance as ID@PEER; gossamer services shows the peers"
+#define CLI_SAY_PEER "specify the instance as ID@PEER; `gossamer services` shows the peers"
 
 /* cli_service_path makes "/v1/services", with a name that of one. CLI_USAGE: told already. */
 int cli_service_path(const char *name, char path[CLI_URL_MAX]);

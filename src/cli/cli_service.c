@@ -88,7 +88,7 @@ static int service_table(const json_t *shown)
     json_array_foreach((json_t *)(uintptr_t)services, at, service) service_rows(service, rows);
     code =
         cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
-                 "no services are registered; add one with gossamer service add web --port 8080");
+                 "no services are registered; add one with `gossamer service add web --port 8080`");
     json_decref(rows);
     return code;
 }
@@ -151,7 +151,7 @@ int cli_services(struct cli *cli)
 /* Who names a service is told its instances. */
 static int service_missing(const json_t *services, const char *given)
 {
-    char hint[300] = "gossamer services lists all services";
+    char hint[300] = "`gossamer services` lists all services";
     size_t at, i, size = 0;
     json_t *service, *instance;
 
@@ -271,7 +271,7 @@ static int service_drained(const struct cli *cli)
     json_decref(json);
     cli_reply_close(&reply);
     if (code == CLI_DONE && names[0])
-        return cli_fail(CLI_PARTIAL, "if a peer is gone for good, run gossamer forget PEER",
+        return cli_fail(CLI_PARTIAL, "if a peer is gone for good, run `gossamer forget PEER`",
                         "drained, but these peers did not respond and may still send requests to "
                         "the instance: %s",
                         names);
@@ -303,7 +303,7 @@ int cli_service_drain(struct cli *cli)
         is_told = true;
         left_ms -= wait_ms;
         if (code == CLI_DONE && reply.status == 202 && cli->options[OPTION_TIMEOUT] && left_ms <= 0)
-            return cli_fail(CLI_PARTIAL, "to stop draining, run gossamer service resume",
+            return cli_fail(CLI_PARTIAL, "to stop draining, run `gossamer service resume`",
                             "the instance still has active requests and continues to drain");
     }
     if (code == CLI_DONE)
@@ -347,7 +347,7 @@ int cli_service_hold(struct cli *cli)
 
     return cli_service_change(
         cli, "POST", service_reason(cli, "/maintenance", "reason", what),
-        "in maintenance: the instance is critical until you run gossamer service resume");
+        "in maintenance: the instance is critical until you run `gossamer service resume`");
 }
 
 int cli_service_beat(struct cli *cli)
@@ -498,7 +498,7 @@ static void service_look(const struct cli *cli, const json_t *added)
             return;
     }
     if (!is_known)
-        fprintf(stderr, "no health check result yet; see gossamer services %s\n",
+        fprintf(stderr, "no health check result yet; see `gossamer services %s`\n",
                 cli->arguments[0]);
 }
 
@@ -530,7 +530,7 @@ int cli_service_add(struct cli *cli)
     json_decref(body);
     if (code == CLI_DONE && (!text || !service_is_text(cli)))
         code = cli_fail(CLI_USAGE, NULL, "tags, addresses and checks must be valid UTF-8");
-    (void)snprintf(done, sizeof(done), "%s is registered with this peer; see gossamer services",
+    (void)snprintf(done, sizeof(done), "%s is registered with this peer; see `gossamer services`",
                    id);
     if (code == CLI_DONE) {
         request.body = slice_text(text);

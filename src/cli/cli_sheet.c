@@ -128,11 +128,11 @@ static int sheet_header(struct sheet *sheet)
     }
     if (is_named || sheet_find(sheet, "key") != COLUMN_NONE)
         return CLI_DONE;
-    return cli_source_fail(sheet->source, sheet->csv.line,
-                           "specify --header yes or --header no, or name the key column with --key "
-                           "NAME, which also skips title lines; --dry-run previews the result",
-                           "cannot tell whether this line is a header or a record: %s",
-                           sheet_row(sheet, room));
+    return cli_source_fail(
+        sheet->source, sheet->csv.line,
+        "specify `--header yes` or `--header no`, or name the key column with `--key NAME`, which "
+        "also skips title lines; `--dry-run` previews the result",
+        "cannot tell whether this line is a header or a record: %s", sheet_row(sheet, room));
 }
 
 /* Keeps the names, each once: they become members of an object. */
@@ -146,7 +146,7 @@ static int sheet_names(struct sheet *sheet)
             if (slice_equal(sheet->names[j], name))
                 return cli_source_fail(
                     sheet->source, sheet->csv.line,
-                    "rename one of them, or store a single column with --value N",
+                    "rename one of the two columns, or store a single column with --value N",
                     "columns %u and %u are both named \"%.*s\"", j + 1, i + 1, (int)name.size,
                     (const char *)name.data);
     }

@@ -120,7 +120,7 @@ static int siblings_keep(struct cli *cli, const char *path, const struct cli_sib
     unsigned long which;
 
     if (!cli_number(number, siblings->count, &which) || which == 0)
-        return cli_fail(CLI_USAGE, "gossamer resolve NS/KEY lists the values",
+        return cli_fail(CLI_USAGE, "`gossamer resolve NS/KEY` lists the values",
                         "there is no value \"%s\"", number);
     return siblings_write(cli, path, siblings,
                           siblings->items[which - 1].is_deleted ? NULL
@@ -225,7 +225,7 @@ int cli_resolve(struct cli *cli)
     snprintf(all, sizeof(all), "%s?siblings=all", path);
     code = siblings_read(cli, all, &siblings);
     if (code == CLI_DONE && siblings.count == 0 && cli->argument_count > 1)
-        code = cli_fail(CLI_CONFLICT, "use gossamer set to replace it",
+        code = cli_fail(CLI_CONFLICT, "use `gossamer set` to replace it",
                         "%s no longer has conflicting values, so yours was not stored",
                         cli->arguments[0]);
     else if (code == CLI_DONE && siblings.count == 0)

@@ -278,15 +278,15 @@ static int source_check_lines(const struct cli_source *source, const struct sour
 
     if (look->tabbed > 0 && look->stray > 0)
         return cli_source_fail(source, look->stray,
-                               "remove it, or use --format lines to store it as a key",
+                               "remove it, or use `--format lines` to store it as a key",
                                "this line looks like a comment or a title, not KEY<tab>VALUE");
     if (look->tabbed > 0 && (mark || look->has_cr || (dot && strcasecmp(dot, ".tsv") == 0)))
-        fputs("note: the first line is stored as a record; use --header yes if it contains column "
-              "names\n",
+        fputs("note: the first line is stored as a record; use `--header yes` if it contains "
+              "column names\n",
               stderr);
     if (look->has_quote || look->wide > 0)
         fputs("note: reading KEY<tab>VALUE lines, so quotes and further tabs are part of the "
-              "value; use --format tsv to read a table\n",
+              "value; use `--format tsv` to read a table\n",
               stderr);
     if (look->tabbed < look->lines)
         fputs("note: a line without a tab is stored as both the key and the value\n", stderr);
@@ -375,7 +375,7 @@ static int source_decode(struct cli_source *source)
     buffer_init(&source->decoded, text.size * 4 + 4);
     if (!cli_encoding_read(text, source->encoding, &source->decoded, &bad))
         return bad == SIZE_MAX
-                   ? cli_fail(CLI_FAILURE, "iconv -l lists the supported encodings",
+                   ? cli_fail(CLI_FAILURE, "`iconv -l` lists the supported encodings",
                               "unknown encoding \"%s\"", source->encoding)
                    : source_undecoded(source, slice_of(source->decoded.data, source->decoded.size),
                                       text.data[bad], "not valid");
@@ -588,7 +588,7 @@ int cli_source_preview(struct cli_source *source)
     json_decref(rows);
     fprintf(stderr, "dry run: nothing was stored%s\n",
             records->count > PREVIEW_ROWS && !source->cli->is_json
-                ? "; these are the first ten records, -o json shows all"
+                ? "; these are the first ten records; `-o json` shows all"
                 : "");
     return code;
 }

@@ -61,7 +61,7 @@ static void space_find(const struct cli *cli, json_t *rows)
     if (percent < 100)
         fprintf(stderr,
                 "note: scanned %u %% of the partitions; a small namespace without settings may be "
-                "missing (use --timeout 1m to scan more)\n",
+                "missing (use `--timeout 1m` to scan more)\n",
                 percent);
 }
 

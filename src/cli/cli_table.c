@@ -207,7 +207,7 @@ static int table_print(const json_t *rows, const struct cli_column *columns, uns
     scols_print_table(table);
     scols_unref_table(table);
     if (plan.shown < count && json_array_size(rows) > 0 && is_first)
-        fputs("note: some columns are hidden; use -o wide to show them\n", stderr);
+        fputs("note: some columns are hidden; use `-o wide` to show them\n", stderr);
     return CLI_DONE;
 }
 

@@ -92,14 +92,17 @@ static const char *const tell_words[][2] = {
     {"DELETE /v1/kv/NS/KEY", "gossamer del NS/KEY"},
     {"DELETE /v1/locks/NS/KEY?token=TOKEN",
      "gossamer curl -X DELETE '/v1/locks/NS/KEY?token=TOKEN'"},
-    {"it uses the settings at /v1/namespaces/_default", "gossamer namespaces show _default"},
-    {"PUT {} resets its other settings and keeps the keys and replicas",
-     "gossamer namespaces set NS ttl=default resets one setting and keeps the keys"},
-    {"read with siblings=all, merge, write with that context", "gossamer resolve NS/KEY"},
-    {"force=true, or gossamer forget --force", "gossamer forget --force"},
+    {"it uses the settings at /v1/namespaces/_default", "run `gossamer namespaces show _default`"},
+    {"a PUT with the body `{}` resets the namespace's other settings and keeps its keys and "
+     "replicas",
+     "`gossamer namespaces set NS ttl=default` resets one setting and keeps the keys"},
+    {"read the key with `siblings=all`, merge the values, and write the result with the returned "
+     "context",
+     "run `gossamer resolve NS/KEY`"},
+    {"`force=true` or `gossamer forget --force`", "`gossamer forget --force`"},
     {"With force=true", "With --force"},
-    {"repeat the same PUT, or write", "repeat it, or write"},
-    {"repeat the same DELETE, or delete", "repeat it, or delete"},
+    {"repeat the same PUT, or send it", "repeat the command, or run it"},
+    {"repeat the same DELETE, or send it", "repeat the command, or run it"},
     {"with consistency=one", "with --consistency one"},
     {"write with its new ETag", "write again"},
     {"this route takes", "it takes"},
@@ -129,15 +132,15 @@ static const char *problem_hint(const json_t *problem, char room[CLI_SAY_MAX])
     static const char *const hints[][2] = {
         {"/problems/unauthenticated", "set GOSSAMER_TOKEN, or pass a token file with --token-file"},
         {"/problems/type-mismatch",
-         "use gossamer crdt get NS/KEY for a counter, set or map, and gossamer kv get for a plain "
-         "value; gossamer kv del deletes any type"},
+         "use `gossamer crdt get NS/KEY` for a counter, set or map, and `gossamer kv get` for a "
+         "plain value; `gossamer kv del` deletes any type"},
     };
     const char *type = json_string_value(json_object_get(problem, "type"));
     const char *detail = json_string_value(json_object_get(problem, "detail"));
 
     if (hint && strstr(hint, "/v1/txn/"))
-        return "read a table with gossamer curl /v1/txn/NS/KEY, and a lock with gossamer curl "
-               "/v1/locks/NS/KEY; gossamer kv del deletes either";
+        return "read a table with `gossamer curl /v1/txn/NS/KEY`, and a lock with `gossamer curl "
+               "/v1/locks/NS/KEY`; `gossamer kv del` deletes either";
     for (size_t i = 0; type && i < sizeof(hints) / sizeof(hints[0]); i++)
         if (strcmp(type, hints[i][0]) == 0)
             return hints[i][1];

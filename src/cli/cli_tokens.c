@@ -30,11 +30,12 @@ int cli_tokens_list(struct cli *cli)
             (void)json_object_set_new(token, "scopes", json_string(text));
     }
     if (code == CLI_DONE)
-        code = cli->is_json
-                   ? cli_put_body(&reply)
-                   : cli_list(json_object_get(json, "tokens"), token_columns,
-                              sizeof(token_columns) / sizeof(token_columns[0]),
-                              "there are no tokens; create one with gossamer token add ops admin");
+        code =
+            cli->is_json
+                ? cli_put_body(&reply)
+                : cli_list(json_object_get(json, "tokens"), token_columns,
+                           sizeof(token_columns) / sizeof(token_columns[0]),
+                           "there are no tokens; create one with `gossamer token add ops admin`");
     json_decref(json);
     cli_reply_close(&reply);
     return code;
@@ -130,7 +131,7 @@ static int token_find(const struct cli *cli, const char *name, char id[17])
     json_decref(json);
     if (code != CLI_DONE || count == 1)
         return code;
-    return cli_fail(CLI_USAGE, "gossamer token list shows the ids",
+    return cli_fail(CLI_USAGE, "`gossamer token list` shows the ids",
                     count ? "several tokens are named \"%s\"" : "there is no token \"%s\"", name);
 }
 

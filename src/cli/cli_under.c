@@ -313,7 +313,7 @@ int cli_under_run(struct cli_lock *lock, const char *const *words, bool *is_ende
     else if (under->is_lost)
         code =
             cli_fail(LOCK_EXIT_LOST,
-                     "this process was paused, or no peer responded in time; see gossamer status",
+                     "this process was paused, or no peer responded in time; see `gossamer status`",
                      "the lock %s was lost, so %s was terminated", lock->name, words[0]);
     (void)munmap(under, sizeof(*under));
     return code;

@@ -406,10 +406,11 @@ static void serve_expire(struct edge_conn *conn)
     if (conn->is_stream) {
         serve_beat(conn);
     } else if (conn->phase == PHASE_HEAD && conn->start < conn->input.size) {
-        edge_conn_reject(conn, PROBLEM_REQUEST_TIMEOUT, "the head was not complete in time");
+        edge_conn_reject(conn, PROBLEM_REQUEST_TIMEOUT,
+                         "the request headers did not arrive in time");
     } else if (conn->phase == PHASE_BODY && !conn->is_discarding) {
         edge_fault_set(&fault, PROBLEM_REQUEST_TIMEOUT,
-                       "the body came at less than 1000 bytes per second", NULL);
+                       "the body arrived at less than 1000 bytes per second", NULL);
         edge_conn_refuse(conn, conn->number, &fault, true);
     } else {
         edge_conn_close(conn);

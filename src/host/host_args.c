@@ -20,9 +20,9 @@ static const struct host_option host_options[] = {
      "http.listen"},
     {{"mesh", "ADDR[,ADDR]", "addresses to listen on for other peers: ip:port (UDP and TCP)"},
      "mesh.listen"},
-    {{"join", "HOST[:PORT],...", "peers of the cluster to join, or a token from gossamer invite"},
+    {{"join", "HOST[:PORT],...", "addresses of peers to join, or a token from `gossamer invite`"},
      "mesh.seeds"},
-    {{"peers", "N", "run N peers on this host with shared client ports; auto: one per core"},
+    {{"peers", "N", "run N peers on this host with shared client ports (auto: one per core)"},
      "node.peers"},
     {{"help", NULL, "show this help"}, ""},
     {{"man", NULL, "print the man page"}, ""},
@@ -92,13 +92,13 @@ void host_args_help(FILE *out)
     fputs("\nOptions:\n", out);
     for (unsigned i = 0; host_word_option(i); i++)
         host_help_word(out, "--", host_word_option(i));
-    fputs(
-        "\n"
-        "Flags override GOSSAMER_GROUP__NAME variables, which override conf.d, the configuration\n"
-        "file and the defaults. No setting is required; `gossamerd config example` lists them "
-        "all.\n"
-        "SIGTERM stops the peer gracefully; it remains a member of the cluster.\n",
-        out);
+    fputs("\n"
+          "Settings come from, in order of precedence: flags, GOSSAMER_GROUP__NAME variables, "
+          "conf.d,\n"
+          "the configuration file and the defaults.\n"
+          "No setting is required; `gossamerd config example` lists them all.\n"
+          "SIGTERM stops the peer gracefully; it remains a member of the cluster.\n",
+          out);
 }
 
 static const char *host_option_next(void *context)

@@ -186,7 +186,7 @@ static int host_bind_fail(struct host_sockets *sockets, struct host_log *log, co
     int error = errno;
 
     host_log(log, LEVEL_ERROR, "%s: cannot listen on %s: %s%s", what, text, strerror(error),
-             error == EADDRINUSE ? "; another process is using it (see ss -tulpn)" : "");
+             error == EADDRINUSE ? "; another process is using it (see `ss -tulpn`)" : "");
     host_bind_close(sockets);
     return HOST_EXIT_BIND;
 }

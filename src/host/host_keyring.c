@@ -66,8 +66,8 @@ enum status host_keyring_find(struct seal_keyring *ring, const char *directory,
         return host_keyring_read(ring, secret_file, detail);
     } else if (has_seeds) {
         snprintf(detail, HOST_DETAIL_SIZE,
-                 "this peer has seeds but no cluster key. Join with a token instead (run gossamer "
-                 "invite on a member), or copy cluster.key from a peer of the cluster and set "
+                 "this peer has seeds but no cluster key. Join with a token instead (run `gossamer "
+                 "invite` on a member), or copy cluster.key from a peer of the cluster and set "
                  "mesh.secret_file to its path (or put it at %.800s, mode 0600)",
                  path);
         return STATUS_MISSING;

@@ -70,15 +70,16 @@ static void order_stays(struct host_order *order, bool has_keys)
     order->stays = true;
     if (has_keys)
         host_log(&order->host->log, LEVEL_WARN,
-                 "resp.conflict: the namespace %s already has keys and was not made strong, so "
-                 "many Redis commands will be refused. To enable them, run gossamer namespaces "
-                 "convert %s NEW, then set resp.namespace: NEW on all peers",
+                 "the namespace %s already has keys, so `resp.conflict: strong` was not applied "
+                 "and many Redis commands will be refused. To enable them, copy the keys to a new "
+                 "namespace with `gossamer namespaces convert %s NEW`, then set `resp.namespace: "
+                 "NEW` on all peers",
                  ns, ns);
     else
         host_log(&order->host->log, LEVEL_WARN,
-                 "resp.conflict: the namespace %s already has settings and was not made strong, so "
-                 "many Redis commands will be refused. To enable them, run gossamer namespaces set "
-                 "%s conflict=strong",
+                 "the namespace %s already has settings, so `resp.conflict: strong` was not "
+                 "applied and many Redis commands will be refused. To enable them, run `gossamer "
+                 "namespaces set %s conflict=strong`",
                  ns, ns);
 }
 

@@ -113,8 +113,8 @@ int host_peers_check(const struct host_config *config, struct host_log *log)
                 continue;
             host_log(log, LEVEL_ERROR, "%s: cannot use %s for %u peers: %s",
                      host_setting(ids[i])->key, value->items[j], host_peers_size(config),
-                     ids[i] == SETTING_MESH_LISTEN ? "they need consecutive fixed ports"
-                                                   : "they need a fixed port to share");
+                     ids[i] == SETTING_MESH_LISTEN ? "the peers need consecutive fixed ports"
+                                                   : "the peers need a fixed port to share");
             return HOST_EXIT_CONFIG;
         }
     }

@@ -177,7 +177,7 @@ static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verd
         snprintf(text, sizeof text, "this peer has just started and may not know all routes yet");
     else if (verdict == PROXY_NO_ROUTE)
         snprintf(text, sizeof text,
-                 "no route matches %.*s; add one with gossamer route add HOST SERVICE",
+                 "no route matches %.*s; add one with `gossamer route add HOST SERVICE`",
                  (int)(head->host.size < 256 ? head->host.size : 256),
                  (const char *)head->host.data);
     else if (client->tries > 0)
@@ -185,8 +185,8 @@ static void ask_refuse(struct host_proxy_client *client, enum proxy_verdict verd
                  (const char *)way->service.data, client->why);
     else
         snprintf(text, sizeof text,
-                 "%.*s has no healthy instance with the tags that this request needs; see gossamer "
-                 "services",
+                 "%.*s has no healthy instance with the tags that this request needs; see "
+                 "`gossamer services`",
                  (int)way->service.size, (const char *)way->service.data);
     host_proxy_client_tell(client,
                            is_new                      ? 503

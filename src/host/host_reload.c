@@ -32,7 +32,7 @@ static enum edge_change reload_value(struct host *host, struct host_config *fres
     if (setting->flags & SETTING_BORN) {
         host_log(&host->log, LEVEL_WARN,
                  "%s: the change has no effect, because the cluster already exists%s", setting->key,
-                 setting->flags & SETTING_SPACE ? "; use gossamer namespaces set _default" : "");
+                 setting->flags & SETTING_SPACE ? "; use `gossamer namespaces set _default`" : "");
         return CHANGE_NONE;
     }
     if (setting->flags & SETTING_RESTART) {

@@ -70,7 +70,9 @@ static void host_remedy(const char *path, const struct stat *info, const char *u
         snprintf(text, room, "Try: sudo chown -R %s: %.400s", us, path);
     else
         snprintf(text, room,
-                 "Try a dedicated directory: sudo install -d -o %s -m 700 DIR, and --data DIR", us);
+                 "Create a dedicated directory with `sudo install -d -o %s -m 700 DIR`, and pass "
+                 "`--data DIR`",
+                 us);
 }
 
 /* Says who may not do what with which path, and the line that would change it. */

@@ -87,7 +87,7 @@ int host_setup_token(const struct host_config *config, char *token, struct host_
         return HOST_EXIT_OK;
     host_log(log, LEVEL_ERROR,
              "http.admin_token_file: %s must contain one word of at least %u characters; generate "
-             "one with head -c 24 /dev/urandom | base64",
+             "one with `head -c 24 /dev/urandom | base64`",
              path, TOKEN_SIZE_MIN);
     return HOST_EXIT_CONFIG;
 }
@@ -172,7 +172,7 @@ static int host_setup_invite(struct host *host, struct seal_keyring *guest)
         free(seeds);
         host_log(&host->log, LEVEL_ERROR,
                  "mesh.seeds: the invite is damaged. Copy all of it, or create another with "
-                 "gossamer invite");
+                 "`gossamer invite`");
         return HOST_EXIT_CONFIG;
     }
     free(host->seeds);
@@ -218,7 +218,7 @@ int host_setup_keys(struct host *host, host_keyring_source *source)
         return HOST_EXIT_OK;
     host_log(&host->log, LEVEL_ERROR, "mesh.secret_file: %s%s", detail,
              status != STATUS_MISSING || set[0] == 0 ? ""
-             : host->seeds[0] == 0                   ? ". Generate one with gossamerd keygen FILE"
+             : host->seeds[0] == 0                   ? ". Generate one with `gossamerd keygen FILE`"
                                                      : ". Copy it from a peer of the cluster");
     return status == STATUS_CORRUPT ? HOST_EXIT_DATA : host_secret_exit(status);
 }

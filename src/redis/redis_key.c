@@ -182,7 +182,7 @@ static void key_drafted(struct redis_call *call)
     redis_shut(call);
     if (value->body.size > REDIS_DRAFT_MAX ||
         (value->type != REDIS_STRING && redis_is_paged(value->body)))
-        reply_error(call, "ERR the value is too large for a script's working copy");
+        reply_error(call, "ERR the value is too large to be used in a script");
     else
         redis_tell_dump(call, value);
 }

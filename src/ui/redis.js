@@ -226,7 +226,7 @@ export function mapType(path) {
     name: { label: "Field", isData: true },
     value: { label: "Value", isData: true },
     caveat:
-      "This namespace is eventually consistent. If another client writes this field at the same moment, only one write is kept.",
+      "This namespace is eventually consistent. If another client writes this field at the same moment, only one of the writes is kept.",
     async page(cursor, count) {
       const { value, next } = await askJson(
         `${path}?${query({ limit: count, ...(cursor && { next: cursor }) })}`,

@@ -64,7 +64,7 @@ function drainButton({ service, id, peer, draining }, update) {
             { class: "warn" },
             "The instance is draining, but may still have requests. Do not stop it yet.",
           )
-        : el("p", {}, "The instance is drained: no live peer has a request in progress there.");
+        : el("p", {}, "The instance is drained: no live peer has a request in progress to this instance.");
     },
   };
   const resume = {

@@ -87,7 +87,7 @@ async function sample(from, until) {
       if (reply.headers.get("Gossamer-Route")?.includes(until)) return;
     }
   }
-  throw new Error("No key was found whose reads pass between these two peers.");
+  throw new Error("No key was found that one of these two peers reads from the other.");
 }
 
 function openThread(root, [a, b]) {

@@ -84,7 +84,9 @@ static bool has_said(void *context)
 
     assert_non_null(file);
     while (!is_said && fgets(line, sizeof line, file))
-        is_said = strstr(line, "the namespace redis already has keys and was not made strong");
+        is_said = strstr(
+            line,
+            "the namespace redis already has keys, so `resp.conflict: strong` was not applied");
     fclose(file);
     return is_said;
 }

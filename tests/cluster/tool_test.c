@@ -240,7 +240,7 @@ TEST(test_text_of_others)
     expect("gossamer get app/evil", 0, "a\033[2Jb");
     expect("printf 'a\\0b' | gossamer set app/binary -", 0, "");
     expect_shown("gossamer get app/binary", 80,
-                 "the value is binary (3 bytes); save it with gossamer get app/binary >FILE");
+                 "the value is binary (3 bytes); save it with `gossamer get app/binary >FILE`");
 }
 
 TEST(test_near_misses)
@@ -257,7 +257,7 @@ TEST(test_colours_and_width)
     expect_shown("TERM=xterm gossamer members", 200, "\033[32malive\033[0m");
     expect_shown("TERM=xterm NO_COLOR=1 gossamer members", 200, "alive");
     assert_null(strstr(terminal.text, "\033["));
-    expect_shown("gossamer members", 60, "some columns are hidden; use -o wide");
+    expect_shown("gossamer members", 60, "some columns are hidden; use `-o wide`");
 }
 
 TEST(test_json)
@@ -315,7 +315,7 @@ TEST(test_doctor)
     peer_kill(&cluster.peers[2]);
     for (unsigned i = 0; i < 100 && shell("gossamer doctor") != 6; i++)
         proc_pause(200);
-    expect("gossamer doctor", 6, "start it or fix its network");
+    expect("gossamer doctor", 6, "start the peer or fix its network");
 }
 
 /* A browser is started where somebody sits, by the desktop's own way, and never from a script. */
@@ -357,7 +357,7 @@ TEST(test_nothing_is_said)
     expect("gossamer crdt del app/never", 0, "no such key: app/never");
     expect("gossamer crdt incr app/visits; gossamer del app/visits", 0, "deleted app/visits");
     expect("gossamer token list", 0, "there are no tokens");
-    expect("gossamer locks app", 0, "no locks are held");
+    expect("gossamer locks app", 0, "no client holds or waits for a lock");
     expect("gossamer token list 2>/dev/null | wc -c", 0, "0");
 }
 

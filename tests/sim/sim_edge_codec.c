@@ -125,7 +125,7 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
                                            "-OVERLOADED",
                                            "-LOADING",
                                            "-EXECABORT",
-                                           "-ERR this peer does not own the partition",
+                                           "-ERR this peer is not a replica of the partition",
                                            "-ERR the disk is full",
                                            "-ERR the peer takes no writes now"};
     const char *error = json_string_value(json_object_get(value, "error"));

@@ -76,17 +76,19 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
     if (degraded == -2 || !edge_backup_timeout(call))
         return VERDICT_FAULT;
     if (!edge_backup_partition(call))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "partition must be a number");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the parameter `partition` must be a number");
     if (!edge_backup_after(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "after must be the cursor from the previous page");
+                               "the parameter `after` must be the cursor from the previous page");
     if (!edge_backup_row(call))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "row must name a row in the namespace given by ns");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the parameter `row` must name a row in the namespace given by `ns`");
     call->op->is_forced = degraded == 1;
     if (call->op->is_forced && !call->op->is_onward)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "degraded cannot be combined with partition or row");
+                               "`degraded` cannot be combined with `partition` or `row`");
     call->op->kind = call->slot->kind = OP_SCAN;
     return VERDICT_OP;
 }
@@ -169,7 +171,7 @@ enum edge_verdict edge_restore_page(struct edge_call *call)
         return VERDICT_FAULT;
     if (!edge_restore_replace(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "replace must be 16 hex digits and not zero");
+                               "the parameter `replace` must be 16 hex digits and not zero");
     call->op->kind = call->slot->kind = OP_RESTORE;
     return VERDICT_OP;
 }

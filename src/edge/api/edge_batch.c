@@ -196,7 +196,7 @@ enum edge_step edge_batch_begin(struct edge_conn *conn, struct slice body)
     if (problem != PROBLEM_NONE) {
         edge_fault_set(
             &fault, problem,
-            problem == PROBLEM_BAD_REQUEST ? "the body must be {\"ops\":[{...}, ...]}"
+            problem == PROBLEM_BAD_REQUEST ? "the body must be like {\"ops\":[{...}, ...]}"
             : problem == PROBLEM_TOO_LARGE
                 ? "a batch may have at most 1000 operations, each with at most 16384 JSON elements"
                 : "out of memory for the batch",
@@ -274,7 +274,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
         if (slice_equal(batch_text(op, "op"), slice_text(BATCH_VERBS[i].name)))
             verb = &BATCH_VERBS[i];
     if (!verb) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "op must be get, put, delete or crdt");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "`op` must be get, put, delete or crdt");
         return NULL;
     }
     json_object_foreach(op, name, value)
@@ -301,7 +301,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
     size_t path;
 
     if (ns.size == 0 || memchr(ns.data, '/', ns.size)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "ns must be the name of a namespace");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "`ns` must be the name of a namespace");
         return false;
     }
     edge_out_begin(&out, target, 256);
@@ -335,8 +335,9 @@ static bool batch_fields(struct edge_call *call, const struct edge_batch *batch,
 
     if (!field_is_value(type) || type.size > EDGE_TYPE_SIZE_MAX ||
         context.size > CONTEXT_SIZE_MAX) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "type must be a content type, and context must come from a read");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "`type` must be a content type, and `context` must be the causal context from a read");
         return false;
     }
     head->fields[EDGE_FIELD_AUTHORIZATION] = batch->authorization;
@@ -362,8 +363,9 @@ static bool batch_data(struct edge_call *call, struct edge_batch *batch, struct 
     buffer_clear(&batch->data, EDGE_KEEP_MAX);
     *data = batch_text(batch->op, "data");
     if ((text != NULL) + (code != NULL) + (update != NULL) != 1)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a put needs data or data_b64, and a crdt operation needs an update");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "a `put` operation needs `data` or `data_b64`, and a `crdt` operation needs `update`");
     else if (code && !edge_base64_plain(&batch->data, batch_text(batch->op, "data_b64"), data))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "data_b64 is not padded base64");
     else if (update && !edge_json_dump(&batch->data, update))

@@ -122,7 +122,8 @@ static bool edge_cluster_target(struct edge_call *call)
     struct slice ns;
 
     if (!edge_query_get(call, "ns", &ns) || !edge_query_get(call, "key", &call->op->key)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameters ns and key are required");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "the parameters `ns` and `key` are required");
         return false;
     }
     if (!edge_path_ns(call, ns, &call->op->ns) || !edge_call_key(call, &call->op->key))
@@ -162,9 +163,9 @@ enum edge_verdict edge_cluster_forget(struct edge_call *call)
 
     if (!edge_query_get(call, "confirm", &confirm) || !slice_equal(confirm, call->parts[0]) ||
         !edge_cluster_id(call, confirm))
-        return edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
-            "the path must contain the peer id as 64 hex digits, and confirm must repeat it");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the path must contain the peer id as 64 hex digits, and the "
+                               "parameter `confirm` must repeat that id");
     revoke = edge_query_choice(call, "revoke", "true false");
     force = edge_query_choice(call, "force", "true false");
     if (revoke == -2 || force == -2)
@@ -183,8 +184,9 @@ enum edge_verdict edge_cluster_overlay(struct edge_call *call)
     if (!edge_query_get(call, "id", &id))
         return edge_cluster_target(call) ? edge_cluster_op(call, OP_OVERLAY) : VERDICT_FAULT;
     if (call->param_count > 1 || !edge_cluster_id(call, id))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "id must be 64 hex digits, and cannot be combined with ns or key");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "`id` must be 64 hex digits, and cannot be combined with `ns` or `key`");
     return edge_cluster_op(call, OP_OVERLAY);
 }
 

@@ -378,22 +378,22 @@ static const struct edge_refusal {
     const char *detail, *hint;
 } edge_refusals[] = {
     {OP_LEAVE, STATUS_CONFLICT, PROBLEM_CONFLICT, "no other peer would hold the data",
-     "add a peer first; to shut the cluster down, stop its peers, which keeps the data on their "
+     "add a peer first; to shut the cluster down, stop its peers, which keep their data on their "
      "disks"},
     {OP_REJOIN, STATUS_CONFLICT, PROBLEM_CONFLICT, "no other peer is alive, and there are no seeds",
      "name a peer: POST /v1/cluster/join"},
     {OP_FORGET, STATUS_UNREACHABLE, PROBLEM_CONFLICT,
      "this peer cannot reach a majority of the cluster, so the other peers may still be running "
      "behind a network partition",
-     "use a peer that reaches the majority. If the others are gone for good: force=true, or "
-     "gossamer forget --force. That can lose writes: gossamer forget --dry-run lists the keys"},
+     "use a peer that reaches the majority. If the others are gone for good, use `force=true` or "
+     "`gossamer forget --force`. That can lose writes: `gossamer forget --dry-run` lists the keys"},
     {OP_FORGET, STATUS_CONFLICT, PROBLEM_CONFLICT,
      "the peer is not dead: it is responding, or is only suspected so far",
      "a suspected peer is declared alive or dead within seconds, so retry then. To remove a live "
-     "peer, run gossamer leave"},
+     "peer, run `gossamer leave`"},
     {OP_BLOCK, STATUS_MISSING, PROBLEM_NOT_FOUND,
      "one of these names matches no member; no peer was blocked",
-     "gossamer members shows their names"},
+     "`gossamer members` shows their names"},
 };
 
 static bool edge_is_refusal(struct edge_answer *answer, const struct result *result)

@@ -20,8 +20,9 @@ static bool crdt_may_end(struct edge_call *call, bool is_collection)
     if (call->op->type != TYPE_END)
         return true;
     if (call->op->ttl_ms == 0)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "ttl=none cannot be combined with a change");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "`ttl=none` cannot be combined with an update of the value: send two requests");
     else if (is_collection)
         (void)edge_call_fault(
             call, PROBLEM_NOT_IMPLEMENTED,
@@ -102,7 +103,7 @@ static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
     if (changes.list->size > 0) {
         if (body.size > 0)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "send the change in the query or in the body, not in both");
+                                   "send the update in the query or in the body, not in both");
         changes.count = 1;
         return crdt_op(&changes);
     }
@@ -135,12 +136,13 @@ static bool crdt_cursor(struct edge_call *call)
                                          &call->op->after) ||
                      call->op->after.size > PATH_SIZE_MAX))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "next must be the cursor from the previous page");
+                              "the parameter `next` must be the cursor from the previous page");
     else if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "start_after must be a member or a field name");
+                              "`start_after` must be a member or a field name");
     else if (has_next && has_start)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next and start_after cannot be combined");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "`next` and `start_after` cannot be combined");
     else {
         call->op->body = has_start ? start : SLICE_NONE;
         return true;
@@ -191,8 +193,9 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
             if (!slice_equal(call->params[i].name, slice_text("member")) &&
                 !slice_equal(call->params[i].name, slice_text("consistency")) &&
                 !slice_equal(call->params[i].name, slice_text("timeout")))
-                return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                       "member allows only consistency and timeout");
+                return edge_call_fault(
+                    call, PROBLEM_BAD_REQUEST,
+                    "with the parameter `member`, only `consistency` and `timeout` are allowed");
     if (has_member && !crdt_place(call, TYPE_SET, member, &call->op->key))
         return VERDICT_FAULT;
     if (has_field && !crdt_place(call, TYPE_MAP, field, &call->op->prefix))
@@ -220,7 +223,9 @@ enum edge_verdict edge_crdt_delete(struct edge_call *call)
     if (edge_type_find(name) == TYPE_COUNT)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown type name");
     if (call->op->context.size)
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "type cannot be combined with a context");
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the parameter `type` cannot be combined with a causal context (Gossamer-Context)");
     call->op->type = (uint8_t)edge_type_find(name);
     call->op->is_many = call->op->type == TYPE_SET || call->op->type == TYPE_MAP;
     return VERDICT_OP;

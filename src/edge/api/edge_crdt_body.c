@@ -136,7 +136,7 @@ static bool body_counter(struct edge_changes *changes, const json_t *update)
     if (!add)
         return false;
     if (!json_is_integer(add))
-        return body_fault(changes, "a counter's add must be a 64-bit integer", NULL);
+        return body_fault(changes, "the `add` field of a counter must be a 64-bit integer", NULL);
     bytes_store_u64(arg, (uint64_t)json_integer_value(add));
     return edge_crdt_add(changes, TYPE_COUNTER, slice_of(arg, sizeof arg));
 }
@@ -171,7 +171,7 @@ static bool body_hll(struct edge_changes *changes, const json_t *update)
     if (!add)
         return false;
     if (!is_good)
-        return body_fault(changes, "an hll adds a list of strings", NULL);
+        return body_fault(changes, "the `add` field of an hll must be a list of strings", NULL);
     buffer_init(&arg, CRDT_CHANGES_MAX * (2 + KEY_SIZE_MAX));
     json_array_foreach(add, i, item)
     {
@@ -205,7 +205,8 @@ static bool body_members(struct edge_changes *changes, const json_t *list, enum 
     size_t i;
 
     if (list && !json_is_array(list))
-        return body_fault(changes, "add and remove of a set must be lists of strings", NULL);
+        return body_fault(changes,
+                          "the `add` and `remove` fields of a set must be lists of strings", NULL);
     json_array_foreach(list, i, item)
     {
         if (!json_is_string(item))
@@ -241,7 +242,8 @@ static bool body_knows(struct edge_changes *changes, const json_t *update, const
         return true;
     edge_text_copy(text, sizeof text, slice_text(first));
     (void)edge_call_fault(changes->call, PROBLEM_UNKNOWN_PARAMETER,
-                          "this type takes an object with \"", text, "\" and \"", second, "\"");
+                          "an update of this type may have only the fields \"", text, "\" and \"",
+                          second, "\"");
     return false;
 }
 
@@ -380,7 +382,7 @@ bool edge_crdt_short(struct edge_changes *changes)
         if (!edge_query_get(changes->call, names[i], i < at ? &value : &other))
             continue;
         if (at < 4)
-            return body_fault(changes, "the query string can hold only one change",
+            return body_fault(changes, "the query string can hold only one update",
                               "send several as JSON");
         at = i;
     }
@@ -393,11 +395,12 @@ bool edge_crdt_short(struct edge_changes *changes)
                                                                       : (unsigned)TYPE_REGISTER;
 
         if (type != TYPE_REGISTER && type != TYPE_MVREGISTER)
-            return body_fault(changes, "set applies only to a register or an mvregister", NULL);
+            return body_fault(
+                changes, "the parameter `set` applies only to a register or an mvregister", NULL);
         return edge_crdt_add(changes, (enum value_type)type, value);
     }
     if (!edge_number_parse(value, &number))
-        return body_fault(changes, "add must be a 64-bit integer", NULL);
+        return body_fault(changes, "the parameter `add` must be a 64-bit integer", NULL);
     bytes_store_u64(arg, (uint64_t)number);
     return edge_crdt_add(changes, TYPE_COUNTER, slice_of(arg, sizeof arg));
 }

@@ -67,7 +67,7 @@ static bool events_topics(struct edge_call *call)
     if (list.size == 0 && call->slot->wanted)
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "topics must be a comma-separated list of event topics");
+                          "`topics` must be a comma-separated list of event topics");
     edge_fault_hint(call->fault, "allowed: members,ring,jobs,config,store", NULL);
     return false;
 }

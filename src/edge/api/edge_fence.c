@@ -29,7 +29,8 @@ static bool fence_may(struct edge_call *call, const struct fence *fence)
     if (!call->token || ((edge_auth_granted(call->token) & TOKEN_READ) &&
                          token_covers(call->token, fence->ns, fence->name)))
         return true;
-    (void)edge_call_fault(call, PROBLEM_FORBIDDEN, "fence= needs a token that may read the lock");
+    (void)edge_call_fault(call, PROBLEM_FORBIDDEN,
+                          "the parameter `fence` needs an API token that may read the lock");
     return false;
 }
 
@@ -61,18 +62,21 @@ bool edge_fence_parse(struct edge_call *call)
             return true;
         text = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_FENCE]);
     } else if (call->head->seen[EDGE_FIELD_IF_FENCE]) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "fence= and If-Fence cannot be combined");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "the parameter `fence` and the header If-Fence cannot be combined");
         return false;
     }
     fence = call->slot->asked_for = calloc(1, sizeof *fence);
     if (!fence)
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     else if (!fence_split(call, text, fence))
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a fence must be NS/NAME:TOKEN of a lock that the client holds");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "a fence must have the form NS/NAME:TOKEN and name a lock that the client holds");
     else if (call->slot->unmodified)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "fence= and If-Unmodified-Since cannot be combined: use If-Match");
+        (void)edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the parameter `fence` cannot be combined with If-Unmodified-Since: use If-Match");
     else
         return edge_path_ns(call, fence->ns, &fence->ns) &&
                edge_key_check(call->fault, fence->name) && fence_may(call, fence);
@@ -142,7 +146,8 @@ bool edge_fence_refuses(struct edge_answer *answer, const struct result *result)
                    fence->is_lost ? "the token does not hold this lock any more: "
                                   : "the key was already written with a later token of this lock: ",
                    lock, NULL);
-    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire it again", NULL);
+    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire the lock again",
+                    NULL);
     edge_answer_fault(answer, &fault, NULL);
     return true;
 }

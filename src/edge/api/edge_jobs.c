@@ -180,7 +180,10 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
         edge_fault_of_result(&fault, result);
         edge_fault_set(&fault, PROBLEM_CONFLICT, "this peer is already running a bulk deletion",
                        NULL);
-        edge_fault_hint(&fault, "ask another peer, or wait: GET /v1/jobs", NULL);
+        edge_fault_hint(&fault,
+                        "use another peer, or wait for the deletion to finish; `GET /v1/jobs` "
+                        "shows its progress",
+                        NULL);
         edge_answer_fault(answer, &fault, result);
     } else if (result->status != STATUS_OK || result->job_count == 0) {
         edge_answer_refuse(answer, result);
@@ -261,15 +264,17 @@ void edge_weight_reply(struct edge_answer *answer, const struct result *result)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "the peer cannot reach a majority of the cluster, so no data would move",
                        NULL);
-        edge_fault_hint(&fault, "retry when gossamer members shows the other peers as alive", NULL);
+        edge_fault_hint(&fault, "retry when `gossamer members` shows the other peers as alive",
+                        NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }
     edge_fault_of_result(&fault, result);
-    edge_fault_set(&fault, fault.problem,
-                   result->status == STATUS_MISSING
-                       ? "no member has this name or id"
-                       : "the peer is joining or leaving, or no other peer would store data",
-                   NULL);
+    edge_fault_set(
+        &fault, fault.problem,
+        result->status == STATUS_MISSING
+            ? "no member has this name or id"
+            : "the peer is joining or leaving, or no other peer would be left to store the data",
+        NULL);
     edge_answer_fault(answer, &fault, result);
 }

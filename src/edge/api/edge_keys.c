@@ -23,9 +23,9 @@ static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
         const char *digit = memchr(digits, text.data[i], 16);
 
         if (!digit || text.size != 4)
-            return edge_call_fault(
-                call, PROBLEM_BAD_REQUEST,
-                "a key id must be four hex digits, as shown by GET /v1/cluster/keys");
+            return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                   "the id of an encryption key must be four hex digits, as shown "
+                                   "by `GET /v1/cluster/keys`");
         id = id << 4 | (unsigned)(digit - digits);
     }
     call->op->key_id = (uint16_t)id;
@@ -100,22 +100,24 @@ static void keys_refuse(struct edge_answer *answer, const struct result *result)
         (void)snprintf(names, sizeof names, "%u in other cells", missing);
     edge_fault_of_result(&fault, result);
     if (result->status == STATUS_MISSING)
-        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the cluster has no key with this id", NULL);
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "the cluster has no encryption key with this id",
+                       NULL);
     else if (result->status == STATUS_FULL)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the cluster already has four keys: remove one first", NULL);
+                       "the cluster already has four encryption keys: remove one first", NULL);
     else if (missing > 0)
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "not every member has acknowledged the current keys; missing: ", names,
-                       NULL);
+                       "not every member has acknowledged the current encryption keys; missing: ",
+                       names, NULL);
     else
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "this is the primary key: switch to another key first", NULL);
+                       "this is the primary encryption key: switch to another key first", NULL);
     if (missing > 0 && result->status == STATUS_CONFLICT)
-        edge_fault_hint(&fault,
-                        "bring them back and try again. With force=true they are skipped, and need "
-                        "a new cluster.key once a key is removed",
-                        NULL);
+        edge_fault_hint(
+            &fault,
+            "bring those members back and try again. With force=true they are skipped, and they "
+            "will need a new cluster.key file once an encryption key is removed",
+            NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

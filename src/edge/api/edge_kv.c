@@ -68,7 +68,7 @@ static bool edge_kv_form(struct edge_call *call)
     if (form == 0 || !edge_etag_parse(value, &call->slot->wanted)) {
         (void)edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
-            "sibling must be one entity tag, and cannot be combined with siblings");
+            "`sibling` must be one entity tag, and cannot be combined with `siblings`");
         return false;
     }
     call->slot->form = FORM_ONE;
@@ -227,11 +227,12 @@ static bool edge_kv_cursor(struct edge_call *call)
     if (has_start)
         call->op->after = start_after;
     if (has_next && has_start)
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "next and start_after cannot be combined");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "`next` and `start_after` cannot be combined");
     else if (!is_good ||
              (call->op->after.size > 0 && memchr(call->op->after.data, 0, call->op->after.size)))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "next or start_after is not a valid listing position");
+                              "`next` or `start_after` is not a valid listing position");
     else if (call->op->after.size > KEY_SIZE_MAX)
         (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
     else

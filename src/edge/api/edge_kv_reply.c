@@ -120,7 +120,8 @@ static void edge_kv_beyond(struct edge_answer *answer, const struct result *resu
     struct edge_fault fault;
 
     answer->slot->body_size = size;
-    edge_fault_set(&fault, PROBLEM_RANGE_NOT_SATISFIABLE, "the value ends before this range", NULL);
+    edge_fault_set(&fault, PROBLEM_RANGE_NOT_SATISFIABLE,
+                   "the requested range starts after the end of the value", NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

@@ -45,8 +45,9 @@ bool lock_token(struct edge_call *call, uint64_t *token)
 
     if (edge_query_get(call, "token", &text) && lock_token_read(text, token))
         return true;
-    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "token= must be the number returned when the lock was acquired");
+    (void)edge_call_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "the parameter `token` must be the number returned when the lock was acquired");
     return false;
 }
 
@@ -59,7 +60,7 @@ void lock_refuse(struct edge_answer *answer, enum status status, const struct re
     refused.status = status;
     if (status == STATUS_TYPE) {
         edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key exists and is not a lock", NULL);
-        edge_fault_hint(&fault, "give the lock another name", NULL);
+        edge_fault_hint(&fault, "choose another name for the lock", NULL);
     } else if (status == STATUS_TOO_LARGE) {
         edge_fault_set(&fault, PROBLEM_OVERLOADED, "too many clients are waiting for this lock",
                        NULL);
@@ -81,7 +82,8 @@ void lock_lost(struct edge_answer *answer, const struct result *result)
     edge_fault_set(&fault, PROBLEM_LOCK_LOST,
                    "this token is no longer valid: the lock was released, or not renewed in time",
                    NULL);
-    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire it again", NULL);
+    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire the lock again",
+                    NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

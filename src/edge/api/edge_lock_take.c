@@ -199,7 +199,7 @@ enum edge_verdict edge_lock_take(struct edge_call *call)
     if (keep == 0 && once.size == 0)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
-            "keep=true needs an Idempotency-Key, which identifies the position in the queue");
+            "`keep=true` needs an Idempotency-Key, which identifies the position in the queue");
     take->keeps = keep == 0;
     take->claim.ttl_ms = take->ttl_ms;
     take->claim.since_ms = call->edge->wall_ms;

@@ -24,7 +24,7 @@ enum edge_verdict edge_mesh(struct edge_call *call)
     call->slot->is_verbose = edge_auth_is_admin(call); /* whoever may see all keys hears names */
     call->op->is_on = edge_query_get(call, "since", &since);
     if (call->op->is_on && !mesh_number(since, &call->op->cursor.stamp))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "since must be a sample number or 0");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`since` must be a sample number or 0");
     return VERDICT_OP;
 }
 

@@ -111,7 +111,7 @@ static const struct {
     [SERVICE_SECONDS] = {"gossamer_proxy_service_seconds_total", COUNTER, "",
                          "Total time that proxy requests waited for a response to start."},
     [SERVICE_WAITS] = {"gossamer_service_waits", GAUGE, "",
-                       "Proxy requests queued because every instance is at max_requests."},
+                       "Proxy requests queued because every instance is at `max_requests`."},
     [SERVICE_LOADS] = {"gossamer_service_load", GAUGE, "",
                        "Mean load in percent reported by the instances in service. Covers the "
                        "first 100 services that report a load."},

@@ -58,7 +58,7 @@ enum edge_verdict edge_preview(struct edge_call *call)
     if (!is_good || add > PREVIEW_ADDED_MAX || call->param_count == 0)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
-            "specify the change to preview with add=N, remove=PEER,.. or weight=PEER:N,..");
+            "specify the change to preview with `add=N`, `remove=PEER,..` or `weight=PEER:N,..`");
     call->op->kind = call->slot->kind = OP_PREVIEW;
     call->op->limit = add;
     call->op->key = slice_of(call->slot->echo.data, call->slot->echo.size);

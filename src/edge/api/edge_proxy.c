@@ -183,9 +183,10 @@ static const char *proxy_clash(const struct route *route)
     if (route->service.size == 0)
         return "a route needs a service";
     if (route->port > 0 && is_http)
-        return "a TCP route cannot have host, path, key, reads, rate, cache_bytes, hedge or sticky";
+        return "a TCP route cannot have the fields `host`, `path`, `key`, `reads`, `rate`, "
+               "`cache_bytes`, `hedge` or `sticky`";
     if (route->port == 0 && route->proxy_protocol > 0)
-        return "proxy_protocol is only for TCP routes: HTTP routes use X-Forwarded-For";
+        return "`proxy_protocol` is only for TCP routes: HTTP routes use X-Forwarded-For";
     return route->burst > 0 && route->rate == 0 ? "burst requires rate" : NULL;
 }
 
@@ -322,7 +323,7 @@ void edge_proxy_reply(struct edge_answer *answer, const struct result *result)
                         proxy_json(instance));
     } else if (!result || result->status == STATUS_MISSING) {
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no route with this id", NULL);
-        edge_fault_hint(&fault, "GET /v1/routes lists all routes", NULL);
+        edge_fault_hint(&fault, "`GET /v1/routes` lists all routes", NULL);
         edge_answer_fault(answer, &fault, result);
     } else {
         edge_answer_head(answer, 204);

@@ -283,7 +283,7 @@ static enum edge_verdict redis_query(struct edge_call *call)
 
     if (json_array_size(list) == 0)
         verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "the parameter do must be a list of commands: [[\"LLEN\"]]");
+                                  "the parameter `do` must be a list of commands: [[\"LLEN\"]]");
     else
         verdict = redis_compile(call, list, NULL);
     json_decref(list);
@@ -302,8 +302,8 @@ enum edge_verdict edge_redis(struct edge_call *call)
         return VERDICT_FAULT;
     if (call->op->condition & ~(is_post ? (unsigned)CONDITION_ABSENT : 0u))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "the only conditional header on this route is If-None-Match: * "
-                               "with POST");
+                               "the only conditional header allowed on this route is "
+                               "`If-None-Match: *`, and only in a POST");
     call->slot->is_echo = call->op->condition != 0;
     call->op->condition = 0; /* it becomes a step */
     call->op->type = TYPE_EDIT;
@@ -325,7 +325,7 @@ enum edge_verdict edge_redis_body(struct edge_call *call, struct slice body)
                             "the body must be {\"do\":[[\"HSET\",\"field\",\"value\"], ...]}");
     else if (expect && (!json_is_array(expect) || json_array_size(expect) > json_array_size(list)))
         verdict = edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                  "expect must be a list with at most one reply per command");
+                                  "`expect` must be a list with at most one reply per command");
     else
         verdict = redis_compile(call, list, expect);
     json_decref(json);

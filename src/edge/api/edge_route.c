@@ -57,11 +57,11 @@ static const struct edge_route EDGE_ROUTES[] = {
      NULL, edge_watch_reply, "Stream changes to keys", NULL},
     {"/v1/locks/{ns}/{name...}", EDGE_POST, SCOPE_WRITE, false, 0, "ttl wait limit keep timeout",
      "", edge_lock_take, edge_lock_take_body, edge_lock_take_reply,
-     "Acquire a lock; the body is a note about the holder",
+     "Acquire a lock; the request body is a note that describes the holder",
      "201 /v1/locks/strong/migration?ttl=10s&limit=1 host-7"},
     {"/v1/locks/{ns}/{name...}", EDGE_PUT, SCOPE_WRITE, false, 0, "token ttl timeout", "",
      edge_lock_renew, edge_lock_renew_body, edge_lock_renew_reply,
-     "Renew a lock; a body replaces the note", NULL},
+     "Renew a lock; a request body replaces the note about the holder", NULL},
     {"/v1/locks/{ns}/{name...}", EDGE_DELETE, SCOPE_WRITE, false, 0, "token timeout", "",
      edge_lock_release, NULL, edge_lock_release_reply, "Release a lock",
      "204 /v1/locks/strong/migration?token=7"},
@@ -111,7 +111,7 @@ static const struct edge_route EDGE_ROUTES[] = {
      "204 /v1/self/block"},
     {"/v1/self/drain", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "",
      edge_cluster_drain, NULL, edge_accepted_reply,
-     "Drain this peer, so that others coordinate requests", NULL},
+     "Drain this peer, so that other peers handle requests", NULL},
     {"/v1/self/drain", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_cluster_undrain, NULL,
      edge_accepted_reply, "Stop draining this peer", "204 /v1/self/drain"},
     {"/v1/self/rejoin", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "",
@@ -127,9 +127,11 @@ static const struct edge_route EDGE_ROUTES[] = {
      edge_invite_body, edge_invite_reply, "Create an invitation for new peers",
      "201 /v1/cluster/invite {\"ttl\":\"1h\",\"uses\":1}"},
     {"/v1/cluster/keys", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", edge_keys_list, NULL,
-     edge_keys_reply, "List the cluster keys and the peers that have them", "200 /v1/cluster/keys"},
+     edge_keys_reply, "List the cluster's encryption keys and the peers that have them",
+     "200 /v1/cluster/keys"},
     {"/v1/cluster/keys", EDGE_POST, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "",
-     edge_keys_install, NULL, edge_keys_reply, "Generate and install a new cluster key", NULL},
+     edge_keys_install, NULL, edge_keys_reply, "Generate and install a new cluster encryption key",
+     NULL},
     {"/v1/cluster/keys/{id}/use", EDGE_PUT, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "force", "",
      edge_keys_use, NULL, edge_keys_reply, "Start encrypting with a cluster key", NULL},
     {"/v1/cluster/keys/{id}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "force", "", edge_keys_remove,
@@ -147,7 +149,7 @@ static const struct edge_route EDGE_ROUTES[] = {
      edge_member_reply, "Show one member", "200 /v1/members/peer-1"},
     {"/v1/members/{peer}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "confirm revoke force", "",
      edge_cluster_forget, NULL, edge_accepted_reply,
-     "Remove a dead peer, or ban any peer with revoke=true", NULL},
+     "Remove a dead peer, or ban any peer with `revoke=true`", NULL},
     {"/v1/members/{peer}/weight", EDGE_PUT, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "",
      edge_weight, edge_weight_body, edge_weight_reply, "Change a peer's share of the data",
      "202 /v1/members/peer-1/weight {\"weight\":1}"},
@@ -198,13 +200,14 @@ static const struct edge_route EDGE_ROUTES[] = {
      edge_debug_clients_reply, "List client connections, oldest first",
      "200 /v1/debug/connections"},
     {"/v1/debug/conflicts", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", edge_debug_conflicts, NULL,
-     edge_debug_keys_reply, "List this peer's keys that have siblings", "200 /v1/debug/conflicts"},
+     edge_debug_keys_reply, "List this peer's keys that have concurrent values (siblings)",
+     "200 /v1/debug/conflicts"},
     {"/v1/debug/traces", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", edge_page_build, NULL,
      edge_traces_reply, "List slow or traced requests, newest first", "200 /v1/debug/traces"},
     {"/v1/debug/gossip", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", edge_debug_gossip, NULL,
      edge_debug_gossip_reply, "Show the state of the failure detector", "200 /v1/debug/gossip"},
     {"/v1/namespaces", GET_HEAD, SCOPE_READ, false, 0, "sizes", "", edge_space_list, NULL,
-     edge_space_list_reply, "List configured namespaces, or all with sizes=true",
+     edge_space_list_reply, "List the configured namespaces, or all namespaces with `sizes=true`",
      "200 /v1/namespaces?sizes=true"},
     {"/v1/namespaces/{ns}", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_space_get, NULL,
      edge_space_reply, "Show the settings of a namespace", "200 /v1/namespaces/brief"},
@@ -446,10 +449,11 @@ static bool edge_route_balance(struct edge_call *call)
         return true;
     call->op->balance = edge_space_policy(call->head->fields[EDGE_FIELD_BALANCE]);
     if (!edge_auth_is_admin(call))
-        (void)edge_call_fault(call, PROBLEM_FORBIDDEN, "Gossamer-Balance needs the scope admin");
+        (void)edge_call_fault(call, PROBLEM_FORBIDDEN,
+                              "the header Gossamer-Balance needs a token with the scope admin");
     else if (call->op->balance == BALANCE_DEFAULT)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "Gossamer-Balance names no balancing policy");
+                              "the header Gossamer-Balance does not name a known balancing policy");
     else
         return true;
     return false;
@@ -475,8 +479,8 @@ enum edge_verdict edge_route_call(struct edge_call *call)
         (void)edge_call_fault(call, PROBLEM_METHOD_NOT_ALLOWED,
                               "the route does not allow this method");
         if (call->head->method == EDGE_POST && call->slot->allow & EDGE_PUT)
-            edge_fault_hint(call->fault, "use PUT to store a body: curl -T FILE, or curl -X PUT",
-                            NULL);
+            edge_fault_hint(call->fault,
+                            "use PUT to store a body: `curl -T FILE`, or `curl -X PUT`", NULL);
         return VERDICT_FAULT;
     }
     if (!call->route) {
@@ -497,7 +501,7 @@ enum edge_verdict edge_route_call(struct edge_call *call)
             "If-Fence applies only to PUT and DELETE on /v1/kv and POST on /v1/crdt");
     if (edge_route_is_part(call))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "Content-Range: a PUT brings the whole value, not a part of it");
+                               "Content-Range is not supported: a PUT must send the whole value");
     if (!edge_route_session(call) || !edge_route_idempotency(call) || !edge_route_balance(call) ||
         !edge_query_parse(call))
         return VERDICT_FAULT;

@@ -98,7 +98,7 @@ enum edge_verdict edge_service_list(struct edge_call *call)
         return VERDICT_FAULT;
     if (edge_query_get(call, "since", &since) && !edge_number_parse(since, &known))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "since must be the \"changed\" number from an earlier response");
+                               "`since` must be the \"changed\" number from an earlier response");
     if (call->op->wait_ms == 0)
         return VERDICT_LOCAL;
     call->op->service_step = SERVICE_WAIT;
@@ -157,7 +157,7 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
     instance = service_find(call->edge, call->slot->filter, call->op->key, peer, &count);
     if (!instance) {
         (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such instance");
-        edge_fault_hint(call->fault, "GET /v1/services lists all instances", NULL);
+        edge_fault_hint(call->fault, "`GET /v1/services` lists all instances", NULL);
         return VERDICT_FAULT;
     }
     if (count > 1) {
@@ -195,7 +195,7 @@ enum edge_verdict edge_service_hold(struct edge_call *call)
         (void)edge_query_get(call, "reason", &call->op->meta);
     if (call->op->meta.size > SERVICE_REASON_MAX || !edge_is_utf8(call->op->meta))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "reason must be a string of at most 255 bytes");
+                               "`reason` must be a string of at most 255 bytes");
     return service_change(call, SERVICE_HOLD, is_on);
 }
 
@@ -208,7 +208,7 @@ enum edge_verdict edge_service_beat(struct edge_call *call)
     (void)edge_query_get(call, "check", &call->op->after);
     (void)edge_query_get(call, "output", &call->op->meta);
     if (!edge_is_utf8(call->op->meta))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "output must be a string");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`output` must be a string");
     call->op->limit = state < 0 ? HEALTH_PASSING : (uint32_t)state;
     return service_change(call, SERVICE_BEAT, true);
 }
@@ -241,9 +241,10 @@ enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice bo
     json_decref(json);
     if (is_good)
         return VERDICT_OP;
-    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                           "the body is {\"state\":\"critical\",\"output\":TEXT,\"check\":ID}; all "
-                           "fields are optional, and a state is passing, warning or critical");
+    return edge_call_fault(
+        call, PROBLEM_BAD_REQUEST,
+        "the body must be like {\"state\":\"critical\",\"output\":TEXT,\"check\":ID}; all fields "
+        "are optional, and a state is passing, warning or critical");
 }
 
 /* {"load":75}, or ?load=75. */
@@ -269,9 +270,9 @@ enum edge_verdict edge_service_load_body(struct edge_call *call, struct slice bo
         call->op->limit = load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
     if ((is_good || body.size == 0) && call->op->limit != LOAD_UNKNOWN)
         return VERDICT_OP;
-    return edge_call_fault(
-        call, PROBLEM_BAD_REQUEST,
-        "the body is {\"load\":75}: a whole percentage of the instance's capacity, 0 to 1000");
+    return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                           "the body must be like {\"load\":75}, where the load is an integer "
+                           "percentage of the instance's capacity, from 0 to 1000");
 }
 
 enum edge_verdict edge_service_no_body(struct edge_call *call, struct slice body)

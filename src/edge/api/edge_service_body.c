@@ -344,10 +344,10 @@ static bool take_checks(struct draft *draft, const json_t *value)
                                               .passes = 1,
                                               .fails = 1,
                                               .first = HEALTH_CRITICAL};
-        if (!draft_object(
-                draft, json_array_get(value, i), check_fields,
-                "a check has http, tcp, grpc or ttl, and interval, timeout, passes, fails, "
-                "remove_after, starts, id, name, method, headers") ||
+        if (!draft_object(draft, json_array_get(value, i), check_fields,
+                          "a check needs one of `http`, `tcp`, `grpc` and `ttl`; its other fields "
+                          "are interval, timeout, passes, fails, remove_after, starts, id, name, "
+                          "method, headers") ||
             !check_finish(draft))
             return false;
     }

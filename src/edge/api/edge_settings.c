@@ -69,7 +69,7 @@ enum edge_verdict edge_log_level(struct edge_call *call)
     char text[16];
 
     if (!edge_query_get(call, "level", &level))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameter level is required");
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameter `level` is required");
     return settings_change(call, "log.level", edge_text_copy(text, sizeof text, level));
 }
 

@@ -246,21 +246,25 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_set(&fault, PROBLEM_CONFLICT, "there are keys in the namespace", NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "conflict=strong and replicas can change only while it is empty: "
-                              "use a new namespace, or back up and delete the keys"
-                            : "PUT {} resets its other settings and keeps the keys and replicas",
+                            ? "`conflict=strong` and `replicas` can change only while a namespace "
+                              "is empty: use a new namespace, or back up and delete the keys"
+                            : "a PUT with the body `{}` resets the namespace's other settings and "
+                              "keeps its keys and replicas",
                         NULL);
     } else if (result->status == STATUS_UNSUPPORTED) {
         edge_fault_set(
             &fault, PROBLEM_NOT_IMPLEMENTED,
             "the cluster's default number of replicas is fixed when the cluster is created", NULL);
-        edge_fault_hint(&fault,
-                        "set replicas on a namespace instead (not possible with 65536 partitions)",
-                        NULL);
+        edge_fault_hint(
+            &fault, "set `replicas` on a namespace instead (not possible with 65536 partitions)",
+            NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "a peer with an older version does not support conflict=strong here", NULL);
-        edge_fault_hint(&fault, "upgrade every peer first, or forget those that are gone", NULL);
+        edge_fault_hint(
+            &fault,
+            "upgrade every peer first, or run `gossamer forget` for peers that are gone for good",
+            NULL);
     } else if (result->status == STATUS_FULL) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "at most 256 namespaces can have their own settings", NULL);

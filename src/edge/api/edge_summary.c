@@ -18,7 +18,7 @@ static bool edge_summary_is_parted(const struct result_cluster *cluster)
 static const char *edge_summary_health(const struct result_cluster *cluster)
 {
     if (!cluster->is_founded)
-        return "the peer has not met its cluster yet";
+        return "the peer has not reached any other member of its cluster yet";
     if (edge_summary_is_parted(cluster))
         return "this peer cannot reach most of its cluster: the network is partitioned, or those "
                "peers are down";
@@ -61,9 +61,10 @@ static void edge_warn_parted(json_t *warnings, const struct result_cluster *c)
 
     (void)snprintf(text, sizeof text, "this peer reaches %u of the %u peers of its cluster",
                    c->alive, edge_summary_placed(c));
-    edge_warn(warnings, true, "network-partition", text,
-              "check whether the other peers are running, and start them if not. If they are, "
-              "repair the network and do not forget any peer: the cluster recovers automatically");
+    edge_warn(
+        warnings, true, "network-partition", text,
+        "check whether the other peers are running, and start them if not. If they are running, "
+        "repair the network and do not remove any peer: the cluster recovers automatically");
 }
 
 /* Names the peer whose wall clock is wrong, and how far. */
@@ -111,8 +112,8 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
                    "can win the same compare-and-set",
                    (int)ns.size, (const char *)ns.data);
     (void)snprintf(next, sizeof next,
-                   "upgrade all peers, stop the programs that use Consul's keys, run gossamer "
-                   "namespaces convert %.*s " CONSUL_KV_NS "%s and start them again",
+                   "upgrade all peers, stop the programs that use Consul's keys, run `gossamer "
+                   "namespaces convert %.*s " CONSUL_KV_NS "`%s and start those programs again",
                    (int)ns.size, (const char *)ns.data,
                    config->consul_ns ? ", restart the peers without consul.namespace," : "");
     edge_warn(warnings, true, "consul-not-strong", text, next);
@@ -121,21 +122,24 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
 /* The next step depends on why replicas do not count. */
 static void edge_warn_unavailable(json_t *warnings, const struct result_cluster *c)
 {
-    const char *next = "restart the dead peers that own them";
+    const char *next = "restart the dead peers that store these partitions";
 
     if (edge_summary_is_parted(c))
-        next = "repair the network, or start the peers that own them";
+        next = "repair the network, or start the peers that store these partitions";
     else if (c->outage.recovering > 0 && c->dead + c->suspect > 0)
-        next = "bring back the dead peers: a recovering replica needs them, and does not count yet";
+        next = "bring back the dead peers: a recovering replica needs their data, and does not "
+               "count toward a quorum until it has that data";
     else if (c->outage.recovering > 0)
-        next = "wait until the recovering peers have their data; gossamer jobs shows the progress";
+        next =
+            "wait until the recovering peers have their data; `gossamer jobs` shows the progress";
     else if (c->outage.unreadable == 0 && (c->full_count > 0 || c->is_read_only))
-        next = "free space on the full disks, or bring back the other peers that own them";
+        next = "free space on the full disks, or bring back the other peers that store these "
+               "partitions";
     edge_warn(warnings, c->partitions_unavailable > 0, "partitions-unavailable",
               c->outage.unwritable && !c->outage.unreadable
                   ? "partitions are below their quorum for writes"
-              : c->has_strong ? "partitions are below their quorum; their keys in strong "
-                                "namespaces, locks among them, can be neither read nor written"
+              : c->has_strong ? "partitions are below their quorum; in strong namespaces, their "
+                                "keys and locks can be neither read nor written"
                               : "partitions are below their quorum",
               next);
 }
@@ -148,20 +152,21 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     if (is_parted)
         edge_warn_parted(warnings, c);
     edge_warn(warnings, c->returned > 0, "returned-peers",
-              "forgotten peers have returned and are handing over their data; keys that only they "
-              "hold are missing until they finish",
-              "wait until gossamer members shows them as active");
-    edge_warn(warnings, c->dead > 0, "members-dead", "peers that hold data are dead",
-              is_parted
-                  ? "they may be running on the other side of a network partition; check that first"
-                  : "restart them, or repair the network if they are running; a peer that stays "
-                    "dead is removed after cluster.forget_after, or by gossamer forget");
+              "peers that were removed as dead have returned and are handing over their data; keys "
+              "that only they hold are missing until they finish",
+              "wait until `gossamer members` shows them as active");
+    edge_warn(
+        warnings, c->dead > 0, "members-dead", "peers that hold data are dead",
+        is_parted
+            ? "they may be running on the other side of a network partition; check that first"
+            : "restart them, or repair the network if they are running; a peer that stays dead is "
+              "removed after cluster.forget_after, or when you run `gossamer forget`");
     edge_warn(warnings, c->suspect > 0, "members-suspect", "peers are suspected to be dead",
               "wait a few seconds and check again");
     edge_warn(
         warnings, c->active > 0 && edge_summary_placed(c) < c->replicas, "too-few-peers",
         "there are fewer peers than replicas",
-        "add peers: run gossamer invite here, then gossamerd --join TOKEN on the new machine");
+        "add peers: run `gossamer invite` here, then `gossamerd --join TOKEN` on the new machine");
     edge_warn_unavailable(warnings, c);
     edge_warn(warnings, c->seeds_silent > 0, "seeds-silent", "seeds do not answer",
               "check their addresses and that the mesh.listen port is open for UDP and TCP; remove "
@@ -172,7 +177,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn_clock(warnings, c);
     edge_warn_consul(warnings, edge);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
-              "unblock it with DELETE /v1/self/block");
+              "unblock it with `DELETE /v1/self/block`");
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",
               "check the log and the free disk space");
     edge_warn_full(warnings, c);
@@ -181,12 +186,13 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               "wait; reads use the other replicas in the meantime");
     edge_warn(
         warnings, c->are_hints_lost, "hints-dropped",
-        "a replica missed more writes than hinted handoff can store, or was down for too long",
+        "a replica missed more writes than other peers can keep for it as hints, or was down for "
+        "too long",
         "bring that peer back; anti-entropy then finds the missing writes within sync.interval");
     edge_warn(warnings, c->partitions_uncounted > 0, "counting",
               "this peer is recounting its rows after an unclean shutdown; it serves requests, but "
               "anti-entropy is delayed",
-              "wait; gossamer_partitions_uncounted shows how many partitions are left");
+              "wait; the metric gossamer_partitions_uncounted shows how many partitions are left");
     edge_warn(warnings, c->rows_quarantined > 0, "damaged-rows",
               "damaged rows are waiting for repair from other replicas",
               "bring back the peers that are down, then check this peer's disk");
@@ -424,7 +430,7 @@ static void edge_ready_look(const struct result_cluster *c, struct ready_check c
         {"founding", c->is_founded && c->is_ready, "founding known",
          c->is_founded ? "still joining: the peer is ready once it has its share of the data, "
                          "after at least 30 s (mesh.profile=lan)"
-                       : "the peer has not met its cluster yet"},
+                       : "the peer has not reached any other member of its cluster yet"},
         {"store", !c->is_recovering, "store ok", "store is recovering"},
         {"draining", !c->is_draining, "not draining", "draining"},
         {"writable", !c->is_read_only, "store writable", "store read-only"},

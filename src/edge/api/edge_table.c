@@ -81,7 +81,7 @@ enum edge_verdict edge_table_watch(struct edge_call *call)
         (void)edge_query_get(call, "since", &since);
     if (!edge_decimal(since, &watch->next))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "since or Last-Event-ID is not a table revision");
+                               "`since` or Last-Event-ID is not a table revision");
     watch->next += since.size > 0;
     watch->edge = call->edge;
     watch->op = *call->op;

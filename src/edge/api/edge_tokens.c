@@ -56,8 +56,9 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
         const char *digit = memchr(digits, text.data[i], 16);
 
         if (!digit || text.size != 16)
-            return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                                   "a token id must be 16 hex digits, as shown by GET /v1/tokens");
+            return edge_call_fault(
+                call, PROBLEM_BAD_REQUEST,
+                "a token id must be 16 hex digits, as shown by `GET /v1/tokens`");
         call->op->token = call->op->token << 4 | (uint64_t)(digit - digits);
     }
     if (tokens_is_last_admin(call, call->op->token)) {
@@ -66,8 +67,8 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
                        "revoke tokens",
                        NULL);
         edge_fault_hint(call->fault,
-                        "create another one first (gossamer token add NAME admin), or revoke all "
-                        "other tokens first",
+                        "create another admin token first with `gossamer token add NAME admin`, or "
+                        "revoke all other tokens first",
                         NULL);
         return VERDICT_FAULT;
     }
@@ -161,7 +162,7 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a token needs a name and scopes");
     if (call->op->prefix.size > 0 && call->op->scopes & ~(TOKEN_READ | TOKEN_WRITE))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "a token with a prefix may have only the scopes read and write");
+                               "a token with a prefix may have only the scopes `read` and `write`");
     if (tokens_lock_out(call))
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "the first token needs the scope admin, because all requests need a "
@@ -198,9 +199,10 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
         if (result->status == STATUS_MISSING)
             edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no token with this id", NULL);
         else if (result->status == STATUS_FULL)
-            edge_fault_set(
-                &fault, PROBLEM_CONFLICT,
-                "the cluster has had 1000 tokens, which is the limit; revoked tokens count", NULL);
+            edge_fault_set(&fault, PROBLEM_CONFLICT,
+                           "the cluster has had 1000 tokens, which is the limit; revoked tokens "
+                           "count toward it",
+                           NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }

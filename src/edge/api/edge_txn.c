@@ -69,7 +69,7 @@ static bool txn_data(struct txn_in *in, const json_t *part, struct slice *data)
     buffer_clear(&in->bytes, EDGE_KEEP_MAX);
     *data = edge_txn_text(part, "data");
     if (json_is_number(text))
-        return txn_fault(in, "data must be a string: put the number in quotes", NULL);
+        return txn_fault(in, "`data` must be a string: put the number in quotes", NULL);
     if ((code != NULL) == (text != NULL) || (text && !json_is_string(text)))
         return txn_fault(
             in, "give the value either as a string in \"data\" or as base64 in \"data_b64\"", NULL);
@@ -146,7 +146,7 @@ static bool txn_test(struct txn_in *in, const json_t *part)
             return false;
     }
     if (exists && !json_is_boolean(exists))
-        return txn_fault(in, "exists must be true or false, without quotes", NULL);
+        return txn_fault(in, "`exists` must be true or false, without quotes", NULL);
     if (count != 1)
         return txn_fault(in, "a condition must compare exactly one field",
                          "exists, data, data_b64, version, created, changed or lease");
@@ -163,8 +163,9 @@ static bool txn_lease(struct txn_in *in, const json_t *value, struct table_act *
         return true;
     if (json_is_string(value) && strcmp(json_string_value(value), "new") == 0) {
         if (!in->has_grant)
-            return txn_fault(in, "\"new\" requires an earlier grant in the same request",
-                             "{\"grant\":\"10s\"}");
+            return txn_fault(
+                in, "the lease \"new\" requires an earlier `grant` operation in the same request",
+                "{\"grant\":\"10s\"}");
         act->flags |= TABLE_MADE;
     } else if (!edge_txn_number(value, &act->lease) || act->lease == 0)
         return txn_fault(in, "a lease must be a number or \"new\"", NULL);
@@ -217,7 +218,7 @@ static bool txn_renew(struct txn_in *in, const json_t *part, struct table_act *a
     return txn_knows(in, part, renew ? "renew" : "revoke") &&
            txn_lease(in, renew ? renew : json_object_get(part, "revoke"), act) &&
            (!(act->flags & TABLE_MADE) ||
-            txn_fault(in, "a new lease cannot be renewed or revoked", NULL));
+            txn_fault(in, "the lease \"new\" cannot be renewed or revoked", NULL));
 }
 
 static bool txn_act(struct txn_in *in, const json_t *part)
@@ -238,7 +239,8 @@ static bool txn_act(struct txn_in *in, const json_t *part)
         table_ask_act(&in->ask, &act);
         return true;
     }
-    return txn_fault(in, "an operation is put, get, delete, grant, renew or revoke",
+    return txn_fault(in,
+                     "an operation must be `put`, `get`, `delete`, `grant`, `renew` or `revoke`",
                      "{\"put\":\"name\",\"data\":\"value\"}");
 }
 
@@ -251,11 +253,12 @@ static bool txn_list(struct txn_in *in, const json_t *list,
     size_t i;
 
     if (list && (!json_is_array(list) || json_array_size(list) > TABLE_ACTS_MAX))
-        return txn_fault(in, "if, then and else must be lists of up to 128 objects", NULL);
+        return txn_fault(in, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
     json_array_foreach(list, i, part)
     {
         if (!json_is_object(part))
-            return txn_fault(in, "if, then and else must be lists of up to 128 objects", NULL);
+            return txn_fault(in, "`if`, `then` and `else` must be lists of up to 128 objects",
+                             NULL);
         if (!read(in, part))
             return false;
     }

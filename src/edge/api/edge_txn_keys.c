@@ -84,7 +84,8 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
         const json_t *items = json_object_get(whole, LISTS[list]);
 
         if (items && (!json_is_array(items) || json_array_size(items) > TABLE_ACTS_MAX))
-            return keys_fault(call, "if, then and else must be lists of up to 128 objects", NULL);
+            return keys_fault(call, "`if`, `then` and `else` must be lists of up to 128 objects",
+                              NULL);
         json_array_foreach(items, i, item)
         {
             bool is_table = json_object_get(item, "table") != NULL;
@@ -146,7 +147,7 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
     if (exists) {
         step->kind = EDIT_IF_THERE;
         step->flags = json_is_true(exists) ? 0 : EDIT_NX;
-        return json_is_boolean(exists) || keys_fault(call, "exists must be true or false", NULL);
+        return json_is_boolean(exists) || keys_fault(call, "`exists` must be true or false", NULL);
     }
     if (revision) {
         step->kind = EDIT_IF_REVISION;
@@ -172,8 +173,8 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
             step->flags = EDIT_AFTER;
             if (!edge_duration_ms(edge_txn_text(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
                 ttl > TTL_MAX_MS)
-                return keys_fault(call, "ttl must be a duration such as 10s or 2h, and at least 1s",
-                                  NULL);
+                return keys_fault(
+                    call, "`ttl` must be a duration such as 10s or 2h, and at least 1s", NULL);
             step->number = (int64_t)ttl;
         }
         if (keys_is(item, "put data data_b64 ttl"))
@@ -181,7 +182,7 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
     }
     step->kind = json_object_get(item, "get") ? EDIT_GET : EDIT_DELETE;
     return keys_is(item, "get delete") ||
-           keys_fault(call, "an operation on a key is put, get or delete",
+           keys_fault(call, "an operation on a key must be `put`, `get` or `delete`",
                       "{\"put\":\"key\",\"data\":\"value\"}, optionally with \"ttl\"");
 }
 

@@ -63,8 +63,8 @@ void edge_txn_refuse(struct edge_answer *answer, enum table_end end, const struc
                        "a lease in the request has expired or was revoked", NULL);
     else
         edge_fault_set(&fault, PROBLEM_TOO_LARGE,
-                       "a table holds 1,000 entries and 256 KiB; a response is limited to 1 MiB "
-                       "for a table and 8 MiB for a transaction",
+                       "a table holds at most 1,000 entries and 256 KiB; a response is limited to "
+                       "1 MiB for a table and 8 MiB for a transaction",
                        NULL);
     edge_answer_fault(answer, &fault, result);
 }
@@ -105,7 +105,7 @@ void edge_txn_mismatch(struct edge_answer *answer, const struct result *result)
     struct edge_fault fault;
 
     edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds a plain value, not a table", NULL);
-    edge_fault_hint(&fault, "use another key; DELETE /v1/kv/NS/KEY removes this one", NULL);
+    edge_fault_hint(&fault, "use another key; `DELETE /v1/kv/NS/KEY` removes this one", NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

@@ -49,7 +49,7 @@ static bool edge_watch_cursor(struct edge_call *call)
     if (!slice_has_prefix(text, slice_text("w1.")) ||
         !edge_cursor_read(call, slice_of(text.data + 3, text.size - 3))) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "since or Last-Event-ID is not the id of an event");
+                              "`since` or Last-Event-ID is not the id of an event");
         return false;
     }
     return true;
@@ -65,8 +65,8 @@ static bool edge_watch_latest(struct edge_call *call)
     if (every != 0)
         return every != -2;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                          "watching a key reports only its latest value: for every change use a "
-                          "table, or a new key for each change");
+                          "watching a key reports only its latest value: to see every change, use "
+                          "a table, or write each change to a new key");
     edge_fault_hint(call->fault, "GET /v1/watch/", edge_text_copy(ns, sizeof ns, call->slot->ns),
                     "/TABLE?every=true", NULL);
     return false;

@@ -76,7 +76,7 @@ static enum edge_verdict beat_lost(struct edge_call *call)
 
     edge_text_copy(name, sizeof name, consul_ask_of(call->slot)->name);
     (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "Unknown check ID \"", name, "\"");
-    edge_fault_hint(call->fault, "the default ID of a service's check is service:ID", NULL);
+    edge_fault_hint(call->fault, "the default ID of a service's check is `service:ID`", NULL);
     return VERDICT_FAULT;
 }
 
@@ -103,8 +103,8 @@ enum edge_verdict consul_beat(struct edge_call *call)
         i++;
     if (i == 4)
         return edge_call_fault(call, PROBLEM_NOT_FOUND,
-                               "checks support only pass, warn, fail and update; register a check "
-                               "together with its service");
+                               "only the operations `pass`, `warn`, `fail` and `update` are "
+                               "supported for checks; register a check together with its service");
     call->parts[0] = call->parts[1];
     if (change_begin(call, SERVICE_BEAT) != VERDICT_OP)
         return VERDICT_FAULT;

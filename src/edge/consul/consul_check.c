@@ -83,10 +83,10 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
     }
     if (instance->service.checks.size == 0 &&
         catalog_health(catalog, instance) == HEALTH_CRITICAL && !(instance->flags & SERVICE_HELD)) {
-        struct check_row row = {
-            .name = slice_text("Service without checks"),
-            .output =
-                slice_text("its peer is dead, and it has no check that other peers could run")};
+        struct check_row row = {.name = slice_text("Service without checks"),
+                                .output =
+                                    slice_text("the instance's peer is dead, and the instance has "
+                                               "no check that other peers could run")};
 
         (void)json_array_append_new(into, check_made(edge, instance, "service:", &row));
     }

@@ -209,7 +209,8 @@ static bool definition_times(struct edge_call *call, const json_t *json,
         !definition_duration(call, json, "DeregisterCriticalServiceAfter", &gone_ms))
         return false;
     if (check->interval_ms == 0) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "a check needs an Interval, or a TTL");
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "a check needs the field Interval or the field TTL");
         return false;
     }
     if (check->interval_ms < INTERVAL_MIN_MS)

@@ -29,11 +29,11 @@ static const struct {
                    "etcdserver: mvcc: database space exceeded: Gossamer keeps at most 1000 keys, "
                    "1000 leases and 256 KiB for clients of etcd"},
     [ETCD_OTHER_KEYS] = {412, CODE_PRECONDITION,
-                         "the namespace of etcd's clients holds other keys: delete them, or choose "
-                         "another with etcd.namespace"},
+                         "the namespace for etcd clients holds other keys: delete them, or choose "
+                         "another namespace with etcd.namespace"},
     [ETCD_OTHER_TYPE] = {412, CODE_PRECONDITION,
-                         "the key v3 in the namespace of etcd's clients holds something else: "
-                         "delete it, or choose another with etcd.namespace"},
+                         "the key `v3` in the namespace for etcd clients holds other data: delete "
+                         "it, or choose another namespace with etcd.namespace"},
     [ETCD_NO_AUTH] = {412, CODE_PRECONDITION, "etcdserver: authentication is not enabled"},
     [ETCD_BAD_PASSWORD] = {400, CODE_INVALID,
                            "etcdserver: authentication failed, invalid user ID or password"},

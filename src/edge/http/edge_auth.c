@@ -113,7 +113,8 @@ static bool edge_host_check(const struct edge_call *call, struct slice host)
                     NULL);
     return false;
 malformed:
-    edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "Host is not a name or address", NULL);
+    edge_fault_set(call->fault, PROBLEM_BAD_REQUEST,
+                   "the Host header is not a host name or an address", NULL);
     return false;
 }
 
@@ -133,7 +134,8 @@ bool edge_auth_host(const struct edge_call *call)
     if (head->is_http10 && !head->is_absolute && !head->seen[EDGE_FIELD_HOST])
         return true;
     if (host.size == 0 || (!head->is_http10 && head->fields[EDGE_FIELD_HOST].size == 0)) {
-        edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "Host is missing or empty", NULL);
+        edge_fault_set(call->fault, PROBLEM_BAD_REQUEST, "the Host header is missing or empty",
+                       NULL);
         return false;
     }
     if (slice_equal(host, slice_of(call->edge->host.text, call->edge->host.size)))
@@ -285,7 +287,7 @@ bool edge_auth_call(struct edge_call *call)
          (head->seen[EDGE_FIELD_SEC_FETCH_SITE] &&
           !slice_equal(head->fields[EDGE_FIELD_SEC_FETCH_SITE], slice_text("same-origin"))))) {
         edge_fault_set(call->fault, PROBLEM_FORBIDDEN,
-                       "a browser sent this write from a page of another origin", NULL);
+                       "a browser sent this write from a web page of another origin", NULL);
         return false;
     }
     return true;

@@ -75,8 +75,8 @@ bool edge_condition_parse(struct edge_call *call)
         if (is_good)
             continue;
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "If-Match and If-None-Match take * or up to 8 entity tags, and only "
-                              "one of the two may list tags");
+                              "If-Match and If-None-Match each take `*` or up to 8 entity tags, "
+                              "but only one of the two headers may list tags");
         return false;
     }
     return true;

@@ -90,7 +90,7 @@ static int edge_head_join(struct edge_head *head, struct slice *field, struct sl
     }
     if (size > sizeof head->joined - head->joined_size)
         return edge_head_refuse(head, PROBLEM_HEADERS_TOO_LARGE,
-                                "header fields that are repeated have more than 4096 bytes");
+                                "the repeated header fields have more than 4096 bytes in total");
     if (!is_last) {
         memcpy(at, field->data, field->size);
         field->data = at;

@@ -373,9 +373,9 @@ static void edge_fault_watchers(struct edge_fault *fault)
 {
     char most[EDGE_NUMBER_TEXT];
 
-    edge_fault_set(fault, PROBLEM_OVERLOADED, "too many clients wait at this peer: it has at most ",
-                   edge_text_number(most, NODE_WATCHERS_MAX), " streams and waiting requests",
-                   NULL);
+    edge_fault_set(
+        fault, PROBLEM_OVERLOADED, "too many clients wait at this peer: it allows at most ",
+        edge_text_number(most, NODE_WATCHERS_MAX), " streams and waiting requests", NULL);
     edge_fault_hint(fault, "ask another peer", NULL);
 }
 

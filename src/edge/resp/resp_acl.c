@@ -140,9 +140,9 @@ static enum resp_verdict acl_who(struct resp_call *call)
 
 static enum resp_verdict acl_refuse(struct resp_call *call)
 {
-    return resp_fault(
-        call, PROBLEM_NOT_IMPLEMENTED,
-        "users are API tokens here: manage them with gossamer token add and gossamer token revoke");
+    return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
+                      "Gossamer has API tokens in place of users: manage them with `gossamer token "
+                      "add` and `gossamer token revoke`");
 }
 
 static const struct {

@@ -193,7 +193,7 @@ enum resp_verdict resp_atomic_partly(struct resp_call *call, const struct result
 
     if (result->status == STATUS_CONFLICT)
         return resp_fault(call, PROBLEM_OVERLOADED,
-                          "the deletion was interrupted because other clients needed its keys",
+                          "the deletion was interrupted because other clients needed the same keys",
                           RESP_PARTLY_DONE);
     (void)resp_refused(call, result);
     cause = *call->fault;

@@ -30,7 +30,8 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     } else {
         (void)resp_fault(call, PROBLEM_BAD_REQUEST,
                          "only " CONFIG_EVENTS ", " CONFIG_SLOWER " and " CONFIG_LENGTH
-                         " can be set: change other settings in the peer's configuration file");
+                         " can be changed with CONFIG SET. For other settings, edit the peer's "
+                         "configuration file");
         return false;
     }
     if (!is_good)

@@ -372,8 +372,8 @@ RESP_BUILD(resp_run)
                           "' needs a namespace with conflict=strong");
     if (!run && call->command->render == resp_exec && resp_queue_watches_elsewhere(call->resp))
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED,
-                          "a MULTI with scripts or commands on "
-                          "several keys cannot WATCH keys of another database");
+                          "a transaction that contains scripts or multi-key commands cannot WATCH "
+                          "keys in another database");
     if (!run) {
         run = resp_run_new(call);
         if (run && !resp_wait_read(call, run))

@@ -106,7 +106,8 @@ bool resp_is_early(struct resp_call *call)
     else if (call->conn->is_database_uncreated && command->scope == SCOPE_WRITE &&
              !slice_equal(ns, slice_text(config->resp_ns)) && !config->ordered(config->context, ns))
         (void)resp_fault(call, PROBLEM_CONFLICT,
-                         "the database was selected with a read-only token: SELECT it again");
+                         "the database has not been created, because it was selected with a "
+                         "read-only token: SELECT it again");
     else
         return false;
     return true;

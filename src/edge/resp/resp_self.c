@@ -140,7 +140,7 @@ RESP_RENDER(resp_hello)
     }
     if (resp_is_stranger(call->conn))
         return resp_fault(call, PROBLEM_UNAUTHENTICATED,
-                          "HELLO requires the option AUTH user TOKEN");
+                          "HELLO requires the option `AUTH user TOKEN`");
     call->resp->is_resp3 = version == 3;
     resp_put_pairs(call->out, call->resp, 7);
     resp_put_text(call->out, "server");

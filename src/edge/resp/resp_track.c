@@ -291,7 +291,7 @@ static bool track_options(struct resp_call *call, struct resp_track *track)
                     ? "REDIRECT is not supported: use HELLO 3 to receive invalidations on this "
                       "connection"
                 : resp_is_word(call->args[i], "noloop")
-                    ? "NOLOOP is not supported: a client's own changes are reported too"
+                    ? "NOLOOP is not supported: a client's own changes are reported to it too"
                     : "syntax error");
             return false;
         }
@@ -305,7 +305,7 @@ static bool track_is_sound(struct resp_call *call, const struct resp_track *trac
     const char *why = NULL;
 
     if (!call->resp->is_resp3)
-        why = "tracking needs the push messages of RESP3: send HELLO 3 first";
+        why = "client tracking needs the push messages of RESP3: send HELLO 3 first";
     else if (track->prefixes.size > 0 && !(modes & TRACK_ALL))
         why = "PREFIX option requires BCAST mode to be enabled";
     else if ((modes & TRACK_ASKED) && (modes & TRACK_UNLESS))

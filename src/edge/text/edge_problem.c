@@ -167,7 +167,8 @@ static void edge_fault_count(struct edge_fault *fault, const struct result *resu
 
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT && result->acks >= result->required &&
         result->required > 0) {
-        edge_fault_set(fault, fault->problem, "enough owners are responding, but took longer than ",
+        edge_fault_set(fault, fault->problem,
+                       "enough replicas are responding, but took longer than ",
                        edge_text_number(took, result->took_ms), " ms", NULL);
         return;
     }
@@ -196,7 +197,7 @@ static void edge_fault_quota(struct edge_fault *fault, const struct result *resu
         edge_fault_set(fault, fault->problem, "the namespace holds ",
                        edge_text_number(used, result->quota_used), " of ",
                        edge_text_number(quota, result->quota), " bytes", NULL);
-    edge_fault_hint(fault, "delete keys, or raise quota_bytes of the namespace", NULL);
+    edge_fault_hint(fault, "delete keys, or raise the namespace's `quota_bytes` setting", NULL);
 }
 
 /* Whoever deletes a lock that is held would let others in beside its holder. */
@@ -208,8 +209,8 @@ static bool edge_fault_lock(struct edge_fault *fault, const struct result *resul
         return false;
     edge_fault_set(fault, PROBLEM_LOCKED, "the key is a lock that is currently held", NULL);
     edge_fault_hint(fault,
-                    "gossamer locks NS shows its token; DELETE /v1/locks/NS/KEY?token=TOKEN "
-                    "releases it",
+                    "`gossamer locks NS` shows the lock's token; `DELETE "
+                    "/v1/locks/NS/KEY?token=TOKEN` releases the lock",
                     NULL);
     return true;
 }
@@ -225,19 +226,23 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     else
         edge_fault_set(fault, fault->problem, status_text(result->status), NULL);
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT || fault->problem == PROBLEM_QUORUM_UNREACHABLE) {
-        const char *repeat = result->kind == OP_PUT      ? "repeat the same PUT, or write"
-                             : result->kind == OP_DELETE ? "repeat the same DELETE, or delete"
+        const char *repeat = result->kind == OP_PUT      ? "repeat the same PUT, or send it"
+                             : result->kind == OP_DELETE ? "repeat the same DELETE, or send it"
                                                          : "retry, or read";
         bool is_rows = result->kind == OP_SCAN || result->kind == OP_RESTORE;
 
-        edge_fault_hint(
-            fault, is_rows ? "run gossamer status to see which peers are down, then retry" : repeat,
-            is_rows ? "" : " with consistency=one", NULL);
+        edge_fault_hint(fault,
+                        is_rows ? "run `gossamer status` to see which peers are down, then retry"
+                                : repeat,
+                        is_rows ? "" : " with consistency=one", NULL);
     }
     if (fault->problem == PROBLEM_QUOTA_EXCEEDED)
         edge_fault_quota(fault, result);
     if (fault->problem == PROBLEM_PRECONDITION_FAILED)
         edge_fault_hint(fault, "read the key again, then write with its new ETag", NULL);
     if (fault->problem == PROBLEM_SIBLING_LIMIT)
-        edge_fault_hint(fault, "read with siblings=all, merge, write with that context", NULL);
+        edge_fault_hint(fault,
+                        "read the key with `siblings=all`, merge the values, and write the result "
+                        "with the returned context",
+                        NULL);
 }

@@ -24,10 +24,10 @@ FILES += ["scripting"]
 LACK = re.compile(r"unknown (sub)?command '([^']*)'(?:\. Try (\w+) HELP)?")
 # What it refuses, and why: docs/reference/redis.md says so of each under "What differs".
 REFUSED = {
-    "users are API tokens here": "ACL SETUSER",
+    "API tokens in place of users": "ACL SETUSER",
     "MONITOR is not supported": "MONITOR",
     "REDIRECT is not supported": "CLIENT TRACKING REDIRECT",
-    "change other settings in the peer": "CONFIG SET",
+    "For other settings, edit the peer": "CONFIG SET",
 }
 
 

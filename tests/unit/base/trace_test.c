@@ -58,11 +58,11 @@ TEST(test_numbers_that_stand_for_words)
     assert_string_equal(text, "00000000000000ab was forgotten 77");
     trace_words(TRACE_INVITE_SHOWN, refused, NULL, text, sizeof text);
     assert_string_equal(text + 16, " asked to join with an invite: the invite has expired; run "
-                                   "gossamer invite on a member for a new one");
+                                   "`gossamer invite` on a member to get a new one");
     trace_words(TRACE_KEYRING_CHANGED, key, NULL, text, sizeof text);
     assert_string_equal(text, "the cluster keys changed: 3 installed, the primary key is 07c2");
     trace_words(TRACE_NODE_OPENED, plain, NULL, text, sizeof text); /* a word may be empty */
-    assert_string_equal(text, "the store is open; its clock actor is 00000000000000ab");
+    assert_string_equal(text, "the store is open; its id in version vectors is 00000000000000ab");
 }
 
 static void collect(void *context, enum trace_code code, uint64_t a, uint64_t b, uint64_t c)

@@ -53,7 +53,8 @@ TEST(test_separators)
     assert_string_equal(rows("a|b|c\n", 0), "1[a][b][c]");
     assert_string_equal(rows("\"a;b\";\"c\"\n", 0), "1[a;b][c]");
     assert_string_equal(rows("a, b;c\nd;e\n", 0), "1[a, b][c]2[d][e]"); /* parts all alike */
-    assert_string_equal(rows("a;1,5\nb;2,5\n", 0), "1: more than one delimiter is possible");
+    assert_string_equal(rows("a;1,5\nb;2,5\n", 0),
+                        "1: cannot detect the delimiter, because several characters would fit");
 }
 
 int main(void)

@@ -9,7 +9,7 @@ TEST(test_findings)
     stub_open(&stub);
     tool(&told, "doctor", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.out, "warning: 2 keys lack a replica; gossamer jobs shows");
+    assert_has(told.out, "warning: 2 keys lack a replica; run `gossamer jobs` to see");
     assert_has(told.out, "warning: two; three\n");
     tool(&told, "doctor", "-o", "json", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_FAILURE);

@@ -84,7 +84,7 @@ static inline void stub_kv(int fd, const char *method, const char *path, const c
     } else if (strstr(path, "quorum")) {
         stub_json(fd, "503 Failed",
                   "{\"title\":\"Write quorum not reached\",\"status\":503,"
-                  "\"detail\":\"1 of 2\",\"hint\":\"repeat the same PUT, or write with "
+                  "\"detail\":\"1 of 2\",\"hint\":\"repeat the same PUT, or send it with "
                   "consistency=one\"}");
     } else if (strstr(path, "liar") && strcmp(method, "GET") == 0) {
         stub_reply(fd, "200 OK", "", "something else", 14);

@@ -105,7 +105,7 @@ TEST(test_problems)
     tool(&told, "kv", "put", "app/quorum", "x", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_UNAVAILABLE);
     assert_has(told.err, "error: Write quorum not reached: 1 of 2 (503)");
-    assert_has(told.err, "hint: repeat it, or write with --consistency one");
+    assert_has(told.err, "hint: repeat the command, or run it with --consistency one");
     tool(&told, "kv", "put", "app/quorum", "x", "--addr", stub.addr, "-o", "json", NULL);
     assert_has(told.out, "\"status\":503");
     tool(&told, "kv", "del", "app", "--addr", stub.addr, NULL);

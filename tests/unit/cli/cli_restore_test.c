@@ -36,7 +36,7 @@ TEST(test_rows_are_sent)
     assert_has(told.err, "2 of them changed nothing");
     assert_has(told.out, "0 written, 2 left alone");
     assert_has(told.err, "left alone: n/a\n");
-    assert_has(told.err, "restore --replace overwrites them");
+    assert_has(told.err, "`gossamer restore --replace` overwrites these keys");
     tool(&told, "restore", name, "--ns", "n", "-o", "json", "--addr", stub.addr, NULL);
     assert_has(told.out, "\"rows\":1,");
     assert_has(told.out, "\"unchanged\":1}");
@@ -46,7 +46,7 @@ TEST(test_rows_are_sent)
     assert_has(told.err, "these namespaces have keys: full, n, m");
     tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_null(strstr(told.err, "hint: restore --replace"));
+    assert_null(strstr(told.err, "hint: `gossamer restore --replace"));
     tool_asked(&told, "n\n", "restore", name, "--replace", "--ns", "n", "--addr", stub.addr, NULL);
     assert_has(told.err, "rows of \"n\" will overwrite"); /* not those of all */
     stub_close(&stub);

@@ -38,7 +38,7 @@ TEST(test_an_instance_is_registered_with_its_checks)
     assert_has(told.err, "web-80 is registered");
     assert_has(told.err, "health check result: critical: http: HTTP/1.1 500 Oh");
     tool(&told, "service", "add", "slow", "--port", "80", "--tcp-check", "--addr", stub.addr, NULL);
-    assert_has(told.err, "no health check result yet; see gossamer services slow");
+    assert_has(told.err, "no health check result yet; see `gossamer services slow`");
     tool(&told, "service", "add", "again", "--id", "web-80", "--http-check", "/", "--addr",
          stub.addr, NULL);
     assert_has(told.err,
@@ -79,7 +79,7 @@ TEST(test_an_id_is_enough_to_change_an_instance)
     assert_int_equal(told.code, CLI_DONE);
     tool(&told, "service", "remove", "web-81", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_NOT_FOUND);
-    assert_has(told.err, "gossamer services lists all");
+    assert_has(told.err, "`gossamer services` lists all");
     tool(&told, "service", "remove", "web", "--addr", stub.addr, NULL);
     assert_has(told.err, "its instances are web-80");
     tool(&told, "service", "beat", "web-80", "fine", "--addr", stub.addr, NULL);

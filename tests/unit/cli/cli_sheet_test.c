@@ -29,7 +29,7 @@ TEST(test_columns_by_number)
 TEST(test_a_header_is_not_guessed)
 {
     ASSERT_REFUSED("line 1: cannot tell whether this line is a header or a record: sku | price",
-                   "--header yes or --header no", "sku,price\na,1\n", NULL);
+                   "`--header yes` or `--header no`", "sku,price\na,1\n", NULL);
     ASSERT_READ("{\"key\":\"a\",\"value\":\"1\"}\n", "sku,price\na,1\n", "--header=yes");
     ASSERT_READ("{\"key\":\"sku\",\"value\":\"price\"}\n{\"key\":\"a\",\"value\":\"1\"}\n",
                 "sku,price\na,1\n", "--header=no");

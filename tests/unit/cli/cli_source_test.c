@@ -24,7 +24,7 @@ TEST(test_lines)
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.err, "line 2 is not valid UTF-8");
     PREVIEW(&told, "sku\tprice\r\n007\t1.50\r\n", NULL); /* perhaps of a spreadsheet */
-    assert_has(told.err, "the first line is stored as a record; use --header yes");
+    assert_has(told.err, "the first line is stored as a record; use `--header yes`");
     PREVIEW(&told, "a\t1\na\t2\n", NULL);
     assert_null(strstr(told.err, "the first line"));
     assert_string_equal(told.out, "{\"key\":\"a\",\"value\":\"2\"}\n");

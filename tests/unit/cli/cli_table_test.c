@@ -109,7 +109,7 @@ TEST(test_the_last_columns_are_left_out)
 
     assert_has(text, "STATE");
     assert_null(strstr(text, "MORE"));
-    assert_has(text, "note: some columns are hidden; use -o wide");
+    assert_has(text, "note: some columns are hidden; use `-o wide`");
 }
 
 TEST(test_wide_is_whole)

@@ -75,8 +75,10 @@ TEST(test_hints_are_commands)
     char room[CLI_SAY_MAX];
 
     assert_string_equal(
-        cli_say("PUT {} resets its other settings and keeps the keys and replicas", room),
-        "gossamer namespaces set NS ttl=default resets one setting and keeps the keys");
+        cli_say("a PUT with the body `{}` resets the namespace's other settings and keeps its keys "
+                "and replicas",
+                room),
+        "`gossamer namespaces set NS ttl=default` resets one setting and keeps the keys");
 }
 
 /* After a crash `gossamer ls` showed times that were still to come. */

@@ -86,7 +86,7 @@ TEST(test_what_a_start_refuses)
     expect(HOST_EXIT_CONFIG, "http.listen: cannot add 127.0.0.1:5", "http.listen",
            "127.0.0.1:1,127.0.0.1:2,127.0.0.1:3,127.0.0.1:4,127.0.0.1:5");
     expect(HOST_EXIT_OK, "", "http.listen", "127.0.0.1:7480,127.0.0.2:7480,[::1]:7480");
-    expect(HOST_EXIT_CONFIG, "for 3 peers: they need", "node.peers", "3", "mesh.listen",
+    expect(HOST_EXIT_CONFIG, "for 3 peers: the peers need", "node.peers", "3", "mesh.listen",
            "127.0.0.1:65535");
     expect(HOST_EXIT_FAILURE, "storage.dir", "storage.dir", token);
     assert_int_not_equal(access(data, F_OK), 0); /* nothing was made */

@@ -100,18 +100,18 @@ TEST(test_reads_are_few_at_a_time)
 
 TEST(test_one_bad_operation_spoils_no_other)
 {
-    static const char *const details[] = {"op must be get, put",
+    static const char *const details[] = {"`op` must be get, put",
                                           "\"data\" is not a field",
                                           "\"key\" is not a field",
-                                          "ns must be the name",
+                                          "`ns` must be the name",
                                           "the key is empty",
-                                          "data or data_b64",
+                                          "`data` or `data_b64`",
                                           "data_b64 is not padded base64",
-                                          "type must be a content type",
+                                          "`type` must be a content type",
                                           "\"ttl\"",
                                           "not valid JSON",
                                           "an update must",
-                                          "a put needs",
+                                          "a `put` operation needs",
                                           "http.value_max",
                                           "are reserved"};
     char text[8192], large[1002] = "";

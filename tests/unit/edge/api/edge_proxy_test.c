@@ -96,7 +96,8 @@ TEST(test_a_bad_field_is_named)
         {"{\"service\":\"a\",\"burst\":5}", "requires rate"},
         {"{\"service\":\"a\",\"cache_bytes\":\"64MB\"}", "number of bytes"},
         {"{\"service\":\"a\",\"tcp\":70000}", "a port"},
-        {"{\"service\":\"a\",\"tcp\":5432,\"host\":\"a\"}", "a TCP route cannot have host"},
+        {"{\"service\":\"a\",\"tcp\":5432,\"host\":\"a\"}",
+         "a TCP route cannot have the fields `host`"},
         {"{\"service\":\"a\",\"proxy_protocol\":2}", "only for TCP routes"},
     };
     struct client client;

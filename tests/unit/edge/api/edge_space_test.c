@@ -163,7 +163,7 @@ TEST(test_answers)
     result.kind = OP_SPACE_PUT;
     result.status = STATUS_CONFLICT;
     client_reply(&client, &result);
-    assert_has(client_take(&client), "can change only while it is empty");
+    assert_has(client_take(&client), "can change only while a namespace is empty");
     result.status = STATUS_FOREIGN;
     assert_true(put_body("{\"conflict\":\"strong\"}"));
     client_reply(&client, &result);

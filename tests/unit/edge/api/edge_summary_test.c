@@ -30,7 +30,7 @@ TEST(test_summary)
     cluster.dead = 1;
     cluster.key_id_seen = 0xbeef;
     assert_has(ask("GET /v1/cluster", &result), "\"code\":\"too-few-peers\"");
-    assert_has(ask("GET /v1/cluster", &result), "gossamer invite here"); /* no ADDRESS admits */
+    assert_has(ask("GET /v1/cluster", &result), "`gossamer invite` here"); /* no ADDRESS admits */
     assert_has(ask("GET /v1/cluster", &result), "\"code\":\"members-dead\"");
     assert_has(ask("GET /v1/cluster", &result), "\"foreign\":\"000000000000beef\"");
     assert_has(ask("GET /v1/cluster", &result), "\"pending\":0,\"dropped\":0");
@@ -59,9 +59,9 @@ TEST(test_summary)
                "\"about\":false}");
     cluster.partitions_unavailable = 1;
     assert_has(ask("GET /v1/cluster", &result), "cannot reach their quorum");
-    assert_lacks(ask("GET /v1/cluster", &result), "locks among them");
+    assert_lacks(ask("GET /v1/cluster", &result), "their keys and locks");
     cluster.has_strong = true;
-    assert_has(ask("GET /v1/cluster", &result), "locks among them");
+    assert_has(ask("GET /v1/cluster", &result), "their keys and locks");
     cluster.outage =
         (struct result_outage){.unwritable = 1,
                                .space_count = 1,

@@ -126,7 +126,7 @@ TEST(test_mistakes_are_named)
         {"{\"then\":[{\"put\":\"\",\"data\":\"1\"}]}", "the key is empty"},
         {"{\"if\":[{\"table\":\"a\\tb\",\"name\":\"x\",\"exists\":true}]}", "control characters"},
         {"{\"then\":[{\"data\":\"1\"}]}", "must name a key"},
-        {"{\"then\":[{\"get\":\"a\",\"prefix\":true}]}", "put, get or delete"},
+        {"{\"then\":[{\"get\":\"a\",\"prefix\":true}]}", "`put`, `get` or `delete`"},
         {"{\"if\":[{\"name\":\"a\"}]}", "exactly one field"},
         {"{\"if\":[{\"name\":\"a\",\"revision\":\"x\"}]}", "revision"},
         {"{\"if\":[{\"table\":\"t\",\"name\":\"a\"}]}", "exactly one field"},

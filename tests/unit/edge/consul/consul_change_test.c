@@ -54,7 +54,7 @@ TEST(test_heartbeats)
     assert_slice(op->key, "web-2");
     assert_int_equal(op->prefix.size, 16);
     (void)consul_done(&consul, STATUS_OK);
-    refused("PUT /v1/agent/check/kick/beat", "", " 404 ", "pass, warn, fail");
+    refused("PUT /v1/agent/check/kick/beat", "", " 404 ", "`pass`, `warn`, `fail`");
     refused("PUT /v1/agent/check/update/beat", "{\"Status\":\"fine\"}", " 400 ", "Status");
 }
 

@@ -55,7 +55,7 @@ TEST(test_a_key_that_is_no_table)
     etcd.status = STATUS_TYPE;
     reply = etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}");
     assert_has(reply, "HTTP/1.1 412 ");
-    assert_has(reply, "holds something else");
+    assert_has(reply, "holds other data");
 }
 
 TEST(test_what_is_zero_is_left_out)

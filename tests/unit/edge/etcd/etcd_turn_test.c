@@ -60,7 +60,8 @@ TEST(test_a_namespace_with_other_keys)
     etcd.has_others = true;
     reply = etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\"}");
     assert_has(reply, "HTTP/1.1 412 ");
-    assert_has(reply, "holds other keys: delete them, or choose another with etcd.namespace");
+    assert_has(reply,
+               "holds other keys: delete them, or choose another namespace with etcd.namespace");
     assert_has(reply, "\"code\":9}");
 }
 

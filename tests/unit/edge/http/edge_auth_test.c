@@ -143,7 +143,7 @@ TEST(test_balance_is_for_admins)
     client_close(&client);
     client_open(&client, NULL); /* an open request would hold the answer back */
     assert_false(client_ask(&client, "GET /v1/kv/app/a", "Gossamer-Balance: best\r\n"));
-    assert_has(client_take(&client), "names no balancing policy");
+    assert_has(client_take(&client), "does not name a known balancing policy");
     client_close(&client);
 }
 

@@ -22,7 +22,7 @@ TEST(test_the_only_user)
     assert_false(redis_ask(&client, "ACL GETUSER other"));
     redis_hears(&client, "$-1\r\n");
     assert_false(redis_ask(&client, "ACL SETUSER other on"));
-    assert_memory_equal(client_take(&client), "-ERR users are API tokens", 25);
+    assert_memory_equal(client_take(&client), "-ERR Gossamer has API tokens in place of users", 25);
     assert_false(redis_ask(&client, "ACL WHOAMI x"));
     redis_hears(&client, "-ERR wrong number of arguments for 'acl|whoami' command\r\n");
     client_close(&client);

@@ -70,7 +70,7 @@ TEST(test_words_of_a_quorum)
     edge_fault_of_result(&fault, &result);
     assert_string_equal(fault.detail, "1 of 2 required owners (3 in all) answered within 2000 ms; "
                                       "peer-3 is dead; peer-4 is suspected to be dead");
-    assert_string_equal(fault.hint, "repeat the same PUT, or write with consistency=one");
+    assert_string_equal(fault.hint, "repeat the same PUT, or send it with consistency=one");
 }
 
 /* The one who would have asked the owners is silent. */
@@ -94,7 +94,8 @@ TEST(test_words_of_too_much_work)
     struct edge_fault fault;
 
     edge_fault_of_result(&fault, &result);
-    assert_string_equal(fault.detail, "enough owners are responding, but took longer than 2000 ms");
+    assert_string_equal(fault.detail,
+                        "enough replicas are responding, but took longer than 2000 ms");
 }
 
 TEST(test_words_of_a_full_disk)
@@ -132,7 +133,7 @@ TEST(test_words_of_a_full_namespace)
 
     edge_fault_of_result(&fault, &result);
     assert_string_equal(fault.detail, "the namespace holds 4999999990 of 5000000000 bytes");
-    assert_string_equal(fault.hint, "delete keys, or raise quota_bytes of the namespace");
+    assert_string_equal(fault.hint, "delete keys, or raise the namespace's `quota_bytes` setting");
     result.quota = 0; /* another peer refused it, and this one has not heard of the quota */
     edge_fault_of_result(&fault, &result);
     assert_string_equal(fault.detail, "the namespace is full");
