@@ -156,7 +156,7 @@ TEST(test_on_and_off)
     assert_false(redis_ask(&client, "HELLO 2"));
     (void)client_take(&client);
     assert_false(redis_ask(&client, "CLIENT TRACKING ON"));
-    assert_memory_equal(client_take(&client), "-ERR client tracking needs the push messages", 31);
+    assert_memory_equal(client_take(&client), "-ERR client tracking needs the push messages", 38);
     client_close(&client);
 }
 
