@@ -86,6 +86,10 @@ static struct consul_ask *kv_begin(struct edge_call *call, enum op_kind kind)
         (void)edge_call_fault(call, PROBLEM_NOT_READY, "the peer has not joined its cluster yet");
         return NULL;
     }
+    if (kind == OP_PUT && !edge_key_check(call->fault, key))
+        return NULL; /* listings could not show its name */
+    /* The core ends a wait up to 1/16 early, but Consul never does. */
+    ask->wait_ms += (ask->wait_ms + 14) / 15;
     ask->keys.read = (struct op){.kind = kind, .ns = ns, .key = key};
     call->slot->kind = kind;
     return ask;
@@ -244,16 +248,19 @@ enum edge_verdict consul_kv_delete(struct edge_call *call)
     return VERDICT_OP;
 }
 
-/* "true", or "false" where something else was there. */
+/* Replies "false" if the condition failed. As in Consul, deleting an absent key succeeds. */
 void consul_kv_written(struct edge_answer *answer, const struct result *result)
 {
     bool is_other = result->status == STATUS_PRECONDITION ||
                     (result->kind == OP_GET &&
                      (result->status == STATUS_OK || result->status == STATUS_MISSING));
+    bool is_absent = result->status == STATUS_MISSING ||
+                     (result->value_count > 0 && result->values[0].is_tombstone);
+    bool is_deleted = is_absent && consul_ask_of(answer->slot)->keys.read.kind == OP_DELETE;
 
     if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
         edge_answer_text(answer, 200, "application/json",
-                         slice_text(is_other ? "false\n" : "true\n"));
+                         slice_text(is_other && !is_deleted ? "false\n" : "true\n"));
     else if (result->status == STATUS_TYPE)
         kv_mismatch(answer, result);
     else

@@ -69,7 +69,7 @@ TEST(test_a_held_key)
     assert_true(client_ask(&consul.client, line, ""));
     assert_int_equal(consul.client.op.wait_ms, 0);
     assert_true(found(&old));
-    assert_int_equal(consul.client.op.wait_ms, 60000);
+    assert_int_equal(consul.client.op.wait_ms, 64000); /* less 1/16, that is one minute */
     assert_int_equal(consul.client.op.condition, CONDITION_NONE_MATCH);
     assert_int_equal(consul.client.op.etags[0], 1);
     assert_true(found(&new));
@@ -82,7 +82,7 @@ TEST(test_a_held_key)
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?index=1", "")); /* nothing is there yet */
     assert_true(found(NULL));
     assert_int_equal(consul.client.op.condition, 0);
-    assert_in_range(consul.client.op.wait_ms, 300000, 318750);
+    assert_int_equal(consul.client.op.wait_ms, 320000);
     assert_true(found(&new));
     assert_false(found(&new));
     (void)client_take(&consul.client);
@@ -144,6 +144,23 @@ TEST(test_indexes_of_strong_keys_count_versions)
     assert_int_equal(consul.client.op.kind, OP_PUT);
 }
 
+TEST(test_corner_cases_of_consul)
+{
+    assert_true(client_ask(&consul.client, "DELETE /v1/kv/a?cas=5", ""));
+    assert_false(found(NULL));
+    assert_has(client_take(&consul.client), "\r\n\r\ntrue\n");
+    assert_true(consul_send(&consul, "PUT /v1/kv/a?cas=5", "x"));
+    assert_false(found(NULL));
+    assert_has(client_take(&consul.client), "\r\n\r\nfalse\n");
+    assert_false(consul_send(&consul, "PUT /v1/kv/a%00b", "x"));
+    assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
+    assert_true(client_ask(&consul.client, "DELETE /v1/kv/a?recurse=false", ""));
+    assert_int_equal(consul.client.op.kind, OP_DELETE);
+    (void)consul_done(&consul, STATUS_OK);
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse=false", ""));
+    assert_int_equal(consul.client.op.kind, OP_LIST);
+}
+
 static bool is_joined, is_strong;
 
 static bool joined(void *context)
@@ -199,6 +216,7 @@ int main(void)
         ANEW(test_a_key),
         ANEW(test_a_held_key),
         ANEW(test_writing),
+        ANEW(test_corner_cases_of_consul),
         ANEW(test_parameters_that_limit_a_request_are_not_ignored),
     };
 
