@@ -14,6 +14,10 @@ bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_act *a
         !etcd_field_flag(in, object, "ignore_value", &keeps_value) ||
         !etcd_field_flag(in, object, "ignore_lease", &keeps_lease))
         return false;
+    if (keeps_value && act->value.size > 0)
+        return etcd_refuse(in, PROBLEM_BAD_REQUEST, "etcdserver: value is provided");
+    if (keeps_lease && act->lease != 0)
+        return etcd_refuse(in, PROBLEM_BAD_REQUEST, "etcdserver: lease is provided");
     act->range.to = SLICE_NONE;
     act->flags = (uint8_t)((wants_old ? TABLE_OLD : 0) | (keeps_value ? TABLE_KEEP_VALUE : 0) |
                            (keeps_lease ? TABLE_KEEP_LEASE : 0));

@@ -198,11 +198,11 @@ static unsigned edge_auth_scopes(struct edge_call *call)
     if (call->site && call->head->fields[EDGE_FIELD_CONSUL_TOKEN].size > 0)
         return edge_auth_token(call->edge, call->head->fields[EDGE_FIELD_CONSUL_TOKEN],
                                &call->token);
+    if (given.size >= 7 && strncasecmp((const char *)given.data, "Bearer ", 7) == 0)
+        return edge_auth_token(call->edge, slice_of(given.data + 7, given.size - 7), &call->token);
     if (call->site && call->site->has_plain_token && given.size > 0)
         return edge_auth_token(call->edge, given, &call->token);
-    if (given.size < 7 || strncasecmp((const char *)given.data, "Bearer ", 7) != 0)
-        return 0;
-    return edge_auth_token(call->edge, slice_of(given.data + 7, given.size - 7), &call->token);
+    return 0;
 }
 
 bool edge_auth_is_admin(struct edge_call *call)
@@ -254,8 +254,9 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
                          ? op->prefix
                          : op->key))
         return verdict;
-    return edge_call_fault(call, PROBLEM_FORBIDDEN,
-                           "this token does not allow access to these keys");
+    return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to certain keys, and ",
+                           op->ns.size > 0 ? "does not allow access to these keys"
+                                           : "this request concerns the whole cluster");
 }
 
 /* "http://" and the Host of this very request, or with https. */

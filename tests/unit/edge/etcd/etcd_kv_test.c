@@ -76,6 +76,12 @@ TEST(test_a_put_that_keeps_a_part)
     json_decref(json);
     assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"eg==\",\"ignore_value\":true}"),
                "\"etcdserver: key not found\",\"code\":3}");
+    assert_has(etcd_post(&etcd, "/v3/kv/put",
+                         "{\"key\":\"YQ==\",\"ignore_value\":true,\"value\":\"Mg==\"}"),
+               "\"etcdserver: value is provided\",\"code\":3}");
+    assert_has(
+        etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\",\"ignore_lease\":true,\"lease\":7}"),
+        "\"etcdserver: lease is provided\",\"code\":3}");
 }
 
 TEST(test_more_than_a_table_holds)

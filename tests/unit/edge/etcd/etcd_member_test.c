@@ -108,6 +108,8 @@ TEST(test_a_peer_that_wants_tokens)
                "\"etcdserver: invalid auth token\",\"code\":16}");
     assert_true(
         client_ask(&etcd.client, "POST /v3/maintenance/status", "Authorization: secret\r\n"));
+    assert_true(client_ask(&etcd.client, "POST /v3/maintenance/status",
+                           "Authorization: Bearer secret\r\n"));
 }
 
 int main(void)

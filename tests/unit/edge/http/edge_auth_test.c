@@ -28,10 +28,10 @@ static const char *refusal(const struct tokens *tokens, const char *line, const 
     if (!is_op) {
         const char *reply = client_take(&client);
 
-        why = strstr(reply, "HTTP/1.1 401 ")          ? "401"
-              : strstr(reply, "access to these keys") ? "reach"
-              : strstr(reply, "HTTP/1.1 403 ")        ? "scope" /* HEAD shows no text */
-                                                      : "";
+        why = strstr(reply, "HTTP/1.1 401 ")             ? "401"
+              : strstr(reply, "limited to certain keys") ? "reach"
+              : strstr(reply, "HTTP/1.1 403 ")           ? "scope" /* HEAD shows no text */
+                                                         : "";
     }
     client_close(&client);
     return why;
