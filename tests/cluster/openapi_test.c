@@ -19,10 +19,15 @@ static bool target_of(const char *path, const json_t *operation, char target[500
     json_array_foreach(params, i, param)
     {
         const char *name = json_string_value(json_object_get(param, "name"));
-        const char *value = json_string_value(json_object_get(param, "example"));
+        const json_t *example = json_object_get(param, "example");
+        const char *value = json_string_value(example);
         bool is_path = strcmp(json_string_value(json_object_get(param, "in")), "path") == 0;
-        char rest[500], *hit;
+        char rest[500], *hit, literal[32] = "";
 
+        if (example && !value) { /* a number or a boolean */
+            (void)json_dumpb(example, literal, sizeof literal - 1, JSON_ENCODE_ANY);
+            value = literal;
+        }
         if (!value && is_path)
             return false;
         if (!value)

@@ -56,7 +56,8 @@ enum edge_verdict edge_cluster_ready(struct edge_call *call)
 {
     struct slice value;
 
-    call->slot->is_verbose = edge_query_get(call, "verbose", &value);
+    call->slot->is_verbose =
+        edge_query_get(call, "verbose", &value) && !slice_equal(value, slice_text("false"));
     if (edge_query_choice(call, "exclude", "founding store draining writable quorum seeds") == -2)
         return VERDICT_FAULT;
     (void)edge_query_get(call, "exclude", &call->slot->filter);

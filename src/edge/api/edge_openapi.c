@@ -30,7 +30,13 @@ static const struct schema_row {
 };
 
 static const struct openapi_row {
-    enum { OPENAPI_REQUEST, OPENAPI_RESPONSE, OPENAPI_PARAMETER } kind;
+    enum {
+        OPENAPI_REQUEST,
+        OPENAPI_RESPONSE,
+        OPENAPI_PARAMETER,
+        OPENAPI_VALUES,
+        OPENAPI_REQUIRED
+    } kind;
     const char *name; /* of the operation or parameter */
     const char *path, *status, *media, *type, *description;
 } OPENAPI_ROWS[] = {
@@ -39,6 +45,8 @@ static const struct openapi_row {
     {OPENAPI_RESPONSE, #id, NULL, #status, media, type, description},
 #define PARAMETER(name, path, description)                                                         \
     {OPENAPI_PARAMETER, name, path, NULL, NULL, NULL, description},
+#define VALUES(name, path, values) {OPENAPI_VALUES, name, path, NULL, NULL, values, NULL},
+#define REQUIRED(id, names) {OPENAPI_REQUIRED, #id, NULL, NULL, NULL, names, NULL},
 #include "edge_openapi.def"
 };
 
@@ -194,16 +202,53 @@ static json_t *schema_all(void)
 
 /* --- parameters */
 
-static const char *openapi_param_description(const struct edge_route *route, struct slice name)
+/* Returns the first row of this kind for a parameter of the route, or NULL. */
+static const struct openapi_row *openapi_param_row(const struct edge_route *route,
+                                                   struct slice name, unsigned kind)
 {
     for (size_t i = 0; i < COUNT_OF(OPENAPI_ROWS); i++) {
         const struct openapi_row *row = &OPENAPI_ROWS[i];
 
-        if (row->kind == OPENAPI_PARAMETER && slice_equal(name, slice_text(row->name)) &&
+        if (row->kind == kind && slice_equal(name, slice_text(row->name)) &&
             slice_has_prefix(slice_text(route->pattern), slice_text(row->path)))
-            return row->description;
+            return row;
     }
-    return "";
+    return NULL;
+}
+
+/* Adds the schema of a parameter, and `example` unless that is empty. */
+static void openapi_param_values(json_t *param, const char *values, struct slice example)
+{
+    bool is_text = !edge_words_have("boolean integer", slice_text(values));
+    json_t *schema = schema_of(is_text ? "string" : values);
+    struct slice word;
+
+    if (is_text && values[0])
+        edge_json_put(schema, "enum", json_array());
+    while (is_text && edge_word_next(&values, &word))
+        (void)json_array_append_new(json_object_get(schema, "enum"), edge_json_text(word));
+    edge_json_put(param, "schema", schema);
+    if (example.size)
+        edge_json_put(
+            param, "example",
+            is_text ? edge_json_text(example)
+                    : json_loadb((const char *)example.data, example.size, JSON_DECODE_ANY, NULL));
+}
+
+static void openapi_mark_required(const json_t *params, const char *id)
+{
+    for (const struct openapi_row *row = OPENAPI_ROWS; row < OPENAPI_ROWS + COUNT_OF(OPENAPI_ROWS);
+         row++) {
+        if (row->kind != OPENAPI_REQUIRED || strcmp(row->name, id) != 0)
+            continue;
+        for (size_t i = 0; i < json_array_size(params); i++) {
+            json_t *param = json_array_get(params, i);
+            const char *name = json_string_value(json_object_get(param, "name"));
+
+            if (edge_words_have(row->type, slice_text(name)))
+                edge_json_put(param, "required", json_true());
+        }
+    }
 }
 
 /* Appends a parameter, with `value` as its example unless that is empty. A name that ends in a dot
@@ -211,6 +256,8 @@ static const char *openapi_param_description(const struct edge_route *route, str
 static void openapi_param(json_t *list, const struct edge_route *route, struct slice name,
                           const char *in, struct slice value)
 {
+    const struct openapi_row *described = openapi_param_row(route, name, OPENAPI_PARAMETER);
+    const struct openapi_row *typed = openapi_param_row(route, name, OPENAPI_VALUES);
     json_t *param = json_object();
 
     edge_json_put(param, "name",
@@ -219,10 +266,8 @@ static void openapi_param(json_t *list, const struct edge_route *route, struct s
     edge_json_put(param, "in", json_string(in));
     if (strcmp(in, "path") == 0)
         edge_json_put(param, "required", json_true());
-    edge_json_put(param, "description", json_string(openapi_param_description(route, name)));
-    edge_json_put(param, "schema", schema_of("string"));
-    if (value.size)
-        edge_json_put(param, "example", edge_json_text(value));
+    edge_json_put(param, "description", json_string(described ? described->description : ""));
+    openapi_param_values(param, typed ? typed->type : "", value);
     (void)json_array_append_new(list, param);
 }
 
@@ -353,6 +398,7 @@ static json_t *openapi_operation(const struct edge_route *route, const char *met
 
     openapi_id(id, method, route->pattern);
     openapi_headers(params, route);
+    openapi_mark_required(params, id);
     edge_json_put(operation, "operationId", json_string(id));
     edge_json_put(operation, "summary", json_string(route->summary));
     edge_json_put(operation, "parameters", params);

@@ -6,7 +6,8 @@ enum edge_verdict edge_page_build(struct edge_call *call)
 {
     struct slice value;
 
-    call->slot->is_verbose = edge_query_get(call, "verbose", &value);
+    call->slot->is_verbose =
+        edge_query_get(call, "verbose", &value) && !slice_equal(value, slice_text("false"));
     return VERDICT_LOCAL;
 }
 

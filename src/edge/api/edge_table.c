@@ -71,7 +71,7 @@ enum edge_verdict edge_table_watch(struct edge_call *call)
     enum edge_verdict verdict = edge_table_get(call);
 
     slot->asked_for = watch;
-    if (verdict != VERDICT_OP || edge_query_choice(call, "every", "true") == -2)
+    if (verdict != VERDICT_OP || edge_query_choice(call, "every", "true false") == -2)
         return VERDICT_FAULT;
     if (!watch)
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a watcher");

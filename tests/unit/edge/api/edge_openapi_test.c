@@ -128,11 +128,42 @@ TEST(test_document)
     client_close(&client);
 }
 
+static json_t *parameter_field(const json_t *path, size_t index, const char *name)
+{
+    const json_t *all = json_object_get(json_object_get(path, "get"), "parameters");
+
+    return json_object_get(json_array_get(all, index), name);
+}
+
+TEST(test_parameters_have_types)
+{
+    struct client client;
+    json_t *json, *paths, *lookup, *list;
+
+    client_open(&client, NULL);
+    assert_false(client_ask(&client, "GET /openapi.json", ""));
+    json = client_json(client_take(&client));
+    paths = json_object_get(json, "paths");
+    lookup = json_object_get(paths, "/v1/ring/lookup");
+    assert_true(json_is_true(parameter_field(lookup, 1, "required")));
+    assert_null(parameter_field(lookup, 2, "required"));
+    assert_string_equal(
+        json_string_value(json_object_get(parameter_field(lookup, 2, "schema"), "type")),
+        "boolean");
+    list = json_object_get(paths, "/v1/kv/{ns}");
+    assert_int_equal(json_integer_value(parameter_field(list, 5, "example")), 100);
+    assert_int_equal(json_array_size(json_object_get(parameter_field(list, 7, "schema"), "enum")),
+                     3);
+    json_decref(json);
+    client_close(&client);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {cmocka_unit_test(test_examples_are_of_their_routes),
                                        cmocka_unit_test(test_generated_programs_send_bodies),
                                        cmocka_unit_test(test_every_operation_is_described),
+                                       cmocka_unit_test(test_parameters_have_types),
                                        cmocka_unit_test(test_document)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
