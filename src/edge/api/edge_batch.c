@@ -196,7 +196,8 @@ enum edge_step edge_batch_begin(struct edge_conn *conn, struct slice body)
     if (problem != PROBLEM_NONE) {
         edge_fault_set(
             &fault, problem,
-            problem == PROBLEM_BAD_REQUEST ? "the body must be like {\"ops\":[{...}, ...]}"
+            problem == PROBLEM_BAD_REQUEST
+                ? "the body must be like {\"ops\":[{...}, ...]}, nested at most 32 levels deep"
             : problem == PROBLEM_TOO_LARGE
                 ? "a batch may have at most 1000 operations, each with at most 16384 JSON elements"
                 : "out of memory for the batch",

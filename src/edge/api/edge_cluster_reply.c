@@ -350,6 +350,14 @@ void edge_overlay_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body, *steps;
 
+    if (result->status == STATUS_MISSING) {
+        struct edge_fault fault;
+
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "this peer knows no other live peer to query",
+                       NULL);
+        edge_answer_fault(answer, &fault, result);
+        return;
+    }
     if (edge_reply_is_refused(answer, result))
         return;
     body = json_object();

@@ -161,7 +161,8 @@ static bool redis_argument(struct edge_call *call, const json_t *item, struct bu
         return true;
     }
     if (json_is_string(code) &&
-        edge_base64_plain(kept, slice_text(json_string_value(code)), argument))
+        edge_base64_plain(kept, slice_of(json_string_value(code), json_string_length(code)),
+                          argument))
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                           "an argument must be a string, an integer or {\"b64\":\"...\"}");
@@ -200,7 +201,7 @@ static bool redis_command(struct edge_call *call, const json_t *words, struct bu
 /* Encodes an entry of "expect" as the RESP3 reply that it stands for; `true` has none. */
 static bool redis_expected(struct edge_call *call, const json_t *item, struct buffer *reply)
 {
-    char head[EDGE_NUMBER_TEXT + 4] = "_\r\n";
+    char head[32] = "_\r\n";
     struct buffer kept;
     struct slice bytes;
     bool is_good;
@@ -209,7 +210,9 @@ static bool redis_expected(struct edge_call *call, const json_t *item, struct bu
         return true;
     if (json_is_integer(item))
         (void)snprintf(head, sizeof head, ":%lld\r\n", (long long)json_integer_value(item));
-    if (json_is_integer(item) || json_is_null(item))
+    if (json_is_real(item))
+        (void)snprintf(head, sizeof head, ",%.17g\r\n", json_real_value(item));
+    if (json_is_number(item) || json_is_null(item))
         return buffer_append(reply, head, strlen(head));
     is_good = redis_argument(call, item, &kept, &bytes);
     if (is_good) {
@@ -235,7 +238,8 @@ static bool redis_step_append(struct buffer *steps, const struct edit_step *step
 /* Appends the condition that the previous command replied `item`. */
 static bool redis_expect(struct edge_call *call, const json_t *item, struct buffer *steps)
 {
-    struct edit_step step = {.kind = EDIT_IF_SAID, .flags = json_is_true(item) ? EDIT_NX : 0};
+    struct edit_step step = {.kind = EDIT_IF_SAID,
+                             .flags = json_is_true(item) ? EDIT_NX : EDIT_BY_VALUE};
     struct buffer reply;
     bool is_good;
 
@@ -246,7 +250,7 @@ static bool redis_expect(struct edge_call *call, const json_t *item, struct buff
     buffer_close(&reply);
     if (!is_good)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "an expected reply must be a string, {\"b64\":\"...\"}, an integer, "
+                              "an expected reply must be a string, {\"b64\":\"...\"}, a number, "
                               "null or true");
     return is_good;
 }
@@ -278,7 +282,7 @@ static enum edge_verdict redis_query(struct edge_call *call)
     enum edge_verdict verdict;
     struct slice text;
     json_t *list = edge_query_get(call, "do", &text)
-                       ? json_loadb((const char *)text.data, text.size, 0, NULL)
+                       ? json_loadb((const char *)text.data, text.size, JSON_ALLOW_NUL, NULL)
                        : NULL;
 
     if (json_array_size(list) == 0)
@@ -332,6 +336,28 @@ enum edge_verdict edge_redis_body(struct edge_call *call, struct slice body)
     return verdict;
 }
 
+static void redis_refuse(struct edge_answer *answer, const struct result *result,
+                         enum status status)
+{
+    struct result refused = *result;
+    struct edge_fault fault;
+
+    refused.status = status;
+    if (status == STATUS_PRECONDITION) {
+        edge_fault_set(&fault, PROBLEM_PRECONDITION_FAILED,
+                       answer->slot->is_echo ? "the key exists, or " : "",
+                       "a reply differs from its entry in `expect`", NULL);
+        edge_fault_hint(&fault, "nothing was changed; read the key again and send a new request",
+                        NULL);
+    } else {
+        edge_fault_set(&fault, PROBLEM_TOO_LARGE,
+                       "the commands, their replies or the value exceed a size limit; the replies "
+                       "to one request may total 8 MiB",
+                       NULL);
+    }
+    edge_answer_fault(answer, &fault, &refused);
+}
+
 void edge_redis_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body, *results;
@@ -339,6 +365,10 @@ void edge_redis_reply(struct edge_answer *answer, const struct result *result)
 
     if (result->status == STATUS_TYPE) {
         edge_crdt_mismatch(answer, result);
+        return;
+    }
+    if (result->status == STATUS_TOO_LARGE) {
+        redis_refuse(answer, result, STATUS_TOO_LARGE);
         return;
     }
     if (result->status != STATUS_OK || result->value_count == 0) {
@@ -356,11 +386,8 @@ void edge_redis_reply(struct edge_answer *answer, const struct result *result)
         struct reader reply = reader_over(done.text);
 
         if (done.kind == ANSWER_STOP) {
-            struct result unmet = *result;
-
             json_decref(body);
-            unmet.status = STATUS_PRECONDITION;
-            edge_answer_refuse(answer, &unmet);
+            redis_refuse(answer, result, STATUS_PRECONDITION);
             return;
         }
         (void)json_array_append_new(results, redis_json(&reply, REDIS_DEPTH));

@@ -427,15 +427,17 @@ struct ready_check {
 static void edge_ready_look(const struct result_cluster *c, struct ready_check checks[READY_CHECKS])
 {
     const struct ready_check all[READY_CHECKS] = {
-        {"founding", c->is_founded && c->is_ready, "founding known",
+        {"founding", c->is_founded && c->is_ready, "cluster formed",
          c->is_founded ? "still joining: the peer is ready once it has its share of the data, "
                          "after at least 30 s (mesh.profile=lan)"
                        : "the peer has not reached any other member of its cluster yet"},
         {"store", !c->is_recovering, "store ok", "store is recovering"},
         {"draining", !c->is_draining, "not draining", "draining"},
         {"writable", !c->is_read_only, "store writable", "store read-only"},
-        {"quorum", !c->partitions_unavailable, "quorum ok", "quorum missing for some partitions"},
-        {"seeds", !c->seeds_silent, "seeds ok", "degraded: seeds are silent"},
+        {"quorum", !c->partitions_unavailable,
+         c->is_founded ? "quorum ok" : "quorum not checked yet",
+         "quorum missing for some partitions"},
+        {"seeds", !c->seeds_silent, "seeds ok", "degraded: seeds do not answer"},
     };
 
     memcpy(checks, all, sizeof all);

@@ -60,6 +60,8 @@ static bool edge_json_is_deep(struct slice body)
 
 static json_t *json_parse(struct edge_call *call, struct slice body)
 {
+    /* Only Redis commands are read with their length; elsewhere a NUL would cut a string short. */
+    size_t nul = call->op && call->op->type == TYPE_EDIT ? JSON_ALLOW_NUL : 0;
     json_error_t error;
     char line[EDGE_NUMBER_TEXT], column[EDGE_NUMBER_TEXT];
     json_t *json;
@@ -67,15 +69,19 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
     body = edge_json_start(body);
     if (body.size == 0 || edge_json_is_deep(body)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              body.size ? "the JSON body is nested too deeply"
-                                        : "the body is empty; a JSON object is expected");
+                              body.size
+                                  ? "the JSON body is nested too deeply: the limit is 32 levels"
+                                  : "the body is empty; a JSON object is expected");
         return NULL;
     }
-    json = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES, &error);
+    json = json_loadb((const char *)body.data, body.size, JSON_REJECT_DUPLICATES | nul, &error);
     if (json && json_is_object(json))
         return json;
     if (json)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the JSON body is not an object");
+    else if (json_error_code(&error) == json_error_null_character)
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "a string contains \\u0000; send binary data as base64");
     else
         (void)edge_call_fault(
             call, PROBLEM_BAD_REQUEST, "the body is not valid JSON: line ",

@@ -221,7 +221,8 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
         return;
     fault->problem = edge_problem_of(result->status);
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT || fault->problem == PROBLEM_QUORUM_UNREACHABLE ||
-        result->required > 0)
+        result->acks < result->required ||
+        (fault->problem == PROBLEM_STORAGE_FULL && result->required > 0))
         edge_fault_count(fault, result);
     else
         edge_fault_set(fault, fault->problem, status_text(result->status), NULL);

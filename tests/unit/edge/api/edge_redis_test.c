@@ -77,13 +77,27 @@ TEST(test_expected_replies_are_conditions)
         assert_int_equal(edit_take(&in).kind, EDIT_CALL);
         step = edit_take(&in);
         assert_int_equal(step.kind, EDIT_IF_SAID);
-        assert_int_equal(step.flags, replies[i][0] ? 0 : EDIT_NX);
+        assert_int_equal(step.flags, replies[i][0] ? EDIT_BY_VALUE : EDIT_NX);
         assert_slice(step.text, replies[i]);
     }
     assert_int_equal(edit_take(&in).kind, EDIT_CALL);
     assert_true(reader_is_done(&in));
     answer(NULL);
     assert_non_null(strstr(client_take(&client), " 412 "));
+}
+
+TEST(test_results_can_be_sent_back)
+{
+    struct reader in;
+
+    assert_true(ask("", "{\"do\":[[\"ZSCORE\",\"m\"],[\"GET\"]],\"expect\":[1.5,\"a\\u0000b\"]}"));
+    in = reader_over(client.op.body);
+    (void)edit_take(&in);
+    assert_slice(edit_take(&in).text, ",1.5\r\n");
+    (void)edit_take(&in);
+    assert_true(slice_equal(edit_take(&in).text, slice_of("$3\r\na\0b\r\n", 9)));
+    answer(NULL);
+    assert_non_null(strstr(client_take(&client), "a reply differs from its entry in `expect`"));
 }
 
 TEST(test_replies_are_json)
@@ -156,8 +170,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         redis_test(test_commands_are_steps_of_one_change), redis_test(test_replies_are_json),
-        redis_test(test_expected_replies_are_conditions), redis_test(test_a_repeated_request),
-        redis_test(test_what_is_refused)};
+        redis_test(test_expected_replies_are_conditions),  redis_test(test_a_repeated_request),
+        redis_test(test_results_can_be_sent_back),         redis_test(test_what_is_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

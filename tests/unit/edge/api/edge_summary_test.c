@@ -110,8 +110,10 @@ TEST(test_ready)
 
     client_open(&client, NULL);
     assert_has(ask("GET /readyz", &result), "\r\n\r\nok\n");
+    assert_has(ask("GET /readyz?verbose=false", &result), "\r\n\r\nok\n");
     cluster.seeds_silent = 1;
-    assert_has(ask("GET /readyz?verbose", &result), "[-]degraded: seeds are silent\nok degraded\n");
+    assert_has(ask("GET /readyz?verbose", &result),
+               "[-]degraded: seeds do not answer\nok degraded\n");
     result.status = STATUS_NOT_READY;
     reply = ask("GET /readyz", &result);
     assert_has(reply, "HTTP/1.1 503 ");

@@ -73,6 +73,15 @@ TEST(test_words_of_a_quorum)
     assert_string_equal(fault.hint, "repeat the same PUT, or send it with consistency=one");
 }
 
+TEST(test_a_refusal_by_a_quorum_names_its_cause)
+{
+    struct result result = {.status = STATUS_PRECONDITION, .acks = 2, .required = 2, .total = 3};
+    struct edge_fault fault;
+
+    edge_fault_of_result(&fault, &result);
+    assert_string_equal(fault.detail, status_text(STATUS_PRECONDITION));
+}
+
 /* The one who would have asked the owners is silent. */
 TEST(test_words_of_no_answer_at_all)
 {
@@ -178,6 +187,7 @@ int main(void)
         cmocka_unit_test(test_rows),
         cmocka_unit_test(test_statuses),
         cmocka_unit_test(test_words_of_a_quorum),
+        cmocka_unit_test(test_a_refusal_by_a_quorum_names_its_cause),
         cmocka_unit_test(test_words_of_no_answer_at_all),
         cmocka_unit_test(test_words_of_too_much_work),
         cmocka_unit_test(test_words_of_a_full_disk),
