@@ -17,6 +17,7 @@ for untrusted in (other_ca_file, None):  # would outlast the test's time limit i
         sys.exit("an untrusted certificate was accepted")
     except Error as error:
         assert "CERTIFICATE_VERIFY_FAILED" in str(error) and not str(error).endswith("(0)")
+        assert error.outcome == "not-stored"
 
 
 def rejected_by_mypy() -> None:

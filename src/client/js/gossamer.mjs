@@ -190,7 +190,8 @@ export class Store {
       const path = this.#path(undefined, { prefix, since, values: true }, "watch");
       const headers = this.#fields({ Accept: "text/event-stream" });
       const answer = await this.#fetch(path, { headers, signal: stop.signal });
-      if (answer.status >= 400 && answer.status < 500) throw new GossamerError(answer.status, await answer.json());
+      if (answer.status >= 400 && answer.status < 500)
+        throw new GossamerError(answer.status, problemOf(await answer.arrayBuffer()));
       const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
       let rest = "";
       let event = "";
@@ -261,14 +262,14 @@ export class Store {
         status = answer.status;
         this.seen &&= answer.headers.get("Gossamer-Session") ?? this.seen;
         if (status < 300 || also.includes(status)) return { status, headers: answer.headers, bytes };
-        problem = JSON.parse(text(bytes));
+        problem = problemOf(bytes);
       } catch (error) {
         problem = { detail: `${this.#peer()}: ${error.cause ?? error}` };
         code = error.cause?.code ?? "";
       }
       untrusted = UNTRUSTED.test(code) ? untrusted + 1 : 0;
       const isSent = code !== "ECONNREFUSED" && !untrusted;
-      const failure = new GossamerError(status, problem, before);
+      const failure = new GossamerError(status, problem, before ?? (untrusted ? "not-stored" : undefined));
       if ((status && !AGAIN.has(status)) || untrusted === this.#peers.length || Date.now() + pause > end) throw failure;
       if (isSent && failure.outcome !== "not-stored") before = failure.outcome;
       this.#at++;
@@ -295,6 +296,15 @@ export class Store {
 
 const text = (bytes, fatal = false) => new TextDecoder("utf-8", { ignoreBOM: true, fatal }).decode(bytes);
 const bytesOf = (base64) => Uint8Array.from(atob(base64), (c) => c.charCodeAt(0));
+
+/* The body of an error. A proxy, or a TLS port that receives plain HTTP, replies with text instead of JSON. */
+function problemOf(bytes) {
+  try {
+    return JSON.parse(text(bytes)) ?? {};
+  } catch {
+    return { detail: text(bytes).trim() || undefined };
+  }
+}
 
 /* A key in a JSON document. Of one that is no UTF-8 the bytes from 0x80 on become U+DC80 to U+DCFF, which no text has. */
 function keyOf({ key, key_b64: code }) {

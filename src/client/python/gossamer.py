@@ -290,7 +290,7 @@ class Store:
                 is_untrusted = isinstance(error, ssl.SSLCertVerificationError)
                 is_sent = not is_untrusted and not isinstance(error, ConnectionRefusedError)
             untrusted = untrusted + 1 if is_untrusted else 0
-            failure = Error(status, said, before)
+            failure = Error(status, said, before or ("not-stored" if untrusted else ""))
             is_final = (status and status not in AGAIN) or untrusted == len(self._peers)
             if is_final or time.monotonic() + pause > end:
                 raise failure
