@@ -148,9 +148,23 @@ void host_conn_free(struct host_conn *conn)
     host_conn_wake(http);
 }
 
+static instant host_conn_handshake_deadline(const struct host_conn *conn)
+{
+    const struct host_config *config = conn->http->host->config;
+
+    if (!conn->tls || host_tls_is_established(conn->tls))
+        return INSTANT_NEVER;
+    return conn->opened + INSTANT_MS(host_config_number(config, SETTING_HTTP_HEADER_TIMEOUT));
+}
+
+instant host_conn_deadline(const struct host_conn *conn)
+{
+    return instant_min(edge_conn_deadline(conn->edge), host_conn_handshake_deadline(conn));
+}
+
 static void host_conn_schedule(struct host_conn *conn)
 {
-    instant deadline = edge_conn_deadline(conn->edge);
+    instant deadline = host_conn_deadline(conn);
     bool is_in = conn->in_deadlines.place != 0;
 
     if (deadline != INSTANT_NEVER && (!is_in || deadline < conn->in_deadlines.when))
@@ -308,6 +322,8 @@ void host_http_reply(struct host_http *http, ticket number, const struct result 
 
 /* --- reading */
 
+static bool host_conn_write(struct host_conn *conn);
+
 /* Whether the client speaks HTTP/2, or may yet; then it is nobody's here. */
 static bool host_conn_is_h2(struct host_conn *conn)
 {
@@ -347,6 +363,13 @@ static void host_conn_take(struct host_conn *conn, struct slice bytes)
         status = host_tls_receive(conn->tls, &bytes);
     if (status == STATUS_BAD) {
         host_conn_linger(conn); /* with what there is to say about it */
+        return;
+    }
+    if (conn->is_refused && host_tls_is_established(conn->tls)) {
+        if (host_conn_write(conn)) { /* the end of the handshake */
+            (void)host_tls_send(conn->tls, slice_text(HOST_RESP_FULL));
+            host_conn_linger(conn);
+        }
         return;
     }
     if (bytes.size != 0 && edge_conn_receive(conn->edge, conn->http->host->now, bytes) != STATUS_OK)
@@ -462,17 +485,23 @@ void host_conn_expire(struct host_conn *conn)
     struct host_http *http = conn->http;
     instant now = http->host->now, deadline;
 
-    if (conn->is_lingering) {
+    if (conn->is_lingering || instant_is_due(host_conn_handshake_deadline(conn), now)) {
         host_conn_free(conn);
         return;
     }
     conn->is_paused = false;
     edge_conn_expire(conn->edge, now);
-    deadline = edge_conn_deadline(conn->edge);
+    deadline = host_conn_deadline(conn);
     if (deadline != INSTANT_NEVER && deadline < now + EXPIRE_STEP_US)
         deadline = now + EXPIRE_STEP_US;
     heap_set(&http->deadlines, &conn->in_deadlines, deadline);
     host_conn_touch(conn);
+}
+
+bool host_conn_uses_tls(const struct host *host, const struct host_http_listener *listener)
+{
+    return host->tls && !listener->is_unix && !listener->is_lane &&
+           host_bind_has_tls(host->config, listener->speech);
 }
 
 /* The two that know what the bytes mean; false without memory. Whoever may open a Unix socket may
@@ -480,8 +509,7 @@ void host_conn_expire(struct host_conn *conn)
 static bool host_conn_init(struct host_conn *conn, struct host *host,
                            const struct host_http_listener *listener, bool is_loopback)
 {
-    bool is_tls = host->tls && !listener->is_unix && !listener->is_lane &&
-                  host_bind_has_tls(host->config, listener->speech);
+    bool is_tls = host_conn_uses_tls(host, listener);
 
     conn->tls = is_tls ? host_tls_conn_new(host->tls) : NULL;
     if (is_tls && !conn->tls)

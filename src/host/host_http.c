@@ -127,7 +127,7 @@ static bool host_http_make_place(struct host_http *http)
     for (unsigned i = 0; i < LOOKS_MAX && heap_deadline(&http->deadlines) != INSTANT_NEVER; i++) {
         struct heap_node *node = heap_first(&http->deadlines);
         struct host_conn *conn = list_entry(node, struct host_conn, in_deadlines);
-        instant deadline = conn->is_lingering ? node->when : edge_conn_deadline(conn->edge);
+        instant deadline = conn->is_lingering ? node->when : host_conn_deadline(conn);
 
         if (!list_is_empty(&conn->in_guests) || conn->is_lane) {
             heap_set(&http->deadlines, node, instant_add(http->host->now, PATIENCE_US));
@@ -158,7 +158,6 @@ static void host_http_admit_guest(struct host_http *http, struct host_conn *conn
 static void host_http_take(struct host_http *http, int fd,
                            const struct host_http_listener *listener, const struct address *from)
 {
-    static const char full[] = "-ERR max number of clients reached\r\n"; /* as Redis says it */
     static const char greedy[] =
         "this address has reached the connection limit set by http.max_per_ip";
     bool is_greedy = host_origin_is_full(
@@ -175,15 +174,18 @@ static void host_http_take(struct host_http *http, int fd,
         host_http_tell_crowd(http);
         is_full = !host_http_make_place(http);
     }
-    if (is_full && listener->speech == SPEECH_RESP) {
-        (void)host_sys_write(&http->host->metrics, fd, full, sizeof full - 1);
+    if (is_full && listener->speech == SPEECH_RESP && !host_conn_uses_tls(http->host, listener)) {
+        (void)host_sys_write(&http->host->metrics, fd, HOST_RESP_FULL, strlen(HOST_RESP_FULL));
         close(fd);
         return;
     }
     conn = host_conn_new(http, fd, listener, from);
-    if (is_full && conn)
+    if (!conn)
+        return;
+    conn->is_refused = is_full && listener->speech == SPEECH_RESP;
+    if (is_full)
         host_http_admit_guest(http, conn, is_greedy ? greedy : http->crowd);
-    else if (conn)
+    else
         host_origin_add(&http->origins, &conn->origin, &conn->from);
 }
 

@@ -44,6 +44,8 @@ struct host_tls_conn *host_tls_conn_new(struct host_tls *tls);
 void host_tls_conn_delete(struct host_tls_conn *conn);
 /* host_tls_refuse_h2 limits ALPN to HTTP/1.1. Call it before the handshake. */
 void host_tls_refuse_h2(struct host_tls_conn *conn);
+/* host_tls_is_established returns whether the handshake has been completed. */
+bool host_tls_is_established(const struct host_tls_conn *conn);
 /* host_tls_receive replaces bytes as they were read (1 to HOST_TLS_READ_MAX) by what the client
  * said in them, maybe nothing; it lives until the next call for any connection. OK; CLOSED: the
  * client says no more; BAD: this is no TLS, or the client is refused: write the

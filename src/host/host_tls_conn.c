@@ -22,6 +22,7 @@ struct host_tls_conn {
     struct host_tls *tls;
     SSL *ssl;
     struct buffer output;
+    bool is_established; /* stays set during later handshake messages, such as a key update */
 };
 
 static int tls_out_write(BIO *bio, const char *data, size_t size, size_t *written)
@@ -77,6 +78,11 @@ void host_tls_refuse_h2(struct host_tls_conn *conn)
     (void)SSL_set_app_data(conn->ssl, conn);
 }
 
+bool host_tls_is_established(const struct host_tls_conn *conn)
+{
+    return conn->is_established;
+}
+
 void host_tls_conn_delete(struct host_tls_conn *conn)
 {
     if (!conn)
@@ -106,6 +112,7 @@ enum status host_tls_receive(struct host_tls_conn *conn, struct slice *bytes)
     ERR_clear_error();
     while (SSL_read_ex(conn->ssl, room + size, sizeof conn->tls->room - size, &more) == 1)
         size += more;
+    conn->is_established |= size > 0 || SSL_is_init_finished(conn->ssl);
     *bytes = slice_of(room, size);
     switch (SSL_get_error(conn->ssl, 0)) {
     case SSL_ERROR_WANT_READ:
