@@ -38,6 +38,11 @@ enum status host_file_status(int error)
     }
 }
 
+const char *host_file_status_text(enum status status)
+{
+    return status == STATUS_MISSING ? "no such file or directory" : status_text(status);
+}
+
 enum status host_file_read_open(int fd, void *into, size_t size_max, size_t *size)
 {
     uint8_t more;

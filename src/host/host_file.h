@@ -15,6 +15,8 @@
 char *host_file_path(char *path, const char *directory, const char *name);
 /* host_file_status turns errno into a status: MISSING, PERMISSION, NO_SPACE, BUSY, or IO. */
 enum status host_file_status(int error);
+/* host_file_status_text describes the status of a file operation for an error message. */
+const char *host_file_status_text(enum status status);
 /* host_file_read reads a whole file of at most `size_max` bytes. OK; MISSING; TOO_LARGE;
  * PERMISSION; IO. */
 enum status host_file_read(const char *path, void *into, size_t size_max, size_t *size) MUST_USE;

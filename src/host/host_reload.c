@@ -73,8 +73,11 @@ bool host_reload(void *context, const char *key, const char *text, char why[EDGE
         host_services_read(host->services);
         snprintf(why, EDGE_WHY_SIZE, "%s", host_services_problem(host->services));
     } else if (fresh) {
+        const char *problems = host_problems_text(&fresh->problems);
+        const char *named = id >= 0 ? strstr(problems, key) : NULL; /* a request has no file name */
+
         is_good = false;
-        snprintf(why, EDGE_WHY_SIZE, "%s", host_problems_text(&fresh->problems));
+        snprintf(why, EDGE_WHY_SIZE, "%s", named ? named : problems);
         why[strcspn(why, "\n")] = 0; /* what follows points at the place in the file */
     }
     host_config_delete(fresh);

@@ -99,7 +99,7 @@ enum status host_explain(enum status status, const char *path, const char *what,
 {
     if (status == STATUS_PERMISSION)
         return host_explain_permission(path, what, detail);
-    snprintf(detail, HOST_DETAIL_SIZE, "%s %.800s: %s", what, path, status_text(status));
+    snprintf(detail, HOST_DETAIL_SIZE, "%s %.800s: %s", what, path, host_file_status_text(status));
     return status == STATUS_MISSING ? STATUS_IO : status;
 }
 
@@ -155,7 +155,8 @@ enum status host_secret_read(const char *path, void *into, size_t size_max, size
     if (status == STATUS_OK) {
         status = host_file_read_open(fd, into, size_max, size);
         if (status != STATUS_OK)
-            snprintf(detail, HOST_DETAIL_SIZE, "cannot read %.800s: %s", path, status_text(status));
+            snprintf(detail, HOST_DETAIL_SIZE, "cannot read %.800s: %s", path,
+                     host_file_status_text(status));
     }
     close(fd);
     return status;

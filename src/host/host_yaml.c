@@ -360,7 +360,7 @@ void host_yaml_file(struct host_config *config, const char *path)
     status = host_file_read(path, bytes, HOST_YAML_SIZE_MAX, &size);
     if (status != STATUS_OK)
         host_problem(&config->problems, HOST_ERROR, &place, "cannot read it: %s",
-                     status_text(status));
+                     host_file_status_text(status));
     else if (size == 0 && stat(path, &info) == 0 && S_ISREG(info.st_mode))
         host_problem(&config->problems, HOST_WARNING, &place, "the file is empty");
     else

@@ -15,6 +15,7 @@ TEST(test_replace_and_read)
     scratch_make(directory);
     assert_ptr_equal(host_file_path(path, directory, "name"), path);
     assert_int_equal(host_file_read(path, bytes, sizeof bytes, &size), STATUS_MISSING);
+    assert_string_equal(host_file_status_text(STATUS_MISSING), "no such file or directory");
     assert_int_equal(host_file_replace(directory, "name", slice_text("one")), STATUS_OK);
     assert_int_equal(host_file_replace(directory, "name", slice_text("second")), STATUS_OK);
     assert_int_equal(host_file_read(path, bytes, sizeof bytes, &size), STATUS_OK);
