@@ -112,6 +112,63 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
                       "resend a read to another instance if the first instance hangs"},
 };
 
+/* What an option that several commands share means to each of them. A row without a command applies
+ * to the remaining ones. */
+static const struct {
+    enum cli_option option;
+    const char *command, *value, *help;
+} option_meanings[] = {
+    {OPTION_WAIT, "health", "TIME", "how long to wait for the peer to become ready (at most 7d)"},
+    {OPTION_WAIT, "lock", "TIME", "how long to wait for the lock (at most 7d; default: no limit)"},
+    {OPTION_NS, "kv import", "NS", "namespace to store the keys in (default \"packages\")"},
+    {OPTION_NS, "backup", "NS", "back up only this namespace"},
+    {OPTION_NS, "restore", "NS", "restore only this namespace; omit NS/ from keys and prefixes"},
+    {OPTION_VERIFY, "kv import", NULL, "read every value back and compare it"},
+    {OPTION_VERIFY, "ring lookup", NULL, "check that the key's replicas agree"},
+    {OPTION_VERIFY, "backup", NULL, "check an existing backup file instead of writing one"},
+    {OPTION_LIMIT, "kv ls", "N", "maximum number of keys to list"},
+    {OPTION_LIMIT, "lock", "N", "number of clients that may hold the lock at once (default 1)"},
+    {OPTION_TTL, "lock", "TIME", "the lock expires this long after its holder dies (default 10s)"},
+    {OPTION_TTL, "elect", "TIME", "a leader that dies is replaced after this long (default 10s)"},
+    {OPTION_TTL, "invite", "TIME", "how long the invite is valid (default 1h)"},
+    {OPTION_TTL, "token add", "TIME", "how long the token is valid, such as 12h or 30d"},
+    {OPTION_REPLACE, "kv import", NULL, "if a key appears several times, keep its last record"},
+    {OPTION_REPLACE, "restore", NULL, "also overwrite keys that exist in the cluster"},
+    {OPTION_FORCE, "forget", NULL, "proceed even if most peers are down; this can lose writes"},
+    {OPTION_FORCE, NULL, NULL, "proceed even if some peers have not acknowledged the keys"},
+    {OPTION_PREFIX, "kv del", NULL, "delete all keys that start with the given key"},
+    {OPTION_PREFIX, "restore", NULL, "restore only the keys that start with NS/PREFIX"},
+    {OPTION_ID, "service add", "ID", "id of the instance (default: from its name and port)"},
+    {OPTION_ID, "route add", "ID", "id of the route (default: from its host and path)"},
+    {OPTION_INTERVAL, "service add", "TIME", "time between health checks (default 10s)"},
+    {OPTION_INTERVAL, "service scale", "TIME", "time between load checks (default 15s)"},
+    {OPTION_KEY, "kv import", "COLUMN", "column that holds the keys"},
+    {OPTION_KEY, "route add", "HEADER", "header that `--policy key` hashes (default: the path)"},
+    {OPTION_KEY, "restore", "NS/KEY", "restore only this key"},
+    {OPTION_DRY_RUN, "kv import", NULL, "show what would be stored without storing anything"},
+    {OPTION_DRY_RUN, "forget", NULL, "show what would be lost without changing anything"},
+    {OPTION_YES, "kv del", NULL, "do not prompt; required in scripts for `del --prefix`"},
+    {OPTION_YES, "forget", NULL, "do not prompt; required in scripts with --force"},
+    {OPTION_YES, NULL, NULL, "do not prompt for confirmation"},
+    {OPTION_WORDS, "elect", "TEXT", "text that identifies the leader, such as its address"},
+};
+
+struct cli_option_row cli_option_for(const struct cli_command *command, unsigned option)
+{
+    struct cli_option_row row = cli_options[option];
+
+    for (size_t i = 0; command && i < sizeof(option_meanings) / sizeof(option_meanings[0]); i++) {
+        const char *words = option_meanings[i].command;
+
+        if (option_meanings[i].option == option && (!words || strcmp(words, command->words) == 0)) {
+            row.value = option_meanings[i].value;
+            row.help = option_meanings[i].help;
+            break;
+        }
+    }
+    return row;
+}
+
 const struct cli_alias cli_aliases[] = {
     {"get", "kv get", true},     {"set", "kv put", true},     {"put", "kv put", true},
     {"ls", "kv ls", true},       {"del", "kv del", true},     {"rm", "kv del", false},
@@ -340,7 +397,7 @@ static bool cli_token(struct cli *cli)
     size_t size = 0;
 
     if (!path) {
-        cli->token = text && text[0] ? strdup(text) : NULL;
+        cli->token = text && text[0] ? strndup(text, strcspn(text, "\r\n")) : NULL;
         return true;
     }
     buffer_init(&file, 4096);
@@ -371,6 +428,7 @@ static void cli_hear_pipe(void)
 int cli_run(int argc, char **argv)
 {
     struct cli cli = {0};
+    char addresses[CLI_URL_MAX];
     int code;
 
     cli_hear_pipe();
@@ -381,6 +439,7 @@ int cli_run(int argc, char **argv)
     if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
         return cli_fail(CLI_FAILURE, NULL, "cannot initialize libcurl");
     cli_table_whole(cli.is_wide);
+    cli.addresses = cli_secure_addresses(&cli, addresses);
     code = cli_token(&cli) ? cli.command->run(&cli) : CLI_USAGE;
     if ((fflush(stdout) != 0 || ferror(stdout)) && code == CLI_DONE)
         code = cli_unwritten();

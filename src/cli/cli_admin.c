@@ -4,8 +4,19 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define JOINING                                                                                    \
+    "not joined yet: the peer is contacting the cluster in the background; `gossamer members` "    \
+    "shows whether it succeeds"
+
+/* Sends a change and prints `done`. JSON output has the fixed word that scripts expect. */
+static int admin_change(struct cli *cli, const struct cli_request *request, const char *done)
+{
+    return cli_change(cli, request, cli->is_json ? "done" : done);
+}
+
 /* {"name":["a","b"]}, or whatever `list` is. */
-static int admin_list(struct cli *cli, struct cli_request *request, const char *name, json_t *list)
+static int admin_list(struct cli *cli, struct cli_request *request, const char *name, json_t *list,
+                      const char *done)
 {
     json_t *body = json_pack("{s:o}", name, list);
     char *text = body ? json_dumps(body, JSON_COMPACT) : NULL;
@@ -14,7 +25,7 @@ static int admin_list(struct cli *cli, struct cli_request *request, const char *
     if (text) {
         request->body = slice_text(text);
         request->type = "application/json";
-        code = cli_change(cli, request, "done");
+        code = admin_change(cli, request, done);
     }
     free(text);
     json_decref(body);
@@ -80,7 +91,8 @@ int cli_undrain(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE", .path = "/v1/self/drain"};
 
-    return cli_change(cli, &request, "done");
+    return admin_change(cli, &request,
+                        "no longer draining: /readyz returns 200 if the peer is ready");
 }
 
 int cli_join(struct cli *cli)
@@ -89,11 +101,11 @@ int cli_join(struct cli *cli)
     json_t *seeds;
 
     if (strncmp(cli->arguments[0], "gossamer_", 9) == 0 && cli->argument_count == 1)
-        return admin_list(cli, &request, "token", json_string(cli->arguments[0]));
+        return admin_list(cli, &request, "token", json_string(cli->arguments[0]), JOINING);
     seeds = json_array();
     for (unsigned i = 0; i < cli->argument_count; i++)
         json_array_append_new(seeds, json_string(cli->arguments[i]));
-    return admin_list(cli, &request, "seeds", seeds);
+    return admin_list(cli, &request, "seeds", seeds, JOINING);
 }
 
 int cli_block(struct cli *cli)
@@ -109,14 +121,14 @@ int cli_block(struct cli *cli)
             json_array_append_new(peers, json_stringn(text, size));
         text += size + (text[size] == ',');
     }
-    return admin_list(cli, &request, "peers", peers);
+    return admin_list(cli, &request, "peers", peers, "blocked; undo it with `gossamer unblock`");
 }
 
 int cli_unblock(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE", .path = "/v1/self/block"};
 
-    return cli_change(cli, &request, "done");
+    return admin_change(cli, &request, "no peers are blocked now");
 }
 
 /* A line per setting that changed, or will. */

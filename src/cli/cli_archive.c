@@ -157,6 +157,19 @@ bool archive_finish(struct archive *archive)
 
 /* --- reading */
 
+bool archive_is_other_file(const char *path)
+{
+    FILE *file = fopen(path, "rb");
+    uint8_t start[sizeof(MAGIC)];
+    size_t got;
+
+    if (!file)
+        return false;
+    got = fread(start, 1, sizeof(start), file);
+    fclose(file);
+    return got > 0 && (got < sizeof(MAGIC) || memcmp(start, MAGIC, sizeof(MAGIC)) != 0);
+}
+
 bool archive_open(struct archive *archive, const char *path)
 {
     uint8_t preface[ARCHIVE_PREFACE_SIZE];
@@ -168,7 +181,7 @@ bool archive_open(struct archive *archive, const char *path)
         return trouble(archive, "cannot read %s: %s", path, strerror(errno));
     got = fread(preface, 1, sizeof(preface), archive->file);
     if (got < sizeof(MAGIC) || memcmp(preface, MAGIC, sizeof(MAGIC)) != 0)
-        return trouble(archive, "%s is not a Gossamer archive", path);
+        return trouble(archive, "%s is not a Gossamer backup", path);
     if (got < sizeof(preface))
         return trouble(archive, "%s is truncated: its header is incomplete", path);
     if (preface[8] != 0 || preface[9] != ARCHIVE_VERSION ||
@@ -196,7 +209,7 @@ static bool archive_fill(struct archive *archive, uint32_t *raw_size)
     if (ferror(archive->file))
         return trouble(archive, "cannot read %s: %s", archive->path, strerror(errno));
     if (got < ARCHIVE_BLOCK_HEAD)
-        return trouble(archive, "%s is truncated at byte %llu: the end of the archive is missing",
+        return trouble(archive, "%s is truncated at byte %llu: the end of the backup is missing",
                        archive->path, (unsigned long long)archive->at + got);
     head = reader_over(slice_of(block + 4, 8));
     *raw_size = read_u32(&head);
@@ -210,7 +223,7 @@ static bool archive_fill(struct archive *archive, uint32_t *raw_size)
         return trouble(archive, "out of memory");
     got = fread(block, 1, size, archive->file);
     if (got < size)
-        return trouble(archive, "%s is truncated at byte %llu: the end of the archive is missing",
+        return trouble(archive, "%s is truncated at byte %llu: the end of the backup is missing",
                        archive->path, (unsigned long long)archive->at + ARCHIVE_BLOCK_HEAD + got);
     archive->packed.size += size;
     return true;
@@ -253,7 +266,7 @@ static bool archive_is_complete(struct archive *archive, struct slice end)
         return trouble(archive, "%s is damaged: its totals do not match its contents",
                        archive->path);
     if (fgetc(archive->file) != EOF)
-        return trouble(archive, "%s is damaged: there is extra data after the end of the archive",
+        return trouble(archive, "%s is damaged: there is extra data after the end of the backup",
                        archive->path);
     return true;
 }

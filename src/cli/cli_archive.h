@@ -45,6 +45,8 @@ bool archive_put(struct archive *archive, enum archive_kind kind, struct slice b
 /* archive_finish writes the END block, makes the file durable and gives it its name. */
 bool archive_finish(struct archive *archive);
 
+/* archive_is_other_file returns whether a readable file has contents that are not an archive. */
+bool archive_is_other_file(const char *path);
 /* archive_open opens a file to be read. */
 bool archive_open(struct archive *archive, const char *path);
 /* archive_next reads the next block into `bytes`, which live until the next call. OK; END: that was

@@ -223,8 +223,8 @@ int cli_archive_verify(const char *path, struct archive_totals *totals, json_t *
                 visit(context, kind, bytes);
         }
     if (status != STATUS_END)
-        code = cli_fail(CLI_FAILURE, "use another archive; nothing was restored from this one",
-                        "%s", archive->trouble);
+        code = cli_fail(CLI_FAILURE, "use another backup; nothing was restored from this one", "%s",
+                        archive->trouble);
     *totals = archive->totals;
     archive_close(archive);
     free(archive);
@@ -261,13 +261,18 @@ static int backup_nothing(const struct cli *cli)
                     "namespace \"%s\" is empty", ns);
 }
 
-/* An older archive may be the only one: a person is asked before it goes. */
+/* Only an earlier backup is overwritten. It may be the only one, so a user at a terminal is asked.
+ */
 static int backup_consent(const struct cli *cli)
 {
     struct stat before;
 
     if (stat(cli->arguments[0], &before) != 0 || !S_ISREG(before.st_mode) || before.st_size == 0)
         return CLI_DONE;
+    if (archive_is_other_file(cli->arguments[0]))
+        return cli_fail(CLI_FAILURE, "choose another file name, or remove the file first",
+                        "%s exists and is not a Gossamer backup; it was not overwritten",
+                        cli->arguments[0]);
     return cli_consent(cli, "This will overwrite %s (%lld bytes).", cli->arguments[0],
                        (long long)before.st_size);
 }
@@ -301,9 +306,10 @@ int cli_backup(struct cli *cli)
     if (code == CLI_DONE && !archive_finish(archive))
         code = cli_fail(CLI_FAILURE, NULL, "%s", archive->trouble);
     if (code == CLI_DONE && cli->is_json)
-        printf("{\"file\":\"%s\",\"rows\":%llu,\"bytes\":%llu,\"packed\":%llu}\n",
-               cli->arguments[0], (unsigned long long)archive->totals.rows,
-               (unsigned long long)archive->totals.bytes, (unsigned long long)archive->at);
+        code = cli_put_json(
+            json_pack("{s:o?, s:I, s:I, s:I}", "file", json_string(cli->arguments[0]), "rows",
+                      (json_int_t)archive->totals.rows, "bytes", (json_int_t)archive->totals.bytes,
+                      "packed", (json_int_t)archive->at));
     else if (code == CLI_DONE)
         printf("%s: %llu rows, %.1f MB, %.1f MB compressed\n", cli->arguments[0],
                (unsigned long long)archive->totals.rows, (double)archive->totals.bytes / 1e6,

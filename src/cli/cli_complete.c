@@ -297,7 +297,7 @@ static void offer_options(const struct wish *wish)
     for (unsigned i = 0; i < OPTION_COUNT; i++) {
         snprintf(word, sizeof(word), "--%s", cli_options[i].name);
         if ((options >> i & 1) && !wish->cli.options[i])
-            offer(wish, word, cli_options[i].help);
+            offer(wish, word, cli_option_for(wish->cli.command, i).help);
     }
 }
 

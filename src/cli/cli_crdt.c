@@ -124,7 +124,8 @@ static int crdt_update(struct cli *cli, json_t *update)
     else if (code == CLI_DONE && cli->is_json)
         code = cli_put_body(&reply);
     else if (code == CLI_DONE)
-        fprintf(stderr, "updated %s (%s)\n", cli->arguments[0], reply.route);
+        fprintf(stderr, "updated %s (%s)\n", cli->arguments[0],
+                cli_route_peers(cli, &reply, (char[CLI_SAY_MAX]){0}));
     cli_reply_close(&reply);
     free(text);
     return code;
@@ -209,7 +210,7 @@ int cli_crdt_del(struct cli *cli)
         code = cli_problem(cli, &reply);
     else if (code == CLI_DONE)
         fprintf(stderr, "%s %s (%s)\n", is_missing ? "no such key:" : "deleted", cli->arguments[0],
-                reply.route);
+                cli_route_peers(cli, &reply, (char[CLI_SAY_MAX]){0}));
     cli_reply_close(&reply);
     return code;
 }

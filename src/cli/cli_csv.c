@@ -119,6 +119,20 @@ void cli_csv_close(struct cli_csv *csv)
     buffer_close(&csv->bytes);
 }
 
+bool cli_csv_is_markdown(struct slice text)
+{
+    const uint8_t *rule = text.size ? memchr(text.data, '\n', text.size) : NULL, *at;
+    const uint8_t *end;
+
+    if (!rule)
+        return false;
+    end = text.data + text.size;
+    for (at = ++rule; at < end && memchr("|-: \r", *at, 5);)
+        at++;
+    return (at == end || *at == '\n') && memchr(rule, '|', (size_t)(at - rule)) &&
+           memmem(rule, (size_t)(at - rule), "---", 3);
+}
+
 /* --- the separator */
 
 /* Whether a space stands behind every separator of the first line. */

@@ -105,7 +105,7 @@ static int doctor_cluster(const struct doctor *doctor)
 {
     struct cli_reply reply;
     json_t *cluster = NULL, *warning;
-    int code = cli_get_json(doctor->cli, "/v1/cluster", &cluster, &reply);
+    int code = cli_get_cluster(doctor->cli, &cluster, &reply);
     size_t at;
 
     cli_reply_close(&reply);

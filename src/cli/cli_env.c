@@ -39,6 +39,18 @@ size_t cli_env_skip(struct slice text, size_t at)
     }
 }
 
+bool cli_env_is_base64(struct slice text, size_t at)
+{
+    size_t end = env_line_end(text, at), padding = 0;
+
+    while (padding < 2 && at + padding < end && text.data[end - padding - 1] == '=')
+        padding++;
+    for (size_t i = at; i < end - padding; i++)
+        if (!isalnum(text.data[i]) && !memchr("+/-_", text.data[i], 4))
+            return false;
+    return end > at && (end - at) % 4 == 0;
+}
+
 size_t cli_env_name(struct slice text, size_t at, char sign, struct slice *name)
 {
     size_t end;

@@ -80,7 +80,7 @@ static int risk_find(const struct cli *cli, struct forget_risk *risk)
 {
     struct cli_reply reply;
     json_t *cluster = NULL, *partitions;
-    int code = cli_get_json(cli, "/v1/cluster", &cluster, &reply);
+    int code = cli_get_cluster(cli, &cluster, &reply);
 
     partitions = json_object_get(cluster, "partitions");
     risk->partitions = json_integer_value(json_object_get(partitions, "total"));
@@ -109,9 +109,10 @@ static void risk_warn(const struct forget_risk *risk)
         stderr);
     if (risk->ownerless > 0)
         fprintf(stderr,
-                "  lost: all keys in %lld of %lld partitions, about %lld. No surviving peer knows "
-                "their names.\n",
-                (long long)risk->ownerless, (long long)risk->partitions, (long long)risk->lost);
+                "  lost: about %lld key%s (%lld of %lld partitions). No surviving peer knows their "
+                "names.\n",
+                (long long)risk->lost, risk->lost == 1 ? "" : "s", (long long)risk->ownerless,
+                (long long)risk->partitions);
     fprintf(stderr,
             "  possibly stale: %zu keys whose surviving replicas may have missed the latest write "
             "or delete, even in strong namespaces. New keys that those replicas never received are "
@@ -264,7 +265,11 @@ int cli_forget(struct cli *cli)
     if (code == CLI_DONE && risk_exists(&risk))
         risk_warn(&risk);
     if (code == CLI_DONE && is_dry) {
-        code = forget_report(cli, &risk, "nothing was changed", NULL);
+        code = forget_report(cli, &risk,
+                             risk_exists(&risk)
+                                 ? "dry run: nothing was changed"
+                                 : "dry run: no acknowledged write is at risk; nothing was changed",
+                             NULL);
     } else if (code == CLI_DONE) {
         if (cli_is_asked(cli))
             risk_preview(&risk);

@@ -235,6 +235,49 @@ void cli_trust(const struct cli *cli, CURL *curl)
         curl_easy_setopt(curl, CURLOPT_SSLCERT, cert);
 }
 
+/* Performs only a TLS handshake, so no token is sent. */
+static bool http_serves_tls(const struct cli *cli, const struct cli_peer *peer)
+{
+    CURL *curl = curl_easy_init();
+    CURLcode outcome;
+    char url[sizeof(peer->base) + 8];
+
+    if (!curl)
+        return false;
+    snprintf(url, sizeof(url), "https%s", peer->base + strlen("http"));
+    curl_easy_setopt(curl, CURLOPT_URL, url);
+    curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
+    curl_easy_setopt(curl, CURLOPT_CONNECT_ONLY, 1L);
+    curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
+    cli_trust(cli, curl);
+    outcome = curl_easy_perform(curl);
+    curl_easy_cleanup(curl);
+    return outcome == CURLE_OK || outcome == CURLE_PEER_FAILED_VERIFICATION;
+}
+
+const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX])
+{
+    const char *ca = cli->options[OPTION_CA_FILE];
+    struct writer out = writer_over(buffer, CLI_URL_MAX - 1);
+
+    ca = ca ? ca : getenv("GOSSAMER_CA");
+    if (!ca || !ca[0])
+        return cli->addresses;
+    for (const char *at = cli->addresses; *at && !out.is_full;) {
+        size_t size = strcspn(at, ",");
+        struct cli_peer peer;
+
+        if (!memchr(at, '/', size) && cli_peer_parse(slice_of(at, size), &peer) &&
+            !peer.socket[0] && http_serves_tls(cli, &peer))
+            write_slice(&out, slice_text("https://"));
+        size += at[size] == ',';
+        write_slice(&out, slice_of(at, size));
+        at += size;
+    }
+    buffer[out.size] = 0;
+    return out.is_full ? cli->addresses : buffer;
+}
+
 static void http_set(CURL *curl, const struct cli *cli, const struct cli_request *request,
                      const struct cli_peer *peer)
 {
@@ -342,6 +385,8 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
     if (peer->socket[0] && access(peer->socket, W_OK) != 0 && errno == EACCES)
         return "you do not have permission to use the socket: join the group `gossamer`, or use "
                "sudo";
+    if (!peer->socket[0] && strstr(peer->base, ":///"))
+        return "to use a Unix socket, write its address as unix:/path";
     if (!peer->socket[0] && !strchr(strstr(peer->base, "://") + 3, ':'))
         return "the address has no port: peers listen on port 7480 unless http.listen is set";
     return "is it running? Check with `systemctl status gossamerd` (`cluster-scripts/status` in a "

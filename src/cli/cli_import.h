@@ -43,6 +43,8 @@ struct slice cli_records_keep(struct cli_records *records, struct slice text);
 const struct cli_record *cli_records_twice(struct cli_records *records);
 /* cli_records_unite orders by key and keeps the last of equal keys; returns how many went. */
 uint32_t cli_records_unite(struct cli_records *records);
+/* cli_records_note_spaces prints a note if any key starts or ends with a space. */
+void cli_records_note_spaces(const struct cli_records *records);
 void cli_records_close(struct cli_records *records);
 
 /* --- encodings (cli_encoding.c) */
@@ -78,6 +80,9 @@ bool cli_csv_open(struct cli_csv *csv, struct slice text, char separator);
 bool cli_csv_next(struct cli_csv *csv);
 /* cli_csv_cell returns a cell of this row, until the next is read; nothing behind the last. */
 struct slice cli_csv_cell(const struct cli_csv *csv, unsigned column);
+/* cli_csv_is_markdown returns whether the second line is the rule of a Markdown table: |---|---|.
+ */
+bool cli_csv_is_markdown(struct slice text);
 void cli_csv_close(struct cli_csv *csv);
 
 /* --- the file as a whole (cli_source.c) */
@@ -111,6 +116,9 @@ int cli_objects_read(struct cli_source *source, bool is_lines);
 
 /* cli_env_read reads the records of NAME=value lines (cli_env.c). */
 int cli_env_read(struct cli_source *source);
+/* cli_env_is_base64 returns whether the line at `at` is a base64 word such as YQ==, whose padding
+ * could be mistaken for an assignment. */
+bool cli_env_is_base64(struct slice text, size_t at);
 /* cli_env_skip returns the first position from `at` that is not white space or in a comment line
  * (# or //). */
 size_t cli_env_skip(struct slice text, size_t at);

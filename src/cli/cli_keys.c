@@ -11,8 +11,28 @@ static const struct cli_column member_columns[] = {{"MEMBER", "name", false},
 static const struct cli_column cell_columns[] = {
     {"OTHER CELL", "bits", false}, {"ANSWERED", "answered", false}, {"MISSING", "missing", true}};
 
-/* Sends a step, or asks, and shows the keys and who has acknowledged them. CLI_PARTIAL: not all. */
-static int keys_ask(struct cli *cli, const char *method, const char *path)
+/* Names the keys of `after` that are not in `before`, with the next step of a rotation. */
+static void keys_name_new(const json_t *before, const json_t *after)
+{
+    json_t *key, *old;
+    size_t at, i;
+
+    json_array_foreach(json_object_get(after, "keys"), at, key)
+    {
+        const char *id = json_string_value(json_object_get(key, "id"));
+        bool is_new = id != NULL;
+
+        json_array_foreach(json_object_get(before, "keys"), i, old) is_new &=
+            !json_equal(json_object_get(key, "id"), json_object_get(old, "id"));
+        if (is_new)
+            fprintf(stderr, "added key %s; to encrypt with it, run `gossamer keys use %s`\n", id,
+                    id);
+    }
+}
+
+/* Sends a request, and shows the keys and the members that have acknowledged them. Returns
+ * CLI_PARTIAL if some have not. `before` is an earlier response to compare with, or NULL. */
+static int keys_ask(struct cli *cli, const char *method, const char *path, const json_t *before)
 {
     struct cli_request request = {.method = method, .path = path};
     struct cli_reply reply;
@@ -34,6 +54,9 @@ static int keys_ask(struct cli *cli, const char *method, const char *path)
             code = cli_table(json_object_get(json, "cells"), cell_columns,
                              sizeof(cell_columns) / sizeof(cell_columns[0]));
     }
+    fflush(stdout);
+    if (code == CLI_DONE && before)
+        keys_name_new(before, json);
     if (code == CLI_DONE && !is_complete) {
         fprintf(stderr, "not every member has acknowledged these encryption keys yet; see "
                         "`gossamer keys list`\n");
@@ -53,17 +76,21 @@ static int keys_step(struct cli *cli, const char *method, const char *end)
         return cli_fail(CLI_USAGE, cli->command->example, "invalid key id \"%s\"", id);
     (void)snprintf(path, sizeof(path), "/v1/cluster/keys/%s%s%s", id, end,
                    cli->options[OPTION_FORCE] ? "?force=true" : "");
-    return keys_ask(cli, method, path);
+    return keys_ask(cli, method, path, NULL);
 }
 
 int cli_keys_list(struct cli *cli)
 {
-    return keys_ask(cli, "GET", "/v1/cluster/keys");
+    return keys_ask(cli, "GET", "/v1/cluster/keys", NULL);
 }
 
 int cli_keys_add(struct cli *cli)
 {
-    return keys_ask(cli, "POST", "/v1/cluster/keys");
+    json_t *before = cli->is_json ? NULL : cli_ask_peer(cli, "", "/v1/cluster/keys");
+    int code = keys_ask(cli, "POST", "/v1/cluster/keys", before);
+
+    json_decref(before);
+    return code;
 }
 
 int cli_keys_use(struct cli *cli)

@@ -152,10 +152,10 @@ static int kv_written(const struct cli *cli, struct cli_request *request, const 
 {
     struct cli_reply reply;
     int code = kv_ask(cli, request, &reply);
-    char text[CLI_URL_MAX];
+    char text[CLI_URL_MAX], peers[CLI_SAY_MAX];
 
     (void)snprintf(text, sizeof(text), "%s %s (%s)", reply.status == 201 ? "created" : done,
-                   cli->arguments[0], reply.route);
+                   cli->arguments[0], cli_route_peers(cli, &reply, peers));
     if (code == CLI_DONE)
         code = cli_put_done(cli, &reply, text);
     cli_reply_close(&reply);
@@ -295,7 +295,7 @@ static int ls_show(json_t *items, bool is_first)
         {"KEY", "key", false},
         {"SIZE", "size", true},
         {"MODIFIED", "modified", false},
-        {"SIBLINGS", "siblings", true},
+        {"VALUES", "siblings", true},
     };
     json_t *item;
     size_t at;

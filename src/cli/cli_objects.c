@@ -197,6 +197,7 @@ static int objects_add(struct objects *objects, struct slice key, struct slice v
 static const char *objects_names(const json_t *object, char room[200])
 {
     size_t size = (size_t)snprintf(room, 200, "choose the key field with --key NAME, one of:");
+    size_t empty = size;
     const char *name;
     json_t *value;
 
@@ -205,7 +206,8 @@ static const char *objects_names(const json_t *object, char room[200])
         if (size < 160 && (json_is_string(value) || json_is_number(value)))
             size += (size_t)snprintf(room + size, 200 - size, " %.30s", name);
     }
-    return room;
+    return size == empty ? "--key must name such a field; extract nested records first, with jq"
+                         : room;
 }
 
 /* An object that is a record. */

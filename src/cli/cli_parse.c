@@ -143,21 +143,21 @@ bool cli_split_key(const char *text, struct slice *ns, struct slice *key)
 
 /* --- help */
 
-static void help_options(uint64_t options)
+static void help_options(const struct cli_command *command, uint64_t options)
 {
     printf("\noptions:\n");
     for (unsigned i = 0; i < OPTION_COUNT; i++) {
-        const struct cli_option_row *row = &cli_options[i];
+        struct cli_option_row row = cli_option_for(command, i);
         char name[64];
 
         if (!(options >> i & 1))
             continue;
-        if (row->letter)
-            snprintf(name, sizeof(name), "-%c, --%s %s", row->letter, row->name,
-                     row->value ? row->value : "");
+        if (row.letter)
+            snprintf(name, sizeof(name), "-%c, --%s %s", row.letter, row.name,
+                     row.value ? row.value : "");
         else
-            snprintf(name, sizeof(name), "--%s %s", row->name, row->value ? row->value : "");
-        cli_print("  %-32s %s\n", name, row->help);
+            snprintf(name, sizeof(name), "--%s %s", row.name, row.value ? row.value : "");
+        cli_print("  %-32s %s\n", name, row.help);
     }
 }
 
@@ -167,7 +167,7 @@ void cli_help_command(const struct cli_command *command)
     printf("usage: gossamer %s%s%s [options]\n", command->words, command->arguments[0] ? " " : "",
            command->arguments);
     printf("  %s\n", command->summary);
-    help_options(command->options | OPTIONS_COMMON);
+    help_options(command, command->options | OPTIONS_COMMON);
 }
 
 /* That of the first command in a group. */
@@ -203,7 +203,7 @@ void cli_help(const char *group)
                 printf("  %s = %s", alias->word, alias->command);
         putchar('\n');
     }
-    help_options(OPTIONS_COMMON | (group ? 0 : OPTION(VERSION)));
+    help_options(NULL, OPTIONS_COMMON | (group ? 0 : OPTION(VERSION)));
 }
 
 /* --- parsing */
@@ -323,6 +323,23 @@ static const char *parse_near(const struct cli *cli, const char *words)
     return near ? near : brief;
 }
 
+/* Lists the second words of the commands of a group. */
+static void parse_group_hint(const char *group, char *hint, size_t capacity)
+{
+    size_t size = strlen(group);
+    const char *separator = ": ";
+
+    snprintf(hint, capacity, "the subcommands of `gossamer %s` are", group);
+    for (unsigned i = 0; cli_command_at(i); i++) {
+        const char *words = cli_command_at(i)->words;
+
+        if (strncmp(words, group, size) != 0 || words[size] != ' ')
+            continue;
+        snprintf(hint + strlen(hint), capacity - strlen(hint), "%s%s", separator, words + size + 1);
+        separator = ", ";
+    }
+}
+
 static int parse_unknown(const struct cli *cli)
 {
     char words[2 * WORD_MAX + 2], hint[3 * WORD_MAX];
@@ -334,6 +351,8 @@ static int parse_unknown(const struct cli *cli)
     near = parse_near(cli, words);
     snprintf(hint, sizeof(hint), near ? "did you mean \"gossamer %s\"?" : "see gossamer --help%s",
              near ? near : "");
+    if (has_group && !near)
+        parse_group_hint(cli->arguments[0], hint, sizeof(hint));
     return cli_fail(CLI_USAGE, hint, "unknown command \"%s\"", words);
 }
 
@@ -497,7 +516,9 @@ int cli_parse(struct cli *cli, int argc, char **argv)
     }
     if (cli->argument_count < cli->command->arguments_min ||
         cli->argument_count > cli->command->arguments_max)
-        return cli_fail(CLI_USAGE, cli->command->example, "usage: gossamer %s %s",
+        return cli_fail(CLI_USAGE, cli->command->example, "%s; usage: gossamer %s %s",
+                        cli->argument_count < cli->command->arguments_min ? "missing arguments"
+                                                                          : "too many arguments",
                         cli->command->words, cli->command->arguments);
     return parse_check_options(cli);
 }

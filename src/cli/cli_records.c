@@ -87,6 +87,20 @@ uint32_t cli_records_unite(struct cli_records *records)
     return all - kept;
 }
 
+void cli_records_note_spaces(const struct cli_records *records)
+{
+    for (uint32_t i = 0; i < records->count; i++) {
+        struct slice key = records->items[i].key;
+
+        if (key.size > 0 && (key.data[0] == ' ' || key.data[key.size - 1] == ' ')) {
+            fputs("note: spaces at the start or end of a key are kept, as in \"", stderr);
+            cli_plain(stderr, key, false);
+            fputs("\"\n", stderr);
+            return;
+        }
+    }
+}
+
 void cli_records_close(struct cli_records *records)
 {
     while (records->chunks) {

@@ -70,10 +70,14 @@ static int server_open(const struct cli *cli, struct copy_server *server)
     char *host = NULL, *port = NULL, *path = NULL;
     int code = CLI_DONE;
 
-    if (strncmp(server->url, "redis://", 8) != 0 || !url ||
-        strchr(server->url + 8 + strcspn(server->url + 8, "/?#"), '@') ||
-        curl_url_set(url, CURLUPART_URL, server->url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
-        curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK)
+    if (strncmp(server->url, "rediss://", 9) == 0)
+        code =
+            cli_fail(CLI_USAGE, "use a redis:// URL, through a TLS tunnel if necessary",
+                     "%s uses TLS (rediss://), which this command does not support", server->role);
+    else if (strncmp(server->url, "redis://", 8) != 0 || !url ||
+             strchr(server->url + 8 + strcspn(server->url + 8, "/?#"), '@') ||
+             curl_url_set(url, CURLUPART_URL, server->url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
+             curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK)
         code = cli_fail(CLI_USAGE,
                         "use a URL such as redis://:password@10.0.0.7:6379/0; in the password, "
                         "write / as %2F, ? as %3F, # as %23 and @ as %40",

@@ -156,22 +156,25 @@ static int restore_confirm(const struct restore *restore)
 
     if (restore->ns[0] && !json_object_get(restore->namespaces, restore->ns))
         return cli_fail(CLI_NOT_FOUND, cli_near_name(restore->ns, restore->namespaces, hint),
-                        "the archive does not contain namespace \"%s\"", restore->ns);
+                        "the backup does not contain namespace \"%s\"", restore->ns);
     if (restore->name.size > 0 && restore->live == 0)
-        return cli_fail(CLI_NOT_FOUND, "nothing was changed; try an older archive",
-                        "the archive has no key %s\"%.*s\" in namespace \"%s\"",
+        return cli_fail(CLI_NOT_FOUND,
+                        cli->options[OPTION_NS] &&
+                                slice_has_prefix(restore->name, slice_text(restore->ns))
+                            ? "with --ns, give the key or prefix without its namespace"
+                            : "nothing was changed; try an older backup",
+                        "the backup has no key %s\"%.*s\" in namespace \"%s\"",
                         restore->is_prefix ? "that begins with " : "", (int)restore->name.size,
                         (const char *)restore->name.data, restore->ns);
     if (!restore->is_replacing)
         return CLI_DONE;
     if (restore->ns[0] && restore->name.size == 0)
         return cli_consent(
-            cli,
-            "The archived rows of \"%s\" will overwrite the current data, even if it is newer.",
+            cli, "The backup of \"%s\" will overwrite the current data, even if it is newer.",
             restore->ns);
-    return cli_consent(cli,
-                       "%llu archived rows will overwrite the current data, even if it is newer.",
-                       (unsigned long long)restore->selected);
+    return cli_consent(
+        cli, "%llu rows from the backup will overwrite the current data, even if it is newer.",
+        (unsigned long long)restore->selected);
 }
 
 /* --- sending rows */
@@ -345,7 +348,7 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
 
         status = archive_next(archive, &kind, &rows);
         if (status == STATUS_BAD)
-            code = cli_fail(CLI_FAILURE, NULL, "%s; the archive changed after it was verified",
+            code = cli_fail(CLI_FAILURE, NULL, "%s; the backup changed after it was verified",
                             archive->trouble);
         /* Replacing some keys does not replace the settings of their namespace. */
         if (status == STATUS_OK && kind == ARCHIVE_SETTINGS)
@@ -377,7 +380,7 @@ static void restore_report_kept(const struct restore *restore)
         fputs("left alone: more keys; `-o json` lists all\n", stderr);
     fputs(restore->is_replacing ? "hint: locks are never replaced\n"
                                 : "hint: `gossamer restore --replace` overwrites these keys, "
-                                  "except locks, with the archived values\n",
+                                  "except locks, with the values from the backup\n",
           stderr);
 }
 
@@ -393,20 +396,19 @@ static int restore_report(const struct restore *restore)
             (json_int_t)rows, "bytes", (json_int_t)restore->done.bytes, "written",
             (json_int_t)(rows - unchanged), "kept", (json_int_t)restore->kept, "kept_keys",
             restore->kept_keys, "unchanged", (json_int_t)unchanged));
+    else if (unchanged == 0)
+        printf("restored %llu rows, %.1f MB: %llu written, 0 left alone\n", rows,
+               (double)restore->done.bytes / 1e6, rows);
     else
-        printf("restored %llu rows, %.1f MB: %llu written, %llu left alone\n", rows,
-               (double)restore->done.bytes / 1e6, rows - unchanged, unchanged);
+        printf("restored %llu of %llu rows: %llu needed no change, %llu left alone because the "
+               "cluster has a different value\n",
+               rows - unchanged, rows, unchanged - restore->kept,
+               (unsigned long long)restore->kept);
     fflush(stdout);
     if (restore->is_old_peer)
         return cli_fail(CLI_PARTIAL, "upgrade all peers, then run the restore again",
                         "the peer runs an older version, so keys that were deleted after the "
                         "backup may still be missing");
-    if (unchanged > 0)
-        fprintf(stderr,
-                "note: %llu of them changed nothing: for %llu, the cluster has a different value "
-                "and keeps it. The other rows already match the cluster, or the archive has them "
-                "as deleted or expired\n",
-                unchanged, (unsigned long long)restore->kept);
     if (restore->kept > 0)
         restore_report_kept(restore);
     return code;

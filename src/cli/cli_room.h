@@ -160,6 +160,8 @@ bool cli_size(const char *text, unsigned long *bytes);
 const char *cli_peer_name(const char *text);
 /* cli_split_key takes NS/KEY apart; false without a slash or with an empty part. */
 bool cli_split_key(const char *text, struct slice *ns, struct slice *key);
+/* cli_option_for describes an option as it applies to one command, or to any if that is NULL. */
+struct cli_option_row cli_option_for(const struct cli_command *command, unsigned option);
 void cli_help_command(const struct cli_command *command);
 void cli_help(const char *group);
 /* cli_manual prints gossamer(1), cli_manual_json the table of commands. */
@@ -214,6 +216,9 @@ struct cli_reply {
 bool cli_peer_parse(struct slice text, struct cli_peer *peer);
 /* cli_peers_parse reads a comma separated list; 0 and a message when it is not one. */
 unsigned cli_peers_parse(const char *text, struct cli_peer peers[CLI_ADDRESSES_MAX]);
+/* cli_secure_addresses prefixes https:// to each address without a scheme at which TLS is served,
+ * if a CA is configured. The result is stored in `buffer` or is `cli->addresses` itself. */
+const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX]);
 /* cli_escape appends `text` percent-escaped for a path (slashes stay) or a query. */
 void cli_escape(struct writer *out, struct slice text, bool is_path);
 /* cli_trust tells whom a connection with https trusts, and who we are. */
@@ -231,6 +236,8 @@ void cli_reply_close(struct cli_reply *reply);
 int cli_ask_json(const struct cli *cli, const struct cli_request *request, json_t **json,
                  struct cli_reply *reply);
 int cli_get_json(const struct cli *cli, const char *path, json_t **json, struct cli_reply *reply);
+/* cli_get_cluster is cli_get_json for /v1/cluster, with key counts that are up to date. */
+int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *reply);
 
 /* cli_ask_peer asks the peer that serves HTTP at `http`, "" the one of --addr, without telling
  * problems; NULL: no good answer. "at" is the address that gave it. Free with json_decref. */
@@ -356,6 +363,10 @@ int cli_put_json(json_t *json);
 /* cli_put_done tells that something was done: `done` on stderr, or with -o json the body of the
  * answer; if it has none, {"done": `done`, "status": ...}. */
 int cli_put_done(const struct cli *cli, const struct cli_reply *reply, const char *done);
+/* cli_route_peers lists the names of the peers that served a request, such as "via n1, n5". With
+ * -o wide or -o json it returns the whole Gossamer-Route header. */
+const char *cli_route_peers(const struct cli *cli, const struct cli_reply *reply,
+                            char buffer[CLI_SAY_MAX]);
 /* cli_change sends a request that changes something, and tells the problem or that it is done.
  * Returns the exit code. */
 int cli_change(const struct cli *cli, const struct cli_request *request, const char *done);

@@ -103,7 +103,7 @@ static int settings_set(const struct cli *cli, const json_t *space)
 
     if (!name || !json_is_object(own)) {
         json_decref(own);
-        return cli_fail(CLI_FAILURE, NULL, "the archive contains invalid namespace settings");
+        return cli_fail(CLI_FAILURE, NULL, "the backup contains invalid namespace settings");
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
@@ -141,7 +141,7 @@ static bool settings_stay(const json_t *list, const json_t *wanted, bool is_repl
     }
     if (stay && !are_equal)
         fprintf(stderr,
-                "note: kept the current settings of %s (--replace applies those of the archive, "
+                "note: kept the current settings of %s (--replace applies those of the backup, "
                 "except replicas)\n",
                 name);
     return stay || are_equal;

@@ -19,6 +19,7 @@ struct sheet {
     struct cli_source *source;
     struct cli_csv csv;
     bool has_header;
+    bool has_noted;      /* the warning about joined rows has been printed */
     unsigned columns;    /* of the header, or the first row */
     unsigned key, value; /* COLUMN_NONE as value: all of them */
     struct slice names[CSV_COLUMNS_MAX];
@@ -180,6 +181,32 @@ static int sheet_columns(struct sheet *sheet)
     return code;
 }
 
+/* Whether a cell is the row number that pandas writes in an unnamed first column. */
+static bool sheet_is_row_number(const struct sheet *sheet, unsigned column)
+{
+    char number[12];
+
+    snprintf(number, sizeof(number), "%u", sheet->source->records.count);
+    return column == 0 && slice_equal(cli_csv_cell(&sheet->csv, 0), slice_text(number));
+}
+
+/* Many programs write TSV without quoting. A stray quote then joins several rows into one cell. */
+static void sheet_note_joined_rows(struct sheet *sheet)
+{
+    for (unsigned i = 0; sheet->csv.separator == '\t' && !sheet->has_noted && i < sheet->csv.count;
+         i++) {
+        struct slice cell = cli_csv_cell(&sheet->csv, i);
+
+        sheet->has_noted =
+            cell.size > 0 && memchr(cell.data, '\t', cell.size) && cli_lines(cell) > 0;
+        if (sheet->has_noted)
+            fprintf(stderr,
+                    "warning: lines %u to %u are read as one record, because a cell starts with a "
+                    "quote; if they are separate records, quote that cell\n",
+                    sheet->csv.line, sheet->csv.line + cli_lines(cell));
+    }
+}
+
 /* The whole row as an object of texts. */
 static int sheet_object(struct sheet *sheet, struct cli_record *record)
 {
@@ -196,7 +223,7 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
             code = cli_fail(CLI_FAILURE, NULL, "out of memory");
         if (name.size > 0)
             continue;
-        if (cell.size > 0 && i != sheet->key)
+        if (cell.size > 0 && i != sheet->key && !sheet_is_row_number(sheet, i))
             code = cli_source_fail(
                 sheet->source, sheet->csv.line,
                 "name the column in the header, or store a single column with --value",
@@ -225,8 +252,9 @@ static int sheet_record(struct sheet *sheet)
     if (count != sheet->columns)
         return cli_source_fail(sheet->source, sheet->csv.line,
                                "a cell that contains the delimiter or a line break must be quoted",
-                               "found %u columns, expected %u: %s", count, sheet->columns,
-                               sheet_row(sheet, room));
+                               "found %u column%s, expected %u: %s", count, count == 1 ? "" : "s",
+                               sheet->columns, sheet_row(sheet, room));
+    sheet_note_joined_rows(sheet);
     record.key = cli_records_keep(records, cli_csv_cell(&sheet->csv, sheet->key));
     if (sheet->value == COLUMN_NONE)
         code = sheet_object(sheet, &record);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 static const struct cli_column peer_columns[] = {
     {"ID", "short", false}, /* if wanted, or if a name stands for two */
@@ -12,7 +13,8 @@ static const struct cli_column peer_columns[] = {
     {"ZONE", "zone", false},  {"RTT MS", "rtt_ms", true},    {"HINTS", "hints", true},
     {"LAG S", "lag_s", true}, {"BLOCKED", "blocked", false},
 };
-#define ID_SHOWN 8 /* digits: as many as hints of the API show */
+#define KEY_COUNT_WAIT_NS 100000000 /* for the other peers to report their key counts */
+#define ID_SHOWN 8                  /* digits: as many as hints of the API show */
 #define COLUMNS(table) table, sizeof(table) / sizeof((table)[0])
 
 /* Asks, and either shows the body (json) or leaves the parsed answer in `json`. */
@@ -126,17 +128,18 @@ static void status_health(const json_t *json)
     fputs("\n\n", stdout);
 }
 
-/* How many copies of the keys are alive; an older peer does not tell. */
+/* Keys by their number of live copies. The counts are never exact, because each peer reports its
+ * own at a different time. Older peers report none. */
 static void status_keys(const json_t *json)
 {
     const json_t *keys = json_object_get(json, "keys");
     char room[4][32];
 
     if (json_integer_value(json_object_get(keys, "total")) > 0)
-        cli_print("keys        %s%s with all copies, %s with fewer, %s with one, %s with none\n",
-                  json_is_true(json_object_get(keys, "about")) ? "about " : "",
-                  cli_text(keys, "full", room[0]), cli_text(keys, "fewer", room[1]),
-                  cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
+        cli_print(
+            "keys        about %s with all copies, %s with fewer, %s with one, %s with none\n",
+            cli_text(keys, "full", room[0]), cli_text(keys, "fewer", room[1]),
+            cli_text(keys, "single", room[2]), cli_text(keys, "none", room[3]));
 }
 
 /* A percentage that is 0 or 100 only if it is exactly so. */
@@ -248,20 +251,66 @@ static void status_warnings(const json_t *json)
     }
 }
 
+/* Lists the configured seeds if some do not respond and the token may read the configuration. */
+static void status_seeds(const struct cli *cli, const json_t *json)
+{
+    json_t *config, *seeds, *seed;
+    char text[32];
+    size_t at;
+
+    if (json_integer_value(json_object_get(json, "seeds_silent")) == 0)
+        return;
+    config = cli_ask_peer(cli, "", "/v1/config");
+    seeds = json_object_get(json_object_get(config, "settings"), "mesh.seeds");
+    printf("seeds       %s not responding", cli_text(json, "seeds_silent", text));
+    json_array_foreach(json_object_get(seeds, "value"), at, seed)
+    {
+        if (json_is_string(seed))
+            printf("%s%s", at ? ", " : "; mesh.seeds is ", json_string_value(seed));
+    }
+    putchar('\n');
+    json_decref(config);
+}
+
+/* A peer replies with the key counts that it fetched for the previous request, however long ago
+ * that was. So the first request only refreshes them. */
+int cli_get_cluster(const struct cli *cli, json_t **json, struct cli_reply *reply)
+{
+    int code = cli_get_json(cli, "/v1/cluster", json, reply);
+
+    if (code != CLI_DONE || json_integer_value(json_object_get(*json, "size")) <= 1)
+        return code;
+    json_decref(*json);
+    cli_reply_close(reply);
+    nanosleep(&(struct timespec){.tv_nsec = KEY_COUNT_WAIT_NS}, NULL);
+    return cli_get_json(cli, "/v1/cluster", json, reply);
+}
+
+/* Whether some keys cannot be served, or the peer has no cluster to serve any from. */
+static bool status_is_unavailable(const json_t *json)
+{
+    char text[32];
+
+    return json_integer_value(json_object_get(json_object_get(json, "partitions"), "unavailable")) >
+               0 ||
+           slice_has_prefix(slice_text(cli_text(json, "health", text)),
+                            slice_text("the peer has not "));
+}
+
 /* Keys that are out of reach are a failure, however the answer is shown. */
 int cli_status(struct cli *cli)
 {
     struct cli_reply reply;
     json_t *json;
-    int code = cli_get_json(cli, "/v1/cluster", &json, &reply);
-    bool is_short =
-        json_integer_value(json_object_get(json_object_get(json, "partitions"), "unavailable")) > 0;
+    int code = cli_get_cluster(cli, &json, &reply);
+    bool is_short = status_is_unavailable(json);
 
     if (code == CLI_DONE && cli->is_json) {
         code = cli_put_body(&reply);
     } else if (code == CLI_DONE) {
         status_numbers(json);
         status_away(json);
+        status_seeds(cli, json);
         status_warnings(json);
         putchar('\n');
         code = cli_members(cli);
@@ -289,6 +338,14 @@ static int health_json(const struct cli_reply *reply)
     return cli_put_json(json_pack("{s:b,s:o}", "ready", reply->status == 200, "checks", checks));
 }
 
+static int health_show(const struct cli *cli, const struct cli_reply *reply)
+{
+    if (cli->is_json)
+        return health_json(reply);
+    return reply->status == 200 || reply->status == 503 ? cli_put_body(reply)
+                                                        : cli_problem(cli, reply);
+}
+
 int cli_health(struct cli *cli)
 {
     struct cli_request request = {.method = "GET", .path = "/readyz?verbose=true"};
@@ -307,13 +364,28 @@ int cli_health(struct cli *cli)
         request.is_quiet = !is_over; /* it is waited for */
         code = cli_ask(cli, &request, &reply);
         if (code == CLI_DONE && (reply.status == 200 || is_over))
-            (void)(cli->is_json ? health_json(&reply) : cli_put_body(&reply));
+            (void)health_show(cli, &reply);
         code = code == CLI_DONE && reply.status == 200 ? CLI_DONE : CLI_FAILURE;
         cli_reply_close(&reply);
         if (code == CLI_DONE || is_over)
             return code;
         nanosleep(&(struct timespec){.tv_nsec = 200000000}, NULL);
     }
+}
+
+/* Prints a plain line on a terminal, and the JSON that scripts expect elsewhere. */
+static int version_show(const struct cli *cli, const struct cli_reply *reply)
+{
+    json_t *json = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    const char *version = json_string_value(json_object_get(json, "version"));
+    int code = CLI_DONE;
+
+    if (version && !cli->is_json && isatty(STDOUT_FILENO))
+        cli_print("peer %s\n", version);
+    else
+        code = cli_put_body(reply);
+    json_decref(json);
+    return code;
 }
 
 int cli_version(struct cli *cli)
@@ -327,7 +399,7 @@ int cli_version(struct cli *cli)
     fflush(stdout);
     code = cli_ask(cli, &request, &reply);
     if (code == CLI_DONE)
-        code = reply.status < 400 ? cli_put_body(&reply) : cli_problem(cli, &reply);
+        code = reply.status < 400 ? version_show(cli, &reply) : cli_problem(cli, &reply);
     cli_reply_close(&reply);
     return cli->is_json ? code : CLI_DONE; /* our own version was shown in any case */
 }

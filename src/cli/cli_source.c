@@ -2,7 +2,7 @@
  *
  *   begins with "Package: "                                stanzas
  *   begins with a JSON value that ends its line            JSON (after any comments)
- *   begins with NAME=value                                 .env (after any comments)
+ *   begins with NAME=value, or is named *.env              .env (after any comments)
  *   a tab in each line, or no separator at all             lines KEY<tab>VALUE, byte by byte
  *   anything else                                          a table
  *
@@ -16,9 +16,6 @@
 #include <strings.h>
 
 #include "bounds.h"
-
-#define PREVIEW_ROWS 10
-#define PREVIEW_TEXT 60 /* bytes of a value */
 
 int cli_source_fail(const struct cli_source *source, uint32_t line, const char *hint,
                     const char *format, ...)
@@ -85,7 +82,7 @@ static void look_count(struct source_look *look, struct slice line, uint32_t num
         return;
     } else {
         end = cli_env_name(line, at, ':', &name);
-        look->settings += cli_env_name(line, at, '=', &name) > 0 ||
+        look->settings += (cli_env_name(line, at, '=', &name) > 0 && !cli_env_is_base64(line, 0)) ||
                           (end > 0 && (end == line.size || line.data[end] == ' '));
         if (look->stray == 0 && look_has(line, ' '))
             look->stray = number;
@@ -156,13 +153,40 @@ static bool source_is_json(struct slice text)
     return !look_has(slice_of(text.data, strcspn((const char *)text.data, "\r\n")), '\t');
 }
 
-/* Tells whether the first line that is not a comment is NAME=value, and neither KEY<tab>VALUE nor
- * the "sep=;" of a spreadsheet. */
+/* Matches app.env, .env and .env.local. */
+static bool source_has_env_name(const char *path)
+{
+    const char *slash = strrchr(path, '/'), *dot = strrchr(path, '.');
+
+    return (dot && strcmp(dot, ".env") == 0) || strncmp(slash ? slash + 1 : path, ".env.", 5) == 0;
+}
+
+/* A declaration, or a first line that starts with a tag and a closing tag anywhere after it. */
+static bool source_is_markup(struct slice text)
+{
+    size_t first = 0;
+
+    while (first < text.size && text.data[first] != '\n')
+        first++;
+    return slice_has_prefix(text, slice_text("<?xml")) ||
+           slice_has_prefix(text, slice_text("<!")) ||
+           (slice_has_prefix(text, slice_text("<")) &&
+            !look_has(slice_of(text.data, first), '\t') && memmem(text.data, text.size, "</", 2));
+}
+
+/* Tells whether the first line that is neither a comment nor base64 is NAME=value, and neither
+ * KEY<tab>VALUE nor the "sep=;" of a spreadsheet. */
 static bool source_is_env(struct slice text)
 {
     struct slice name;
-    size_t at = cli_env_name(text, cli_env_skip(text, 0), '=', &name);
+    size_t at = cli_env_skip(text, 0);
 
+    while (cli_env_is_base64(text, at)) {
+        while (at < text.size && text.data[at] != '\n' && text.data[at] != '\r')
+            at++;
+        at = cli_env_skip(text, at);
+    }
+    at = cli_env_name(text, at, '=', &name);
     for (size_t i = at; at > 0 && i < text.size && !memchr("\r\n\"'#", text.data[i], 5); i++)
         if (text.data[i] == '\t')
             return cli_env_skip(text, i) == text.size || text.data[i + 1] == '#';
@@ -208,8 +232,8 @@ static int source_lines(struct cli_source *source)
                         "expected KEY<tab>VALUE lines, or stanzas with a Package: line",
                         "%s has no records", source->name);
     if (twice > 0)
-        fprintf(stderr, "note: skipped %u records whose key appears again later in the file\n",
-                twice);
+        fprintf(stderr, "note: skipped %u record%s whose key appears again later in the file\n",
+                twice, twice == 1 ? "" : "s");
     if (!cli_encoding_read(source->text, "UTF-8", NULL, &bad) && bad != SIZE_MAX)
         fprintf(stderr,
                 "note: line %u is not valid UTF-8 and is stored as raw bytes; see --encoding\n",
@@ -298,14 +322,15 @@ static int source_guess(const struct cli_source *source, const char *mark, unsig
 {
     const char *const *options = source->cli->options;
     struct source_look look = source_look(source->text);
-    bool is_markup = slice_has_prefix(source->text, slice_text("<?xml")) ||
-                     slice_has_prefix(source->text, slice_text("<!"));
+    bool is_markup = source_is_markup(source->text);
     bool is_table = options[OPTION_DELIMITER] || options[OPTION_HEADER] || options[OPTION_KEY] ||
                     options[OPTION_VALUE];
 
     if (!is_table && cli_records_are_stanzas(source->text))
         *format = FORMAT_LINES;
-    else if (!is_table && source_is_env(source->text))
+    else if (!is_table &&
+             (source_is_env(source->text) || (source_has_env_name(source->name) &&
+                                              look.tabbed == 0 && !source_is_json(source->text))))
         *format = FORMAT_ENV;
     else if (is_markup || (!is_table && 2 * look.settings > look.lines))
         return cli_source_fail(source, 0,
@@ -417,8 +442,10 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
             fault = found;
         }
     }
-    if (!first)
+    if (!first) {
+        cli_records_note_spaces(&source->records);
         return CLI_DONE;
+    }
     line = has_lines ? cli_lines(slice_of(source->text.data,
                                           (size_t)(first->key.data - source->text.data))) +
                            1
@@ -432,7 +459,7 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
 }
 
 /* What only a table or JSON is held to: each key once. */
-static int source_check(struct cli_source *source)
+static int source_check(struct cli_source *source, bool has_columns)
 {
     struct cli_records *records = &source->records;
     const struct cli_record *twice;
@@ -449,7 +476,9 @@ static int source_check(struct cli_source *source)
         return CLI_DONE;
     return cli_source_fail(
         source, twice->line,
-        "choose another key column with --key, or use --replace to keep the last record",
+        has_columns
+            ? "choose another key column with --key, or use --replace to keep the last record"
+            : "remove one of them, or use --replace to keep the last",
         "duplicate key \"%.*s\", first seen on line %u",
         (int)(twice->key.size < 100 ? twice->key.size : 100), (const char *)twice->key.data,
         twice[-1].line);
@@ -468,6 +497,8 @@ static int source_unpacked(const struct cli_source *source)
     for (size_t i = 0; i < sizeof(packed) / sizeof(packed[0]); i++)
         if (slice_has_prefix(source->text, slice_text(packed[i].begin)))
             return cli_fail(CLI_FAILURE, packed[i].hint, "%s is %s", source->name, packed[i].what);
+    if (cli_csv_is_markdown(source->text))
+        return cli_fail(CLI_FAILURE, "convert it to CSV", "%s is a Markdown table", source->name);
     return CLI_DONE;
 }
 
@@ -513,10 +544,11 @@ int cli_source_read(struct cli_source *source, const struct cli *cli, struct sli
     if (code == CLI_DONE)
         code = source_check_keys(source, format == FORMAT_LINES);
     if (code == CLI_DONE && format != FORMAT_LINES)
-        code = source_check(source);
+        code = source_check(source, format != FORMAT_ENV);
     if (code == CLI_DONE && (format != FORMAT_LINES || cli->options[OPTION_DRY_RUN]))
-        fprintf(stderr, "%s is %s, in %s: %u records for the namespace %s\n", source->name,
-                source->format, source->encoding, source->records.count, cli_import_space(cli));
+        fprintf(stderr, "%s contains %s, in %s: %u record%s for the namespace %s\n", source->name,
+                source->format, source->encoding, source->records.count,
+                source->records.count == 1 ? "" : "s", cli_import_space(cli));
     return code;
 }
 
@@ -524,71 +556,4 @@ void cli_source_close(struct cli_source *source)
 {
     cli_records_close(&source->records);
     buffer_close(&source->decoded);
-}
-
-/* --- showing */
-
-/* A record as a line of JSON, which can be imported itself. */
-static void preview_json(const struct cli_record *record)
-{
-    json_t *key = json_stringn((const char *)record->key.data, record->key.size);
-    json_t *value = json_stringn((const char *)record->value.data, record->value.size);
-    char *key_text = key ? json_dumps(key, JSON_ENCODE_ANY) : NULL;
-    char *value_text = value && !record->is_json ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
-
-    printf("{\"key\":%s,\"value\":", key_text ? key_text : "null");
-    if (record->is_json)
-        printf("%.*s}\n", (int)record->value.size, (const char *)record->value.data);
-    else
-        printf("%s}\n", value_text ? value_text : "null"); /* no text */
-    free(key_text);
-    free(value_text);
-    json_decref(key);
-    json_decref(value);
-}
-
-static json_t *preview_text(struct slice text)
-{
-    char room[PREVIEW_TEXT + 4];
-    size_t size = text.size < PREVIEW_TEXT ? text.size : PREVIEW_TEXT;
-
-    while (size < text.size && size > 0 && (text.data[size] & 0xC0) == 0x80)
-        size--; /* not in the middle of a character */
-    snprintf(room, sizeof(room), "%.*s%s", (int)size, (const char *)text.data,
-             size < text.size ? "..." : "");
-    return json_string(room);
-}
-
-/* Records are ordered by key for the check; people know the order of the file. */
-static int preview_order(const void *a, const void *b)
-{
-    const struct cli_record *left = a, *right = b;
-
-    return (left->order > right->order) - (left->order < right->order);
-}
-
-int cli_source_preview(struct cli_source *source)
-{
-    static const struct cli_column columns[] = {{"KEY", "key", false}, {"VALUE", "value", false}};
-    const struct cli_records *records = &source->records;
-    json_t *rows = json_array();
-    int code = CLI_DONE;
-
-    qsort(records->items, records->count, sizeof(*records->items), preview_order);
-    for (uint32_t i = 0; i < records->count; i++) {
-        if (source->cli->is_json)
-            preview_json(&records->items[i]);
-        else if (i < PREVIEW_ROWS)
-            json_array_append_new(rows, json_pack("{s:o?,s:o?}", "key",
-                                                  preview_text(records->items[i].key), "value",
-                                                  preview_text(records->items[i].value)));
-    }
-    if (!source->cli->is_json)
-        code = cli_table(rows, columns, 2);
-    json_decref(rows);
-    fprintf(stderr, "dry run: nothing was stored%s\n",
-            records->count > PREVIEW_ROWS && !source->cli->is_json
-                ? "; these are the first ten records; `-o json` shows all"
-                : "");
-    return code;
 }

@@ -256,7 +256,7 @@ static int space_read(struct cli *cli, const char *path, json_t **own)
 
 int cli_space_set(struct cli *cli)
 {
-    char path[CLI_URL_MAX];
+    char path[CLI_URL_MAX], done[CLI_SAY_MAX];
     struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     json_t *own = NULL;
     char *text;
@@ -271,7 +271,8 @@ int cli_space_set(struct cli *cli)
     text = own ? json_dumps(own, JSON_COMPACT) : NULL;
     if (code == CLI_DONE && text) {
         request.body = slice_text(text);
-        code = cli_change(cli, &request, "set");
+        snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
+        code = cli_change(cli, &request, cli->is_json ? "set" : done);
     }
     free(text);
     json_decref(own);

@@ -31,6 +31,10 @@ int cli_fail(int code, const char *hint, const char *format, ...)
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
     tell_line("error:", "red", text);
+    if (hint && strncmp(hint, "gossamer ", 9) == 0) { /* a command with placeholder names */
+        snprintf(text, sizeof(text), "for example: %s", hint);
+        hint = text;
+    }
     if (hint)
         tell_line("hint:", "bold", hint);
     errno = number;
@@ -100,6 +104,8 @@ static const char *const tell_words[][2] = {
      "context",
      "run `gossamer resolve NS/KEY`"},
     {"`force=true` or `gossamer forget --force`", "`gossamer forget --force`"},
+    {"To remove a live peer, run `gossamer leave`",
+     "To remove a live peer, run `gossamer leave --addr ADDR` with that peer's address"},
     {"With force=true", "With --force"},
     {"repeat the same PUT, or send it", "repeat the command, or run it"},
     {"repeat the same DELETE, or send it", "repeat the command, or run it"},
@@ -158,11 +164,18 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
     char said[2][CLI_SAY_MAX];
     const char *detail = cli_say(json_string_value(json_object_get(problem, "detail")), said[0]);
     const char *hint = problem_hint(problem, said[1]);
+    const char *consistency = cli->options[OPTION_CONSISTENCY];
     int code = cli_exit_of_status(reply->status);
 
     if (cli->is_json)
         (void)cli_put_body(reply);
-    if (title)
+    if (reply->status == 400 && consistency && strcmp(consistency, "strong") == 0)
+        hint = "strong is a namespace setting: `gossamer namespaces set NS conflict=strong`";
+    if (reply->status == 404 && reply->body.size > 0 &&
+        memmem(reply->body.data, reply->body.size, "no route matches ", 17))
+        (void)cli_fail(code, "use the API port in --addr: 7480 unless http.listen is set",
+                       "%s is the proxy of a peer, not its API", cli->addresses);
+    else if (title)
         (void)cli_fail(code, hint, "%s%s%s (%ld)", title, detail && detail[0] ? ": " : "",
                        detail ? detail : "", reply->status);
     else
@@ -216,6 +229,26 @@ int cli_put_done(const struct cli *cli, const struct cli_reply *reply, const cha
     if (reply->context[0])
         (void)json_object_set_new(json, "context", json_string(reply->context));
     return cli_put_json(json);
+}
+
+const char *cli_route_peers(const struct cli *cli, const struct cli_reply *reply,
+                            char buffer[CLI_SAY_MAX])
+{
+    struct writer out = writer_over(buffer, CLI_SAY_MAX - 1);
+
+    if (cli->is_json || cli->is_wide)
+        return reply->route;
+    for (const char *at = reply->route; *at; at += strspn(at, ", ")) {
+        size_t size = strcspn(at, ",");
+
+        write_slice(&out, slice_text(out.size ? ", " : "via "));
+        write_slice(&out, slice_of(at, strcspn(at, ";,")));
+        if (memmem(at, size, ";failed", 7))
+            write_slice(&out, slice_text(" [failed]"));
+        at += size;
+    }
+    buffer[out.size] = 0;
+    return buffer;
 }
 
 int cli_change(const struct cli *cli, const struct cli_request *request, const char *done)

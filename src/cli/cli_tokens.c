@@ -70,6 +70,25 @@ static int token_prefix(const struct cli *cli)
                     "* is not a wildcard in a prefix: \"%s\" would match a literal *", prefix);
 }
 
+/* Names need not be unique, which allows rotation but prevents revoking by name. */
+static void token_note_namesakes(const struct cli *cli, const json_t *created)
+{
+    json_t *json = cli_ask_peer(cli, "", "/v1/tokens"), *other;
+    char text[2][32];
+    size_t at;
+
+    json_array_foreach(json_object_get(json, "tokens"), at, other)
+    {
+        if (strcmp(cli_text(other, "name", text[0]), cli->arguments[0]) == 0 &&
+            !json_equal(json_object_get(other, "id"), json_object_get(created, "id")))
+            fprintf(
+                stderr,
+                "note: token %s has the same name and remains valid; revoke either one by its id\n",
+                cli_text(other, "id", text[1]));
+    }
+    json_decref(json);
+}
+
 int cli_tokens_add(struct cli *cli)
 {
     json_t *body;
@@ -97,6 +116,7 @@ int cli_tokens_add(struct cli *cli)
         printf("%s\n", json_string_value(json_object_get(json, "token")));
         fprintf(stderr, "created token %s; its secret will not be shown again\n",
                 json_string_value(json_object_get(json, "id")));
+        token_note_namesakes(cli, json);
     }
     json_decref(json);
     free(text);

@@ -31,7 +31,9 @@ int cli_ui(struct cli *cli)
     if (cli_peers_parse(cli->addresses, peers) == 0)
         return CLI_USAGE;
     if (peers[0].socket[0])
-        return cli_fail(CLI_USAGE, "use a TCP address, such as --addr 127.0.0.1:7480",
+        return cli_fail(CLI_USAGE,
+                        "pass --addr with the HTTP address that `gossamer members` shows, and "
+                        "start it with https:// if the peer uses TLS",
                         "a browser cannot open %s", peers[0].socket);
     snprintf(url, sizeof(url), "%s/ui/", peers[0].base);
     if (cli->is_json)

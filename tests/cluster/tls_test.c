@@ -130,6 +130,8 @@ static bool trusts_served(void *trusted)
     return ask_once(trusted, NULL, "GET /readyz") == 200;
 }
 
+static const char *limits[] = {"http.max_per_ip=0", "http.header_timeout=10s"};
+
 static void start(const char *client_ca)
 {
     char cert[SCRATCH_SIZE + 64], key[SCRATCH_SIZE + 64], listen[48];
@@ -141,6 +143,10 @@ static void start(const char *client_ca)
                                   listen,
                                   "--set",
                                   "resp.tls=true",
+                                  "--set",
+                                  limits[0],
+                                  "--set",
+                                  limits[1],
                                   client_ca ? "--set" : NULL,
                                   ca_setting,
                                   NULL};
@@ -211,7 +217,7 @@ TEST(test_values_of_a_mebibyte)
     line_close(&line);
 }
 
-static int tool(const char *trusted)
+static int tool(const char *scheme, const char *trusted)
 {
     static char path[512], addr[64], log[256];
     const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
@@ -222,7 +228,7 @@ static int tool(const char *trusted)
     (void)snprintf(path, sizeof path, "%s/asan/gossamer", build);
     if (access(path, X_OK) != 0)
         (void)snprintf(path, sizeof path, "%s/gossamer", build);
-    (void)snprintf(addr, sizeof addr, "https://127.0.0.1:%u", peer->http);
+    (void)snprintf(addr, sizeof addr, "%s127.0.0.1:%u", scheme, peer->http);
     (void)snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
     return proc_wait(proc_start(argv, log), 20000);
 }
@@ -243,10 +249,12 @@ static bool tool_printed(const char *text)
 
 TEST(test_the_tool_trusts_whom_it_is_told)
 {
-    assert_int_equal(tool("first.crt"), 0);
-    assert_int_equal(tool("second.crt"), 5);
+    assert_int_equal(tool("https://", "first.crt"), 0);
+    assert_int_equal(tool("", "first.crt"), 0);
+    assert_int_equal(tool("", "second.crt"), 5);
+    assert_int_equal(tool("https://", "second.crt"), 5);
     assert_true(tool_printed("pass its CA with --ca-file"));
-    assert_int_equal(tool("missing.crt"), 5);
+    assert_int_equal(tool("https://", "missing.crt"), 5);
     assert_true(tool_printed("readable PEM file of certificates"));
     assert_false(tool_printed("is it running?"));
 }
@@ -344,10 +352,53 @@ TEST(test_a_certificate_is_demanded)
     line_close(&line);
     assert_int_equal(ask_once("third", "client", "GET /livez"), 200);
     assert_int_equal(ask_once("third", NULL, "GET /livez"), 0);
-    assert_int_equal(tool("third.crt"), 5);
+    assert_int_equal(tool("https://", "third.crt"), 5);
     assert_true(tool_printed("pass a client certificate"));
     cert_make(certs, "other");
     assert_int_equal(ask_once("third", "other", "GET /livez"), 0);
+}
+
+/* Opens a Redis connection, and keeps it if the reply to PING starts with `wanted`. */
+static bool redis_replies(struct line *line, const char *wanted)
+{
+    char reply[64] = "";
+
+    *line = line_open_at(redis_port, "third", NULL);
+    if (line->ssl && SSL_write(line->ssl, "PING\r\n", 6) == 6 &&
+        SSL_read(line->ssl, reply, sizeof reply - 1) > 0 &&
+        strncmp(reply, wanted, strlen(wanted)) == 0)
+        return true;
+    line_close(line);
+    return false;
+}
+
+static bool redis_is_served(void *line)
+{
+    return redis_replies(line, "+PONG");
+}
+
+TEST(test_limits_apply_to_redis_over_tls)
+{
+    struct line first, second;
+    char reply[16];
+    int stalled;
+
+    assert_int_equal(peer_stop(peer), 0);
+    limits[0] = "http.max_per_ip=1";
+    limits[1] = "http.header_timeout=1s";
+    start(NULL);
+    cluster_await(redis_is_served, &first, 20, "the peer serves Redis");
+    assert_true(redis_replies(&second, "-ERR max number of clients"));
+    line_close(&second);
+    stalled = redis_connect(redis_port);
+    (void)setsockopt(stalled, SOL_SOCKET, SO_RCVTIMEO, &(struct timeval){15, 0},
+                     sizeof(struct timeval));
+    redis_send(stalled, "\x16\x03\x01", 3);
+    assert_int_equal(read(stalled, reply, sizeof reply), 0);
+    close(stalled);
+    assert_int_equal(SSL_write(first.ssl, "PING\r\n", 6), 6); /* outlives the handshake limit */
+    assert_int_equal(SSL_read(first.ssl, reply, sizeof reply), 7);
+    line_close(&first);
 }
 
 int main(void)
@@ -358,7 +409,8 @@ int main(void)
                                        cmocka_unit_test(test_plain_http_is_answered),
                                        cmocka_unit_test(test_redis_over_tls),
                                        cmocka_unit_test(test_the_certificate_is_replaced),
-                                       cmocka_unit_test(test_a_certificate_is_demanded)};
+                                       cmocka_unit_test(test_a_certificate_is_demanded),
+                                       cmocka_unit_test(test_limits_apply_to_redis_over_tls)};
 
     return cmocka_run_group_tests(tests, setup, teardown);
 }

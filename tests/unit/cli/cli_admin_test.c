@@ -54,11 +54,26 @@ TEST(test_settings)
     stub_close(&stub);
 }
 
+TEST(test_join_does_not_claim_success)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_open(&stub);
+    tool(&told, "join", "x:1", "y:2", "--addr", stub.addr, NULL);
+    assert_has(told.err, "not joined yet");
+    tool(&told, "unblock", "--addr", stub.addr, NULL);
+    assert_has(told.err, "no peers are blocked");
+    tool(&told, "unblock", "-o", "json", "--addr", stub.addr, NULL);
+    assert_has(told.out, "{\"done\":\"done\",");
+    stub_close(&stub);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_bodies),
-                                       cmocka_unit_test(test_settings),
-                                       cmocka_unit_test(test_raw_requests)};
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_join_does_not_claim_success), cmocka_unit_test(test_bodies),
+        cmocka_unit_test(test_settings), cmocka_unit_test(test_raw_requests)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

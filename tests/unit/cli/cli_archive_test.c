@@ -128,7 +128,7 @@ TEST(test_every_truncation_is_noticed)
     for (size_t cut = 0; cut < size; cut++) {
         store(bytes, cut);
         assert_int_equal(read_all(&rows), STATUS_BAD);
-        assert_has(archive.trouble, cut < 8 ? "not a Gossamer archive" : "truncated");
+        assert_has(archive.trouble, cut < 8 ? "not a Gossamer backup" : "truncated");
     }
     bytes[size] = 0;
     store(bytes, size + 1);

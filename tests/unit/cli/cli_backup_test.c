@@ -109,16 +109,38 @@ TEST(test_damage_is_told)
     fclose(file);
     tool(&told, "backup", name, "--verify", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "is not a Gossamer archive");
+    assert_has(told.err, "is not a Gossamer backup");
     unlink(name);
     tool(&told, "backup", name, "--verify", NULL);
     assert_int_equal(told.code, CLI_FAILURE);
     assert_has(told.err, "cannot read");
 }
 
+TEST(test_other_files_are_not_overwritten)
+{
+    struct stub stub;
+    struct told told;
+    struct stat after;
+    FILE *file;
+
+    name_make();
+    file = fopen(name, "w");
+    fputs("precious text", file);
+    fclose(file);
+    stub_open(&stub);
+    tool(&told, "backup", name, "--yes", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_FAILURE);
+    assert_has(told.err, "is not a Gossamer backup; it was not overwritten");
+    assert_int_equal(stat(name, &after), 0);
+    assert_int_equal(after.st_size, 13);
+    stub_close(&stub);
+    unlink(name);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_other_files_are_not_overwritten),
         cmocka_unit_test(test_pages_become_a_file),
         cmocka_unit_test(test_a_refused_page_leaves_no_file),
         cmocka_unit_test(test_a_page_is_asked_for_again),

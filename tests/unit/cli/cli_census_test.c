@@ -62,7 +62,7 @@ TEST(test_an_archive_of_nothing_is_none)
     tool(&told, "backup", name, "--addr", stub.addr, NULL);
     tool(&told, "restore", name, "--ns", "nn", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_NOT_FOUND);
-    assert_has(told.err, "the archive does not contain namespace \"nn\"");
+    assert_has(told.err, "the backup does not contain namespace \"nn\"");
     unlink(name);
     stub_close(&stub);
 }

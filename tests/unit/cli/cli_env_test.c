@@ -27,15 +27,36 @@ TEST(test_mistakes_name_their_line)
     ASSERT_REFUSED("line 4: expected NAME=value", "--format", "A='1\n2'\n\n[db]\nB=1\n", NULL);
     ASSERT_REFUSED("line 2: the quote is never closed", "NAME=value", "A=1\nB=\"2\n", NULL);
     ASSERT_REFUSED("line 1: unexpected text after", "NAME=value", "A='1'2\n", NULL);
-    ASSERT_REFUSED("line 2: duplicate key \"A\"", "--replace", "A=1\nA=2\n", NULL);
+    ASSERT_REFUSED("line 2: duplicate key \"A\"", "remove one of them, or use --replace",
+                   "A=1\nA=2\n", NULL);
     PREVIEW(&told, "A=1\nB=${A}\n", NULL);
     assert_has(told.out, "\"value\":\"${A}\"");
     assert_has(told.err, "line 2: ${...} is stored as written");
 }
 
+TEST(test_detection)
+{
+    char name[] = "/tmp/gossamer-cli-XXXXXX.env";
+    int fd = mkstemps(name, 4);
+    struct told told;
+
+    ASSERT_READ("{\"key\":\"YQ==\",\"value\":\"YQ==\"}\n{\"key\":\"YWI=\",\"value\":\"YWI=\"}\n",
+                "YQ==\nYWI=\n", NULL);
+    ASSERT_READ("{\"key\":\"FOO\",\"value\":\"\"}\n{\"key\":\"B\",\"value\":\"1\"}\n",
+                "FOO=\nB=1\n", NULL);
+    ASSERT_REFUSED("looks like XML", "JSON or CSV", "<a>\n<b>1</b>\n</a>\n", NULL);
+    assert_int_equal(write(fd, "export A\nA=1\n", 13), 13);
+    close(fd);
+    tool(&told, "kv", "import", name, "--dry-run", NULL);
+    unlink(name);
+    assert_int_equal(told.code, CLI_FAILURE);
+    assert_has(told.err, "line 1: expected NAME=value");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_detection),
         cmocka_unit_test(test_assignments),
         cmocka_unit_test(test_quotes),
         cmocka_unit_test(test_mistakes_name_their_line),

@@ -422,6 +422,12 @@ static inline void stub_answer(int fd, const char *method, const char *path, con
         stub_json(fd, "404 Not Found", "{\"title\":\"Not found\",\"status\":404}");
 }
 
+/* Set before stub_open to override the response to one request, such as "GET /v1/cluster". The stub
+ * sends `first` once, if there is one, and `body` from then on. */
+static struct stub_override {
+    const char *request, *status, *body, *first;
+} stub_override;
+
 static inline void stub_serve(int fd)
 {
     char request[8192], method[16], path[4096];
@@ -446,7 +452,12 @@ static inline void stub_serve(int fd)
     if (sscanf(request, "%15s %4095s", method, path) != 2)
         return;
     twins = twins_answer(path, request, body + 4, &status);
-    if (twins)
+    if (stub_override.request &&
+        slice_has_prefix(slice_text(request), slice_text(stub_override.request))) {
+        stub_json(fd, stub_override.status,
+                  stub_override.first ? stub_override.first : stub_override.body);
+        stub_override.first = NULL;
+    } else if (twins)
         stub_json(fd, status, twins);
     else
         stub_answer(fd, method, path, body + 4, length);
@@ -483,6 +494,7 @@ static inline void stub_open(struct stub *stub)
         }
     }
     close(listener);
+    stub_override.request = NULL;
 }
 
 static inline void stub_close(struct stub *stub)

@@ -55,8 +55,7 @@ TEST(test_a_terminal_gets_columns)
     close(terminal);
     close(out);
     tool(&told, "help", "lock", NULL);
-    assert_has(told.out,
-               "--wait TIME                      how long to wait for the peer or the lock");
+    assert_has(told.out, "--wait TIME                      how long to wait for the lock");
 }
 
 int main(void)

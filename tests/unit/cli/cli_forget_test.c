@@ -50,7 +50,7 @@ TEST(test_affected_keys_are_listed_before_and_after)
     tool(&run, "forget", PEER, "--force", "--dry-run", "--addr", stub.addr, NULL);
     assert_int_equal(run.code, CLI_DONE);
     assert_string_equal(run.out, "n/set\nn/a%0Ab\n");
-    assert_has(run.err, "nothing was changed");
+    assert_has(run.err, "dry run: nothing was changed");
     tool(&run, "forget", PEER, "--yes", "--addr", stub.addr, NULL);
     assert_string_equal(run.out, "n/set\nn/a%0Ab\n");
     assert_has(run.err, "forgotten: other peers are taking over its data\nwarning: the 2 keys");

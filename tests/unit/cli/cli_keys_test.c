@@ -41,9 +41,25 @@ TEST(test_invite)
     stub_close(&stub);
 }
 
+TEST(test_add_names_the_new_key)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){
+        "POST /v1/cluster/keys ", "200 OK",
+        "{\"keys\":[{\"id\":\"00ab\"},{\"id\":\"1234\"}],\"complete\":true}", NULL};
+    stub_open(&stub);
+    tool(&told, "keys", "add", "--addr", stub.addr, NULL);
+    assert_string_equal(told.err,
+                        "added key 1234; to encrypt with it, run `gossamer keys use 1234`\n");
+    stub_close(&stub);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_keys), cmocka_unit_test(test_invite)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_add_names_the_new_key),
+                                       cmocka_unit_test(test_keys), cmocka_unit_test(test_invite)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -138,9 +138,34 @@ TEST(test_peers_of_hints)
     assert_string_equal(cli_peer_name("a~xyz1"), "a~xyz1");
 }
 
+TEST(test_help_shows_the_meaning_for_one_command)
+{
+    static const char *const others[] = {"import", "restore", "route add",
+                                         "forget", "del ",    "lock"};
+    const struct cli_command *command;
+    struct told told;
+
+    for (unsigned i = 0; (command = cli_command_at(i)); i++)
+        for (unsigned option = 0; option < OPTION_COUNT; option++) {
+            struct cli_option_row row = cli_option_for(command, option);
+
+            assert_int_equal(!row.value, !cli_options[option].value);
+            if (!(command->options >> option & 1) || option == OPTION_FENCE)
+                continue;
+            for (size_t j = 0; j < sizeof(others) / sizeof(others[0]); j++)
+                if (strstr(row.help, others[j]) &&
+                    strncmp(others[j], command->words + (strncmp(command->words, "kv ", 3) ? 0 : 3),
+                            3) != 0)
+                    fail_msg("%s --%s: %s", command->words, row.name, row.help);
+        }
+    tool(&told, "restore", "--help", NULL);
+    assert_has(told.out, "--key NS/KEY                     restore only this key\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_help_shows_the_meaning_for_one_command),
         cmocka_unit_test(test_distance),
         cmocka_unit_test(test_durations),
         cmocka_unit_test(test_sizes),

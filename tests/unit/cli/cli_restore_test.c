@@ -31,10 +31,9 @@ TEST(test_rows_are_sent)
     archive_make(stub.addr);
     tool(&told, "restore", name, "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
-    assert_has(told.out, "restored 2 rows");
+    assert_has(told.out, "restored 0 of 2 rows");
     assert_has(told.err, "restore 2/2");
-    assert_has(told.err, "2 of them changed nothing");
-    assert_has(told.out, "0 written, 2 left alone");
+    assert_has(told.out, "left alone because the cluster has a different value");
     assert_has(told.err, "left alone: n/a\n");
     assert_has(told.err, "`gossamer restore --replace` overwrites these keys");
     tool(&told, "restore", name, "--ns", "n", "-o", "json", "--addr", stub.addr, NULL);
@@ -48,7 +47,7 @@ TEST(test_rows_are_sent)
     assert_int_equal(told.code, CLI_DONE);
     assert_null(strstr(told.err, "hint: `gossamer restore --replace"));
     tool_asked(&told, "n\n", "restore", name, "--replace", "--ns", "n", "--addr", stub.addr, NULL);
-    assert_has(told.err, "rows of \"n\" will overwrite"); /* not those of all */
+    assert_has(told.err, "backup of \"n\" will overwrite"); /* not those of all */
     stub_close(&stub);
     unlink(name);
 }
@@ -199,7 +198,7 @@ TEST(test_chunks_get_new_names)
     assert_string_equal(received_keys(), "k k ");
     shared->present = slice_of(bytes + root_at, rows.size - root_at);
     tool(&told, "restore", name, "--addr", stub.addr, NULL);
-    assert_has(told.out, "0 written, 2 left alone");
+    assert_has(told.out, "restored 0 of 2 rows");
     assert_string_equal(received_keys(), "");
     tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
     assert_string_equal(received_keys(), "k k ");

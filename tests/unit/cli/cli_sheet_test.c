@@ -49,9 +49,26 @@ TEST(test_rows_that_do_not_fit)
     ASSERT_REFUSED("cannot detect the column delimiter", "--delimiter", "a;1,5\nb;2,5\n", NULL);
 }
 
+TEST(test_tables_that_are_easily_misread)
+{
+    struct told told;
+
+    ASSERT_REFUSED("is a Markdown table", "CSV", "| sku | name |\n|---|:--|\n| 1 | a |\n",
+                   "--key=sku");
+    ASSERT_READ("{\"key\":\"a\",\"value\":{\"sku\":\"a\",\"n\":\"1\"}}\n", ",sku,n\n0,a,1\n",
+                "--key=sku");
+    ASSERT_REFUSED("\"x\" is in column 1, which has no name", "--value", ",sku,n\nx,a,1\n",
+                   "--key=sku");
+    PREVIEW(&told, "sku\tname\tn\n2\t\"x\t3\n3\ty\"\t4\n", "--key=sku");
+    assert_has(told.err, "lines 2 to 3 are read as one record");
+    PREVIEW(&told, "key,n\n1,a\n2 ,b\n", NULL);
+    assert_has(told.err, "are kept, as in \"2 \"\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_tables_that_are_easily_misread),
         cmocka_unit_test(test_columns_by_name),
         cmocka_unit_test(test_columns_by_number),
         cmocka_unit_test(test_a_header_is_not_guessed),

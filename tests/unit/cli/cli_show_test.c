@@ -18,7 +18,8 @@ TEST(test_tables)
     assert_has(told.out, "9cdc5739 peer-1");
     tool(&told, "status", "--addr", stub.addr, NULL);
     assert_has(told.out, "healthy\n");
-    assert_has(told.out, "keys        7 with all copies, 2 with fewer, - with one, - with none\n");
+    assert_has(told.out,
+               "keys        about 7 with all copies, 2 with fewer, - with one, - with none\n");
     assert_has(told.out, "5 alive");
     assert_has(told.out, "down        peer-9; forgetting peer-9 is waiting for more\n");
     assert_has(told.out, "leases      in 3 tables and locks; 2 expired without being renewed, most "
@@ -94,9 +95,57 @@ TEST(test_health_and_version)
     assert_int_equal(told.code, CLI_USAGE);
 }
 
+TEST(test_status_refreshes_the_key_count)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){"GET /v1/cluster ", "200 OK",
+                                           "{\"size\":3,\"keys\":{\"total\":11,\"full\":11}}",
+                                           "{\"size\":3,\"keys\":{\"total\":7,\"full\":7}}"};
+    stub_open(&stub);
+    tool(&told, "status", "--addr", stub.addr, NULL);
+    assert_has(told.out, "about 11 with all copies");
+    stub_close(&stub);
+}
+
+TEST(test_a_cluster_that_has_not_formed_is_unavailable)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){"GET /v1/cluster ", "200 OK",
+                                           "{\"health\":\"the peer has not reached any other "
+                                           "member of its cluster yet\",\"seeds_silent\":1}",
+                                           NULL};
+    stub_open(&stub);
+    tool(&told, "status", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_UNAVAILABLE);
+    assert_has(told.out, "seeds       1 not responding; mesh.seeds is a:1\n");
+    stub_close(&stub);
+}
+
+TEST(test_health_explains_a_refusal)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override =
+        (struct stub_override){"GET /readyz", "421 Misdirected",
+                               "{\"title\":\"Wrong host\",\"hint\":\"use another\"}", NULL};
+    stub_open(&stub);
+    tool(&told, "health", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_FAILURE);
+    assert_has(told.err, "Wrong host (421)\nhint: use another");
+    stub_close(&stub);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_health_explains_a_refusal),
+        cmocka_unit_test(test_a_cluster_that_has_not_formed_is_unavailable),
+        cmocka_unit_test(test_status_refreshes_the_key_count),
         cmocka_unit_test(test_tables),
         cmocka_unit_test(test_a_cut_is_a_failure),
         cmocka_unit_test(test_json_is_the_body),

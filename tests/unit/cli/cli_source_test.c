@@ -28,7 +28,7 @@ TEST(test_lines)
     PREVIEW(&told, "a\t1\na\t2\n", NULL);
     assert_null(strstr(told.err, "the first line"));
     assert_string_equal(told.out, "{\"key\":\"a\",\"value\":\"2\"}\n");
-    assert_has(told.err, "skipped 1 records whose key appears again");
+    assert_has(told.err, "skipped 1 record whose key appears again");
 }
 
 TEST(test_tables_of_spreadsheets)
@@ -124,7 +124,7 @@ TEST(test_options)
     PREVIEW(&told, "key;value\na;1\n", NULL);
     assert_has(
         told.err,
-        "a table delimited by \";\" with a header, in UTF-8: 1 records for the namespace packages");
+        "a table delimited by \";\" with a header, in UTF-8: 1 record for the namespace packages");
     assert_has(told.err, "nothing was stored");
 }
 

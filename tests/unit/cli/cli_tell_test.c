@@ -108,9 +108,41 @@ TEST(test_a_stamp_from_the_future_is_now)
     }
 }
 
+TEST(test_hints_for_common_mistakes)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override = (struct stub_override){"GET /v1/members", "404 Not Found",
+                                           "no route matches n1; add one", NULL};
+    stub_open(&stub);
+    tool(&told, "members", "--addr", stub.addr, NULL);
+    assert_has(told.err, "is the proxy of a peer, not its API");
+    stub_close(&stub);
+    stub_override =
+        (struct stub_override){"GET /v1/kv/a/b", "400 Bad", "{\"title\":\"Bad\"}", NULL};
+    stub_open(&stub);
+    tool(&told, "get", "a/b", "--consistency", "strong", "--addr", stub.addr, NULL);
+    assert_has(told.err, "conflict=strong");
+    tool(&told, "set", "app/x", "1", "--addr", stub.addr, NULL);
+    assert_has(told.err, "created app/x (via peer-1)\n");
+    tool(&told, "set", "app/y", "1", "-o", "json", "--addr", stub.addr, NULL);
+    assert_has(told.out, "created app/y (peer-1;edge)");
+    stub_close(&stub);
+    tool(&told, "get", "greeting", NULL);
+    assert_has(told.err, "hint: for example: gossamer kv get");
+    tool(&told, "token", "create", NULL);
+    assert_has(told.err, "are: list, add, revoke\n");
+    tool(&told, "get", NULL);
+    assert_has(told.err, "missing arguments");
+    tool(&told, "redis", "copy", "rediss://a", "rediss://b", NULL);
+    assert_has(told.err, "uses TLS");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_hints_for_common_mistakes),
         cmocka_unit_test(test_exits),
         cmocka_unit_test(test_telling_keeps_errno),
         cmocka_unit_test(test_hints_name_commands),

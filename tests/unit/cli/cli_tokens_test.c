@@ -26,9 +26,27 @@ TEST(test_tokens)
     stub_close(&stub);
 }
 
+TEST(test_a_reused_name_is_noted)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_override =
+        (struct stub_override){"POST /v1/tokens ", "201 Created",
+                               "{\"id\":\"00000000000000cd\",\"token\":\"gos_2\"}", NULL};
+    stub_open(&stub);
+    tool(&told, "token", "add", "ci", "read", "--addr", stub.addr, NULL);
+    assert_int_equal(told.code, CLI_DONE);
+    assert_has(told.err, "token 00000000000000ab has the same name");
+    tool(&told, "token", "add", "other", "read", "--addr", stub.addr, NULL);
+    assert_null(strstr(told.err, "same name"));
+    stub_close(&stub);
+}
+
 int main(void)
 {
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_tokens)};
+    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_reused_name_is_noted),
+                                       cmocka_unit_test(test_tokens)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
