@@ -381,12 +381,21 @@ static void edge_fault_watchers(struct edge_fault *fault)
 
 void edge_answer_refuse(struct edge_answer *answer, const struct result *result)
 {
+    const struct edge_config *config = &answer->edge->config;
+    struct slice ns = answer->slot->ns;
     struct result timed = *result;
     struct edge_fault fault;
 
     if (timed.took_ms == 0 && answer->slot->asked)
         timed.took_ms = (uint32_t)((answer->now - answer->slot->asked) / 1000);
     edge_fault_of_result(&fault, &timed);
+    if ((fault.problem == PROBLEM_QUORUM_TIMEOUT || fault.problem == PROBLEM_QUORUM_UNREACHABLE) &&
+        result->kind != OP_GET && ns.size > 0 && config->ordered &&
+        config->ordered(config->context, ns))
+        edge_fault_hint(&fault,
+                        "a write to a strong namespace needs a majority of the replicas; "
+                        "run `gossamer status`, then retry",
+                        NULL);
     if (result->status == STATUS_OVERLOAD && answer->slot->is_stream)
         edge_fault_watchers(&fault);
     edge_answer_fault(answer, &fault, result);

@@ -141,6 +141,20 @@ TEST(test_a_repeated_request)
     assert_non_null(strstr(text, "\"repeated\":true"));
 }
 
+static bool is_strong(void *context, struct slice ns)
+{
+    (void)context;
+    return slice_equal(ns, slice_text("shop"));
+}
+
+TEST(test_a_strong_write_is_not_told_to_lower_its_consistency)
+{
+    client.edge->config.ordered = is_strong;
+    assert_true(ask("", "{\"do\":[[\"INCR\"]]}"));
+    client_reply(&client, &(struct result){.kind = OP_UPDATE, .status = STATUS_UNREACHABLE});
+    assert_non_null(strstr(client_take(&client), "needs a majority"));
+}
+
 TEST(test_what_is_refused)
 {
     static const char *const bodies[] = {
@@ -169,9 +183,13 @@ TEST(test_what_is_refused)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        redis_test(test_commands_are_steps_of_one_change), redis_test(test_replies_are_json),
-        redis_test(test_expected_replies_are_conditions),  redis_test(test_a_repeated_request),
-        redis_test(test_results_can_be_sent_back),         redis_test(test_what_is_refused)};
+        redis_test(test_commands_are_steps_of_one_change),
+        redis_test(test_replies_are_json),
+        redis_test(test_expected_replies_are_conditions),
+        redis_test(test_a_repeated_request),
+        redis_test(test_results_can_be_sent_back),
+        redis_test(test_a_strong_write_is_not_told_to_lower_its_consistency),
+        redis_test(test_what_is_refused)};
 
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
