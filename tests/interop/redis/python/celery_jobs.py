@@ -6,7 +6,10 @@ import sys
 import time
 
 import celery
+import redis
 from kombu.exceptions import OperationalError
+
+AHEAD = 200  # jobs that wait, about; operations on a list of many megabytes are slower
 
 app = celery.Celery("jobs", broker=f"redis://127.0.0.1:{sys.argv[2]}/0")
 app.conf.update(
@@ -25,10 +28,14 @@ if sys.argv[1] == "work":
     app.worker_main(["--quiet", "worker", "--pool=solo", "--without-mingle", "--without-gossip"])
 else:
     sent = 0
+    broker = redis.Redis(port=int(sys.argv[2]))
     while sent < int(sys.argv[3]):
         try:
+            if sent % 50 == 0 and broker.llen("celery") > AHEAD:
+                time.sleep(0.2)
+                continue
             job.delay(sent)
             sent += 1
-        except OperationalError as error:
+        except (OperationalError, redis.RedisError) as error:
             print(error, file=sys.stderr)
             time.sleep(0.1)
