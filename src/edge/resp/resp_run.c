@@ -476,13 +476,17 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
         run->is_direct = true;
         run->tries = 0;
     }
-    if (run->tries == RUN_TRIES)
+    if (run->losses == RUN_TRIES)
         return resp_fault(call, PROBLEM_OVERLOADED,
                           "other clients keep changing these keys: try again");
     if (run->is_direct && run->tries > 1 && run->asked != RUN_WAIT && run->asked != RUN_REST) {
         run->asked = RUN_REST;
         return RESP_OP;
     }
+    /* Direct tries starve behind other peers' scripts, and a working copy is often missing only
+     * for a moment. So the script regularly goes back to working copies. */
+    if (run->asked == RUN_REST && run->tries % 4 == 3)
+        run->is_direct = false;
     if (!run_begin(call, run))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     run_on(call, run, SLICE_NONE);

@@ -12,7 +12,7 @@
 #define RUN_DEPTH 3u      /* a script, the command that it calls, what that is made of */
 #define RUN_WAIT_MS 2000u /* then owners are asked again: one may have died */
 #define RUN_CHAINS 256u
-#define RUN_TRIES 100u
+#define RUN_TRIES 116u
 #define DRAFT_TRIES 16u /* then owners are asked */
 #define WATCH_TRIES 2u
 #define RUN_REWINDS 2u /* a script that names keys after the time reads new ones in every pass */

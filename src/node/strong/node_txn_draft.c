@@ -403,13 +403,15 @@ static void draft_look(struct node *node, struct txn_draft *draft)
     blob_drop(&nothing);
 }
 
-/* Begins with this peer's copy, unless owners have told of something later. */
+/* Begins with this peer's copy, unless the owners have reported a later revision. A locked copy is
+ * probably about to change, so it is used only for a value that is too large to be fetched. */
 static void draft_guess(struct node *node, struct txn_draft *draft)
 {
     struct txn_part part = node_draft_part(draft);
     struct txn_copy copy;
 
-    if (!node_copy_read(node, &part, &copy) || !copy.is_calm || copy.revision < draft->revision)
+    if (!node_copy_read(node, &part, &copy) || copy.revision < draft->revision ||
+        !(copy.is_calm || (copy.is_paged && draft->is_large)))
         return;
     draft_set(node->txns->drafts, draft, copy.value);
     draft->revision = copy.revision;

@@ -102,6 +102,28 @@ TEST(test_an_element_moves_while_its_lists_change)
     }
 }
 
+TEST(test_a_script_that_loses_without_working_copies_returns_to_them)
+{
+    const struct result no_draft = {.status = STATUS_TOO_LARGE, .outcome = OUTCOME_NOT_STORED};
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
+    unsigned commits = 0;
+
+    assert_true(
+        redis_ask(client, "EVAL redis.call('LPUSH','a',1)~return~redis.call('INCR','b') 0"));
+    edge_conn_reply(client->conn, client->slot, owner->now, &no_draft);
+    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    do
+        if (client->op.is_many && !client->op.wait_ms && client->op.script == SCRIPT_NONE) {
+            commits++;
+            other_does(owner, "lpush", "a", "1");
+        }
+    while (owner_answer(owner));
+    redis_hears(client, ":1\r\n");
+    assert_int_equal(commits, 2);
+    owner_close(owner);
+}
+
 TEST(test_a_refusal_looks_at_few_keys)
 {
     struct owner *owner = owner_open();
@@ -201,6 +223,7 @@ int main(void)
         cmocka_unit_test(test_keys_of_one_command_are_named_at_once),
         cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
         cmocka_unit_test(test_an_element_moves_while_its_lists_change),
+        cmocka_unit_test(test_a_script_that_loses_without_working_copies_returns_to_them),
         cmocka_unit_test(test_a_refusal_looks_at_few_keys),
         cmocka_unit_test(test_a_read_only_script_that_keeps_losing_asks_for_locks),
     };
