@@ -161,15 +161,23 @@ static bool edge_json_escape(struct buffer *into, const char *text, size_t size)
 static bool edge_json_is_short(const json_t *json)
 {
     json_t *object = json_is_object(json) ? (json_t *)(uintptr_t)json : NULL;
-    double real = json_real_value(json), size = real < 0 ? -real : real;
 
+    if (json_is_real(json)) {
+        char *text = json_dumps(json, JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));
+        json_t *again = text ? json_loadb(text, strlen(text), JSON_DECODE_ANY, NULL) : NULL;
+        bool is_exact = json_equal(json, again);
+
+        json_decref(again);
+        free(text);
+        return is_exact;
+    }
     for (size_t i = 0; i < json_array_size(json); i++)
         if (!edge_json_is_short(json_array_get(json, i)))
             return false;
     for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at))
         if (!edge_json_is_short(json_object_iter_value(at)))
             return false;
-    return size < 1e12 && (double)(uint64_t)(size * 1000 + 0.5) / 1000 == size;
+    return true;
 }
 
 bool edge_json_dump(struct buffer *into, const json_t *body)

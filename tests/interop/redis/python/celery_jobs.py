@@ -6,8 +6,9 @@ import sys
 import time
 
 import celery
-import redis
 from kombu.exceptions import OperationalError
+
+import redis
 
 AHEAD = 200  # jobs that wait, about; operations on a list of many megabytes are slower
 
