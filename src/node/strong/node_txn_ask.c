@@ -346,20 +346,23 @@ void node_txn_stuck(struct node *node, const struct dot *name)
     node->txns->stuck[txn_stuck_place(name)] = *name;
 }
 
-/* How long a lock is waited for. A peer that has restarted is another actor. */
+/* How long a waiter leaves a lock to its holder. A slow network at most doubles that time, because
+ * an abandoned lock blocks its key meanwhile. A peer that has restarted is another actor. */
 static uint64_t txn_patience(struct node *node, const struct dot *name)
 {
+    uint64_t alive_us = SLOW_US + instant_min(txn_slack(node), SLOW_US);
+
     if (node_txn_is_from(name, node->actor)) {
         for (uint32_t i = 0; i < TXNS_MAX; i++)
             if (node->txns->all[i] && node->txns->all[i]->name.stamp == name->stamp)
-                return SLOW_US + txn_slack(node);
+                return alive_us;
         return GONE_US;
     }
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
         if (node_txn_is_from(name, view->record->actor))
-            return view->rank == RANK_ALIVE ? SLOW_US + txn_slack(node) : GONE_US;
+            return view->rank == RANK_ALIVE ? alive_us : GONE_US;
     }
     return node_cell_depth(node) > 0 ? FAR_US + node_txn_latency(node) : GONE_US;
 }
