@@ -86,7 +86,7 @@ static void hints_check_gone(struct sim *sim, struct sim_node *peer, struct slic
     if (!owner || !made || (wall > made && wall - made > HINTS_AGE_MS) ||
         store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK ||
         !hints_is_owner(peer, node_partition_of(peer->node, ns, store_name_key(name)), owner) ||
-        !sim_disk_get(peer, row_key, &ours) || crdt_object_is_dead(&ours, 0))
+        !sim_disk_get(peer, row_key, &ours) || crdt_object_is_dead(&ours, wall))
         return;
     if (owner->wiped_at && sim->now - owner->wiped_at < HINTS_WIPED_US)
         return;
