@@ -135,6 +135,12 @@ void node_trace_names(const struct node *node, enum trace_code code, const uint6
     memset(names, 0, 3 * sizeof(*names));
 }
 
+void node_set_usage(struct node *node, const struct mesh_usage *usage)
+{
+    (void)node;
+    (void)usage;
+}
+
 static bool world_is_new;
 
 bool node_is_joined(const struct node *node)
