@@ -256,6 +256,6 @@ void doctor_machine(const struct doctor *doctor, const char *peer, const char *m
     if (machine_metric(metrics, "gossamer_store_commit_microseconds", &value) &&
         value > COMMIT_SLOW_US)
         doctor_find(doctor, "warning",
-                    "check what else uses that disk; a quorum write waits for two disks",
+                    "check what else uses that disk; a slow disk can delay quorum writes",
                     "the disk of %s takes %llu ms to commit a write", peer, value / 1000);
 }

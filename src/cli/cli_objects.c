@@ -334,7 +334,7 @@ static int objects_wrapped(struct objects *objects, const json_t *object,
     bool is_inner = options[OPTION_KEY] && json_object_get(first, options[OPTION_KEY]);
     char names[200], hint[400];
 
-    snprintf(hint, sizeof(hint), "to store %s; to import the records, %s",
+    snprintf(hint, sizeof(hint), "to store %s; to import the nested records, %s",
              is_outer ? "the whole object as one record, use --format ndjson"
                       : "each top-level field as a key, use --format json",
              !first     ? "extract them first, for example with jq"

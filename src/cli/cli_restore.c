@@ -378,7 +378,7 @@ static void restore_report_kept(const struct restore *restore)
     }
     if (!restore->cli->is_json && count > KEPT_SHOWN)
         fputs("left alone: more keys; `-o json` lists all\n", stderr);
-    fputs(restore->is_replacing ? "hint: locks are never replaced\n"
+    fputs(restore->is_replacing ? "hint: a restore never overwrites locks, even with --replace\n"
                                 : "hint: `gossamer restore --replace` overwrites these keys, "
                                   "except locks, with the values from the backup\n",
           stderr);

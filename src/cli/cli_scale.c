@@ -85,7 +85,7 @@ static int scale_run(const struct cli *cli, unsigned wanted)
     while (waitpid(pid, &status, 0) < 0 && errno == EINTR)
         continue;
     if (status != 0)
-        fprintf(stderr, "%s failed and will be run again\n", words[0]);
+        fprintf(stderr, "%s failed; it will be retried after the next load check\n", words[0]);
     return CLI_DONE;
 }
 
@@ -129,8 +129,8 @@ int cli_service_scale(struct cli *cli)
         (target && (!cli_number(target, 1000, &scale.target) || scale.target == 0)) ||
         (interval && (!cli_duration_ms(interval, &ms) || ms == 0)))
         return cli_fail(CLI_USAGE, cli->command->example,
-                        "expected a minimum and a maximum number of instances, and optionally "
-                        "--target PERCENT and --interval TIME");
+                        "expected MIN <= MAX <= 4096 instances, a --target from 1 to 1000, and an "
+                        "--interval such as 15s");
     while (code == CLI_DONE) {
         const struct timespec pause = {ms / 1000, ms % 1000 * 1000000};
 

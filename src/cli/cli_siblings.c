@@ -225,7 +225,7 @@ int cli_resolve(struct cli *cli)
     snprintf(all, sizeof(all), "%s?siblings=all", path);
     code = siblings_read(cli, all, &siblings);
     if (code == CLI_DONE && siblings.count == 0 && cli->argument_count > 1)
-        code = cli_fail(CLI_CONFLICT, "use `gossamer set` to replace it",
+        code = cli_fail(CLI_CONFLICT, "use `gossamer set` to overwrite the current value",
                         "%s no longer has conflicting values, so yours was not stored",
                         cli->arguments[0]);
     else if (code == CLI_DONE && siblings.count == 0)

@@ -174,7 +174,7 @@ static void check_clean(struct host_check *check)
     char *text = host_file_decode(slice_of(check->output, check->size));
 
     if (!text) {
-        check_say(check, "the response is not text");
+        check_say(check, "the response body is not shown because it is not text");
         return;
     }
     check_say(check, text);

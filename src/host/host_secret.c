@@ -57,8 +57,9 @@ static void host_remedy(const char *path, const struct stat *info, const char *u
     bool is_directory = S_ISDIR(info->st_mode);
 
     if (access(path, R_OK) == 0 && access(path, W_OK) != 0 && errno == EROFS)
-        snprintf(text, room,
-                 "It is on a read-only file system (see ReadWritePaths= in the systemd unit)");
+        snprintf(
+            text, room,
+            "The path is on a read-only file system (see ReadWritePaths= in the systemd unit)");
     else if (info->st_uid == geteuid())
         snprintf(text, room, "Try: chmod u+rw%s %.400s", is_directory ? "x" : "", path);
     else if (geteuid() == 0) /* giving it to root would lock the service out */

@@ -245,7 +245,7 @@ static bool host_check_switch_user(struct host_config *config, const struct host
     if (!host_user_of(directory, &user))
         return true;
     if (!user.name[0])
-        printf("checking as user %u, who owns %s\n", (unsigned)user.uid, directory);
+        printf("checking file access as user %u, who owns %s\n", (unsigned)user.uid, directory);
     else
         printf("checking as user %s, who runs the peer in %s\n", user.name, directory);
     (void)fflush(stdout);

@@ -466,7 +466,8 @@ static bool draft_has_port(struct draft *draft)
 
     while (draft->service.port == 0 && service_check_next(&in, &check))
         if (check.kind != CHECK_TTL && (check.target.size == 0 || check.target.data[0] == '/'))
-            return draft_refuse(draft, "port", "set, because a check connects to it");
+            return draft_refuse(draft, "port",
+                                "set, because a health check needs a port to connect to");
     return true;
 }
 

@@ -256,7 +256,7 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
             &fault, PROBLEM_NOT_IMPLEMENTED,
             "the cluster's default number of replicas is fixed when the cluster is created", NULL);
         edge_fault_hint(
-            &fault, "set `replicas` on a namespace instead (not possible with 65536 partitions)",
+            &fault, "set `replicas` on one namespace instead, unless cluster.partitions is 65536",
             NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,

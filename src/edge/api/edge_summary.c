@@ -205,7 +205,7 @@ static json_t *edge_summary_forget(const struct result_cluster *c)
     static const char *const waits[] = {
         [FORGET_MAJORITY] = "a majority of the peers to stay alive without interruption",
         [FORGET_PACE] = "the minimum interval since the last peer was forgotten or since a restart",
-        [FORGET_HOSTS] = "more hosts: fewer hosts than replicas would remain",
+        [FORGET_HOSTS] = "another host to join, so that there is a host for each replica",
         [FORGET_OWNERS] = "another replica of its partitions, which is also unavailable",
         [FORGET_ACKS] = "the agreement of a majority",
         [FORGET_NEW_OWNERS] = "the other peers to finish taking over its data"};

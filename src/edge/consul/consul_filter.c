@@ -280,7 +280,7 @@ static bool test_run(struct filter *filter, const char *path, const struct condi
         return path_fits(filter->row, path, condition);
     kind = field_kind(filter->fields, path);
     if (!kind)
-        return filter_fail(filter, "this route has no field ", path);
+        return filter_fail(filter, "the results of this endpoint have no field ", path);
     if (condition->test == TEST_EQUAL ? kind == 'l' || kind == 'm' : kind == 'n')
         return filter_fail(filter, "the operator does not apply to the field ", path);
     return true;

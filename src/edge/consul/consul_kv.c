@@ -146,7 +146,8 @@ static void kv_mismatch(struct edge_answer *answer, const struct result *result)
 
     edge_fault_set(&fault, PROBLEM_TYPE_MISMATCH, "the key holds a counter, set or other type",
                    NULL);
-    edge_fault_hint(&fault, "read or change it with /v1/crdt/ in Gossamer's own API", NULL);
+    edge_fault_hint(&fault, "read or change this key through /v1/crdt/ in Gossamer's own API",
+                    NULL);
     edge_answer_fault(answer, &fault, result);
 }
 

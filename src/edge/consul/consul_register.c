@@ -152,7 +152,7 @@ static bool register_keep_checks(struct edge_call *call, struct consul_definitio
             continue;
         if (++all->count > SERVICE_CHECKS_MAX)
             return register_fail(call, "a service may have at most 16 checks",
-                                 "; ?replace-existing-checks removes the earlier ones");
+                                 "; add ?replace-existing-checks to drop its existing checks");
         service_check_write(&check, &all->out);
     }
     return true;

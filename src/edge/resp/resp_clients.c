@@ -275,9 +275,9 @@ enum resp_verdict resp_clients_unblock(struct resp_call *call)
         run = blocked.slot->is_patient ? resp_run_of(&blocked) : NULL;
     }
     if (run && (run->asked != RUN_WAIT || blocked.slot->state != SLOT_OPEN))
-        return resp_fault(call, PROBLEM_OVERLOADED,
-                          "the blocked client is checking its keys right now and may receive an "
-                          "element: try again");
+        return resp_fault(
+            call, PROBLEM_OVERLOADED,
+            "cannot unblock the client while it is checking its keys for an element: try again");
     if (run)
         clients_unblock(&blocked, is_error);
     resp_put_number(call->out, run ? 1 : 0);

@@ -278,7 +278,7 @@ RESP_BUILD(resp_sentinel_build)
     if (call->resp->here.family == 0)
         return resp_fault(
             call, PROBLEM_BAD_REQUEST,
-            "the master's address is unknown because this connection has no local IP address");
+            "this peer cannot report its IP address as the master's: connect to it over TCP");
     if (word->answer == sentinel_address || resp_is_stranger(call->conn))
         return RESP_DONE;
     *call->op = (struct op){.kind = OP_MEMBERS};
