@@ -331,7 +331,7 @@ TEST(test_limits)
     limit(&page, "lifetime of an invite", page_time(INVITE_TTL_MAX_MS), "400");
     limit(&page, "Redis `SCAN` cursors per peer", page_count(RESP_CURSORS_MAX),
           "an old cursor becomes invalid");
-    limit(&page, "service instances per cluster", page_count(CATALOG_INSTANCES_MAX), "409");
+    limit(&page, "service instances per cell", page_count(CATALOG_INSTANCES_MAX), "409");
     limit(&page, "proxy routes per cluster", page_count(CATALOG_ROUTES_MAX), "409");
     limit(&page, "health checks per instance", page_count(SERVICE_CHECKS_MAX), "400");
     limit(&page, "peers per cell (a group in which all peers know each other)",
