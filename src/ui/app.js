@@ -61,7 +61,7 @@ function go() {
   entry = history.state?.entry ?? Date.now();
   history.replaceState({ entry }, "");
   const [name, ...parts] = location.hash.replace(/^#\/?/, "").split("/").map(unescaped),
-    view = VIEWS[name] ?? home;
+    view = Object.hasOwn(VIEWS, name) ? VIEWS[name] : home;
   close?.();
   document.querySelector("dialog")?.close();
   const root = el("div", { "data-view": name || "home" });
