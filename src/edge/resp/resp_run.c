@@ -516,6 +516,18 @@ static bool run_was_refused(const struct resp_run *run, const struct result *res
            result->status != STATUS_UNREACHABLE;
 }
 
+/* A chunk that was not in memory is being read, so a short pause lets the working copy serve. */
+static enum resp_verdict run_otherwise(struct resp_call *call, struct resp_run *run,
+                                       const struct result *result)
+{
+    if (result->status == STATUS_COLD && run->colds++ < COLD_TRIES) {
+        run->asked = RUN_REST;
+        return RESP_OP;
+    }
+    run->is_direct = true;
+    return run_again(call, run);
+}
+
 RESP_RENDER(resp_ran)
 {
     struct resp_run *run = resp_run_of(call);
@@ -543,10 +555,8 @@ RESP_RENDER(resp_ran)
 
         if (resp_wait_is_lost(run, result) || run_was_busy(call, run, result))
             return run_again(call, run);
-        if (run_was_refused(run, result)) {
-            run->is_direct = true;
-            return run_again(call, run);
-        }
+        if (run_was_refused(run, result))
+            return run_otherwise(call, run, result);
         if (result->status != STATUS_OK || result->value_count == 0) {
             (void)resp_refused(call, result);
             if (is_end)

@@ -14,6 +14,7 @@
 #define RUN_CHAINS 256u
 #define RUN_TRIES 116u
 #define DRAFT_TRIES 16u /* then owners are asked */
+#define COLD_TRIES 4u
 #define WATCH_TRIES 2u
 #define RUN_REWINDS 2u /* a script that names keys after the time reads new ones in every pass */
 #define RUN_ALL UINT32_MAX       /* of `asked`: the end has been reached, and the changes are out */
@@ -50,6 +51,7 @@ struct resp_run {
     struct resp_run *next;
     uint32_t slot, tries;
     uint32_t losses;    /* all tries that failed; `tries` starts again with is_direct */
+    uint32_t colds;     /* tries that ended because a chunk was not in memory */
     uint8_t busy;       /* tries that ended because nobody answered in time */
     bool is_direct;     /* owners are asked, and not drafts of this peer (txn.h) */
     bool is_too_large;  /* it is about too many keys, and changes none */

@@ -51,6 +51,8 @@ struct redis_pages *node_pages_begin(struct node *node, struct node_task *round)
 /* A reference to a page, if this peer has it at hand. */
 struct blob *node_pages_here(struct node *node, uint64_t hash_prefix, struct slice ns,
                              struct slice key, const uint8_t *name);
+/* Starts to read a page, so that node_pages_here will find it. */
+void node_pages_warm(struct node *node, struct slice ns, struct slice key, const uint8_t *name);
 /* Reads those that were not at hand, writes those that are new. NONE: there are none; READY: that
  * is over, and node_pages_status tells how it went. */
 enum pages_way { PAGES_NONE, PAGES_WAIT, PAGES_READY };

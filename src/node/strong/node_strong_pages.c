@@ -24,8 +24,9 @@
 #define PAGES_GOING 16u             /* deletes in work at once */
 #define PAGES_GOING_MAX (16u << 20) /* bytes of their names */
 #define PAGES_US INSTANT_S(2)
-#define PAGES_KEPT 256u      /* in memory, of all keys */
-#define PAGE_GOES UINT32_MAX /* a task deletes one */
+#define PAGES_KEPT 256u              /* in memory, of all keys */
+#define PAGE_GOES UINT32_MAX         /* a task deletes one */
+#define PAGE_WARMS (UINT32_MAX - 2u) /* a task reads one into memory */
 #define PAGE_LOOKS                                                                                 \
     (UINT32_MAX - 1u) /* a task checks whether the pages in its body are referenced */
 
@@ -399,6 +400,16 @@ static void pages_looked(struct node *node, struct node_task *child,
 
 /* --- reading and writing them */
 
+void node_pages_warm(struct node *node, struct slice ns, struct slice key, const uint8_t *name)
+{
+    uint8_t row[REDIS_PAGE_ROW_MAX];
+    struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true, .ns = ns};
+
+    op.key = redis_page_row(key, name, row);
+    op.body = slice_of(name, REDIS_PAGE_NAME);
+    (void)page_task(node, &op, node_key_prefix(node, ns, key), 0, PAGE_WARMS);
+}
+
 static bool page_ask(struct node *node, struct node_task *round, struct strong_page *page)
 {
     uint8_t row[REDIS_PAGE_ROW_MAX];
@@ -490,6 +501,12 @@ struct node_task *node_pages_heard(struct node *node, struct node_task *child,
         going_of(node)->open--;
         going_run(node);
         return NULL;
+    }
+    if (child->page == PAGE_WARMS && status == STATUS_OK && page_open(outcome->object, &body)) {
+        struct blob *bytes = blob_copy(body);
+
+        kept_put(node, child->op.body.data, bytes);
+        blob_drop(&bytes);
     }
     if (page && page->state == PAGE_WANTED && status == STATUS_OK) {
         status = page_open(outcome->object, &body) ? STATUS_OK : STATUS_MISSING;

@@ -224,6 +224,8 @@ struct txn_copy {
 bool node_copy_read(struct node *node, const struct txn_part *part, struct txn_copy *copy);
 /* For commands on such a value: they read the pages that are at hand, and make none. */
 struct redis_pages *node_copy_pages(struct node *node, const struct txn_part *part);
+/* Starts to read the page for which a command on these pages has returned COLD. */
+void node_copy_warm(const struct redis_pages *pages);
 
 /* --- node_txn_draft.c */
 

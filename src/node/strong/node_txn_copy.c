@@ -52,17 +52,22 @@ bool node_copy_read(struct node *node, const struct txn_part *part, struct txn_c
 struct copy_reader {
     struct node *node;
     struct txn_part part;
+    uint8_t missed[REDIS_PAGE_NAME]; /* the first page that was not in memory */
+    bool has_missed;
 };
 
 static bool copy_page(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
 {
-    const struct copy_reader *reader = context;
+    struct copy_reader *reader = context;
     struct slice ns = reader->part.ns, key = reader->part.key;
     struct blob *page =
         node_pages_here(reader->node, node_key_prefix(reader->node, ns, key), ns, key, name);
 
     if (page)
         effects_hold_blob(reader->node->fx, page);
+    else if (!reader->has_missed)
+        memcpy(reader->missed, name, REDIS_PAGE_NAME);
+    reader->has_missed |= !page;
     *bytes = blob_slice(page);
     return page != NULL;
 }
@@ -72,7 +77,14 @@ struct redis_pages *node_copy_pages(struct node *node, const struct txn_part *pa
     struct redis_pages *pages = effects_alloc(node->fx, sizeof *pages);
     struct copy_reader *reader = effects_alloc(node->fx, sizeof *reader);
 
-    *reader = (struct copy_reader){node, *part};
+    *reader = (struct copy_reader){.node = node, .part = *part};
     *pages = (struct redis_pages){.read = copy_page, .context = reader, .inside_max = UINT32_MAX};
     return pages;
+}
+
+void node_copy_warm(const struct redis_pages *pages)
+{
+    const struct copy_reader *reader = pages->context;
+
+    node_pages_warm(reader->node, reader->part.ns, reader->part.key, reader->missed);
 }

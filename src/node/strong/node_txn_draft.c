@@ -204,6 +204,8 @@ static enum status draft_run(struct node *node, const struct txn_draft *draft,
     edit.texts = node->texts;
     edit.pages = node_copy_pages(node, &part);
     status = redis_edit(&object, &dot, &edit, answers);
+    if (status == STATUS_COLD)
+        node_copy_warm(edit.pages);
     if (status != STATUS_OK || !made)
         return status;
     *made = node_strong_blob(&object);

@@ -124,6 +124,27 @@ TEST(test_scripts_of_all_peers_go_through_a_value_with_pages)
     net_delete(net);
 }
 
+TEST(test_a_chunk_that_a_script_misses_is_read_for_its_next_try)
+{
+    static const char *const pop[] = {"lpop", NULL};
+    struct net *net = net_with_list(3);
+    struct node *node = net->peers[1].node;
+
+    assert_int_equal(number_in(ask(net, 1, SCRIPT_FIRST, (const char *[]){"llen", NULL}, 0), 1),
+                     ITEMS);
+    net_run(net, 100);
+    node_pages_close(node);
+    store_recent_clear(node->recent);
+    net->peers[1].is_cold = true;
+    assert_int_equal(ask(net, 1, SCRIPT_FIRST, pop, 0)->status, STATUS_COLD);
+    net_run(net, 20);
+    store_recent_clear(node->recent);
+    (void)ask(net, 0, SCRIPT_NONE, (const char *[]){"rpush", "x"}, 0); /* the root is hot again */
+    net_run(net, 20);
+    assert_int_equal(number_in(ask(net, 1, SCRIPT_FIRST, pop, 0), 6), 0);
+    net_delete(net);
+}
+
 TEST(test_who_has_no_pages_has_no_draft)
 {
     struct net *net = net_with_list(5);
@@ -163,6 +184,7 @@ int main(void)
         cmocka_unit_test(test_a_copy_that_is_behind_changes_nothing),
         cmocka_unit_test(test_who_only_reads_copies_looks_twice),
         cmocka_unit_test(test_scripts_of_all_peers_go_through_a_value_with_pages),
+        cmocka_unit_test(test_a_chunk_that_a_script_misses_is_read_for_its_next_try),
         cmocka_unit_test(test_who_has_no_pages_has_no_draft),
         cmocka_unit_test(test_a_copy_stands_only_for_its_own_revision),
     };
