@@ -344,6 +344,8 @@ def main() -> int:
         call = Checker(first)
         wait_until("three peers are active",
                    lambda: call("GET /v1/cluster")["members"]["active"] == 3)
+        wait_until("a peer reports its CPU use",
+                   lambda: any("cpu_percent" in peer for peer in call("GET /v1/mesh")["peers"]))
         for part in (keys, strong, services, administration, status):
             part(call)
         membership(call, second, third)

@@ -6,8 +6,7 @@ LIMIT_clients := 300
 clients: all $(CLIENT_PROGRAMS) ## the clients of src/client and their examples, with three peers
 	@BUILD=$(BUILD) tests/clients/clients
 
-CHECK_STEPS += openapi
-CHECK_BESIDE += client-packages
+CHECK_STEPS += openapi client-packages
 LIMIT_openapi := 120
 LIMIT_client-packages := 300
 DEPS_TEST += git openssl python3-pip python3-build python3-hatchling node-typescript

@@ -114,7 +114,7 @@ TEST(test_what_is_refused)
                         "-ERR wrong number of arguments for 'sentinel|master' command\r\n");
     assert_memory_equal(ask(&client, "SENTINEL failover any"), "-ERR unknown subcommand", 23);
     edge_conn_reached(client.conn, &none, &none);
-    assert_memory_equal(ask(&client, "SENTINEL masters"), "-ERR the master", 15);
+    assert_memory_equal(ask(&client, "SENTINEL masters"), "-ERR this peer cannot report", 28);
     client_close(&client);
 }
 
