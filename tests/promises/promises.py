@@ -172,7 +172,7 @@ def settings(build: Path) -> Iterator[str]:
                              text=True, check=True).stdout
     for key, _, comment in keyed(example):
         yield key
-        if words := re.search(r": ([a-z0-9_]+(\|[a-z0-9_]+)+)", comment):
+        if words := re.search(r"(?:: |\()([a-z0-9_]+(\|[a-z0-9_]+)+)", comment):
             yield from (f"{key} {word}" for word in words[1].split("|"))
 
 
