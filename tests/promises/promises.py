@@ -163,7 +163,7 @@ def keyed(text: str) -> Iterator[tuple[str, str, str]]:
                 groups = [*groups[:depth], found[1]]
             else:
                 yield ".".join([*groups[:depth], found[1]]), found[2].strip(), comment
-        comment = line
+        comment = "" if found else comment + line
 
 
 def settings(build: Path) -> Iterator[str]:
