@@ -70,7 +70,9 @@ function moveOn() {
 export async function moveBack() {
   if (!hasMoved() || moving || performance.now() - triedAt < RETURN_MS) return;
   triedAt = performance.now();
-  const reply = await send(own.base, "/readyz", { patience: PROBE_MS }).catch(() => null);
+  const reply = await send(own.base, "/readyz?exclude=quorum", { patience: PROBE_MS }).catch(
+    () => null,
+  );
   if (reply?.ok) asked = own;
 }
 

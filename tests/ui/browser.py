@@ -203,8 +203,8 @@ class Browser:
             f"[...document.querySelectorAll('button, a, summary')].find("
             f"(found) => !found.disabled && found.innerText.includes({json.dumps(words)}))"
         )
-        self.wait(f"Boolean({find})")
-        self.run(f"void {find}.click()")
+        # One evaluation, because the page may be redrawn between two.
+        self.wait(f"((found) => (found?.click(), Boolean(found)))({find})")
 
     def type(self, text: str) -> None:
         """Presses a key for each letter, where the focus is."""
