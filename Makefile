@@ -67,7 +67,7 @@ LLHTTP := /usr/share/llhttp
 LLHTTP_INCLUDE := /usr/share/include/llhttp
 # Only edge may reach the parser's header, only tests may reach tests/lib; a unit test may reach
 # the private headers of its own room, and so may the directories a large room is divided into.
-extra_flags = $(if $(filter src/node/% src/edge/%,$(1)),-Isrc/$(word 2,$(subst /, ,$(1)))) $(if $(filter src/edge/% tests/%,$(1)),-isystem $(LLHTTP_INCLUDE)) \
+extra_flags = $(if $(filter src/node/% src/edge/% src/host/% src/cli/%,$(1)),-Isrc/$(word 2,$(subst /, ,$(1)))) $(if $(filter src/edge/% tests/%,$(1)),-isystem $(LLHTTP_INCLUDE)) \
 	$(if $(filter tests/%,$(1)),-Itests/lib) \
 	$(if $(filter tests/unit/%,$(1)),$(foreach d,src tests/unit,-I$(d)/$(word 3,$(subst /, ,$(1))))) \
 	$(if $(filter tests/store/%,$(1)),-Isrc/host)
@@ -85,7 +85,6 @@ ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) -Wl,-Bstat
 ROCKSDB_lto := $(ROCKSDB_release)
 LIBS_cli := -lcurl -lhiredis -lsmartcols -ljansson -lfyaml -lzstd -lsodium -lxxhash $(LIBS_lua) -lm
 LIBS_test := -lcmocka -lm
-TESTS_VISIBLE := -Wl,--export-dynamic-symbol='*_test'
 
 # ---------------------------------------------------------------- packages
 DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsodium-dev \
@@ -101,8 +100,8 @@ objects = $(patsubst %.c,$(BUILD)/$(1)/obj/%.o,$(2))
 CORE_SOURCES := $(core_sources)
 LLHTTP_SOURCES := $(if $(filter edge,$(ROOMS)),$(wildcard $(LLHTTP)/*.c))
 UI_SOURCES := $(if $(filter edge,$(ROOMS)),src/ui/embed.S src/edge/resp/programs.S)
-HOST_SOURCES := $(wildcard src/host/*.c)
-CLI_SOURCES := $(wildcard src/cli/*.c)
+HOST_SOURCES := $(wildcard src/host/*.c src/host/*/*.c)
+CLI_SOURCES := $(wildcard src/cli/*.c src/cli/*/*.c)
 UNIT_ROOMS := $(ROOMS) $(if $(HOST_SOURCES),host) $(if $(CLI_SOURCES),cli)
 test_programs = $(patsubst tests/%.c,$(BUILD)/$(FLAVOR)/test/%,$(wildcard $(1)))
 LAWS := $(call test_programs,tests/laws/*_test.c)
@@ -133,7 +132,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
 	@$$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(call extra_flags,$$<) \
-		$$(if $$(filter tests/unit/%,$$<),$$(UNIT_$(1)) $$(if $$(findstring /alone/,$$<),,-Dmain=$$(*F))) -c $$< -o $$@
+		$$(if $$(filter tests/unit/%,$$<),$$(UNIT_$(1))) -c $$< -o $$@
 
 $(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
@@ -161,7 +160,7 @@ $(BUILD)/$(1)/%.a:
 	@echo "  AR    $$@"
 	@rm -f $$@
 	@ar rcD $$@ $$(filter %.o,$$^)
-$(BUILD)/$(1)/flags.list: OBJECTS = $$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(UNIT_$(1)) -Dmain
+$(BUILD)/$(1)/flags.list: OBJECTS = $$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(UNIT_$(1))
 $(BUILD)/$(1)/libcore.list: OBJECTS = $$(LIBCORE_$(1))
 $(BUILD)/$(1)/libhost.list: OBJECTS = $$(LIBHOST_$(1))
 $(BUILD)/$(1)/libcli.list: OBJECTS = $$(LIBCLI_$(1))
@@ -181,13 +180,13 @@ $(BUILD)/$(1)/gossamer: $(BUILD)/$(1)/obj/src/gossamer.o $(BUILD)/$(1)/libcli.a 
 $(BUILD)/$(1)/simtest: $$(call objects,$(1),$$(SIM_SOURCES)) $(BUILD)/$(1)/libtest.a $(BUILD)/$(1)/libcore.a
 	$$(call link_$(1),$(LIBS_core))
 $(BUILD)/$(1)/test/%: $(BUILD)/$(1)/obj/tests/%.o $(BUILD)/$(1)/libtest.a $(BUILD)/$(1)/libcore.a
-	$$(call link_$(1),$$(TESTS_VISIBLE) $(LIBS_test) $(LIBS_core))
+	$$(call link_$(1),$(LIBS_test) $(LIBS_core))
 $(BUILD)/$(1)/test/unit/host/%: $(BUILD)/$(1)/obj/tests/unit/host/%.o $(BUILD)/$(1)/libtest.a \
 		$(BUILD)/$(1)/libhost.a $(BUILD)/$(1)/libcore.a
-	$$(call link_$(1),$$(TESTS_VISIBLE) $(LIBS_test) $(LIBS_host))
+	$$(call link_$(1),$(LIBS_test) $(LIBS_host))
 $(BUILD)/$(1)/test/unit/cli/%: $(BUILD)/$(1)/obj/tests/unit/cli/%.o $(BUILD)/$(1)/libtest.a \
 		$(BUILD)/$(1)/libcli.a $(BUILD)/$(1)/libcore.a
-	$$(call link_$(1),$$(TESTS_VISIBLE) $(LIBS_test) $(LIBS_cli))
+	$$(call link_$(1),$(LIBS_test) $(LIBS_cli))
 endef
 $(foreach f,asan release lto,$(eval $(call flavor_rules,$(f))))
 
@@ -223,7 +222,7 @@ TOGETHER_$(1) := $$(filter-out $$(wildcard tests/unit/$(1)/alone/*), \
 UNIT_$(1) := $(BUILD)/$(FLAVOR)/unit/$(1) $$(ALONE_$(1))
 $(BUILD)/$(FLAVOR)/unit/$(1): $$(call objects,$(FLAVOR),$$(TOGETHER_$(1))) $(BUILD)/$(FLAVOR)/libtest.a \
 		$(if $(filter host cli,$(1)),$(BUILD)/$(FLAVOR)/lib$(1).a) $(BUILD)/$(FLAVOR)/libcore.a
-	$$(call link_$(FLAVOR),$$(TESTS_VISIBLE) $$(LIBS_test) $$(LIBS_$(or $(filter host cli,$(1)),core)))
+	$$(call link_$(FLAVOR),$$(LIBS_test) $$(LIBS_$(or $(filter host cli,$(1)),core)))
 .PHONY: unit-$(1)
 unit-$(1): $$(UNIT_$(1))
 	@$$(RUN) $$(call unit_items,$(1),%)

@@ -236,7 +236,7 @@ static unsigned chaos_settle(void)
     return unread;
 }
 
-TEST(test_chaos)
+TEST_ANEW(test_chaos)
 {
     uint64_t seed = chaos_number("CHAOS_SEED", 0), minutes;
     bool was_kept = getenv("CLUSTER_KEEP") != NULL;
@@ -264,12 +264,10 @@ TEST(test_chaos)
 
 int main(void)
 {
-    const struct CMUnitTest tests[] = {ANEW(test_chaos)};
-
     int failed;
 
     setvbuf(stdout, NULL, _IOLBF, 0);
-    failed = cmocka_run_group_tests_name("chaos", tests, NULL, NULL);
+    failed = test_run(NULL);
     if (failed && verdicts.failed == 0)
         verdicts.failed = 1; /* something went wrong on the way */
     printf("%u passed, %u failed\n", verdicts.passed, verdicts.failed);

@@ -231,7 +231,22 @@ static void refuse_damage(void)
     assert_int_equal(client_metric(&cluster.peers[0].client, "gossamer_keys"), 0);
 }
 
-TEST(test_S8_everything_comes_back_elsewhere)
+FIXTURE(setup)
+{
+    snprintf(archive, sizeof archive, "/tmp/gossamer-backup-test-%d.gossamer", (int)getpid());
+    snprintf(log_path, sizeof log_path, "%s.log", archive);
+    cluster_open(5);
+    return 0;
+}
+
+FIXTURE(teardown)
+{
+    unlink(archive);
+    unlink(log_path);
+    return cluster_down(state);
+}
+
+TEST_ANEW(test_S8_everything_comes_back_elsewhere)
 {
     for (unsigned i = 0; i < KEYS; i++)
         assert_int_equal(keys_put(i, &cluster.peers[i % 5]) / 100, 2);
@@ -249,26 +264,4 @@ TEST(test_S8_everything_comes_back_elsewhere)
     assert_true(lock_get(&cluster.peers[1]) > saved_token);
     assert_int_equal(proc_wait(run_tool("restore", archive, &cluster), 60000), 0); /* again */
     verify_others();
-}
-
-FIXTURE(setup)
-{
-    snprintf(archive, sizeof archive, "/tmp/gossamer-backup-test-%d.gossamer", (int)getpid());
-    snprintf(log_path, sizeof log_path, "%s.log", archive);
-    cluster_open(5);
-    return 0;
-}
-
-FIXTURE(teardown)
-{
-    unlink(archive);
-    unlink(log_path);
-    return cluster_down(state);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_S8_everything_comes_back_elsewhere)};
-
-    return cmocka_run_group_tests_name("cluster backup", tests, NULL, NULL);
 }

@@ -144,7 +144,7 @@ static void grow(void)
     cluster_await(is_parted, NULL, 60 + 4 * peers, "all peers are in cells, and nothing moves");
 }
 
-TEST(test_K5_every_key_is_found_from_every_peer)
+TEST_WITH(test_K5_every_key_is_found_from_every_peer, setup, cluster_down)
 {
     uint64_t begun = proc_now_ms(), parted;
 
@@ -204,7 +204,7 @@ static bool is_forgotten(void *context)
 }
 
 /* One cell loses a peer by force and others by leaving, until it has no more hosts than copies. */
-TEST(test_D1_small_cells_merge)
+TEST_WITH(test_D1_small_cells_merge, setup, cluster_down)
 {
     struct client_request leave = {.method = "POST", .path = "/v1/cluster/leave", .body = ""};
     struct peer *side[CLUSTER_PEERS_MAX] = {NULL};
@@ -242,14 +242,4 @@ TEST(test_D1_small_cells_merge)
     for (unsigned i = 0; i < cluster.count; i++)
         if (cluster.peers[i].pid)
             assert_int_equal(listed_by(&cluster.peers[i]), count);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_K5_every_key_is_found_from_every_peer, setup,
-                                        cluster_down),
-        cmocka_unit_test_setup_teardown(test_D1_small_cells_merge, setup, cluster_down)};
-
-    return cmocka_run_group_tests_name("cluster cells", tests, NULL, NULL);
 }

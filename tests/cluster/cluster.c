@@ -9,8 +9,6 @@
 struct cluster cluster;
 struct keys keys;
 const char *const cluster_syncing[] = {"--set", "sync.interval=1s", NULL};
-static unsigned planned;
-static const char *const *planned_extras;
 
 const char *cluster_daemon(void)
 {
@@ -203,19 +201,6 @@ void cluster_close(void)
     else
         fprintf(stderr, "kept %s\n", cluster.directory);
     assert_false(is_sanitized);
-}
-
-void cluster_plan(unsigned peers, const char *const *arguments)
-{
-    planned = peers;
-    planned_extras = arguments;
-}
-
-int cluster_up(void **state)
-{
-    (void)state;
-    cluster_open_with(planned, planned_extras);
-    return 0;
 }
 
 int cluster_down(void **state)

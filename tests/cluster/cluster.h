@@ -32,21 +32,18 @@ struct cluster {
 /* The cluster of the running test: a program has one at a time. */
 extern struct cluster cluster;
 
-/* cluster_tests runs tests that share `peers` peers and returns what main() does:
- *
- *   return cluster_tests(3, tests);
- *
- * cluster_tests_with starts these with further arguments, a list that ends with NULL. */
-#define cluster_tests(peers, tests) cluster_tests_with(peers, NULL, tests)
-#define cluster_tests_with(peers, arguments, tests)                                                \
-    (cluster_plan(peers, arguments),                                                               \
-     cmocka_run_group_tests_name(program_invocation_short_name, tests, cluster_up, cluster_down))
-/* They compare themselves each second: for tests that wait for it. */
+/* The tests of this file share a cluster of `peers` peers. `arguments` is NULL, or a list of
+ * further arguments for the daemons that ends with NULL. */
+#define TEST_CLUSTER(peers, arguments)                                                             \
+    FIXTURE(cluster_up)                                                                            \
+    {                                                                                              \
+        cluster_open_with(peers, arguments);                                                       \
+        return 0;                                                                                  \
+    }                                                                                              \
+    TEST_FILE(cluster_up, cluster_down)
+/* Arguments that make peers run anti-entropy every second. */
 extern const char *const cluster_syncing[];
-void cluster_plan(unsigned peers, const char *const *arguments);
-/* Fixtures: what was planned; and for tests that open a cluster themselves, the end of it and of
- * the keys. */
-int cluster_up(void **state);
+/* A teardown fixture: stops the cluster and forgets the keys that were written. */
 int cluster_down(void **state);
 
 /* cluster_daemon returns the path of the daemon under test: GOSSAMERD, or the build's sanitized one

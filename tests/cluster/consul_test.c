@@ -84,6 +84,18 @@ static unsigned change(const char *path, const char *body)
     return status;
 }
 
+TEST(test_a_new_cluster_keeps_keys_in_a_strong_namespace)
+{
+    struct client client = client_at(cluster.peers[1].http);
+    const struct client_request strong = {.method = "GET", .path = "/v1/namespaces/consul-kv"};
+    const struct client_request key = {.method = "GET", .path = "/v1/kv/consul-kv/leader"};
+
+    assert_int_equal(change("/v1/kv/leader?cas=0", "me"), 200);
+    assert_non_null(strstr(client_ask(&client, &strong).body, "\"strong\""));
+    assert_string_equal(client_ask(&client, &key).body, "me");
+    client_close(&client);
+}
+
 TEST(test_a_held_query_hears_of_another_peer)
 {
     unsigned long long index = heard(held(0), "\r\n\r\n[]");
@@ -98,23 +110,4 @@ TEST(test_a_held_query_hears_of_another_peer)
     assert_true(heard(fd, "\r\n\r\n[]") > index);
 }
 
-TEST(test_a_new_cluster_keeps_keys_in_a_strong_namespace)
-{
-    struct client client = client_at(cluster.peers[1].http);
-    const struct client_request strong = {.method = "GET", .path = "/v1/namespaces/consul-kv"};
-    const struct client_request key = {.method = "GET", .path = "/v1/kv/consul-kv/leader"};
-
-    assert_int_equal(change("/v1/kv/leader?cas=0", "me"), 200);
-    assert_non_null(strstr(client_ask(&client, &strong).body, "\"strong\""));
-    assert_string_equal(client_ask(&client, &key).body, "me");
-    client_close(&client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_new_cluster_keeps_keys_in_a_strong_namespace),
-        cmocka_unit_test(test_a_held_query_hears_of_another_peer)};
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -104,38 +104,6 @@ static void damage_and_return(const char *begin, const char *end, bool is_gracef
     cluster_await(is_refilled, victim, 30, "the damaged peer holds every key again");
 }
 
-TEST(test_S2_damaged_log)
-{
-    damage_and_return("", ".log", false);
-}
-
-TEST(test_S2_damaged_tables)
-{
-    damage_and_return("", ".sst", true);
-}
-
-TEST(test_S2_damaged_manifest)
-{
-    damage_and_return("MANIFEST", "", true);
-}
-
-TEST(test_S2_refill_refused)
-{
-    static const char *const extras[] = {"--set", "storage.refill=false", NULL};
-    struct peer *victim = &cluster.peers[VICTIM];
-    int status;
-
-    peer_kill(victim);
-    assert_true(damage(victim, "MANIFEST", "") > 0);
-    peer_start_with(victim, extras);
-    status = proc_wait(victim->pid, 20000);
-    victim->pid = status < 0 ? victim->pid : 0;
-    assert_int_equal(status, 65);
-    peer_start_with(victim, cluster_syncing);
-    cluster_await_full(3);
-    keys_verify();
-}
-
 /* --- strangers */
 
 static int64_t drops(struct peer *peer)
@@ -211,13 +179,36 @@ TEST(test_W1_junk_datagrams)
     close(fd);
 }
 
-int main(void)
+TEST(test_S2_damaged_log)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_W1_junk_datagrams), cmocka_unit_test(test_S2_damaged_log),
-        cmocka_unit_test(test_S2_damaged_tables), cmocka_unit_test(test_S2_damaged_manifest),
-        cmocka_unit_test(test_S2_refill_refused),
-    };
-
-    return cmocka_run_group_tests_name("cluster damage", tests, setup, cluster_down);
+    damage_and_return("", ".log", false);
 }
+
+TEST(test_S2_damaged_tables)
+{
+    damage_and_return("", ".sst", true);
+}
+
+TEST(test_S2_damaged_manifest)
+{
+    damage_and_return("MANIFEST", "", true);
+}
+
+TEST(test_S2_refill_refused)
+{
+    static const char *const extras[] = {"--set", "storage.refill=false", NULL};
+    struct peer *victim = &cluster.peers[VICTIM];
+    int status;
+
+    peer_kill(victim);
+    assert_true(damage(victim, "MANIFEST", "") > 0);
+    peer_start_with(victim, extras);
+    status = proc_wait(victim->pid, 20000);
+    victim->pid = status < 0 ? victim->pid : 0;
+    assert_int_equal(status, 65);
+    peer_start_with(victim, cluster_syncing);
+    cluster_await_full(3);
+    keys_verify();
+}
+
+TEST_FILE(setup, cluster_down);

@@ -39,7 +39,7 @@ static bool home_is_empty(void)
     return rmdir(home) == 0 && mkdir(home, 0700) == 0;
 }
 
-TEST(test_kill_restart_cut)
+TEST_WITH(test_kill_restart_cut, set_up, tear_down)
 {
     char port[16], *argv[] = {(char *)(uintptr_t)cluster_daemon(), "demo", port, NULL};
     unsigned first = proc_port();
@@ -70,7 +70,7 @@ TEST(test_kill_restart_cut)
 }
 
 /* Somebody else listens where the first peer would; and there is no terminal. */
-TEST(test_taken_ports_and_a_signal)
+TEST_WITH(test_taken_ports_and_a_signal, set_up, tear_down)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     char port[16], url[64], log[SCRATCH_SIZE + 8];
@@ -104,22 +104,11 @@ TEST(test_taken_ports_and_a_signal)
     assert_true(home_is_empty());
 }
 
-TEST(test_mistakes)
+TEST_WITH(test_mistakes, set_up, tear_down)
 {
     char *argv[] = {(char *)(uintptr_t)cluster_daemon(), "demo", "http", NULL};
 
     terminal_start(&terminal, argv, 100);
     expect("invalid port \"http\"");
     assert_int_equal(terminal_end(&terminal), 2);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_kill_restart_cut, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_taken_ports_and_a_signal, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_mistakes, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -148,13 +148,3 @@ TEST(test_S3_a_failed_sync_is_of_unknown_outcome)
     assert_int_equal(client_get(&victim->client, "/v1/kv/n/again").status, 200);
     cluster_close();
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_S4_nearly_full),
-        cmocka_unit_test(test_S3_a_failed_sync_is_of_unknown_outcome),
-    };
-
-    return cmocka_run_group_tests_name("cluster disk", tests, NULL, NULL);
-}

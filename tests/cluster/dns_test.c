@@ -73,11 +73,4 @@ TEST(test_a_service_is_found_at_a_peer_that_was_not_told_of_it)
     assert_non_null(strstr(dig("example.net", "A", "+notcp"), "status: REFUSED"));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_service_is_found_at_a_peer_that_was_not_told_of_it),
-    };
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

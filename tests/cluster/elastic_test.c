@@ -100,7 +100,7 @@ static bool is_seen(void *context)
 }
 
 /* K8, and that each row comes once: a newcomer takes its share, from whoever has it. */
-TEST(test_K8_little_is_moved)
+TEST_WITH(test_K8_little_is_moved, setup, cluster_down)
 {
     struct peer *newcomer;
     int64_t taken, held;
@@ -118,7 +118,7 @@ TEST(test_K8_little_is_moved)
     assert_false(is_seen("join-peer-4"));
 }
 
-TEST(test_D1_three_to_six_to_three)
+TEST_WITH(test_D1_three_to_six_to_three, setup, cluster_down)
 {
     struct client_request leave = {.method = "POST", .path = "/v1/cluster/leave", .body = ""};
 
@@ -144,13 +144,4 @@ TEST(test_D1_three_to_six_to_three)
     write_until(FIRST);
     keys_verify();
     cluster_await(has_three_copies, NULL, 60, "three copies of every key");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_K8_little_is_moved, setup, cluster_down),
-        cmocka_unit_test_setup_teardown(test_D1_three_to_six_to_three, setup, cluster_down)};
-
-    return cmocka_run_group_tests_name("cluster elastic", tests, NULL, NULL);
 }

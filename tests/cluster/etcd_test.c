@@ -125,6 +125,29 @@ static void hear(int fd, const char *part)
     }
 }
 
+/* A client goes on with these addresses only. */
+TEST(test_the_members_are_those_listeners)
+{
+    json_t *json = ask(1, "/v3/cluster/member/list", "{}"), *member;
+    char url[48];
+    size_t at;
+
+    assert_int_equal(json_array_size(json_object_get(json, "members")), PEERS);
+    for (unsigned i = 0; i < PEERS; i++) {
+        unsigned found = 0;
+
+        snprintf(url, sizeof url, "http://127.0.0.1:%u", ports[i]);
+        json_array_foreach(json_object_get(json, "members"), at, member)
+        {
+            const json_t *urls = json_object_get(member, "clientURLs");
+
+            found += strcmp(json_string_value(json_array_get(urls, 0)), url) == 0;
+        }
+        assert_int_equal(found, 1);
+    }
+    json_decref(json);
+}
+
 TEST(test_one_leader_and_the_next)
 {
     char first[32], second[32], revision[32];
@@ -158,33 +181,4 @@ TEST(test_one_leader_and_the_next)
     close(fd);
 }
 
-/* A client goes on with these addresses only. */
-TEST(test_the_members_are_those_listeners)
-{
-    json_t *json = ask(1, "/v3/cluster/member/list", "{}"), *member;
-    char url[48];
-    size_t at;
-
-    assert_int_equal(json_array_size(json_object_get(json, "members")), PEERS);
-    for (unsigned i = 0; i < PEERS; i++) {
-        unsigned found = 0;
-
-        snprintf(url, sizeof url, "http://127.0.0.1:%u", ports[i]);
-        json_array_foreach(json_object_get(json, "members"), at, member)
-        {
-            const json_t *urls = json_object_get(member, "clientURLs");
-
-            found += strcmp(json_string_value(json_array_get(urls, 0)), url) == 0;
-        }
-        assert_int_equal(found, 1);
-    }
-    json_decref(json);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_members_are_those_listeners),
-                                       cmocka_unit_test(test_one_leader_and_the_next)};
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -61,7 +61,7 @@ static void run_once(struct peer *peer)
     assert_int_equal(peer_stop(peer), 0);
 }
 
-TEST(test_directory_in_use)
+TEST_WITH(test_directory_in_use, setup, cluster_down)
 {
     struct peer *first = &cluster.peers[0], *second = cluster_add();
 
@@ -74,7 +74,7 @@ TEST(test_directory_in_use)
 }
 
 /* As root nothing is read-only: there the daemon runs as nobody, by setpriv of util-linux. */
-TEST(test_directory_not_writable)
+TEST_WITH(test_directory_not_writable, setup, cluster_down)
 {
     struct peer *peer = &cluster.peers[0];
     char directory[160], http[32], mesh[32];
@@ -105,7 +105,7 @@ TEST(test_directory_not_writable)
     must_refuse(peer, 77, directory);
 }
 
-TEST(test_secret_open_to_others)
+TEST_WITH(test_secret_open_to_others, setup, cluster_down)
 {
     char path[192];
 
@@ -116,7 +116,7 @@ TEST(test_secret_open_to_others)
     must_refuse(&cluster.peers[0], 77, path);
 }
 
-TEST(test_identity_damaged)
+TEST_WITH(test_identity_damaged, setup, cluster_down)
 {
     char path[192];
 
@@ -127,18 +127,7 @@ TEST(test_identity_damaged)
     must_refuse(&cluster.peers[0], 65, path);
 }
 
-TEST(test_beyond_loopback_without_token)
-{
-    struct peer *peer = &cluster.peers[0];
-    char address[48];
-    const char *extras[] = {"--set", address, NULL};
-
-    snprintf(address, sizeof address, "http.listen=0.0.0.0:%u", peer->http);
-    peer_start_with(peer, extras);
-    must_refuse(peer, 78, "token");
-}
-
-TEST(test_port_in_use)
+TEST_WITH(test_port_in_use, setup, cluster_down)
 {
     struct peer *first = &cluster.peers[0], *second = cluster_add();
 
@@ -149,8 +138,19 @@ TEST(test_port_in_use)
     must_refuse(second, 69, "127.0.0.1");
 }
 
+TEST_WITH(test_beyond_loopback_without_token, setup, cluster_down)
+{
+    struct peer *peer = &cluster.peers[0];
+    char address[48];
+    const char *extras[] = {"--set", address, NULL};
+
+    snprintf(address, sizeof address, "http.listen=0.0.0.0:%u", peer->http);
+    peer_start_with(peer, extras);
+    must_refuse(peer, 78, "token");
+}
+
 /* All that is wrong is said at once, each with its place. */
-TEST(test_bad_configuration)
+TEST_WITH(test_bad_configuration, setup, cluster_down)
 {
     struct peer *peer = &cluster.peers[0];
     char path[192], place[256];
@@ -171,7 +171,7 @@ TEST(test_bad_configuration)
     log_must_have(peer, "did you mean \"replicas\"?");
 }
 
-TEST(test_usage)
+TEST_WITH(test_usage, setup, cluster_down)
 {
     const char *const extras[] = {"--sotre", "memory", NULL};
 
@@ -179,7 +179,7 @@ TEST(test_usage)
     must_refuse(&cluster.peers[0], 2, "did you mean \"--store\"?");
 }
 
-TEST(test_value_too_large)
+TEST_WITH(test_value_too_large, setup, cluster_down)
 {
     struct peer *peer = &cluster.peers[0];
     size_t size = (1u << 20) + 1;
@@ -213,7 +213,7 @@ static bool names_foreign_key(void *context)
     return is_named;
 }
 
-TEST(test_W4_wrong_cluster_key)
+TEST_WITH(test_W4_wrong_cluster_key, setup, cluster_down)
 {
     static char other[192], log[192];
     char *keygen[] = {(char *)cluster_daemon(), "keygen", other, NULL};
@@ -234,18 +234,4 @@ TEST(test_W4_wrong_cluster_key)
     assert_int_equal(cluster_number(summary, "members.alive"), 1);
     json_decref(summary);
     assert_int_equal(peer_stop(stranger), 0);
-}
-
-int main(void)
-{
-#define FAULT(test) cmocka_unit_test_setup_teardown(test, setup, cluster_down)
-    const struct CMUnitTest tests[] = {
-        FAULT(test_directory_in_use),      FAULT(test_directory_not_writable),
-        FAULT(test_secret_open_to_others), FAULT(test_identity_damaged),
-        FAULT(test_port_in_use),           FAULT(test_beyond_loopback_without_token),
-        FAULT(test_bad_configuration),     FAULT(test_usage),
-        FAULT(test_value_too_large),       FAULT(test_W4_wrong_cluster_key),
-    };
-
-    return cmocka_run_group_tests_name("cluster fault", tests, NULL, NULL);
 }

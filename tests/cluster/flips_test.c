@@ -457,12 +457,3 @@ TEST(test_S1_flips)
            EXIT_DAMAGED, total.one_older, total.one_unsure);
     cluster_close();
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_S1_flips),
-    };
-
-    return cmocka_run_group_tests_name("cluster flips", tests, NULL, NULL);
-}

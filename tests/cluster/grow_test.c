@@ -71,9 +71,4 @@ TEST(test_D15_grow_and_shrink)
             assert_int_equal(client_ask(&cluster.peers[i].client, &leave).status, 409);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_D15_grow_and_shrink)};
-
-    return cluster_tests(5, tests);
-}
+TEST_CLUSTER(5, NULL);

@@ -178,15 +178,4 @@ TEST(test_a_watch_beside_other_streams)
     assert_non_null(strstr(said("watch"), "recv GOAWAY frame"));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_service_is_there),
-        cmocka_unit_test(test_a_hundred_streams_at_once),
-        cmocka_unit_test(test_five_megabytes_there_and_back),
-        cmocka_unit_test(test_an_instance_that_takes_http2),
-        cmocka_unit_test(test_a_watch_beside_other_streams),
-    };
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

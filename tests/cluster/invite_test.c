@@ -128,10 +128,4 @@ TEST(test_who_is_expelled_stays_out)
     cluster_await_full(3);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_token_is_all_a_newcomer_needs),
-                                       cmocka_unit_test(test_who_is_expelled_stays_out)};
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

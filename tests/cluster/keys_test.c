@@ -99,10 +99,4 @@ TEST(test_W6_a_peer_that_was_away_survives_a_rotation)
     assert_int_equal(client_get(&peers[1].client, "/v1/kv/app/k").status, 200);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_W6_a_peer_that_was_away_survives_a_rotation)};
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

@@ -106,7 +106,7 @@ static unsigned write_all(void)
 }
 
 /* D1: no acknowledged write is lost; the other four go on all the time. */
-TEST(test_D1_kill_one_of_five)
+TEST_ANEW(test_D1_kill_one_of_five)
 {
     uint64_t begin = proc_now_ms();
     unsigned refused = write_all();
@@ -122,11 +122,4 @@ TEST(test_D1_kill_one_of_five)
     assert_true(missed > 100 && missed <= 600);
     cluster_await(no_hints, NULL, 30, "no hints are left");
     cluster_await(is_told, &cluster, 30, "the stream of members tells that it is back");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_D1_kill_one_of_five)};
-
-    return cmocka_run_group_tests_name("cluster kill", tests, NULL, NULL);
 }

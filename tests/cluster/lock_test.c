@@ -198,11 +198,11 @@ TEST(test_a_frozen_holder_writes_nothing)
     assert_int_equal(proc_wait(holder, 10000), 123); /* docs/reference/commands.md#exit-codes */
 }
 
-static int lock_up(void **state)
+FIXTURE(lock_up)
 {
     static const char strong[] = "{\"conflict\":\"strong\"}";
-    int code = cluster_up(state);
 
+    cluster_open_with(3, NULL);
     assert_int_equal(client_ask(&cluster.peers[0].client,
                                 &(struct client_request){.method = "PUT",
                                                          .path = "/v1/namespaces/strong",
@@ -210,18 +210,7 @@ static int lock_up(void **state)
                                                          .body_size = sizeof strong - 1})
                          .status,
                      201);
-    return code;
+    return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_never_two_holders),
-        cmocka_unit_test(test_who_is_gone_loses_it),
-        cmocka_unit_test(test_no_plain_write_takes_a_lock_away),
-        cmocka_unit_test(test_a_frozen_holder_writes_nothing),
-    };
-
-    cluster_plan(3, NULL);
-    return cmocka_run_group_tests_name("lock_test", tests, lock_up, cluster_down);
-}
+TEST_FILE(lock_up, cluster_down);

@@ -227,16 +227,4 @@ TEST(test_locks)
     follow("docs/reference/locks.md");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_readme),
-        cmocka_unit_test(test_first_cluster),
-        cmocka_unit_test(test_redis_application),
-        cmocka_unit_test(test_service_behind_proxy),
-        cmocka_unit_test(test_clients),
-        cmocka_unit_test(test_locks),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
-}
+TEST_FILE(set_up, tear_down);

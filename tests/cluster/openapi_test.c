@@ -165,13 +165,4 @@ TEST(test_folded_pages_of_all_peers)
     assert_string_equal(told, "a/b/c/d/e/");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_live_peer_answers_as_the_document_says),
-        cmocka_unit_test(test_a_large_batch),
-        cmocka_unit_test(test_folded_pages_of_all_peers),
-    };
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

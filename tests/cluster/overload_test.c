@@ -111,10 +111,4 @@ TEST(test_overload)
     assert_int_equal(client_put(&peer->client, "/v1/kv/app/key", "value", NULL).status, 201);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_idle_clients),
-                                       cmocka_unit_test(test_overload)};
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -200,12 +200,4 @@ TEST(test_D3_siblings_and_context)
     }
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D14_quorum_on_one_side),
-        cmocka_unit_test(test_D3_siblings_and_context),
-    };
-
-    return cluster_tests_with(5, cluster_syncing, tests);
-}
+TEST_CLUSTER(5, cluster_syncing);

@@ -248,15 +248,4 @@ TEST(test_copies_are_on_different_hosts)
     cluster_close();
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_port_reaches_all),
-        cmocka_unit_test(test_a_killed_peer_comes_back),
-        cmocka_unit_test(test_a_stop_leaves_nothing),
-        cmocka_unit_test(test_no_orphans),
-        cmocka_unit_test(test_copies_are_on_different_hosts),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -162,13 +162,4 @@ TEST(test_a_client_has_one_rate_at_all_peers)
     assert_in_range(answered, 0, 40);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_requests_reach_a_service_through_any_peer),
-        cmocka_unit_test(test_an_answer_that_breaks_off_does_not_look_whole),
-        cmocka_unit_test(test_a_client_has_one_rate_at_all_peers),
-    };
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -134,19 +134,19 @@ static void roll_back(unsigned index)
     assert_int_equal(behind_count(peer), 2); /* an ordinary restart again */
 }
 
-TEST(test_S5_rolled_back)
+TEST_WITH(test_S5_rolled_back, setup, cluster_down)
 {
     roll_back(1);
 }
 
 /* Who knows no seeds asks those it remembers. */
-TEST(test_S5_founder_rolled_back)
+TEST_WITH(test_S5_founder_rolled_back, setup, cluster_down)
 {
     roll_back(0);
 }
 
 /* D15: nothing is left but the key that makes it the same peer. */
-TEST(test_D15_wiped)
+TEST_WITH(test_D15_wiped, setup, cluster_down)
 {
     struct peer *victim = &cluster.peers[1];
     struct dirent *entry;
@@ -165,15 +165,4 @@ TEST(test_D15_wiped)
     }
     closedir(entries);
     must_notice(1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_S5_rolled_back, setup, cluster_down),
-        cmocka_unit_test_setup_teardown(test_S5_founder_rolled_back, setup, cluster_down),
-        cmocka_unit_test_setup_teardown(test_D15_wiped, setup, cluster_down),
-    };
-
-    return cmocka_run_group_tests_name("cluster recover", tests, NULL, NULL);
 }

@@ -102,11 +102,4 @@ TEST(test_two_of_five_may_die)
         assert_int_equal(client_get(&cluster.peers[4].client, key_path("narrow", i)).status, 200);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_namespace_has_its_own_number_of_owners),
-        cmocka_unit_test(test_two_of_five_may_die)};
-
-    return cluster_tests(5, tests);
-}
+TEST_CLUSTER(5, NULL);

@@ -118,13 +118,4 @@ FIXTURE(teardown)
     return cluster_down(state);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_command_works_from_the_first_moment_on),
-        cmocka_unit_test(test_other_databases_are_strong_as_well),
-        cmocka_unit_test(test_data_that_is_there_stays_as_it_is),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

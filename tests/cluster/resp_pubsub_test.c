@@ -127,14 +127,4 @@ TEST(test_a_stop_lets_listeners_go)
     close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_said_at_one_peer_is_heard_at_all),
-        cmocka_unit_test(test_a_batch_arrives_in_order),
-        cmocka_unit_test(test_changes_of_keys_are_told),
-        cmocka_unit_test(test_a_stop_lets_listeners_go),
-    };
-
-    return cmocka_run_group_tests_name("cluster pubsub", tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

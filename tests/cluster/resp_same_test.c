@@ -317,15 +317,4 @@ TEST(test_what_is_gone_is_not_counted_again)
     }
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replies_are_those_of_redis),
-        cmocka_unit_test(test_a_transaction_is_refused_as_a_whole),
-        cmocka_unit_test(test_a_transaction_ends_where_the_client_says),
-        cmocka_unit_test(test_small_things_of_the_protocol),
-        cmocka_unit_test(test_what_is_gone_is_not_counted_again),
-    };
-
-    return cmocka_run_group_tests_name("cluster resp_same", tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -99,35 +99,6 @@ TEST(test_as_in_redis)
     "',KEYS[1],string.rep('x',400)..string.format('%03d',i))~end "
 #define LAST "EVAL return~redis.call('lindex',KEYS[1],ARGV[1]):sub(-3) 1 "
 
-/* Most of them lies in pages beside their keys: a script about several keys finds all of it. */
-TEST(test_scripts_find_all_of_large_values)
-{
-    static const struct step steps[] = {
-        {FILL("rpush") "1 long", "$-1\r\n"},
-        {FILL("sadd") "1 many", "$-1\r\n"},
-        {"LMOVE long short LEFT RIGHT", "$403\r\nxxx"},
-        {LAST "short 0", "$3\r\n001\r\n"},
-        {"EVAL return~{redis.call('lpop',KEYS[1]):sub(-3),redis.call('rpush',KEYS[2],'y')} 2 long "
-         "short",
-         "*2\r\n$3\r\n002\r\n:2\r\n"},
-        {"LLEN long", ":298\r\n"},
-        {LAST "long 0", "$3\r\n003\r\n"},
-        {LAST "long -1", "$3\r\n300\r\n"},
-        {"SADD few a b", ":2\r\n"},
-        {"SUNIONSTORE all many few", ":302\r\n"},
-        {"SCARD all", ":302\r\n"},
-        {"SINTERSTORE both all few", ":2\r\n"},
-        {FILL("rpush") "2 short both", "$-1\r\n"}, /* its draft had no pages */
-        {"LMOVE short both RIGHT LEFT", "-WRONGTYPE"},
-        {"LMOVE short long RIGHT LEFT", "$403\r\nxxx"},
-        {"LLEN short", ":301\r\n"},
-        {LAST "long 0", "$3\r\n300\r\n"},
-        {LAST "short -1", "$3\r\n299\r\n"},
-    };
-
-    run_steps(steps, sizeof steps / sizeof steps[0]);
-}
-
 /* Sends MULTI, commands and EXEC in one piece, as libraries do; the replies, with that of ECHO. */
 static const char *transaction(int fd, const char *const *words)
 {
@@ -159,6 +130,35 @@ TEST(test_transactions)
     assert_string_equal(redis_ask(b, "GET k"), "$1\r\n2\r\n");
     close(a);
     close(b);
+}
+
+/* Most of them lies in pages beside their keys: a script about several keys finds all of it. */
+TEST(test_scripts_find_all_of_large_values)
+{
+    static const struct step steps[] = {
+        {FILL("rpush") "1 long", "$-1\r\n"},
+        {FILL("sadd") "1 many", "$-1\r\n"},
+        {"LMOVE long short LEFT RIGHT", "$403\r\nxxx"},
+        {LAST "short 0", "$3\r\n001\r\n"},
+        {"EVAL return~{redis.call('lpop',KEYS[1]):sub(-3),redis.call('rpush',KEYS[2],'y')} 2 long "
+         "short",
+         "*2\r\n$3\r\n002\r\n:2\r\n"},
+        {"LLEN long", ":298\r\n"},
+        {LAST "long 0", "$3\r\n003\r\n"},
+        {LAST "long -1", "$3\r\n300\r\n"},
+        {"SADD few a b", ":2\r\n"},
+        {"SUNIONSTORE all many few", ":302\r\n"},
+        {"SCARD all", ":302\r\n"},
+        {"SINTERSTORE both all few", ":2\r\n"},
+        {FILL("rpush") "2 short both", "$-1\r\n"}, /* its draft had no pages */
+        {"LMOVE short both RIGHT LEFT", "-WRONGTYPE"},
+        {"LMOVE short long RIGHT LEFT", "$403\r\nxxx"},
+        {"LLEN short", ":301\r\n"},
+        {LAST "long 0", "$3\r\n300\r\n"},
+        {LAST "short -1", "$3\r\n299\r\n"},
+    };
+
+    run_steps(steps, sizeof steps / sizeof steps[0]);
 }
 
 /* --- many at a time */
@@ -277,15 +277,4 @@ TEST(test_all_count_while_a_peer_dies)
             fail_msg("%u was told twice", i);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_as_in_redis),
-        cmocka_unit_test(test_transactions),
-        cmocka_unit_test(test_scripts_find_all_of_large_values),
-        cmocka_unit_test(test_a_lock_has_one_holder),
-        cmocka_unit_test(test_all_count_while_a_peer_dies),
-    };
-
-    return cmocka_run_group_tests_name("cluster resp strong", tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

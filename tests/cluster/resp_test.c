@@ -341,17 +341,4 @@ TEST(test_H13_no_command_before_AUTH)
     close(fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_command_through_another_peer),
-        cmocka_unit_test(test_every_command_at_one_peer_in_memory),
-        cmocka_unit_test(test_http_sees_the_same),
-        cmocka_unit_test(test_a_batch_is_as_one_after_the_other),
-        cmocka_unit_test(test_commands_as_lines),
-        cmocka_unit_test(test_H13_what_is_no_command),
-        cmocka_unit_test(test_H13_no_command_before_AUTH),
-    };
-
-    return cmocka_run_group_tests_name("cluster resp", tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -47,12 +47,4 @@ TEST(test_graceful_stop)
     keys_verify();
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_restart_all),
-        cmocka_unit_test(test_graceful_stop),
-    };
-
-    return cluster_tests(5, tests);
-}
+TEST_CLUSTER(5, NULL);

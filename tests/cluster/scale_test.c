@@ -76,11 +76,4 @@ TEST(test_one_peer_calls_and_the_next_one_when_it_is_dead)
     assert_int_equal(take("\"load\":5,\"band\":\"below\""), 1 - caller);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_peer_calls_and_the_next_one_when_it_is_dead),
-    };
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

@@ -96,13 +96,4 @@ TEST(test_a_newcomer_that_is_known_stays)
     assert_said("all 4 peers were already running");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_copy_has_no_peers_running),
-        cmocka_unit_test(test_the_directory_tells_what_runs),
-        cmocka_unit_test(test_a_newcomer_that_is_known_stays),
-    };
-
-    return cmocka_run_group_tests(tests, set_up, tear_down);
-}
+TEST_FILE(set_up, tear_down);

@@ -148,11 +148,4 @@ TEST(test_all_peers_see_whether_an_application_answers)
     close(listens);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_peers_see_whether_an_application_answers),
-    };
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

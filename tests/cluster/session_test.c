@@ -91,13 +91,4 @@ TEST(test_B10_a_key_that_all_read)
     assert_memory_equal(ask(peer, "GET", one, NULL, NULL).body, "new", 3);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D9_a_session_wanders),
-        cmocka_unit_test(test_a_repeated_write_counts_once),
-        cmocka_unit_test(test_B10_a_key_that_all_read),
-    };
-
-    return cluster_tests(5, tests);
-}
+TEST_CLUSTER(5, NULL);

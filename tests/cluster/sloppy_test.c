@@ -70,7 +70,7 @@ static bool is_at_its_owners_only(void *context)
     return is_there && keys_at(others[0]) == 0 && keys_at(others[1]) == 0;
 }
 
-TEST(test_D1_a_sloppy_write_outlives_the_absence_of_its_owners)
+TEST_WITH(test_D1_a_sloppy_write_outlives_the_absence_of_its_owners, setup, cluster_down)
 {
     peer_kill(owners[1]);
     peer_kill(owners[2]);
@@ -90,12 +90,4 @@ TEST(test_D1_a_sloppy_write_outlives_the_absence_of_its_owners)
         assert_int_equal(got.body_size, 6);
         assert_memory_equal(got.body, "second", 6);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test_setup_teardown(
-        test_D1_a_sloppy_write_outlives_the_absence_of_its_owners, setup, cluster_down)};
-
-    return cmocka_run_group_tests_name("cluster sloppy", tests, NULL, NULL);
 }

@@ -98,10 +98,4 @@ TEST(test_N3_walks_while_a_peer_joins)
     assert_int_equal(walk(0), WALK_KEYS);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_N1_T1_settings_hold_everywhere),
-                                       cmocka_unit_test(test_N3_walks_while_a_peer_joins)};
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

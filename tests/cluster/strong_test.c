@@ -216,13 +216,4 @@ TEST(test_a_namespace_with_keys_gets_no_order)
     assert_false(is_strong_at(&cluster.peers[0], "/v1/namespaces/full"));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_L1_L3_every_increment_counts_once),
-        cmocka_unit_test(test_J1_nothing_is_lost_on_the_way),
-        cmocka_unit_test(test_a_namespace_with_keys_gets_no_order),
-    };
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

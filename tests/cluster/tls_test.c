@@ -401,16 +401,4 @@ TEST(test_limits_apply_to_redis_over_tls)
     line_close(&first);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_values_of_a_mebibyte),
-                                       cmocka_unit_test(test_the_tool_trusts_whom_it_is_told),
-                                       cmocka_unit_test(test_curl_speaks_http2),
-                                       cmocka_unit_test(test_plain_http_is_answered),
-                                       cmocka_unit_test(test_redis_over_tls),
-                                       cmocka_unit_test(test_the_certificate_is_replaced),
-                                       cmocka_unit_test(test_a_certificate_is_demanded),
-                                       cmocka_unit_test(test_limits_apply_to_redis_over_tls)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -107,10 +107,4 @@ TEST(test_H5_a_token_from_its_making_to_its_end)
     assert_not_in_logs(&app);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_H5_a_token_from_its_making_to_its_end)};
-
-    return cluster_tests(3, tests);
-}
+TEST_CLUSTER(3, NULL);

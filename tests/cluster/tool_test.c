@@ -104,14 +104,14 @@ static void complete_in(char *const argv[], const char *source)
     (void)terminal_end(&terminal);
 }
 
-TEST(test_bash_completes)
+TEST_WITH(test_bash_completes, find_tool, NULL)
 {
     char *argv[] = {"bash", "--norc", "--noprofile", "-i", NULL};
 
     complete_in(argv, "source <(gossamer completion bash)\n");
 }
 
-TEST(test_zsh_completes)
+TEST_WITH(test_zsh_completes, find_tool, NULL)
 {
     char *argv[] = {"zsh", "-f", "-i", NULL};
 
@@ -120,7 +120,7 @@ TEST(test_zsh_completes)
     complete_in(argv, "autoload -U compinit; compinit -u -D; source <(gossamer completion zsh)\n");
 }
 
-TEST(test_fish_completes)
+TEST_WITH(test_fish_completes, find_tool, NULL)
 {
     if (!has("fish"))
         skip();
@@ -134,7 +134,7 @@ TEST(test_fish_completes)
     fail_msg("%s", said);
 }
 
-TEST(test_completion_of_the_daemon)
+TEST_WITH(test_completion_of_the_daemon, find_tool, NULL)
 {
     expect("source <(gossamerd completion bash); complete -p gossamerd", 0, "keygen");
     if (has("zsh"))
@@ -164,7 +164,7 @@ static void split(const char *path)
     assert_true(client_put(other, path, "milk,bread", context).status < 300);
 }
 
-TEST(test_conflicts_are_resolved)
+TEST_WITH(test_conflicts_are_resolved, find_tool, NULL)
 {
     split("/v1/kv/shop/cart");
     split("/v1/kv/shop/list");
@@ -178,7 +178,7 @@ TEST(test_conflicts_are_resolved)
 }
 
 /* The editor is slower than somebody else: nothing is lost. */
-TEST(test_editing)
+TEST_WITH(test_editing, find_tool, NULL)
 {
     expect("gossamer set app/motd 'good morning' && "
            "VISUAL='sed -i s/morning/day/' gossamer edit app/motd && gossamer get app/motd",
@@ -210,7 +210,7 @@ static void expect_kept(void)
            0, "2 hours");
 }
 
-TEST(test_a_changed_value_keeps_its_fields_and_its_time_to_live)
+TEST_WITH(test_a_changed_value_keeps_its_fields_and_its_time_to_live, find_tool, NULL)
 {
     expect(URL PUT "$U?ttl=2h; VISUAL='echo other >' gossamer edit app/kept", 0, "stored");
     expect_kept();
@@ -232,94 +232,9 @@ static void expect_shown(const char *line, unsigned columns, const char *text)
     (void)terminal_end(&terminal);
 }
 
-/* What others have written gives no orders here; a pipe gets it as it is. */
-TEST(test_text_of_others)
-{
-    expect("printf 'a\\033[2Jb' | gossamer set app/evil -", 0, "");
-    expect_shown("gossamer get app/evil", 80, "a\\x1B[2Jb");
-    expect("gossamer get app/evil", 0, "a\033[2Jb");
-    expect("printf 'a\\0b' | gossamer set app/binary -", 0, "");
-    expect_shown("gossamer get app/binary", 80,
-                 "the value is binary (3 bytes); save it with `gossamer get app/binary >FILE`");
-}
-
-TEST(test_near_misses)
-{
-    expect("gossamer set app/greeting good-day", 0, "");
-    expect_shown("gossamer get app/greting", 80, "did you mean \"greeting\"?");
-    expect_shown("gossamer get appp/greeting", 80, "did you mean \"app\"?");
-    expect("gossamer mebmers", 2, "did you mean \"gossamer members\"?");
-    expect("gossamer get app/greeting --consistancy one", 2, "did you mean \"--consistency\"?");
-}
-
-TEST(test_colours_and_width)
-{
-    expect_shown("TERM=xterm gossamer members", 200, "\033[32malive\033[0m");
-    expect_shown("TERM=xterm NO_COLOR=1 gossamer members", 200, "alive");
-    assert_null(strstr(terminal.text, "\033["));
-    expect_shown("gossamer members", 60, "some columns are hidden; use `-o wide`");
-}
-
-TEST(test_json)
-{
-    expect("gossamer health -o json", 0, "{\"ready\":true,\"checks\":{");
-    expect("gossamer ui -o json", 0, "{\"url\":");
-    expect("gossamer overlay lookup app/greeting", 0, "peer-");
-}
-
 /* Last: a peer is missing afterwards. */
-/* Keys of all types that Redis clients make where keys have no order. */
-TEST(test_convert)
-{
-    assert_int_equal(
-        shell("P=http://127.0.0.1:$GOSSAMER_ADDR/v1; set -e;"
-              "gossamer set old/text hello; gossamer set old/brief x --ttl 1h;"
-              "head -c 100000 /dev/urandom >$TMPDIR/big; curl -sfT $TMPDIR/big $P/kv/old/big;"
-              "gossamer crdt incr old/count 41; gossamer crdt sadd old/set a 'b c';"
-              "gossamer crdt hset old/hash f v; gossamer crdt flag old/flag true;"
-              "curl -sf $P/crdt/old/hash -d '{\"map\":{\"update\":{\"n\":"
-              "{\"counter\":{\"add\":5}}}}}'"),
-        0);
-    expect("gossamer namespaces convert old new", 8,
-           "copied 6 keys from old to new; 0 already existed");
-    assert_non_null(strstr(said, "skipped: flag: it has the type flag"));
-    expect("gossamer get new/text", 0, "hello");
-    expect("curl -s http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/new/big | cmp - $TMPDIR/big && echo same",
-           0, "same");
-    expect("curl -si http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/new/brief", 0, "Gossamer-Expires: ");
-    expect("curl -s http://127.0.0.1:$GOSSAMER_ADDR/v1/redis/new/count -d '{\"do\":[[\"INCR\"]]}'",
-           0, "{\"results\":[42]}");
-    expect("gossamer crdt get new/set -o json", 0, "\"value\":[\"a\",\"b c\"]");
-    expect("gossamer crdt get new/hash -o json", 0, "{\"f\":\"v\",\"n\":\"5\"}");
-    /* Again: what has changed there stays, what was missing comes. */
-    expect("gossamer kv del new/text; gossamer namespaces convert old new -o json", 8,
-           "\"copied\":1,\"there\":5,");
-    expect("gossamer get new/count", 0, "42");
-    expect("gossamer crdt get old/count", 0, "41");
-    /* Keys that are no text were passed over without a word. */
-    expect("P=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv; curl -sfX PUT -d held $P/odd/a%00%FF%25 && "
-           "gossamer namespaces convert odd even && curl -sf $P/even/a%00%FF%25",
-           0, "held");
-    expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
-    expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
-           "weak already has settings and is not strong");
-}
-
-TEST(test_doctor)
-{
-    expect("curl -s --noproxy '*' http://127.0.0.1:$GOSSAMER_ADDR/metrics | "
-           "grep -E '^gossamer_(files_max|disk_(size|free)_bytes|store_commit_microseconds) [1-9]' "
-           "| wc -l",
-           0, "4");
-    expect("gossamer doctor", 0, "5 peers checked, no problems found");
-    peer_kill(&cluster.peers[2]);
-    for (unsigned i = 0; i < 100 && shell("gossamer doctor") != 6; i++)
-        proc_pause(200);
-    expect("gossamer doctor", 6, "start the peer or fix its network");
-}
-
 /* A browser is started where somebody sits, by the desktop's own way, and never from a script. */
-TEST(test_page)
+TEST_WITH(test_page, find_tool, NULL)
 {
     static const char desktop[] = "DISPLAY=:7 WAYLAND_DISPLAY= BROWSER= PATH=$TMPDIR/bin:$PATH";
     static const char wait[] = "i=0; until [ -s $TMPDIR/opened ] || [ $((i += 1)) -gt 100 ]; do "
@@ -345,13 +260,13 @@ TEST(test_page)
 }
 
 /* With as many peers as copies nothing can move, and something is lost all the same. */
-TEST(test_preview)
+TEST_WITH(test_preview, find_tool, NULL)
 {
     expect("gossamer ring preview remove=peer-3", 0, "every key would have 2 copies instead of 3");
     expect("gossamer ring preview add=1 remove=peer-3 | grep -c 'in place of'", 1, "0");
 }
 
-TEST(test_nothing_is_said)
+TEST_WITH(test_nothing_is_said, find_tool, NULL)
 {
     expect("gossamer del app/never", 0, "no such key: app/never");
     expect("gossamer crdt del app/never", 0, "no such key: app/never");
@@ -359,6 +274,41 @@ TEST(test_nothing_is_said)
     expect("gossamer token list", 0, "there are no tokens");
     expect("gossamer locks app", 0, "no client holds or waits for a lock");
     expect("gossamer token list 2>/dev/null | wc -c", 0, "0");
+}
+
+/* What others have written gives no orders here; a pipe gets it as it is. */
+TEST_WITH(test_text_of_others, find_tool, NULL)
+{
+    expect("printf 'a\\033[2Jb' | gossamer set app/evil -", 0, "");
+    expect_shown("gossamer get app/evil", 80, "a\\x1B[2Jb");
+    expect("gossamer get app/evil", 0, "a\033[2Jb");
+    expect("printf 'a\\0b' | gossamer set app/binary -", 0, "");
+    expect_shown("gossamer get app/binary", 80,
+                 "the value is binary (3 bytes); save it with `gossamer get app/binary >FILE`");
+}
+
+TEST_WITH(test_near_misses, find_tool, NULL)
+{
+    expect("gossamer set app/greeting good-day", 0, "");
+    expect_shown("gossamer get app/greting", 80, "did you mean \"greeting\"?");
+    expect_shown("gossamer get appp/greeting", 80, "did you mean \"app\"?");
+    expect("gossamer mebmers", 2, "did you mean \"gossamer members\"?");
+    expect("gossamer get app/greeting --consistancy one", 2, "did you mean \"--consistency\"?");
+}
+
+TEST_WITH(test_colours_and_width, find_tool, NULL)
+{
+    expect_shown("TERM=xterm gossamer members", 200, "\033[32malive\033[0m");
+    expect_shown("TERM=xterm NO_COLOR=1 gossamer members", 200, "alive");
+    assert_null(strstr(terminal.text, "\033["));
+    expect_shown("gossamer members", 60, "some columns are hidden; use `-o wide`");
+}
+
+TEST_WITH(test_json, find_tool, NULL)
+{
+    expect("gossamer health -o json", 0, "{\"ready\":true,\"checks\":{");
+    expect("gossamer ui -o json", 0, "{\"url\":");
+    expect("gossamer overlay lookup app/greeting", 0, "peer-");
 }
 
 /* --- redis copy: from the namespace `from` at one peer to `to` at another */
@@ -417,7 +367,7 @@ static void expect_same(const char *const *commands)
 #define COMMANDS(...) ((const char *const[]){__VA_ARGS__, NULL})
 
 /* What Redis clients see at both servers after it. */
-TEST(test_redis_copy)
+TEST_WITH(test_redis_copy, find_servers, NULL)
 {
     write_all(old, COMMANDS("SET text hello", "SET brief x PX 600000",
                             "SETRANGE wide 2000000 x", /* more than a peer takes at once */
@@ -434,7 +384,7 @@ TEST(test_redis_copy)
     }
 }
 
-TEST(test_redis_copy_onto_itself)
+TEST_WITH(test_redis_copy_onto_itself, find_servers, NULL)
 {
     write_all(old, COMMANDS("EVAL for~i=1,1000~do~redis.call('rpush',KEYS[1],i)end 1 long"));
     expect_copy("/from", 2, "are the same database");
@@ -442,7 +392,7 @@ TEST(test_redis_copy_onto_itself)
     assert_string_equal(redis_ask(old, "KEYS *copy*"), "*0\r\n");
 }
 
-TEST(test_redis_copy_leaves_no_part)
+TEST_WITH(test_redis_copy_leaves_no_part, find_servers, NULL)
 {
 #define UNFIT "EVAL return~redis.call('rpush',KEYS[1],'a',string.rep('x',2000000),'b') 1 "
     write_all(old, COMMANDS(UNFIT "fresh", UNFIT "taken"));
@@ -452,7 +402,7 @@ TEST(test_redis_copy_leaves_no_part)
     assert_string_equal(redis_ask(new, "SMEMBERS taken"), "*1\r\n$4\r\nmine\r\n");
 }
 
-TEST(test_redis_copy_of_streams)
+TEST_WITH(test_redis_copy_of_streams, find_servers, NULL)
 {
     write_all(old, COMMANDS("EVAL for~i=1,400~do~redis.call('xadd',KEYS[1],i,'f',i)end 1 log",
                             "XGROUP CREATE log g 0", "XGROUP CREATECONSUMER log g idle",
@@ -468,7 +418,7 @@ TEST(test_redis_copy_of_streams)
 }
 
 /* No page of 200 elements fits into an answer, and RENAME takes neither. */
-TEST(test_redis_copy_above_8_MiB)
+TEST_WITH(test_redis_copy_above_8_MiB, find_servers, NULL)
 {
     for (unsigned i = 0; i < 18; i++)
         write_all(old, COMMANDS("EVAL for~i=1,5~do~redis.call('rpush',KEYS[1],"
@@ -487,14 +437,14 @@ static bool is_counted(void *context)
     return strstr(redis_ask(old, "INFO keyspace"), "db5:") != NULL;
 }
 
-TEST(test_redis_copy_names_other_databases)
+TEST_WITH(test_redis_copy_names_other_databases, find_servers, NULL)
 {
     write_all(old, COMMANDS("SELECT 5", "SET k v", "SELECT 0"));
     cluster_await(is_counted, NULL, 30, "the key of database 5 is counted");
     expect_copy("", 0, "database 5 also has keys");
 }
 
-TEST(test_redis_copy_tells_no_password)
+TEST_WITH(test_redis_copy_tells_no_password, find_servers, NULL)
 {
     static const struct {
         const char *from;
@@ -515,34 +465,54 @@ TEST(test_redis_copy_tells_no_password)
     }
 }
 
-int main(void)
+TEST_WITH(test_doctor, find_tool, NULL)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_bash_completes, find_tool),
-        cmocka_unit_test_setup(test_zsh_completes, find_tool),
-        cmocka_unit_test_setup(test_fish_completes, find_tool),
-        cmocka_unit_test_setup(test_completion_of_the_daemon, find_tool),
-        cmocka_unit_test_setup(test_conflicts_are_resolved, find_tool),
-        cmocka_unit_test_setup(test_editing, find_tool),
-        cmocka_unit_test_setup(test_a_changed_value_keeps_its_fields_and_its_time_to_live,
-                               find_tool),
-        cmocka_unit_test_setup(test_page, find_tool),
-        cmocka_unit_test_setup(test_preview, find_tool),
-        cmocka_unit_test_setup(test_nothing_is_said, find_tool),
-        cmocka_unit_test_setup(test_text_of_others, find_tool),
-        cmocka_unit_test_setup(test_near_misses, find_tool),
-        cmocka_unit_test_setup(test_colours_and_width, find_tool),
-        cmocka_unit_test_setup(test_json, find_tool),
-        cmocka_unit_test_setup(test_redis_copy, find_servers),
-        cmocka_unit_test_setup(test_redis_copy_onto_itself, find_servers),
-        cmocka_unit_test_setup(test_redis_copy_leaves_no_part, find_servers),
-        cmocka_unit_test_setup(test_redis_copy_of_streams, find_servers),
-        cmocka_unit_test_setup(test_redis_copy_above_8_MiB, find_servers),
-        cmocka_unit_test_setup(test_redis_copy_names_other_databases, find_servers),
-        cmocka_unit_test_setup(test_redis_copy_tells_no_password, find_servers),
-        cmocka_unit_test_setup(test_doctor, find_tool),
-        cmocka_unit_test_setup(test_convert, find_tool),
-    };
-
-    return cluster_tests(3, tests);
+    expect("curl -s --noproxy '*' http://127.0.0.1:$GOSSAMER_ADDR/metrics | "
+           "grep -E '^gossamer_(files_max|disk_(size|free)_bytes|store_commit_microseconds) [1-9]' "
+           "| wc -l",
+           0, "4");
+    expect("gossamer doctor", 0, "5 peers checked, no problems found");
+    peer_kill(&cluster.peers[2]);
+    for (unsigned i = 0; i < 100 && shell("gossamer doctor") != 6; i++)
+        proc_pause(200);
+    expect("gossamer doctor", 6, "start the peer or fix its network");
 }
+
+/* Keys of all types that Redis clients make where keys have no order. */
+TEST_WITH(test_convert, find_tool, NULL)
+{
+    assert_int_equal(
+        shell("P=http://127.0.0.1:$GOSSAMER_ADDR/v1; set -e;"
+              "gossamer set old/text hello; gossamer set old/brief x --ttl 1h;"
+              "head -c 100000 /dev/urandom >$TMPDIR/big; curl -sfT $TMPDIR/big $P/kv/old/big;"
+              "gossamer crdt incr old/count 41; gossamer crdt sadd old/set a 'b c';"
+              "gossamer crdt hset old/hash f v; gossamer crdt flag old/flag true;"
+              "curl -sf $P/crdt/old/hash -d '{\"map\":{\"update\":{\"n\":"
+              "{\"counter\":{\"add\":5}}}}}'"),
+        0);
+    expect("gossamer namespaces convert old new", 8,
+           "copied 6 keys from old to new; 0 already existed");
+    assert_non_null(strstr(said, "skipped: flag: it has the type flag"));
+    expect("gossamer get new/text", 0, "hello");
+    expect("curl -s http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/new/big | cmp - $TMPDIR/big && echo same",
+           0, "same");
+    expect("curl -si http://127.0.0.1:$GOSSAMER_ADDR/v1/kv/new/brief", 0, "Gossamer-Expires: ");
+    expect("curl -s http://127.0.0.1:$GOSSAMER_ADDR/v1/redis/new/count -d '{\"do\":[[\"INCR\"]]}'",
+           0, "{\"results\":[42]}");
+    expect("gossamer crdt get new/set -o json", 0, "\"value\":[\"a\",\"b c\"]");
+    expect("gossamer crdt get new/hash -o json", 0, "{\"f\":\"v\",\"n\":\"5\"}");
+    /* Again: what has changed there stays, what was missing comes. */
+    expect("gossamer kv del new/text; gossamer namespaces convert old new -o json", 8,
+           "\"copied\":1,\"there\":5,");
+    expect("gossamer get new/count", 0, "42");
+    expect("gossamer crdt get old/count", 0, "41");
+    /* Keys that are no text were passed over without a word. */
+    expect("P=http://127.0.0.1:$GOSSAMER_ADDR/v1/kv; curl -sfX PUT -d held $P/odd/a%00%FF%25 && "
+           "gossamer namespaces convert odd even && curl -sf $P/even/a%00%FF%25",
+           0, "held");
+    expect("gossamer namespaces convert none new", 3, "there is nothing in namespace");
+    expect("gossamer namespaces set weak ttl=1h; gossamer namespaces convert old weak", 4,
+           "weak already has settings and is not strong");
+}
+
+TEST_CLUSTER(3, NULL);

@@ -133,12 +133,4 @@ TEST(test_adds_survive_removes_that_did_not_see_them)
     assert_int_equal(update(&cluster.peers[1], TAGS, "{\"flag\":true}"), 409);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_increment_counts_once),
-        cmocka_unit_test(test_adds_survive_removes_that_did_not_see_them),
-    };
-
-    return cluster_tests_with(PEERS, cluster_syncing, tests);
-}
+TEST_CLUSTER(PEERS, cluster_syncing);

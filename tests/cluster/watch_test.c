@@ -208,13 +208,4 @@ TEST(test_the_cursor_goes_on_elsewhere)
     close(watcher.fd);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_killed_peer_hides_nothing),
-        cmocka_unit_test(test_after_a_reset_nothing_is_missed),
-        cmocka_unit_test(test_the_cursor_goes_on_elsewhere),
-    };
-
-    return cluster_tests(5, tests);
-}
+TEST_CLUSTER(5, NULL);

@@ -115,15 +115,3 @@ TEST(test_orset_turned)
     }
     assert_true(refused > ROUNDS / 2 + ROUNDS / 16);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_counter_models),
-        cmocka_unit_test(test_counter_without_an_add),
-        cmocka_unit_test(test_orset_models),
-        cmocka_unit_test(test_orset_turned),
-    };
-
-    return cmocka_run_group_tests_name("history crdt", tests, NULL, NULL);
-}

@@ -172,7 +172,7 @@ static void must_refuse(const struct history *good, mutation *change, struct prn
     fail_msg("no place for the mutation");
 }
 
-static void test_register_mutations(void **state)
+TEST_ANEW(test_register_mutations)
 {
     static mutation *const changes[] = {drop_value, swap_values, move_return, move_read};
     struct history *history = history_of(state);
@@ -204,7 +204,7 @@ static bool swap_keys(struct history *history, struct prng *prng)
     return true;
 }
 
-static void test_set_mutations(void **state)
+TEST_ANEW(test_set_mutations)
 {
     static mutation *const changes[] = {drop_value, swap_keys, move_read};
     struct history *history = history_of(state);
@@ -294,7 +294,7 @@ static bool diverge(struct history *history, struct prng *prng)
     return !history_shows(history, last, history->items[last->first + last->item_count].value);
 }
 
-static void test_siblings_are_accepted(void **state)
+TEST_ANEW(test_siblings_are_accepted)
 {
     struct history *history = history_of(state);
     struct prng prng;
@@ -308,7 +308,7 @@ static void test_siblings_are_accepted(void **state)
     }
 }
 
-static void test_siblings_mutations(void **state)
+TEST_ANEW(test_siblings_mutations)
 {
     static mutation *const changes[] = {lose, resurrect, diverge, move_read};
     struct history *history = history_of(state);
@@ -357,7 +357,7 @@ static void judge_big(const struct history *history, const char *name,
     assert_in_range(ms, 0, BIG_MS);
 }
 
-static void test_big(void **state)
+TEST_ANEW(test_big)
 {
     struct history *history = history_of(state);
     struct prng prng;
@@ -373,14 +373,4 @@ static void test_big(void **state)
     model_siblings(history, &prng, BIG, false);
     judge_big(history, "siblings", is_siblings_good);
     history_free(history);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_register_mutations), ANEW(test_set_mutations), ANEW(test_siblings_are_accepted),
-        ANEW(test_siblings_mutations), ANEW(test_big),
-    };
-
-    return cmocka_run_group_tests_name("history mutations", tests, NULL, NULL);
 }

@@ -311,11 +311,3 @@ TEST(test_order_is_search)
     printf("%u of %u have an order\n", good, ROUNDS);
     assert_in_range(good, ROUNDS / 2, ROUNDS - ROUNDS / 10);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_L1_L4_order_stories),
-                                       cmocka_unit_test(test_order_is_search)};
-
-    return cmocka_run_group_tests_name("history order", tests, NULL, NULL);
-}

@@ -100,14 +100,3 @@ TEST(test_set_is_definition)
     }
     assert_in_range(good, ROUNDS / 20, ROUNDS * 3 / 4);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_zones_are_search),
-        cmocka_unit_test(test_regular_is_definition),
-        cmocka_unit_test(test_set_is_definition),
-    };
-
-    return cmocka_run_group_tests_name("history random", tests, NULL, NULL);
-}

@@ -243,14 +243,3 @@ TEST(test_D1_D4_orset_stories)
 {
     tell("orset", tell_orset);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_set_stories),     cmocka_unit_test(test_D11_register_stories),
-        cmocka_unit_test(test_zones_stories),      cmocka_unit_test(test_D4_D7_siblings_stories),
-        cmocka_unit_test(test_D1_counter_stories), cmocka_unit_test(test_D1_D4_orset_stories),
-    };
-
-    return cmocka_run_group_tests_name("history stories", tests, NULL, NULL);
-}

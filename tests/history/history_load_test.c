@@ -172,14 +172,3 @@ TEST(test_texts)
     }
     history_free(&history);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_load),          cmocka_unit_test(test_load_order),
-        cmocka_unit_test(test_load_cut),      cmocka_unit_test(test_load_refuses),
-        cmocka_unit_test(test_load_prefixes), cmocka_unit_test(test_texts),
-    };
-
-    return cmocka_run_group_tests_name("history files", tests, NULL, NULL);
-}

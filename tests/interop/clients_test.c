@@ -115,7 +115,7 @@ static bool scrapes(void *count)
     return json && up == (uintptr_t)count && i == up;
 }
 
-TEST(test_prometheus_scrapes_what_is_registered)
+TEST_WITH(test_prometheus_scrapes_what_is_registered, NULL, end_program)
 {
     uint16_t port = proc_port();
     char path[SCRATCH_SIZE + 32], config[SCRATCH_SIZE + 64], data[SCRATCH_SIZE + 64], listen[64];
@@ -168,7 +168,7 @@ static bool renders(void *count)
     return lines == (uintptr_t)count;
 }
 
-TEST(test_consul_template_writes_what_is_registered)
+TEST_WITH(test_consul_template_writes_what_is_registered, NULL, end_program)
 {
     char path[SCRATCH_SIZE + 32], pair[2 * SCRATCH_SIZE + 64], server[32];
 
@@ -215,7 +215,7 @@ static bool balances(void *count)
 
 /* The resolver is called "default": otherwise HAProxy makes one of that name of the machine's own.
  */
-TEST(test_haproxy_balances_what_is_registered)
+TEST_WITH(test_haproxy_balances_what_is_registered, NULL, end_program)
 {
     uint16_t port = proc_port();
     char path[SCRATCH_SIZE + 32], text[1024];
@@ -247,12 +247,4 @@ TEST(test_haproxy_balances_what_is_registered)
     follow("balanced", balances);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_teardown(test_prometheus_scrapes_what_is_registered, end_program),
-        cmocka_unit_test_teardown(test_consul_template_writes_what_is_registered, end_program),
-        cmocka_unit_test_teardown(test_haproxy_balances_what_is_registered, end_program)};
-
-    return cmocka_run_group_tests(tests, setup, cluster_down);
-}
+TEST_FILE(setup, cluster_down);

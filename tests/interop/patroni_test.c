@@ -173,9 +173,4 @@ TEST(test_a_peer_dies_and_then_the_primary)
     cluster_await(is_primary, (void *)1, PATIENCE_S, "another primary");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_peer_dies_and_then_the_primary)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -144,10 +144,3 @@ TEST(test_what_was_observed_ends)
         for (unsigned number = 0; number < histories; number += types[t] == CRDT_COUNTER ? 1 : 37)
             history_run(types[t], number);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_what_was_observed_ends)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

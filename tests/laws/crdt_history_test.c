@@ -241,10 +241,3 @@ TEST(test_histories_agree_with_sets)
         history_run(&history, seed);
     assert_true(history.successions > HISTORIES / 10);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_histories_agree_with_sets)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -173,10 +173,3 @@ TEST(test_merge_laws_hold_for_every_triple)
     }
     assert_int_equal(triples, 32 * 32 * 32 + 3 * 12 * 12 * 12 + 3 * 4 * 4 * 4 + 1);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_merge_laws_hold_for_every_triple)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

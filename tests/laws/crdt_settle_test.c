@@ -295,14 +295,3 @@ TEST(test_a_hundred_restarts)
         }
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_shown_stays),
-        cmocka_unit_test(test_ten_thousand_interleaved_writers),
-        cmocka_unit_test(test_a_hundred_restarts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -405,13 +405,3 @@ TEST(test_counters_of_every_short_history)
         assert_int_equal(value, sum);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_types_agree_with_the_naive_reader),
-        cmocka_unit_test(test_counters_of_every_short_history),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

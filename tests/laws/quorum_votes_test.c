@@ -261,13 +261,3 @@ TEST(test_the_outcome_says_no_more_than_is_known)
         }
     quorum_delete(quorum);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_done_exactly_when_both_sets_have_their_quorum),
-        cmocka_unit_test(test_the_outcome_says_no_more_than_is_known),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

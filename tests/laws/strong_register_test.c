@@ -59,13 +59,3 @@ TEST(test_every_rule_is_needed)
             fail_msg("nothing breaks without rule %d", (int)worlds[i].broken);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_answer_stays),
-        cmocka_unit_test(test_every_rule_is_needed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -131,14 +131,3 @@ TEST(test_what_is_held_can_be_passed_on)
                 assert_int_equal(outcome(first, 2), outcome(second, 2));
             }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_order_of_every_triple_gives_the_greatest),
-        cmocka_unit_test(test_hearing_the_same_again_changes_nothing),
-        cmocka_unit_test(test_what_is_held_can_be_passed_on),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -5,7 +5,8 @@
  *       assert_int_equal(1 + 1, 2);
  *   }
  *
- * main() lists them, so that they run in an order the reader sees. */
+ * A test registers itself. The tests of a file run in the order in which they are written, in a
+ * process of their own (runner.c). */
 #ifndef GOSSAMER_TEST_TEST_H
 #define GOSSAMER_TEST_TEST_H
 
@@ -33,13 +34,34 @@
 #define fail_msg(...) (print_error(__VA_ARGS__), abort())
 #endif
 
-/* A test that shares nothing by way of cmocka's `state`. */
-#define TEST(name) static void name(void **state __attribute__((unused)))
+/* Defines a test that runs between two fixtures; either may be NULL. */
+#define TEST_WITH(name, setup, teardown)                                                           \
+    static void name(void **state);                                                                \
+    __attribute__((constructor)) static void name##_register(void)                                 \
+    {                                                                                              \
+        test_register(__BASE_FILE__, __COUNTER__,                                                  \
+                      &(struct CMUnitTest){#name, name, setup, teardown, NULL});                   \
+    }                                                                                              \
+    static void name(void **state __attribute__((unused)))
+#define TEST(name) TEST_WITH(name, NULL, NULL)
+/* Defines a test that runs between the file's own setup() and teardown(). */
+#define TEST_ANEW(name) TEST_WITH(name, setup, teardown)
 
-/* What runs before or after tests. It returns 0, or the tests do not count as passed. */
+/* Defines a function that runs before or after tests. It returns 0 on success. */
 #define FIXTURE(name) static int name(void **state __attribute__((unused)))
 
-/* In the list of a file with a setup() and a teardown(): this test runs between them. */
-#define ANEW(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
+/* Names the fixtures that run once, before and after all tests of this file. */
+#define TEST_FILE(setup, teardown)                                                                 \
+    __attribute__((constructor)) static void test_file_register(void)                              \
+    {                                                                                              \
+        test_register(__BASE_FILE__, 0, &(struct CMUnitTest){NULL, NULL, setup, teardown, NULL});  \
+    }                                                                                              \
+    _Static_assert(1, "a semicolon follows")
+
+/* Called by the macros above. An entry without a function holds the fixtures of the file. */
+void test_register(const char *path, unsigned position, const struct CMUnitTest *test);
+/* Runs the tests of the file called `name`, without folder and ".c", or of the only file if that is
+ * NULL. Returns the exit status. Only a program with its own main() calls this. */
+int test_run(const char *name);
 
 #endif

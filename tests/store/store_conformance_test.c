@@ -174,12 +174,3 @@ TEST(test_rocks_is_memory)
     free(pair.value);
     scratch_remove(pair.directory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rocks_is_memory),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

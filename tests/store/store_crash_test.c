@@ -281,13 +281,9 @@ TEST(test_acknowledged_recovered_attempted)
     free(history.fates);
 }
 
-int main(int count, char **arguments)
+int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_acknowledged_recovered_attempted),
-    };
-
-    if (count == 3)
-        return run_writer(arguments[1], strtoull(arguments[2], NULL, 10));
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    if (argc == 3)
+        return run_writer(argv[1], strtoull(argv[2], NULL, 10));
+    return test_run(NULL);
 }

@@ -203,6 +203,22 @@ static void check_store(const char *directory, const char *what, struct tally *t
     host_rocks_close(rocks);
 }
 
+TEST(test_an_undamaged_copy_is_healthy)
+{
+    char original[SCRATCH_SIZE], copy[SCRATCH_SIZE];
+    struct tally tally = {0, 0, 0};
+
+    scratch_make(original);
+    scratch_make(copy);
+    make_store(original);
+    scratch_copy(original, copy);
+    check_store(copy, "undamaged", &tally);
+    assert_int_equal(tally.healthy, 1);
+    assert_int_equal(tally.corrupt_rows, 0);
+    scratch_remove(original);
+    scratch_remove(copy);
+}
+
 TEST(test_damage_is_never_silent)
 {
     char original[SCRATCH_SIZE], names[FILES_MAX][SCRATCH_SIZE];
@@ -232,30 +248,4 @@ TEST(test_damage_is_never_silent)
                   tally.healthy, tally.recovering, tally.corrupt_rows);
     assert_true(tally.recovering > 0 && tally.healthy > 0);
     scratch_remove(original);
-}
-
-TEST(test_an_undamaged_copy_is_healthy)
-{
-    char original[SCRATCH_SIZE], copy[SCRATCH_SIZE];
-    struct tally tally = {0, 0, 0};
-
-    scratch_make(original);
-    scratch_make(copy);
-    make_store(original);
-    scratch_copy(original, copy);
-    check_store(copy, "undamaged", &tally);
-    assert_int_equal(tally.healthy, 1);
-    assert_int_equal(tally.corrupt_rows, 0);
-    scratch_remove(original);
-    scratch_remove(copy);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_undamaged_copy_is_healthy),
-        cmocka_unit_test(test_damage_is_never_silent),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -557,13 +557,9 @@ TEST(test_D14_images_of_power_cuts)
     free(image);
 }
 
-int main(int count, char **arguments)
+int main(int argc, char **argv)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D14_images_of_power_cuts),
-    };
-
-    if (count == 2)
-        return run_writer(arguments[1]);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    if (argc == 2)
+        return run_writer(argv[1]);
+    return test_run(NULL);
 }

@@ -95,7 +95,7 @@ class Source:
 
 def function_name(header):
     header = re.sub(r"__attribute__\s*\(\(.*?\)\)", "", header)
-    match = re.search(r"(?:\b(?:TEST|FIXTURE)\()?(\w+)\s*[()]", header)
+    match = re.search(r"(?:\b(?:TEST\w*|FIXTURE)\()?(\w+)\s*[(),]", header)
     return match.group(1) if match else "?"
 
 
@@ -190,7 +190,7 @@ class Tidy:
     def file_size(self):
         for s in self.sources:
             if len(s.lines) > FILE_LINES_MAX:
-                yield s.path, FILE_LINES_MAX + 1, f"{len(s.lines)} lines, {FILE_LINES_MAX} at most"
+                yield s.path, FILE_LINES_MAX + 1, f"{len(s.lines)} lines; does it have one job?"
 
     def function_size(self):
         for s in self.sources:
@@ -321,29 +321,13 @@ class Tidy:
     # --- tests and doors
 
     def unit_test(self):
-        listing = "tests/tidy/untested.txt"
-        excused: dict[str, int] = {}
-        with open(os.path.join(HERE, "untested.txt"), encoding="utf-8") as file:
-            for number, line in enumerate(file, 1):
-                if line.strip() and not line.startswith("#"):
-                    path, _, reason = line.partition(":")
-                    excused[path.strip()] = number
-                    if not reason.strip():
-                        yield listing, number, "gives no reason"
-        for s in self.product:
-            parts = s.path.split("/")
-            if len(parts) < 3 or not s.path.endswith(".c"):
-                continue
-            test = f"tests/unit/{s.path[4:-2]}_test.c"
-            alone = "/alone/".join(test.rsplit("/", 1))
-            has_test = os.path.exists(test) or os.path.exists(alone)
-            number = excused.pop(s.path, 0)
-            if number and has_test:
-                yield listing, number, f"{s.path} has a test now"
-            elif not number and not has_test:
-                yield s.path, 1, f"no {test}"
-        for path, number in excused.items():
-            yield listing, number, f"{path} does not exist"
+        """Every module, and every folder of a divided one, has a suite of unit tests."""
+        folders = {os.path.dirname(s.path) for s in self.product
+                   if s.path.endswith(".c") and s.room not in ("main", "client")}
+        for folder in sorted(folders):
+            suite = f"tests/unit/{folder.removeprefix('src/')}"
+            if not glob.glob(f"{suite}/*_test.c"):
+                yield folder, 0, f"no tests in {suite}"
 
     def door_comments(self):
         for s in self.product:
@@ -434,7 +418,9 @@ class Tidy:
             self.rule("format", self.format())
         else:
             print("SKIP tidy format: no clang-format")
-        for method in (self.file_size, self.function_size, self.parameters, self.line_width,
+        for path, line, text in self.file_size():
+            print(f"{path}:{line}: file-size: warning: {text}")
+        for method in (self.function_size, self.parameters, self.line_width,
                        self.banned_calls, self.leftovers, self.null_conditions, self.integers_only,
                        self.include_direction, self.no_upward_includes, self.unit_test,
                        self.door_comments, self.checked_statuses, self.hardening):

@@ -67,14 +67,3 @@ TEST(test_B5_retries_are_a_share)
     assert_int_equal(retries(balance, INSTANT_S(132)), 100);
     balance_delete(balance);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_tail_is_found),
-        cmocka_unit_test(test_B5_hedges_are_few),
-        cmocka_unit_test(test_B5_retries_are_a_share),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

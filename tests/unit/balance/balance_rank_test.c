@@ -228,22 +228,3 @@ TEST(test_B1_health_comes_first)
         balance_delete(choices.balance);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rr_gives_everybody_a_turn),
-        cmocka_unit_test(test_rr_over_changing_sets),
-        cmocka_unit_test(test_wrr_is_smooth),
-        cmocka_unit_test(test_turns_missed_are_gone),
-        cmocka_unit_test(test_least_conn_avoids_the_busiest),
-        cmocka_unit_test(test_p2c_ewma_goes_by_peaks_and_queue),
-        cmocka_unit_test(test_hot_is_more_than_most_have),
-        cmocka_unit_test(test_ip_hash_stays_with_a_client),
-        cmocka_unit_test(test_key_hash_is_bounded),
-        cmocka_unit_test(test_random_is_the_callers),
-        cmocka_unit_test(test_B1_health_comes_first),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

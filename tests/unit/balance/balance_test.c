@@ -351,31 +351,3 @@ TEST(test_unmatched_ends_are_harmless)
     assert_int_equal(balance_in_flight(balance, 1), 0);
     balance_delete(balance);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rank_is_a_permutation),
-        cmocka_unit_test(test_strangers_go_by_id),
-        cmocka_unit_test(test_cold_by_latency),
-        cmocka_unit_test(test_own_requests_make_hot),
-        cmocka_unit_test(test_B8_bursts_of_quick_answers_do_not_hide_a_stop),
-        cmocka_unit_test(test_hot_is_slower_by_its_queue),
-        cmocka_unit_test(test_stale_load_is_not_believed),
-        cmocka_unit_test(test_load_word),
-        cmocka_unit_test(test_fast_failures_do_not_attract),
-        cmocka_unit_test(test_slow_peer_is_tried_again),
-        cmocka_unit_test(test_who_is_outrun_is_not_fast),
-        cmocka_unit_test(test_B2_a_broken_connection_ejects),
-        cmocka_unit_test(test_busy_is_slow_and_not_ill),
-        cmocka_unit_test(test_fifth_failure_ejects),
-        cmocka_unit_test(test_trial_decides),
-        cmocka_unit_test(test_late_failures_do_not_count_twice),
-        cmocka_unit_test(test_ejected_come_last),
-        cmocka_unit_test(test_most_ejected_means_health_is_ignored),
-        cmocka_unit_test(test_records_are_bounded),
-        cmocka_unit_test(test_unmatched_ends_are_harmless),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -148,17 +148,3 @@ TEST(test_order_uses_every_field)
     assert_true(address_compare(&a, &b) < 0);
     assert_false(address_equal(&a, &b));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_text_both_ways),
-        cmocka_unit_test(test_everything_else_is_refused),
-        cmocka_unit_test(test_no_address_has_a_text),
-        cmocka_unit_test(test_private_ranges),
-        cmocka_unit_test(test_hosts),
-        cmocka_unit_test(test_order_uses_every_field),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -42,15 +42,3 @@ TEST(test_impossible_size_is_refused)
 {
     assert_null(blob_new(SIZE_MAX));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_copy_holds_the_bytes),
-        cmocka_unit_test(test_last_drop_frees),
-        cmocka_unit_test(test_nothing_is_a_blob_too),
-        cmocka_unit_test(test_impossible_size_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -31,13 +31,3 @@ TEST(test_who_asks_most_stays)
     assert_ptr_equal(bucket_of(table, 1, 60, 100), most);
     assert_true(most->level > 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_it_leaks_at_its_rate),
-        cmocka_unit_test(test_who_asks_most_stays),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -291,30 +291,3 @@ TEST(test_buffer_clear_keeps_little_and_frees_much)
     assert_int_equal(buffer.max, 1 << 20);
     buffer_close(&buffer);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_slices_compare_bytewise),
-        cmocka_unit_test(test_written_numbers_are_big_endian),
-        cmocka_unit_test(test_writer_stops_at_every_capacity),
-        cmocka_unit_test(test_full_writer_takes_nothing_more),
-        cmocka_unit_test(test_writer_over_nothing),
-        cmocka_unit_test(test_room_is_the_callers_to_fill),
-        cmocka_unit_test(test_reader_mirrors_writer),
-        cmocka_unit_test(test_every_prefix_is_bad),
-        cmocka_unit_test(test_bad_reader_stays_bad_and_gives_zero),
-        cmocka_unit_test(test_huge_size_does_not_wrap),
-        cmocka_unit_test(test_reader_over_nothing),
-        cmocka_unit_test(test_label_of_each_length),
-        cmocka_unit_test(test_label_with_zero_byte_is_bad),
-        cmocka_unit_test(test_label_make_truncates),
-        cmocka_unit_test(test_u64_round_trip),
-        cmocka_unit_test(test_buffer_grows_to_its_ceiling),
-        cmocka_unit_test(test_buffer_consumes_from_the_front),
-        cmocka_unit_test(test_buffer_reserved_room_is_filled_by_the_caller),
-        cmocka_unit_test(test_buffer_clear_keeps_little_and_frees_much),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

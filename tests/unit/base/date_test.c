@@ -103,15 +103,3 @@ TEST(test_clock_readings_increase)
     clock.wall_us = 1000000; /* a wrong clock was corrected */
     assert_int_equal(date_clock_next(&clock), 1000000);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_known_days),
-        cmocka_unit_test(test_every_day),
-        cmocka_unit_test(test_clock_readings_increase),
-        cmocka_unit_test(test_dates_of_clients),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -57,13 +57,3 @@ TEST(test_answers)
     (void)edit_take_answer(&in);
     assert_true(in.is_bad);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_steps),
-        cmocka_unit_test(test_answers),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

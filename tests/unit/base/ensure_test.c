@@ -48,13 +48,3 @@ TEST(test_true_claim_costs_nothing)
     assert_true(WIFEXITED(status) && WEXITSTATUS(status) == 0);
     assert_string_equal(text, "");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_broken_claim_aborts_and_says_where),
-        cmocka_unit_test(test_true_claim_costs_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

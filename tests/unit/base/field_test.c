@@ -49,14 +49,3 @@ TEST(test_digits_are_written)
     field_put_hex("\x00\x9a\xff", 3, text);
     assert_string_equal(text, "009aff..");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_character),
-        cmocka_unit_test(test_digits),
-        cmocka_unit_test(test_digits_are_written),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -107,14 +107,3 @@ TEST(test_a_pattern_as_long_as_a_key)
     text[KEY_SIZE_MAX - 1] = 0;
     assert_false(matches(pattern, text));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_patterns),
-        cmocka_unit_test(test_all_agree_with_a_plain_reader),
-        cmocka_unit_test(test_a_pattern_as_long_as_a_key),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -42,13 +42,3 @@ TEST(test_one_byte_too_far_is_fatal)
     assert_true(WIFSIGNALED(outside) && WTERMSIG(outside) == SIGSEGV);
     guard_free(copy, 3);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_bytes_are_there),
-        cmocka_unit_test(test_one_byte_too_far_is_fatal),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

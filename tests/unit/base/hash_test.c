@@ -105,18 +105,3 @@ TEST(test_actor_depends_on_everything)
     assert_true(actor != hash_actor(&a, 1, 3));
     assert_true(actor != hash_actor(&b, 1, 2));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_siphash_vector_of_the_paper),
-        cmocka_unit_test(test_siphash_128_vector),
-        cmocka_unit_test(test_key_hash_separates_namespace_and_key),
-        cmocka_unit_test(test_a_row_name_hashes_as_its_key),
-        cmocka_unit_test(test_key_hash_is_what_it_was),
-        cmocka_unit_test(test_node_id_is_blake2b),
-        cmocka_unit_test(test_actor_depends_on_everything),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

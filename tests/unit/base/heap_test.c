@@ -91,15 +91,3 @@ TEST(test_random_moves_keep_the_order)
     }
     heap_close(&heap);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_empty_heap_has_no_deadline),
-        cmocka_unit_test(test_equal_deadlines_leave_in_order),
-        cmocka_unit_test(test_never_takes_a_node_out),
-        cmocka_unit_test(test_random_moves_keep_the_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -75,14 +75,3 @@ TEST(test_order_and_front)
     a.bytes[0] = 0xff;
     assert_true(id_compare(&a, &b) > 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_prefix_of_each_length),
-        cmocka_unit_test(test_closer_is_the_first_differing_bit),
-        cmocka_unit_test(test_order_and_front),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

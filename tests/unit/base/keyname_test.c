@@ -66,14 +66,3 @@ TEST(test_a_name_is_not_longer_than_a_key_may_be)
     key[0] = 1;
     assert_false(keyname_of(slice_of(key, KEY_SIZE_MAX), room, &name));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ordinary_keys_are_their_names),
-        cmocka_unit_test(test_a_name_has_no_zero_and_sorts_as_its_key),
-        cmocka_unit_test(test_a_name_is_not_longer_than_a_key_may_be),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -68,14 +68,3 @@ TEST(test_take_moves_all_in_order)
     assert_true(list_is_empty(&head));
     assert_int_equal(digits(&taken), 12);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_order_and_removal),
-        cmocka_unit_test(test_safe_walk_may_remove),
-        cmocka_unit_test(test_take_moves_all_in_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

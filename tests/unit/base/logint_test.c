@@ -43,15 +43,3 @@ TEST(test_log10_is_truncated)
                          (uint32_t)floor(1000.0 * log10((double)value) + 1e-9));
     assert_int_equal(logint_log10_milli(UINT64_MAX), 19265);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_powers_of_two_are_exact),
-        cmocka_unit_test(test_log2_is_close_everywhere),
-        cmocka_unit_test(test_log2_never_falls),
-        cmocka_unit_test(test_log10_is_truncated),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

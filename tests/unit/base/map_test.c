@@ -80,15 +80,3 @@ TEST(test_iteration_is_by_insertion)
     map_close(&map);
     assert_null(map_next(&map, NULL, NULL, NULL));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_put_get_replace_remove),
-        cmocka_unit_test(test_full_map_still_replaces),
-        cmocka_unit_test(test_keys_are_bytes_with_a_length),
-        cmocka_unit_test(test_iteration_is_by_insertion),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -47,14 +47,3 @@ TEST(test_pool_of_none)
     assert_int_equal(pool_used(&pool), 0);
     pool_close(&pool);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_full_pool_is_an_answer),
-        cmocka_unit_test(test_taken_item_is_zeroed),
-        cmocka_unit_test(test_pool_of_none),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -56,14 +56,3 @@ TEST(test_where_there_are_none)
     assert_int_equal(prefix_count(&(struct prefix_cut){.bits = 14}), 30720);
     assert_int_equal(prefix_count(&(struct prefix_cut){.bits = 15}), 61440);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_partitions_are_ranges),
-        cmocka_unit_test(test_a_key_keeps_its_class),
-        cmocka_unit_test(test_where_there_are_none),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

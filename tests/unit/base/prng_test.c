@@ -107,15 +107,3 @@ TEST(test_shuffle_is_fair)
     assert_int_equal(kinds, 6);
     prng_shuffle(&prng, NULL, 0, 8);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_known_sequence),   cmocka_unit_test(test_seed_is_spread),
-        cmocka_unit_test(test_below_is_uniform), cmocka_unit_test(test_between_holds_both_ends),
-        cmocka_unit_test(test_chance),           cmocka_unit_test(test_jitter_stays_within_percent),
-        cmocka_unit_test(test_shuffle_is_fair),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

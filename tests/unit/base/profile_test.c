@@ -29,13 +29,3 @@ TEST(test_patience_grows_with_distance)
 #undef NUMBER
     assert_true(local->period_us < lan->period_us && lan->period_us < wan->period_us);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers_of_a_profile_fit_each_other),
-        cmocka_unit_test(test_patience_grows_with_distance),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

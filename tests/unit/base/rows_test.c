@@ -112,15 +112,3 @@ TEST(test_names_have_bounds)
     assert_int_equal(read_of(ns, slice_of(long_, ROW_NAME_SIZE_MAX), 1), STATUS_OK);
     assert_int_equal(read_of(ns, slice_of(long_, ROW_NAME_SIZE_MAX + 1), 1), STATUS_BAD);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_written_is_read),
-        cmocka_unit_test(test_a_row_is_written_whole_or_not),
-        cmocka_unit_test(test_what_is_cut_is_bad),
-        cmocka_unit_test(test_names_have_bounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

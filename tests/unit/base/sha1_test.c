@@ -38,12 +38,3 @@ TEST(test_vectors)
         assert_sha(slice_of(text, rows[i].size), rows[i].hex);
     assert_sha(slice_text("abc"), "a9993e364706816aba3e25717850c26c9cd0d89d");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_vectors),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

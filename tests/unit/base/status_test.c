@@ -31,14 +31,3 @@ TEST(test_texts_differ)
         for (size_t j = 0; j < i; j++)
             assert_string_not_equal(texts[i], texts[j]);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_code_survives_the_wire),
-        cmocka_unit_test(test_invented_code_is_bad),
-        cmocka_unit_test(test_texts_differ),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -93,13 +93,3 @@ TEST(test_how_far_a_token_reaches)
     assert_false(covers("app/img/", "app", "img") || covers("app/img/", "app", ""));
     assert_true(covers("app/", "app", "k"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_secret_is_found_by_its_text),
-                                       cmocka_unit_test(test_lists_merge_alike_in_any_order),
-                                       cmocka_unit_test(test_a_full_list_still_revokes),
-                                       cmocka_unit_test(test_how_far_a_token_reaches)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

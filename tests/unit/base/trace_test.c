@@ -84,15 +84,3 @@ TEST(test_point_reaches_the_sink)
     assert_int_equal(sums[0], TRACE_JOINED);
     assert_int_equal(sums[1], 321);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_table_is_sound),
-        cmocka_unit_test(test_words),
-        cmocka_unit_test(test_numbers_that_stand_for_words),
-        cmocka_unit_test(test_point_reaches_the_sink),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

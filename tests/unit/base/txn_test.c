@@ -87,15 +87,3 @@ TEST(test_what_is_asked_of_a_key_is_read_whole_or_not_at_all)
     room[0] = TXN_STEPS;
     assert_false(txn_ask_take(writer_done(&out), &read));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_parts_are_read_as_they_were_written),
-        cmocka_unit_test(test_a_request_that_is_cut_off_has_no_parts),
-        cmocka_unit_test(test_a_reply_has_an_answer_for_each_part),
-        cmocka_unit_test(test_what_is_asked_of_a_key_is_read_whole_or_not_at_all),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

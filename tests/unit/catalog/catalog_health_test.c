@@ -121,17 +121,3 @@ TEST(test_maintenance_is_critical)
     assert_int_equal(catalog_health(catalog, catalog_at(catalog, 0)), HEALTH_PASSING);
     catalog_delete(catalog);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_home_is_believed_while_it_lives),
-        cmocka_unit_test(test_two_of_three_decide_when_home_is_dead),
-        cmocka_unit_test(test_an_instance_without_an_address_is_at_its_home),
-        cmocka_unit_test(test_the_last_peer_decides_alone),
-        cmocka_unit_test(test_what_was_said_before_home_returned_is_over),
-        cmocka_unit_test(test_maintenance_is_critical),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -53,14 +53,3 @@ TEST(test_a_parent_next_to_dialect_is_ambiguous)
     (void)normal("//a;b%2Fc", false);
     assert_false(is_ambiguous);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_equivalent_spellings),
-        cmocka_unit_test(test_different_paths_stay_different),
-        cmocka_unit_test(test_a_parent_next_to_dialect_is_ambiguous),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -74,14 +74,3 @@ TEST(test_policies_have_names)
     }
     assert_false(route_policy_read(slice_text("best"), &policy));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_route_comes_back_as_it_was),
-        cmocka_unit_test(test_a_route_is_no_instance),
-        cmocka_unit_test(test_policies_have_names),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -41,12 +41,3 @@ TEST(test_rows_keep_their_order)
     assert_order(&rows);
     free(rows.at);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_keep_their_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -85,7 +85,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_who_stays_outside_is_called_for)
+TEST_ANEW(test_who_stays_outside_is_called_for)
 {
     load("api-1", 50);
     load("web-1", 80);
@@ -100,7 +100,7 @@ TEST(test_who_stays_outside_is_called_for)
     assert_string_equal(pass(100, 1), "api<10 ");
 }
 
-TEST(test_a_moment_is_not_enough)
+TEST_ANEW(test_a_moment_is_not_enough)
 {
     for (unsigned i = 0; i < 5; i++) {
         load("web-1", 100);
@@ -110,7 +110,7 @@ TEST(test_a_moment_is_not_enough)
     }
 }
 
-TEST(test_the_next_one_calls_when_the_first_is_dead)
+TEST_ANEW(test_the_next_one_calls_when_the_first_is_dead)
 {
     load("web-1", 100);
     assert_string_equal(pass(11, 1), "web>100 ");
@@ -119,7 +119,7 @@ TEST(test_the_next_one_calls_when_the_first_is_dead)
     assert_string_equal(pass(1, 2), "web>100 ");
 }
 
-TEST(test_a_call_that_failed_is_made_again)
+TEST_ANEW(test_a_call_that_failed_is_made_again)
 {
     load("web-1", 100);
     (void)pass(11, 1);
@@ -136,7 +136,7 @@ static void hear(const char *id, enum health health)
     assert_int_equal(told_to(catalog, &told), STATUS_OK);
 }
 
-TEST(test_crashed_instances_are_still_wanted)
+TEST_ANEW(test_crashed_instances_are_still_wanted)
 {
     number = 0;
     load("web-1", 100);
@@ -151,17 +151,4 @@ TEST(test_crashed_instances_are_still_wanted)
     assert_string_equal(pass(100, 1), "");
     load("web-2", LOAD_UNKNOWN); /* it is gone for good */
     assert_string_equal(pass(11, 1), "web<0 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_who_stays_outside_is_called_for),
-        ANEW(test_a_moment_is_not_enough),
-        ANEW(test_the_next_one_calls_when_the_first_is_dead),
-        ANEW(test_a_call_that_failed_is_made_again),
-        ANEW(test_crashed_instances_are_still_wanted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

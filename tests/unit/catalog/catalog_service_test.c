@@ -100,15 +100,3 @@ TEST(test_a_check_by_grpc_tells_what_the_port_speaks)
     assert_false(speaks_http2(CHECK_GRPC, "https://127.0.0.1:80/"));
     assert_false(speaks_http2(CHECK_HTTP, "/"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_registration_is_read_as_it_was_written),
-        cmocka_unit_test(test_what_was_cut_or_lengthened_is_no_registration),
-        cmocka_unit_test(test_names_have_no_spaces_and_any_case),
-        cmocka_unit_test(test_a_check_by_grpc_tells_what_the_port_speaks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -148,16 +148,3 @@ TEST(test_any_order_ends_alike)
         catalog_delete(catalogs[1]);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_later_stamp_holds),
-        cmocka_unit_test(test_what_was_forgotten_is_no_news),
-        cmocka_unit_test(test_a_crowd_of_the_gone_has_one_mark),
-        cmocka_unit_test(test_a_registration_and_a_mark_both_hold),
-        cmocka_unit_test(test_any_order_ends_alike),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -68,12 +68,3 @@ TEST(test_join_does_not_claim_success)
     assert_has(told.out, "{\"done\":\"done\",");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_join_does_not_claim_success), cmocka_unit_test(test_bodies),
-        cmocka_unit_test(test_settings), cmocka_unit_test(test_raw_requests)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -173,17 +173,3 @@ TEST(test_what_is_no_rows_is_not_put)
     archive_close(&archive);
     unlink(name);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_written_is_read),
-        cmocka_unit_test(test_what_is_not_finished_has_no_name),
-        cmocka_unit_test(test_every_damage_is_noticed),
-        cmocka_unit_test(test_every_truncation_is_noticed),
-        cmocka_unit_test(test_blocks_cannot_be_moved_or_left_out),
-        cmocka_unit_test(test_what_is_no_rows_is_not_put),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

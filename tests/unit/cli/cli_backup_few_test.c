@@ -35,13 +35,3 @@ TEST(test_doubt_leads_everywhere)
     assert_has(saved("few", "circle"), "makes no progress");
     assert_has(saved("many", "n"), "backup 8/8  2 rows");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_their_partition_is_read),
-        cmocka_unit_test(test_doubt_leads_everywhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -120,13 +120,3 @@ TEST(test_a_value_that_lacks_a_page_is_named)
     assert_int_equal(told.code, CLI_FAILURE);
     assert_has(told.err, "parts of large/k are missing");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_value_is_saved_behind_all_that_it_names),
-        cmocka_unit_test(test_a_value_that_lacks_a_page_is_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -136,17 +136,3 @@ TEST(test_other_files_are_not_overwritten)
     stub_close(&stub);
     unlink(name);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_other_files_are_not_overwritten),
-        cmocka_unit_test(test_pages_become_a_file),
-        cmocka_unit_test(test_a_refused_page_leaves_no_file),
-        cmocka_unit_test(test_a_page_is_asked_for_again),
-        cmocka_unit_test(test_a_silent_peer_is_no_error_while_others_answer),
-        cmocka_unit_test(test_damage_is_told),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

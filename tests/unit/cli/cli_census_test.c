@@ -79,16 +79,3 @@ TEST(test_names)
     assert_null(cli_near_name("other", names, hint));
     json_decref(names);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_list_shows_where_data_is),
-        cmocka_unit_test(test_the_list_is_quick),
-        cmocka_unit_test(test_an_empty_listing_says_why),
-        cmocka_unit_test(test_an_archive_of_nothing_is_none),
-        cmocka_unit_test(test_names),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

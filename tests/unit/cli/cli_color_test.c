@@ -26,19 +26,19 @@ static void expect_painted(bool is_terminal, const char *color, const char *text
         close(ends[1]);
 }
 
-TEST(test_a_terminal_has_colours)
+TEST_WITH(test_a_terminal_has_colours, set_up, NULL)
 {
     expect_painted(true, "red", "dead", "\033[31mdead\033[0m");
     expect_painted(true, NULL, "so", "so");
     expect_painted(true, "green", "a\033[2J", "\033[32ma\\x1B[2J\033[0m");
 }
 
-TEST(test_a_pipe_has_none)
+TEST_WITH(test_a_pipe_has_none, set_up, NULL)
 {
     expect_painted(false, "red", "dead", "dead");
 }
 
-TEST(test_they_can_be_refused)
+TEST_WITH(test_they_can_be_refused, set_up, NULL)
 {
     setenv("NO_COLOR", "1", 1);
     expect_painted(true, "red", "dead", "dead");
@@ -48,22 +48,10 @@ TEST(test_they_can_be_refused)
     expect_painted(true, "red", "dead", "dead");
 }
 
-TEST(test_states)
+TEST_WITH(test_states, set_up, NULL)
 {
     assert_string_equal(cli_color_of("alive"), "green");
     assert_string_equal(cli_color_of("suspect"), "yellow");
     assert_string_equal(cli_color_of("dead"), "red");
     assert_null(cli_color_of("peer-1"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_a_terminal_has_colours, set_up),
-        cmocka_unit_test_setup(test_a_pipe_has_none, set_up),
-        cmocka_unit_test_setup(test_they_can_be_refused, set_up),
-        cmocka_unit_test_setup(test_states, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

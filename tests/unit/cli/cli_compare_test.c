@@ -29,12 +29,3 @@ TEST(test_pairs)
     expect_pairs("", "", "");
     expect_pairs("a\na", "a", "0=0 1/-1");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_pairs),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -27,7 +27,7 @@ FIXTURE(tear_down)
         assert_string_equal(told.err, "");                                                         \
     } while (0)
 
-TEST(test_commands)
+TEST_WITH(test_commands, set_up, tear_down)
 {
     EXPECT("undrain\tundo drain\nunblock\tundo block\n", "un");
     EXPECT("get\tkv get\n", "ge");
@@ -36,7 +36,7 @@ TEST(test_commands)
     EXPECT("", "nothing", "");
 }
 
-TEST(test_every_command_is_offered)
+TEST_WITH(test_every_command_is_offered, set_up, tear_down)
 {
     const struct cli_command *command;
 
@@ -56,7 +56,7 @@ TEST(test_every_command_is_offered)
     }
 }
 
-TEST(test_options)
+TEST_WITH(test_options, set_up, tear_down)
 {
     EXPECT("--consistency\thow many replicas must respond\n"
            "--context\tcausal context (ETag) of the values that this write replaces\n",
@@ -70,28 +70,28 @@ TEST(test_options)
     EXPECT("--version\tprint the version of this program\n", "--ver");
 }
 
-TEST(test_choices)
+TEST_WITH(test_choices, set_up, tear_down)
 {
     EXPECT("true\t\nfalse\t\n", "crdt", "flag", "app/on", "");
     EXPECT("remove=\t\n", "ring", "preview", "add=1", "re");
     EXPECT("", "crdt", "flag", "app/on", "true", "");
 }
 
-TEST(test_settings)
+TEST_WITH(test_settings, set_up, tear_down)
 {
     EXPECT("conflict=siblings\t\nconflict=lww\t\nconflict=strong\t\n", "namespaces", "set", "app",
            "conf");
     EXPECT("ttl=\t\n", "namespaces", "set", "app", "conflict=lww", "t");
 }
 
-TEST(test_files)
+TEST_WITH(test_files, set_up, tear_down)
 {
     EXPECT(COMPLETE_FILES "\n", "backup", "");
     EXPECT(COMPLETE_FILES "\n", "status", "--ca-file", "/e");
     EXPECT(COMPLETE_FILES "\n", "lock", "app/x", "--", "make", "");
 }
 
-TEST(test_names_of_the_peer)
+TEST_WITH(test_names_of_the_peer, set_up, tear_down)
 {
     EXPECT("peer-1\talive\n", "forget", "");
     EXPECT("join-peer-4\trunning\n", "jobs", "pause", "j");
@@ -103,26 +103,10 @@ TEST(test_names_of_the_peer)
 }
 
 /* Peers count namespaces: none is missing because another one is large. */
-TEST(test_all_namespaces)
+TEST_WITH(test_all_namespaces, set_up, tear_down)
 {
     setenv("GOSSAMER_TOKEN", "counts", 1);
     EXPECT("app/\t\nn/\t\n", "get", "");
     EXPECT("n\t\n", "namespaces", "show", "n");
     unsetenv("GOSSAMER_TOKEN");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_commands, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_every_command_is_offered, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_options, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_choices, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_settings, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_files, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_names_of_the_peer, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_all_namespaces, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -17,12 +17,3 @@ TEST(test_conflicts)
     assert_has(told.out, "\"name\":\"app/split\"}],\"silent\":0}\n");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_conflicts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

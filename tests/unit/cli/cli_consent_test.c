@@ -134,19 +134,3 @@ TEST(test_replacing_several_values)
     assert_has(told.err, "replaced app/twins"); /* those that were seen */
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_deleting_many),
-        cmocka_unit_test(test_a_script_needs_yes_to_delete_many),
-        cmocka_unit_test(test_a_script_needs_yes_to_give_most_up),
-        cmocka_unit_test(test_old_scripts_delete_many_as_ever),
-        cmocka_unit_test(test_yes_and_scripts_are_not_asked),
-        cmocka_unit_test(test_leaving_and_forgetting),
-        cmocka_unit_test(test_what_locks_others_out),
-        cmocka_unit_test(test_replacing_several_values),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

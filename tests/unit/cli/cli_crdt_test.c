@@ -72,14 +72,3 @@ TEST(test_lists_follow_their_pages)
     assert_string_equal(told.out, "tags\t[\"x\"]\nvisits\t7\n");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_counter),
-        cmocka_unit_test(test_each_command_is_one_update),
-        cmocka_unit_test(test_lists_follow_their_pages),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

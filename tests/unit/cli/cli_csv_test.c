@@ -56,14 +56,3 @@ TEST(test_separators)
     assert_string_equal(rows("a;1,5\nb;2,5\n", 0),
                         "1: cannot detect the delimiter, because several characters would fit");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows),
-        cmocka_unit_test(test_troubles),
-        cmocka_unit_test(test_separators),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

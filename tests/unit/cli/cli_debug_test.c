@@ -20,10 +20,3 @@ TEST(test_what_a_peer_is_busy_with)
     assert_int_equal(told.code, CLI_NOT_FOUND);
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_what_a_peer_is_busy_with)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -28,7 +28,7 @@ static void expect_found(const char *text)
     json_array_clear(doctor.findings);
 }
 
-TEST(test_machines)
+TEST_WITH(test_machines, set_up, tear_down)
 {
     doctor_machine(&doctor, "a",
                    "gossamer_clock_wrong_seconds 0\ngossamer_files_max 20000\n"
@@ -63,7 +63,7 @@ static void look_at_pairs(const char *view_of_b)
     json_decref(seen);
 }
 
-TEST(test_pairs)
+TEST_WITH(test_pairs, set_up, tear_down)
 {
     look_at_pairs("{\"name\":\"b\",\"state\":\"alive\",\"rtt_ms\":0.5}");
     expect_found("");
@@ -78,7 +78,7 @@ TEST(test_pairs)
 }
 
 /* A cut between 25 peers and 25 others used to be 1250 lines. */
-TEST(test_a_cut_is_a_line_for_each_peer)
+TEST_WITH(test_a_cut_is_a_line_for_each_peer, set_up, tear_down)
 {
     json_t *seen =
         json_loads("{\"a\":{\"members\":[{\"name\":\"b\",\"blocked\":true},{\"name\":\"c\","
@@ -95,7 +95,7 @@ TEST(test_a_cut_is_a_line_for_each_peer)
 }
 
 /* A port that takes connections, and one that is ours and does not. */
-TEST(test_ways_from_here)
+TEST_WITH(test_ways_from_here, set_up, tear_down)
 {
     struct sockaddr_in name = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
     int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -116,16 +116,4 @@ TEST(test_ways_from_here)
     expect_found("");
     close(fd);
     json_decref(members);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_machines, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_pairs, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_cut_is_a_line_for_each_peer, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_ways_from_here, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

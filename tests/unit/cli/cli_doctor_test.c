@@ -21,12 +21,3 @@ TEST(test_findings)
     assert_int_equal(told.code, CLI_UNREACHABLE);
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_findings),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -15,7 +15,7 @@ FIXTURE(tear_down)
     return unsetenv("GOSSAMER_ADDR") | unsetenv("VISUAL");
 }
 
-TEST(test_a_value_is_changed)
+TEST_WITH(test_a_value_is_changed, set_up, tear_down)
 {
     struct told told;
 
@@ -31,7 +31,7 @@ TEST(test_a_value_is_changed)
     assert_string_equal(told.err, "nothing was changed\n");
 }
 
-TEST(test_a_failure_keeps_the_text)
+TEST_WITH(test_a_failure_keeps_the_text, set_up, tear_down)
 {
     struct told told;
     const char *path;
@@ -47,7 +47,7 @@ TEST(test_a_failure_keeps_the_text)
 }
 
 /* A script gets an answer, not an editor that waits for keys. */
-TEST(test_an_editor_needs_a_terminal)
+TEST_WITH(test_an_editor_needs_a_terminal, set_up, tear_down)
 {
     static const char *const editors[] = {"", "vi", "/usr/bin/vim -n", "nano"};
     struct told told;
@@ -61,15 +61,4 @@ TEST(test_an_editor_needs_a_terminal)
         assert_has(told.err, "the editor needs a terminal");
         assert_null(strstr(told.err, "your text was saved in"));
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_value_is_changed, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_an_editor_needs_a_terminal, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_a_failure_keeps_the_text, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

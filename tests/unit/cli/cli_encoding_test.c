@@ -74,16 +74,3 @@ TEST(test_encodings_that_are_nearly_right)
     PREVIEW(&told, "key;v\na;C:\\a\n", "--encoding", "SHIFT_JIS");
     assert_has(told.err, "line 2: SHIFT_JIS decodes a backslash as \xC2\xA5; use --encoding CP932");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_marks),
-        cmocka_unit_test(test_what_is_no_text_is_found),
-        cmocka_unit_test(test_lines),
-        cmocka_unit_test(test_files_of_windows),
-        cmocka_unit_test(test_encodings_that_are_nearly_right),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

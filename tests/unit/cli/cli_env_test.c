@@ -52,15 +52,3 @@ TEST(test_detection)
     assert_int_equal(told.code, CLI_FAILURE);
     assert_has(told.err, "line 1: expected NAME=value");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_detection),
-        cmocka_unit_test(test_assignments),
-        cmocka_unit_test(test_quotes),
-        cmocka_unit_test(test_mistakes_name_their_line),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

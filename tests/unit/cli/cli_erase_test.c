@@ -18,10 +18,3 @@ TEST(test_a_prefix)
     assert_int_equal(told.code, CLI_USAGE);
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_prefix)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -57,14 +57,3 @@ TEST(test_a_terminal_gets_columns)
     tool(&told, "help", "lock", NULL);
     assert_has(told.out, "--wait TIME                      how long to wait for the lock");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_words_stay_whole),
-        cmocka_unit_test(test_characters_are_counted),
-        cmocka_unit_test(test_a_terminal_gets_columns),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -78,13 +78,3 @@ TEST(test_a_peer_that_cannot_list_them_still_forgets)
     assert_has(run.out, "\"stale_keys_complete\":false");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_affected_keys_are_listed_before_and_after),
-        cmocka_unit_test(test_a_peer_that_cannot_list_them_still_forgets),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

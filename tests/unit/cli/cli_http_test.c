@@ -106,16 +106,3 @@ TEST(test_a_peer_knows_how_long_there_is)
     assert_has(told.out, "w");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_peer_knows_how_long_there_is),
-        cmocka_unit_test(test_addresses),
-        cmocka_unit_test(test_escapes),
-        cmocka_unit_test(test_nobody_there),
-        cmocka_unit_test(test_near_addresses),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -98,15 +98,3 @@ TEST(test_an_import_ends_with_its_peer)
     assert_null(strstr(told.err, "500/500"));
     unlink(name);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_store_and_verify),
-        cmocka_unit_test(test_a_table_is_no_lines),
-        cmocka_unit_test(test_differences_and_failures_are_told),
-        cmocka_unit_test(test_an_import_ends_with_its_peer),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

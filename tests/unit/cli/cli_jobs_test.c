@@ -48,11 +48,3 @@ TEST(test_preview)
     assert_has(told.out, "every key would have 0 copies instead of 1");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_jobs), cmocka_unit_test(test_weights),
-                                       cmocka_unit_test(test_preview)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

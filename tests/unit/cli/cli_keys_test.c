@@ -55,11 +55,3 @@ TEST(test_add_names_the_new_key)
                         "added key 1234; to encrypt with it, run `gossamer keys use 1234`\n");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_add_names_the_new_key),
-                                       cmocka_unit_test(test_keys), cmocka_unit_test(test_invite)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -170,18 +170,3 @@ TEST(test_a_value_at_a_terminal_ends_its_line)
     close(person);
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_put_get_delete),
-        cmocka_unit_test(test_put_a_file),
-        cmocka_unit_test(test_a_file_keeps_its_type),
-        cmocka_unit_test(test_an_empty_value_is_told),
-        cmocka_unit_test(test_problems),
-        cmocka_unit_test(test_list),
-        cmocka_unit_test(test_a_value_at_a_terminal_ends_its_line),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -44,14 +44,3 @@ TEST(test_what_is_no_lock)
     assert_int_equal(told.code, CLI_USAGE);
     assert_has(told.err, "--limit from 1 to 1000");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_next_peer_is_asked),
-        cmocka_unit_test(test_somebody_else_has_it),
-        cmocka_unit_test(test_what_is_no_lock),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -33,7 +33,7 @@ TEST(test_the_examples_make_their_namespace)
     assert_int_equal(count, 2);
 }
 
-TEST(test_locks_of_a_namespace)
+TEST_ANEW(test_locks_of_a_namespace)
 {
     tool(&told, "locks", "lk", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
@@ -44,7 +44,7 @@ TEST(test_locks_of_a_namespace)
     assert_has(told.out, "\"state\": \"waits\"");
 }
 
-TEST(test_an_election_without_a_program)
+TEST_ANEW(test_an_election_without_a_program)
 {
     tool(&told, "elect", "app/free", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_USAGE);
@@ -55,23 +55,11 @@ TEST(test_an_election_without_a_program)
 }
 
 /* The program of a leader runs again and again, until somebody ends this one. */
-TEST(test_an_election_goes_on)
+TEST_ANEW(test_an_election_goes_on)
 {
     tool(&told, "elect", "app/free", "--addr", stub.addr, "--", "sh", "-c",
          "echo leads; if test -e $0; then rm $0; kill $PPID; sleep 9; else : > $0; fi",
          "/tmp/gossamer-elect-test", NULL);
     assert_string_equal(told.out, "leads\nleads\n");
     assert_int_equal(told.code, 128 + SIGTERM);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_examples_make_their_namespace),
-        cmocka_unit_test_setup_teardown(test_locks_of_a_namespace, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_an_election_without_a_program, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_an_election_goes_on, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -194,14 +194,3 @@ TEST(test_messages_name_existing_commands)
     assert_int_equal(ftw("proto", check_mentions, 8), 0);
     assert_true(mentions > 100);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commands), cmocka_unit_test(test_options),
-        cmocka_unit_test(test_facts),    cmocka_unit_test(test_manual_page),
-        cmocka_unit_test(test_help),     cmocka_unit_test(test_messages_name_existing_commands),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

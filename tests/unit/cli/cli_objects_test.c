@@ -82,18 +82,3 @@ TEST(test_an_object_without_a_possible_key)
     ASSERT_REFUSED("no string or number field", "extract nested records first", "{\"data\":[]}",
                    "--key=id");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_object_without_a_possible_key),
-        cmocka_unit_test(test_records),
-        cmocka_unit_test(test_numbers_stay_as_written),
-        cmocka_unit_test(test_what_is_not_clear),
-        cmocka_unit_test(test_wrapped_records),
-        cmocka_unit_test(test_comments),
-        cmocka_unit_test(test_what_is_broken),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

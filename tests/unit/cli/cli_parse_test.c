@@ -161,20 +161,3 @@ TEST(test_help_shows_the_meaning_for_one_command)
     tool(&told, "restore", "--help", NULL);
     assert_has(told.out, "--key NS/KEY                     restore only this key\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_help_shows_the_meaning_for_one_command),
-        cmocka_unit_test(test_distance),
-        cmocka_unit_test(test_durations),
-        cmocka_unit_test(test_sizes),
-        cmocka_unit_test(test_keys),
-        cmocka_unit_test(test_a_time_has_a_unit),
-        cmocka_unit_test(test_short_forms),
-        cmocka_unit_test(test_peers_of_hints),
-        cmocka_unit_test(test_mistakes_are_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

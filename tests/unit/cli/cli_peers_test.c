@@ -33,13 +33,3 @@ TEST(test_rows_stand_in_the_order_of_their_names)
     free(text);
     json_decref(rows);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_peer),
-        cmocka_unit_test(test_rows_stand_in_the_order_of_their_names),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -50,16 +50,3 @@ TEST(test_size)
     assert_int_equal(cli_plain_size(slice_text("ab\tc")), 2);
     assert_int_equal(cli_plain_size(slice_text("ab")), 2);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_text_stays_text),
-        cmocka_unit_test(test_orders_become_numbers),
-        cmocka_unit_test(test_what_is_no_utf8_becomes_numbers),
-        cmocka_unit_test(test_lines),
-        cmocka_unit_test(test_size),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

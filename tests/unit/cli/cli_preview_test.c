@@ -9,11 +9,3 @@ TEST(test_empty_values_and_outer_spaces_are_visible)
     assert_int_equal(told.code, CLI_DONE);
     assert_has(told.out, "a    \"\"\n\"b \" -\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_empty_values_and_outer_spaces_are_visible)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

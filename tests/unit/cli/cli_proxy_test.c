@@ -73,13 +73,4 @@ TEST(test_routes_are_a_table)
     assert_has(told.out, "{\"routes\":");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_route_is_called_like_its_host_and_path),
-        cmocka_unit_test(test_a_route_replaces_no_other_one),
-        cmocka_unit_test(test_routes_are_a_table),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -34,11 +34,3 @@ TEST(test_lines)
     assert_false(cli_records_split(slice_text("\n\n"), &records, &twice));
     assert_false(cli_records_split(SLICE_NONE, &records, &twice));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_stanzas),
-                                       cmocka_unit_test(test_lines)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -232,15 +232,10 @@ TEST(test_nothing_is_sent_of_a_damaged_file)
     unlink(name);
 }
 
-int main(void)
+FIXTURE(share_memory)
 {
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_are_sent),
-        cmocka_unit_test(test_one_key_or_prefix),
-        cmocka_unit_test(test_chunks_get_new_names),
-        cmocka_unit_test(test_nothing_is_sent_of_a_damaged_file),
-    };
-
     shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return shared == MAP_FAILED;
 }
+
+TEST_FILE(share_memory, NULL);

@@ -17,10 +17,3 @@ TEST(test_every_member_is_asked)
                          "\"from\":\"peer-1\"}]");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_every_member_is_asked)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -48,14 +48,3 @@ TEST(test_what_cannot_be)
     assert_int_equal(told.code, CLI_USAGE);
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_more_at_once_fewer_after_a_while),
-        cmocka_unit_test(test_crashed_instances_are_still_wanted),
-        cmocka_unit_test(test_what_cannot_be),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

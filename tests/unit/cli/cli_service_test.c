@@ -103,14 +103,4 @@ TEST(test_of_two_instances_the_peer_says_which)
     assert_null(strstr(told.err, "?peer="));
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_table_says_what_is_wrong),
-        cmocka_unit_test(test_an_instance_is_registered_with_its_checks),
-        cmocka_unit_test(test_an_id_is_enough_to_change_an_instance),
-        cmocka_unit_test(test_of_two_instances_the_peer_says_which),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

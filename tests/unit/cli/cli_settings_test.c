@@ -24,10 +24,3 @@ TEST(test_settings_travel)
     stub_close(&stub);
     unlink(name);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_settings_travel)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

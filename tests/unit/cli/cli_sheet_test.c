@@ -64,16 +64,3 @@ TEST(test_tables_that_are_easily_misread)
     PREVIEW(&told, "key,n\n1,a\n2 ,b\n", NULL);
     assert_has(told.err, "are kept, as in \"2 \"\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_tables_that_are_easily_misread),
-        cmocka_unit_test(test_columns_by_name),
-        cmocka_unit_test(test_columns_by_number),
-        cmocka_unit_test(test_a_header_is_not_guessed),
-        cmocka_unit_test(test_rows_that_do_not_fit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

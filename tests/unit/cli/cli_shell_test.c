@@ -16,12 +16,3 @@ TEST(test_scripts)
     assert_int_equal(told.code, CLI_USAGE);
     assert_has(told.err, "bash, zsh or fish");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scripts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

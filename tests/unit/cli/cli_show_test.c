@@ -139,18 +139,3 @@ TEST(test_health_explains_a_refusal)
     assert_has(told.err, "Wrong host (421)\nhint: use another");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_health_explains_a_refusal),
-        cmocka_unit_test(test_a_cluster_that_has_not_formed_is_unavailable),
-        cmocka_unit_test(test_status_refreshes_the_key_count),
-        cmocka_unit_test(test_tables),
-        cmocka_unit_test(test_a_cut_is_a_failure),
-        cmocka_unit_test(test_json_is_the_body),
-        cmocka_unit_test(test_health_and_version),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -15,7 +15,7 @@ FIXTURE(tear_down)
     return unsetenv("GOSSAMER_ADDR") | unsetenv("VISUAL");
 }
 
-TEST(test_scripts_are_told)
+TEST_WITH(test_scripts_are_told, set_up, tear_down)
 {
     struct told told;
 
@@ -30,7 +30,7 @@ TEST(test_scripts_are_told)
     assert_int_equal(told.code, CLI_NOT_FOUND);
 }
 
-TEST(test_one_is_kept)
+TEST_WITH(test_one_is_kept, set_up, tear_down)
 {
     struct told told;
 
@@ -46,7 +46,7 @@ TEST(test_one_is_kept)
     assert_has(told.out, "PUT /v c2 merged");
 }
 
-TEST(test_people_are_asked)
+TEST_WITH(test_people_are_asked, set_up, tear_down)
 {
     struct told told;
 
@@ -58,7 +58,7 @@ TEST(test_people_are_asked)
     assert_int_equal(told.code, CLI_CONFLICT);
 }
 
-TEST(test_an_editor_merges)
+TEST_WITH(test_an_editor_merges, set_up, tear_down)
 {
     struct told told;
 
@@ -75,7 +75,7 @@ TEST(test_an_editor_merges)
     assert_int_equal(told.code, CLI_USAGE);
 }
 
-TEST(test_what_was_merged_is_not_lost)
+TEST_WITH(test_what_was_merged_is_not_lost, set_up, tear_down)
 {
     char text[32] = "";
     struct told told;
@@ -94,17 +94,4 @@ TEST(test_what_was_merged_is_not_lost)
     assert_has(text, "my work ");
     fclose(file);
     unlink(path + 23);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_scripts_are_told, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_one_is_kept, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_people_are_asked, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_an_editor_merges, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(test_what_was_merged_is_not_lost, set_up, tear_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

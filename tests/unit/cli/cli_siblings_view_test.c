@@ -42,13 +42,3 @@ TEST(test_orders_to_the_terminal_are_shown)
     assert_has(told.out, "1: , 3 bytes, image/png\n2: deleted \n3: , 4 bytes\n\\x1B[2J\n");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_marks),
-        cmocka_unit_test(test_orders_to_the_terminal_are_shown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -127,19 +127,3 @@ TEST(test_options)
         "a table delimited by \";\" with a header, in UTF-8: 1 record for the namespace packages");
     assert_has(told.err, "nothing was stored");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lines),
-        cmocka_unit_test(test_tables_of_spreadsheets),
-        cmocka_unit_test(test_tab_separated_tables_read_like_csv),
-        cmocka_unit_test(test_other_files_are_not_read_as_lines),
-        cmocka_unit_test(test_a_spreadsheet_is_no_table),
-        cmocka_unit_test(test_keys_are_checked),
-        cmocka_unit_test(test_keys_that_no_peer_takes),
-        cmocka_unit_test(test_options),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

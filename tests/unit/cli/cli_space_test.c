@@ -62,14 +62,3 @@ TEST(test_peers_count)
     unsetenv("GOSSAMER_TOKEN");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings),
-        cmocka_unit_test(test_a_namespace_that_sets_nothing_has_the_defaults),
-        cmocka_unit_test(test_peers_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

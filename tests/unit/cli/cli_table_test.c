@@ -75,12 +75,12 @@ TEST(test_an_empty_list)
     json_decref(none);
 }
 
-TEST(test_a_pipe_gets_everything)
+TEST_WITH(test_a_pipe_gets_everything, set_up, NULL)
 {
     assert_has(shown(0), "a-key-that-is-much-longer-than-the-others-are    7 dead  1234567890");
 }
 
-TEST(test_a_long_text_goes_on_below)
+TEST_WITH(test_a_long_text_goes_on_below, set_up, NULL)
 {
     const char *text = shown(60);
 
@@ -90,7 +90,7 @@ TEST(test_a_long_text_goes_on_below)
 }
 
 /* "settings of a namespace chang", and "ed" below it. */
-TEST(test_words_stay_whole)
+TEST_WITH(test_words_stay_whole, set_up, NULL)
 {
     const char *text;
 
@@ -103,7 +103,7 @@ TEST(test_words_stay_whole)
     rows = long_key;
 }
 
-TEST(test_the_last_columns_are_left_out)
+TEST_WITH(test_the_last_columns_are_left_out, set_up, NULL)
 {
     const char *text = shown(40);
 
@@ -112,22 +112,8 @@ TEST(test_the_last_columns_are_left_out)
     assert_has(text, "note: some columns are hidden; use `-o wide`");
 }
 
-TEST(test_wide_is_whole)
+TEST_WITH(test_wide_is_whole, set_up, NULL)
 {
     cli_table_whole(true);
     assert_has(shown(40), "a-key-that-is-much-longer-than-the-others-are    7 dead  1234567890");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_empty_list),
-        cmocka_unit_test_setup(test_a_pipe_gets_everything, set_up),
-        cmocka_unit_test_setup(test_a_long_text_goes_on_below, set_up),
-        cmocka_unit_test_setup(test_words_stay_whole, set_up),
-        cmocka_unit_test_setup(test_the_last_columns_are_left_out, set_up),
-        cmocka_unit_test_setup(test_wide_is_whole, set_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

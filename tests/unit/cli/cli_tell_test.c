@@ -138,19 +138,3 @@ TEST(test_hints_for_common_mistakes)
     tool(&told, "redis", "copy", "rediss://a", "rediss://b", NULL);
     assert_has(told.err, "uses TLS");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_hints_for_common_mistakes),
-        cmocka_unit_test(test_exits),
-        cmocka_unit_test(test_telling_keeps_errno),
-        cmocka_unit_test(test_hints_name_commands),
-        cmocka_unit_test(test_cells),
-        cmocka_unit_test(test_a_stamp_from_the_future_is_now),
-        cmocka_unit_test(test_hints_are_commands),
-        cmocka_unit_test(test_files_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

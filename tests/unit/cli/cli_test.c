@@ -78,13 +78,3 @@ TEST(test_a_pipe_that_nobody_reads_is_no_error)
     unsetenv("GOSSAMER_ADDR");
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_pipe_that_nobody_reads_is_no_error),
-        cmocka_unit_test(test_every_help_begins_with_an_example),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -42,11 +42,3 @@ TEST(test_a_reused_name_is_noted)
     assert_null(strstr(told.err, "same name"));
     stub_close(&stub);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_reused_name_is_noted),
-                                       cmocka_unit_test(test_tokens)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -13,12 +13,3 @@ TEST(test_address)
     tool(&told, "ui", "--addr", "unix:/run/api.sock", NULL);
     assert_int_equal(told.code, CLI_USAGE);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_address),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

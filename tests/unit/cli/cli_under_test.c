@@ -22,7 +22,7 @@ static int teardown(void **state)
     return 0;
 }
 
-TEST(test_the_program_knows_its_lock)
+TEST_ANEW(test_the_program_knows_its_lock)
 {
     tool(&told, "lock", "app/free", "--addr", stub.addr, "--", "sh", "-c",
          "echo $GOSSAMER_LOCK $GOSSAMER_LOCK_TOKEN $GOSSAMER_FENCE; exit 7", NULL);
@@ -60,13 +60,13 @@ static int deaf(const char *lock)
     return WEXITSTATUS(status);
 }
 
-TEST(test_a_lost_lock_ends_the_program)
+TEST_ANEW(test_a_lost_lock_ends_the_program)
 {
     assert_int_equal(deaf("app/lost"), LOCK_EXIT_LOST);
     assert_int_equal(deaf("app/mute"), LOCK_EXIT_LOST);
 }
 
-TEST(test_signals_are_handed_on)
+TEST_ANEW(test_signals_are_handed_on)
 {
     tool(&told, "lock", "app/free", "--addr", stub.addr, "--", "sh", "-c",
          "trap 'echo heard; exit 3' TERM; kill $PPID; while :; do sleep 0.01; done", NULL);
@@ -139,7 +139,7 @@ static int job_end(const struct job *job)
 #define DEAF "setsid sh -c \"trap '' TERM; echo $PPID; read x <&9\""
 #define CHILD "sh -c \"echo $PPID; read x <&9\""
 
-TEST(test_the_lock_outlasts_what_the_program_has_started)
+TEST_ANEW(test_the_lock_outlasts_what_the_program_has_started)
 {
     for (int is_ended = 0; is_ended < 2; is_ended++) {
         struct job job = job_start("lock", is_ended ? DEAF "; echo late" : CHILD " & exit 7");
@@ -152,7 +152,7 @@ TEST(test_the_lock_outlasts_what_the_program_has_started)
     }
 }
 
-TEST(test_what_is_left_of_an_ended_program_is_told_to_end)
+TEST_ANEW(test_what_is_left_of_an_ended_program_is_told_to_end)
 {
     struct job job = job_start("lock", CHILD "; echo late");
 
@@ -162,7 +162,7 @@ TEST(test_what_is_left_of_an_ended_program_is_told_to_end)
     assert_int_equal(job_end(&job), LOCK_EXIT_CANNOT);
 }
 
-TEST(test_nothing_outlives_a_tool_that_is_killed)
+TEST_ANEW(test_nothing_outlives_a_tool_that_is_killed)
 {
     for (int sign = -1; sign <= 1; sign += 2) { /* with its group, and alone */
         struct job job = job_start("lock", DEAF " & wait");
@@ -172,7 +172,7 @@ TEST(test_nothing_outlives_a_tool_that_is_killed)
     }
 }
 
-TEST(test_nothing_outlives_its_warden)
+TEST_ANEW(test_nothing_outlives_its_warden)
 {
     struct job job = job_start("lock", DEAF " & wait");
 
@@ -180,7 +180,7 @@ TEST(test_nothing_outlives_its_warden)
     assert_int_equal(job_end(&job), LOCK_EXIT_FAILED);
 }
 
-TEST(test_the_program_ends_while_the_tool_stands_still)
+TEST_ANEW(test_the_program_ends_while_the_tool_stands_still)
 {
     struct job job = job_start("lock", DEAF " & wait");
     struct pollfd warden = {(int)syscall(SYS_pidfd_open, job.warden, 0), POLLIN, 0};
@@ -192,24 +192,4 @@ TEST(test_the_program_ends_while_the_tool_stands_still)
     close(warden.fd);
     assert_int_equal(ended, 1);
     assert_int_equal(job_end(&job), LOCK_EXIT_LOST);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_the_program_knows_its_lock, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_lost_lock_ends_the_program, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_signals_are_handed_on, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_lock_outlasts_what_the_program_has_started, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_left_of_an_ended_program_is_told_to_end, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_nothing_outlives_a_tool_that_is_killed, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_nothing_outlives_its_warden, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_program_ends_while_the_tool_stands_still, setup,
-                                        teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

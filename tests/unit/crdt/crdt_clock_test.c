@@ -93,17 +93,3 @@ TEST(test_no_stamp_is_issued_twice)
     for (unsigned i = 1; i < count; i++)
         assert_true(stamps[i] != stamps[i - 1]);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_stamps_follow_the_wall),
-        cmocka_unit_test(test_a_full_counter_carries),
-        cmocka_unit_test(test_observe_stops_a_minute_ahead),
-        cmocka_unit_test(test_a_key_from_the_future_does_not_move_the_clock),
-        cmocka_unit_test(test_the_top_of_the_range_does_not_wrap),
-        cmocka_unit_test(test_no_stamp_is_issued_twice),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -160,18 +160,3 @@ TEST(test_equal_values_are_shown_together)
     assert_int_equal(context.vector[1].stamp, 2);
     assert_int_equal(context.dot_count, 2);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_tokens_come_back),
-        cmocka_unit_test(test_what_does_not_fit_is_left_out),
-        cmocka_unit_test(test_no_room_leaves_the_writer),
-        cmocka_unit_test(test_a_token_is_for_its_key_and_cluster),
-        cmocka_unit_test(test_every_prefix_and_every_changed_character_is_refused),
-        cmocka_unit_test(test_the_guard_refuses_an_unknown_future),
-        cmocka_unit_test(test_equal_values_are_shown_together),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -163,17 +163,3 @@ TEST(test_actors_are_not_siblings)
     assert_int_equal(add(&object, 9999, 1), STATUS_TOO_LARGE);
     assert_int_equal(value_of(&object), OBJECT_ENTRIES_MAX + 1);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_actor_keeps_one_value),
-        cmocka_unit_test(test_concurrent_changes_add_up),
-        cmocka_unit_test(test_totals_begun_apart_are_added),
-        cmocka_unit_test(test_a_delete_takes_what_it_saw),
-        cmocka_unit_test(test_the_edges_of_64_bits),
-        cmocka_unit_test(test_actors_are_not_siblings),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

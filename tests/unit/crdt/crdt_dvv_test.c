@@ -305,24 +305,3 @@ TEST(test_other_types_are_not_collapsed)
     assert_int_equal(crdt_object_newest(&object), STATUS_OK);
     assert_int_equal(object.value_count, 2);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_blind_write_replaces_all_that_is_there),
-        cmocka_unit_test(test_concurrent_writes_become_siblings),
-        cmocka_unit_test(test_only_the_shown_value_is_discarded),
-        cmocka_unit_test(test_seen_does_not_grow_by_a_token),
-        cmocka_unit_test(test_an_old_sibling_does_not_make_the_key_grow),
-        cmocka_unit_test(test_a_late_copy_does_not_bring_back_what_is_discarded),
-        cmocka_unit_test(test_one_dot_with_two_contents_is_corrupt),
-        cmocka_unit_test(test_the_sibling_limit_refuses_one_more),
-        cmocka_unit_test(test_a_stamp_must_be_above_all_it_follows),
-        cmocka_unit_test(test_bounds_are_answers),
-        cmocka_unit_test(test_ten_thousand_interleaving_clients_leave_few_siblings),
-        cmocka_unit_test(test_of_concurrent_values_the_newest_stays),
-        cmocka_unit_test(test_other_types_are_not_collapsed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

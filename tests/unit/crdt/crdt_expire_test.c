@@ -308,23 +308,3 @@ TEST(test_changes_beside_an_end)
     assert_int_equal(update(2, CRDT_SET, WALL, 0), STATUS_OK);
     assert_int_equal(update(2, CRDT_END, WALL, WALL + 10), STATUS_TYPE);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_object_is_gone_with_its_last_value),
-        cmocka_unit_test(test_an_expiry_costs_six_bytes_behind_the_kind),
-        cmocka_unit_test(test_never_has_one_spelling),
-        cmocka_unit_test(test_at_its_expiry_a_value_is_a_tombstone),
-        cmocka_unit_test(test_expired_is_as_dead_as_deleted),
-        cmocka_unit_test(test_a_copy_without_its_bytes_is_the_same_copy),
-        cmocka_unit_test(test_other_contents_under_one_dot_stay_damage),
-        cmocka_unit_test(test_no_older_value_returns),
-        cmocka_unit_test(test_a_counter_ends_as_a_whole),
-        cmocka_unit_test(test_the_next_time_revives_nothing),
-        cmocka_unit_test(test_the_newest_time_counts),
-        cmocka_unit_test(test_changes_beside_an_end),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -107,15 +107,3 @@ TEST(test_bytes_have_one_spelling)
     assert_false(crdt_hll_is_sound(slice_of("\3", 1)));
     assert_true(crdt_hll_is_sound(slice_of("\1\0\1\5", 4)));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_estimates_are_near),
-        cmocka_unit_test(test_the_standard_error_is_the_papers),
-        cmocka_unit_test(test_join_is_the_union),
-        cmocka_unit_test(test_bytes_have_one_spelling),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

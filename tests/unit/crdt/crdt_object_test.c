@@ -256,19 +256,3 @@ TEST(test_each_bad_field_is_refused)
         if (crdt_object_decode(slice_of(cases[i].spelled, cases[i].size), &object) != STATUS_BAD)
             fail_msg("accepted: %s", cases[i].what);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_single_value_costs_twelve_bytes),
-        cmocka_unit_test(test_the_empty_object_is_no_bytes),
-        cmocka_unit_test(test_a_rich_object_comes_back),
-        cmocka_unit_test(test_a_head_keeps_sizes_and_is_no_object),
-        cmocka_unit_test(test_encode_without_room_leaves_the_writer),
-        cmocka_unit_test(test_every_prefix_is_refused),
-        cmocka_unit_test(test_mutations_are_refused_or_canonical),
-        cmocka_unit_test(test_each_bad_field_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

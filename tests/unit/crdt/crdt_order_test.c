@@ -276,23 +276,3 @@ TEST(test_long_answers_make_room_for_names)
     for (unsigned i = 1; i < CRDT_ONCE_MAX; i++)
         assert_int_equal(order.done[i].answers.size, i < CRDT_ONCE_MAX - 2 ? 0 : sizeof(answer));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_last_version_stays),
-        cmocka_unit_test(test_a_row_that_never_was_can_promise),
-        cmocka_unit_test(test_a_row_knows_the_latest_token_of_its_lock),
-        cmocka_unit_test(test_a_revision_outlives_its_version),
-        cmocka_unit_test(test_operations_are_found_until_nobody_repeats_them),
-        cmocka_unit_test(test_names_of_operations_take_turns_in_little_room),
-        cmocka_unit_test(test_names_of_the_first_rows_are_read),
-        cmocka_unit_test(test_what_was_forgotten_is_known_by_actor),
-        cmocka_unit_test(test_a_key_begins_with_what_was_written_before),
-        cmocka_unit_test(test_operations_that_are_over_are_forgotten),
-        cmocka_unit_test(test_nobody_makes_room_for_what_is_over),
-        cmocka_unit_test(test_long_answers_make_room_for_names),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -121,17 +121,3 @@ TEST(test_domination_and_the_largest_stamp)
     assert_true(crdt_object_dominates(&older, &older));
     assert_int_equal(crdt_object_stamp_max(&newer), 9);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_winner_is_the_newest_value),
-        cmocka_unit_test(test_siblings_come_winner_first_and_equal_ones_once),
-        cmocka_unit_test(test_parts_of_one_type_are_one_value),
-        cmocka_unit_test(test_etags_follow_dots),
-        cmocka_unit_test(test_fingerprints_are_made_of_values_only),
-        cmocka_unit_test(test_domination_and_the_largest_stamp),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -366,23 +366,3 @@ TEST(test_what_a_quorum_holds_goes_first)
     (void)crdt_session_shown(&session, 1, &object, true);
     assert_int_equal(crdt_session_strength(&session, 1), CRDT_STRENGTH_ANY);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_tokens_come_back),
-        cmocka_unit_test(test_new_has_seen_nothing),
-        cmocka_unit_test(test_damage_is_seen),
-        cmocka_unit_test(test_no_room_leaves_the_text),
-        cmocka_unit_test(test_rows_have_names_of_their_own),
-        cmocka_unit_test(test_an_object_covers_what_it_knows),
-        cmocka_unit_test(test_a_read_replaces_what_was_listed),
-        cmocka_unit_test(test_a_write_keeps_what_it_did_not_see),
-        cmocka_unit_test(test_many_rows_ask_for_what_covers_all),
-        cmocka_unit_test(test_more_writers_than_fit_are_not_listed),
-        cmocka_unit_test(test_never_weaker),
-        cmocka_unit_test(test_what_a_quorum_holds_goes_first),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -77,14 +77,3 @@ TEST(test_totals_move_to_another_actor)
     assert_true(crdt_object_settle(&object, marks, count, NULL, room));
     assert_int_equal(object.entry_count, 2);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_only_entries_without_values_are_trimmed),
-        cmocka_unit_test(test_a_mark_holds_where_nothing_is_left),
-        cmocka_unit_test(test_totals_move_to_another_actor),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

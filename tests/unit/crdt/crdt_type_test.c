@@ -168,19 +168,3 @@ TEST(test_arguments_from_outside)
     assert_false(crdt_update_is_sound((enum crdt_kind)11, SLICE_NONE));
     assert_true(crdt_update_is_sound(CRDT_REGISTER, SLICE_NONE));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_enable_wins),
-        cmocka_unit_test(test_a_register_keeps_one_value),
-        cmocka_unit_test(test_a_mvregister_replaces_what_its_context_names),
-        cmocka_unit_test(test_a_concurrent_add_survives_a_remove),
-        cmocka_unit_test(test_a_removal_takes_only_what_is_there),
-        cmocka_unit_test(test_hll_joins_what_it_sees),
-        cmocka_unit_test(test_another_type_is_refused),
-        cmocka_unit_test(test_arguments_from_outside),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -245,22 +245,3 @@ TEST(test_an_instance_with_a_warning_has_its_warning_weight)
         world_delete(world);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names_mean_services_with_and_without_a_tag),
-        cmocka_unit_test(test_names_that_others_end_in_exist),
-        cmocka_unit_test(test_the_datacenter_may_stand_before_the_domain),
-        cmocka_unit_test(
-            test_who_drains_is_held_or_has_a_dead_home_is_not_told_but_its_name_exists),
-        cmocka_unit_test(test_addresses_are_those_of_the_nearest),
-        cmocka_unit_test(test_two_instances_at_one_address_are_one_address_and_two_ports),
-        cmocka_unit_test(test_an_address_of_its_own_has_a_name_that_means_it),
-        cmocka_unit_test(test_a_name_of_two_peers_means_the_live_one),
-        cmocka_unit_test(test_of_too_many_servers_the_same_ones_are_told_each_time),
-        cmocka_unit_test(test_an_instance_with_a_warning_has_its_warning_weight),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -84,16 +84,3 @@ TEST(test_an_address_that_is_no_name_is_left_out)
     assert_int_equal(world_count(world, 1), 1);
     world_delete(world);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(
-            test_what_does_not_fit_is_cut_between_two_records_and_comes_whole_over_tcp),
-        cmocka_unit_test(test_addresses_of_targets_are_left_out_before_anything_is_cut),
-        cmocka_unit_test(test_an_instance_with_a_name_is_an_alias_that_nobody_remembers),
-        cmocka_unit_test(test_an_address_that_is_no_name_is_left_out),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

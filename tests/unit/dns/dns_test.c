@@ -243,20 +243,3 @@ TEST(test_whatever_comes_the_answer_is_whole_and_within_its_bounds)
     assert_true(seen[DNS_VERSION] && seen[DNS_UNSUPPORTED]);
     world_delete(world);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_address_is_told_and_the_question_comes_back_as_it_was_written),
-        cmocka_unit_test(test_a_target_is_written_out_and_its_address_points_to_it),
-        cmocka_unit_test(test_a_denial_brings_the_record_that_lets_others_remember_it),
-        cmocka_unit_test(test_only_who_sends_opt_gets_one),
-        cmocka_unit_test(test_what_is_wrong_with_a_query_is_told_by_its_code),
-        cmocka_unit_test(test_a_second_opt_is_malformed),
-        cmocka_unit_test(test_the_domain_names_this_peer_as_its_server),
-        cmocka_unit_test(test_domains),
-        cmocka_unit_test(test_whatever_comes_the_answer_is_whole_and_within_its_bounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

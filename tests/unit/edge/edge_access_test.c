@@ -458,16 +458,3 @@ TEST(test_H5_stored_html_is_served_in_a_sandbox)
         client_close(&client);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_H5_every_command_with_every_token),
-        cmocka_unit_test(test_H5_a_token_that_ends_inside_MULTI_commits_nothing),
-        cmocka_unit_test(test_H5_a_script_stops_when_its_token_ends),
-        cmocka_unit_test(test_H5_every_route_of_every_listener_with_every_token),
-        cmocka_unit_test(test_H5_stored_html_is_served_in_a_sandbox),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -338,15 +338,3 @@ TEST(test_limits)
           page_count(CELL_MAX), "the cluster splits into cells");
     page_end(&page);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_routes),          cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_pages_of_errors), cmocka_unit_test(test_metrics),
-        cmocka_unit_test(test_policies),        cmocka_unit_test(test_redis_commands),
-        cmocka_unit_test(test_limits),          cmocka_unit_test(test_settings),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

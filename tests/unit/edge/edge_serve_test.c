@@ -82,15 +82,3 @@ TEST(test_end_of_input_keeps_requests_that_wait)
     assert_true(edge_conn_wants_close(client.conn));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_end_of_input_inside_a_body),
-        cmocka_unit_test(test_continue_waits_for_earlier_answers),
-        cmocka_unit_test(test_pipelined_requests_take_effect_in_order),
-        cmocka_unit_test(test_end_of_input_keeps_requests_that_wait),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -26,13 +26,3 @@ TEST(test_connections_are_counted)
     assert_int_equal(client.metrics.values[METRIC_HTTP_CONNECTIONS], 1);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_date_follows_the_wall),
-        cmocka_unit_test(test_connections_are_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -68,13 +68,3 @@ TEST(test_what_is_no_chunk_is_refused)
         assert_int_equal(kind, H2_MALFORMED);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_chunks_are_taken_apart),
-        cmocka_unit_test(test_what_is_no_chunk_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -46,7 +46,7 @@ static void written(const char *wanted)
     assert_memory_equal(out.data, wanted, out.size);
 }
 
-TEST(test_fields_become_lines)
+TEST_ANEW(test_fields_become_lines)
 {
     assert_int_equal(with("x-a", "1 2"), STATUS_OK);
     written("GET /a HTTP/1.1\r\nHost: b.example\r\nx-a: 1 2\r\n\r\n");
@@ -56,7 +56,7 @@ TEST(test_fields_become_lines)
     written("GET /a HTTP/1.1\r\nHost: b.example\r\n\r\n");
 }
 
-TEST(test_crumbs_of_cookies_are_joined)
+TEST_ANEW(test_crumbs_of_cookies_are_joined)
 {
     (void)with("cookie", "a=1");
     buffer_clear(&out, 0);
@@ -66,7 +66,7 @@ TEST(test_crumbs_of_cookies_are_joined)
     written("GET /a HTTP/1.1\r\nHost: b.example\r\nx-a: 1\r\nCookie: a=1; b=2\r\n\r\n");
 }
 
-TEST(test_a_body_is_sized_or_chunked)
+TEST_ANEW(test_a_body_is_sized_or_chunked)
 {
     h2_fields_clear(&fields);
     add(":method", "POST");
@@ -87,7 +87,7 @@ TEST(test_a_body_is_sized_or_chunked)
     assert_int_equal(h2_request_write(&fields, true, &request, &out), STATUS_BAD);
 }
 
-TEST(test_no_field_becomes_two)
+TEST_ANEW(test_no_field_becomes_two)
 {
     static const char *const bad[][2] = {{"x-a", "1\r\nx-b: 2"},
                                          {"x-a", "1\n"},
@@ -116,7 +116,7 @@ TEST(test_no_field_becomes_two)
     }
 }
 
-TEST(test_the_first_line_has_three_words)
+TEST_ANEW(test_the_first_line_has_three_words)
 {
     static const char *const bad[][3] = {{"GET /b HTTP/1.1\r\nx-a:", "/", "c"},
                                          {"GET", "/ HTTP/1.1\r\n\r\nGET /b", "c"},
@@ -138,7 +138,7 @@ TEST(test_the_first_line_has_three_words)
     assert_int_equal(h2_request_write(&fields, true, &request, &out), STATUS_BAD);
 }
 
-TEST(test_a_head_has_a_limit)
+TEST_ANEW(test_a_head_has_a_limit)
 {
     char value[1025];
 
@@ -158,7 +158,7 @@ TEST(test_a_head_has_a_limit)
     assert_int_equal(with(NULL, NULL), STATUS_OK);
 }
 
-TEST(test_trailers_end_a_body)
+TEST_ANEW(test_trailers_end_a_body)
 {
     add("grpc-status", "0");
     add("content-length", "7");
@@ -177,7 +177,7 @@ static enum status answered(const char *status, const char *name, const char *va
     return h2_answer_write(&fields, is_whole, &request, &out);
 }
 
-TEST(test_answers_end_where_they_say)
+TEST_ANEW(test_answers_end_where_they_say)
 {
     request.is_head = false;
     assert_int_equal(answered("200", "content-length", "5", false), STATUS_OK);
@@ -198,20 +198,4 @@ TEST(test_answers_end_where_they_say)
     assert_int_equal(answered("2 0", "a", "b", true), STATUS_BAD);
     assert_int_equal(answered("200", "connection", "b", true), STATUS_BAD);
     assert_int_equal(answered("200", "a", "b\r\nc: d", true), STATUS_BAD);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_fields_become_lines),
-        ANEW(test_crumbs_of_cookies_are_joined),
-        ANEW(test_a_body_is_sized_or_chunked),
-        ANEW(test_no_field_becomes_two),
-        ANEW(test_the_first_line_has_three_words),
-        ANEW(test_a_head_has_a_limit),
-        ANEW(test_trailers_end_a_body),
-        ANEW(test_answers_end_where_they_say),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

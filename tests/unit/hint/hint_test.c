@@ -34,7 +34,7 @@ static struct hint *find(uint64_t owner, const char *key)
     return hint_find(hints, owner, slice_text(key));
 }
 
-TEST(test_a_row_missed_often_is_one_hint)
+TEST_ANEW(test_a_row_missed_often_is_one_hint)
 {
     assert_int_equal(add(1, 7, "a"), HINT_NEW);
     assert_int_equal(add(2, 7, "a"), HINT_KNOWN);
@@ -61,7 +61,7 @@ TEST(test_a_row_missed_often_is_one_hint)
     assert_null(hint_owner_next(hints, NULL));
 }
 
-TEST(test_a_hint_goes_when_it_was_given_and_not_missed_again)
+TEST_ANEW(test_a_hint_goes_when_it_was_given_and_not_missed_again)
 {
     struct hint_owner *owner;
 
@@ -86,7 +86,7 @@ TEST(test_a_hint_goes_when_it_was_given_and_not_missed_again)
     assert_int_equal(hints_count(hints), 0);
 }
 
-TEST(test_D12_beyond_a_bound_anti_entropy_is_told)
+TEST_ANEW(test_D12_beyond_a_bound_anti_entropy_is_told)
 {
     struct hint_row saved = {.owner = 7, .key = slice_text("saved"), .is_saved = true};
     char key[8];
@@ -116,7 +116,7 @@ TEST(test_D12_beyond_a_bound_anti_entropy_is_told)
     assert_null(hint_owner_find(hints, 7));
 }
 
-TEST(test_equal_copies_settle_what_was_missed_before)
+TEST_ANEW(test_equal_copies_settle_what_was_missed_before)
 {
     (void)add(10, 7, "a");
     (void)add(20, 7, "b");
@@ -134,7 +134,7 @@ TEST(test_equal_copies_settle_what_was_missed_before)
     assert_true(hints_are_lost(hints));
 }
 
-TEST(test_each_hint_is_written_once)
+TEST_ANEW(test_each_hint_is_written_once)
 {
     struct hint_row row = {.owner = 7, .key = slice_text("c"), .made_ms = 1, .is_saved = true};
 
@@ -156,23 +156,9 @@ TEST(test_each_hint_is_written_once)
     assert_true(find(7, "c")->is_saved);
 }
 
-TEST(test_owners_are_bounded)
+TEST_ANEW(test_owners_are_bounded)
 {
     for (uint64_t id = 1; id <= HINT_OWNERS_MAX; id++)
         assert_int_equal(add(1, id, "a"), HINT_NEW);
     assert_int_equal(add(1, HINT_OWNERS_MAX + 1, "a"), HINT_REFUSED);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_a_row_missed_often_is_one_hint),
-        ANEW(test_a_hint_goes_when_it_was_given_and_not_missed_again),
-        ANEW(test_D12_beyond_a_bound_anti_entropy_is_told),
-        ANEW(test_equal_copies_settle_what_was_missed_before),
-        ANEW(test_each_hint_is_written_once),
-        ANEW(test_owners_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -40,11 +40,3 @@ TEST(test_a_long_absence_counts_until_recovery_ends)
     scratch_remove(host.directory.path);
     fclose(nowhere);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_long_absence_counts_until_recovery_ends)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -164,14 +164,3 @@ TEST(test_counts)
     assert_false(host_admit_counts(&(struct op){.kind = OP_READY}));
     assert_false(host_admit_counts(&(struct op){.kind = OP_FORGET}));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_overload), cmocka_unit_test(test_idle),
-        cmocka_unit_test(test_order),    cmocka_unit_test(test_laden),
-        cmocka_unit_test(test_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

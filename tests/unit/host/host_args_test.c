@@ -104,15 +104,3 @@ TEST(test_help_begins_with_an_example)
     assert_non_null(strstr(text, "--join HOST[:PORT]"));
     assert_non_null(strstr(text, "config check"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commands),
-        cmocka_unit_test(test_mistakes),
-        cmocka_unit_test(test_settings),
-        cmocka_unit_test(test_help_begins_with_an_example),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

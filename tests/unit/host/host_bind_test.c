@@ -139,14 +139,3 @@ TEST(test_the_admin_socket_stays_when_http_listen_is_set)
     scratch_remove(scratch);
     host_config_delete(config);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_admin_socket_stays_when_http_listen_is_set),
-        cmocka_unit_test(test_safety), cmocka_unit_test(test_safety_of_redis_clients),
-        cmocka_unit_test(test_pairs_and_failures),
-        cmocka_unit_test(test_dns_has_ip_addresses_and_a_domain)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -31,10 +31,3 @@ TEST(test_the_same_bytes)
         assert_memory_equal(code, theirs, sizeof code);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_same_bytes)};
-
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -8,10 +8,3 @@ TEST(test_clocks)
     assert_true(before != 0 && after >= before);
     assert_true(host_clock_wall_ms() > 1700000000000u); /* milliseconds, after 2023 */
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_clocks)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

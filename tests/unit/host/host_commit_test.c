@@ -275,20 +275,3 @@ TEST(test_stop_finishes_what_is_queued)
     expect(&stub, commit, 2, STATUS_OK);
     host_commit_close(commit);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_natural_group_commit),
-        cmocka_unit_test(test_batches_are_bounded),
-        cmocka_unit_test(test_failure_is_for_good),
-        cmocka_unit_test(test_a_full_engine_is_no_failure),
-        cmocka_unit_test(test_the_reserve_is_kept),
-        cmocka_unit_test(test_relief_may_use_half_of_the_reserve),
-        cmocka_unit_test(test_deletes_go_on_when_repairs_have_used_their_share),
-        cmocka_unit_test(test_a_blob_is_held_and_not_copied),
-        cmocka_unit_test(test_stop_finishes_what_is_queued),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -139,18 +139,3 @@ TEST(test_clients_see_no_secret)
     assert_null(strstr(shown[SETTING_MESH_SEEDS].items[0], "AbCd"));
     host_config_delete(config);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_table),
-        cmocka_unit_test(test_defaults),
-        cmocka_unit_test(test_set),
-        cmocka_unit_test(test_too_long_a_list),
-        cmocka_unit_test(test_policies_are_those_of_balance),
-        cmocka_unit_test(test_printing_round_trip),
-        cmocka_unit_test(test_clients_see_no_secret),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -60,14 +60,3 @@ TEST(test_nothing_stays)
     demo_remove(&demo);
     assert_int_equal(stat(demo.directory, &none), -1);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ports),
-        cmocka_unit_test(test_a_row_of_ports),
-        cmocka_unit_test(test_nothing_stays),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -96,14 +96,3 @@ TEST(test_a_pipe_gets_news_only)
     demo.peers[2].is_cut = true;
     assert_non_null(strstr(drawn(&demo, false), "3 cut off"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sentences),
-        cmocka_unit_test(test_it_fits),
-        cmocka_unit_test(test_a_pipe_gets_news_only),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

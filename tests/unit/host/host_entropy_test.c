@@ -10,10 +10,3 @@ TEST(test_bytes_differ)
     entropy.fill(entropy.context, b, sizeof b);
     assert_memory_not_equal(a, b, sizeof a);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_bytes_differ)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -58,13 +58,3 @@ TEST(test_utf16_and_utf32)
            "a\xf0\x9f\x8c\x8d");
     expect("\0\0\0a\0\0\0b", "ab");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_utf8),
-        cmocka_unit_test(test_utf16_and_utf32),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

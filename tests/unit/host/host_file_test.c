@@ -60,14 +60,3 @@ TEST(test_where_nothing_can_be_written)
     free(name);
     scratch_remove(directory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replace_and_read),
-        cmocka_unit_test(test_a_left_over_temporary_file),
-        cmocka_unit_test(test_where_nothing_can_be_written),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

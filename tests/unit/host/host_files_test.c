@@ -45,11 +45,3 @@ TEST(test_errors)
     assert_false(host_files_are_out(EAGAIN));
     assert_false(host_files_are_out(ECONNABORTED));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_raise), cmocka_unit_test(test_shares),
-                                       cmocka_unit_test(test_errors)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

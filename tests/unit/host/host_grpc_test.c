@@ -76,15 +76,3 @@ TEST(test_what_is_cut_or_compressed_does_not_pass)
         assert_string_equal(text, "not a grpc.health.v1.Health response");
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_question_names_a_service),
-        cmocka_unit_test(test_only_serving_passes),
-        cmocka_unit_test(test_fields_that_nobody_knows_are_passed_over),
-        cmocka_unit_test(test_what_is_cut_or_compressed_does_not_pass),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

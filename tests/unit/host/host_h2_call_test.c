@@ -84,7 +84,7 @@ static bool is_closed(int fd)
     return recv(fd, &byte, 1, MSG_DONTWAIT) == 0;
 }
 
-TEST(test_what_goes_through_stays_the_same)
+TEST_ANEW(test_what_goes_through_stays_the_same)
 {
     passes(here, &there, "GET /a?b HTTP/1.1\r\nHost: c\r\nTE: trailers\r\nConnection: TE\r\n\r\n",
            "GET /a?b HTTP/1.1\r\nHost: c\r\nte: trailers\r\nConnection: te\r\n\r\n");
@@ -109,7 +109,7 @@ TEST(test_what_goes_through_stays_the_same)
 }
 
 /* More than all buffers hold: it has to wait on the way. */
-TEST(test_a_large_body_arrives)
+TEST_ANEW(test_a_large_body_arrives)
 {
     static uint8_t said[BIG], heard[BIG];
     char head[128], got[128];
@@ -132,7 +132,7 @@ TEST(test_a_large_body_arrives)
     assert_memory_equal(said, heard, BIG);
 }
 
-TEST(test_half_an_answer_ends_the_connection)
+TEST_ANEW(test_half_an_answer_ends_the_connection)
 {
     passes(here, &there, "GET / HTTP/1.1\r\nHost: c\r\n\r\n", "GET / HTTP/1.1\r\nHost: c\r\n\r\n");
     passes(there, &here, "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf",
@@ -142,7 +142,7 @@ TEST(test_half_an_answer_ends_the_connection)
     assert_true(is_closed(here));
 }
 
-TEST(test_who_goes_away_ends_the_request)
+TEST_ANEW(test_who_goes_away_ends_the_request)
 {
     passes(here, &there, "GET / HTTP/1.1\r\nHost: c\r\n\r\n", "GET / HTTP/1.1\r\nHost: c\r\n\r\n");
     shutdown(here, SHUT_WR);
@@ -151,7 +151,7 @@ TEST(test_who_goes_away_ends_the_request)
 }
 
 /* What is left of a body must not be read as a request. */
-TEST(test_nothing_follows_an_answer_that_came_too_early)
+TEST_ANEW(test_nothing_follows_an_answer_that_came_too_early)
 {
     passes(here, &there, "PUT / HTTP/1.1\r\nHost: c\r\nContent-Length: 90\r\n\r\n",
            "PUT / HTTP/1.1\r\nHost: c\r\nContent-Length: 90\r\n\r\n");
@@ -163,17 +163,4 @@ TEST(test_nothing_follows_an_answer_that_came_too_early)
     move();
     assert_int_equal(there, -1);
     assert_true(is_closed(here));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_what_goes_through_stays_the_same),
-        ANEW(test_a_large_body_arrives),
-        ANEW(test_half_an_answer_ends_the_connection),
-        ANEW(test_who_goes_away_ends_the_request),
-        ANEW(test_nothing_follows_an_answer_that_came_too_early),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -234,7 +234,7 @@ TEST(test_the_first_bytes_tell)
     assert_int_equal(host_h2_begins(slice_text("PRI * HTTP/1.1\r\n")), STATUS_BAD);
 }
 
-TEST(test_each_stream_has_its_lane)
+TEST_ANEW(test_each_stream_has_its_lane)
 {
     int32_t one = ask("/1", NULL), two = ask("/2", NULL);
 
@@ -265,7 +265,7 @@ TEST(test_each_stream_has_its_lane)
     assert_false(is_gone);
 }
 
-TEST(test_a_slow_stream_stops_only_itself)
+TEST_ANEW(test_a_slow_stream_stops_only_itself)
 {
     size_t size = BIG, got = 0;
     int32_t slow = ask("/slow", &size), quick;
@@ -288,7 +288,7 @@ TEST(test_a_slow_stream_stops_only_itself)
     assert_true(answers[slow].is_closed);
 }
 
-TEST(test_an_answer_waits_for_its_reader)
+TEST_ANEW(test_an_answer_waits_for_its_reader)
 {
     static char body[65536];
     size_t sent = 0;
@@ -311,7 +311,7 @@ TEST(test_an_answer_waits_for_its_reader)
     assert_int_equal(answers[id].error, NGHTTP2_NO_ERROR);
 }
 
-TEST(test_half_an_answer_does_not_look_whole)
+TEST_ANEW(test_half_an_answer_does_not_look_whole)
 {
     int32_t id = ask("/", NULL);
 
@@ -328,7 +328,7 @@ TEST(test_half_an_answer_does_not_look_whole)
     assert_int_equal(answers[id].error, NGHTTP2_INTERNAL_ERROR);
 }
 
-TEST(test_a_stream_that_is_reset_ends_its_request)
+TEST_ANEW(test_a_stream_that_is_reset_ends_its_request)
 {
     size_t more = SIZE_MAX; /* it never comes */
     int32_t id = ask("/", &more), other = ask("/b", NULL);
@@ -345,7 +345,7 @@ TEST(test_a_stream_that_is_reset_ends_its_request)
     assert_int_equal(answers[other].status, 200);
 }
 
-TEST(test_an_answer_may_come_before_the_end_of_the_request)
+TEST_ANEW(test_an_answer_may_come_before_the_end_of_the_request)
 {
     size_t more = SIZE_MAX, size = BIG;
     int32_t id = ask("/", &more), other;
@@ -377,7 +377,7 @@ TEST(test_an_answer_may_come_before_the_end_of_the_request)
     assert_int_equal(answers[id].error, NGHTTP2_NO_ERROR);
 }
 
-TEST(test_a_head_that_is_too_large_is_answered)
+TEST_ANEW(test_a_head_that_is_too_large_is_answered)
 {
     static char path[H2_HEAD_MAX + 1];
     size_t size = BIG;
@@ -392,7 +392,7 @@ TEST(test_a_head_that_is_too_large_is_answered)
     assert_int_equal(answers[id].error, NGHTTP2_NO_ERROR);
 }
 
-TEST(test_what_is_malformed_reaches_nobody)
+TEST_ANEW(test_what_is_malformed_reaches_nobody)
 {
     const nghttp2_nv fields[] = {field(":method", "GET"), field(":scheme", "http"),
                                  field(":path", "/ HTTP/1.1\r\n\r\nGET /b"),
@@ -404,7 +404,7 @@ TEST(test_what_is_malformed_reaches_nobody)
     assert_int_equal(lane_count, 0);
 }
 
-TEST(test_a_stop_lets_answers_end)
+TEST_ANEW(test_a_stop_lets_answers_end)
 {
     int32_t id = ask("/", NULL), late;
 
@@ -426,7 +426,7 @@ TEST(test_a_stop_lets_answers_end)
     assert_int_equal(left_count, 1);
 }
 
-TEST(test_who_asks_nothing_is_let_go)
+TEST_ANEW(test_who_asks_nothing_is_let_go)
 {
     move();
     pass(INSTANT_S(59));
@@ -438,7 +438,7 @@ TEST(test_who_asks_nothing_is_let_go)
     assert_false(host_h2_yield(h2));
 }
 
-TEST(test_who_asks_nothing_gives_way)
+TEST_ANEW(test_who_asks_nothing_gives_way)
 {
     int32_t id = ask("/", NULL);
 
@@ -459,7 +459,7 @@ static void window_set(uint32_t size)
     move();
 }
 
-TEST(test_a_stream_that_withholds_its_window_times_out)
+TEST_ANEW(test_a_stream_that_withholds_its_window_times_out)
 {
     int32_t stalled, quiet;
 
@@ -484,7 +484,7 @@ TEST(test_a_stream_that_withholds_its_window_times_out)
     assert_false(answers[quiet].is_closed); /* it has nothing to send */
 }
 
-TEST(test_a_stalled_connection_gives_way)
+TEST_ANEW(test_a_stalled_connection_gives_way)
 {
     window_set(0);
     (void)ask("/", NULL);
@@ -497,7 +497,7 @@ TEST(test_a_stalled_connection_gives_way)
     assert_int_equal(h2->lane_count, 0);
 }
 
-TEST(test_an_incomplete_header_block_times_out)
+TEST_ANEW(test_an_incomplete_header_block_times_out)
 {
     static const uint8_t frame[] = {0, 0, 1, NGHTTP2_HEADERS, 0, 0, 0, 0, 1, 0x82};
 
@@ -508,28 +508,4 @@ TEST(test_an_incomplete_header_block_times_out)
     assert_false(is_gone);
     pass(INSTANT_S(2));
     assert_true(is_gone);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_a_stream_that_withholds_its_window_times_out),
-        ANEW(test_a_stalled_connection_gives_way),
-        ANEW(test_an_incomplete_header_block_times_out),
-
-        cmocka_unit_test(test_the_first_bytes_tell),
-        ANEW(test_each_stream_has_its_lane),
-        ANEW(test_a_slow_stream_stops_only_itself),
-        ANEW(test_an_answer_waits_for_its_reader),
-        ANEW(test_half_an_answer_does_not_look_whole),
-        ANEW(test_a_stream_that_is_reset_ends_its_request),
-        ANEW(test_an_answer_may_come_before_the_end_of_the_request),
-        ANEW(test_a_head_that_is_too_large_is_answered),
-        ANEW(test_what_is_malformed_reaches_nobody),
-        ANEW(test_a_stop_lets_answers_end),
-        ANEW(test_who_asks_nothing_is_let_go),
-        ANEW(test_who_asks_nothing_gives_way),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -188,18 +188,3 @@ TEST(test_not_a_directory)
     assert_int_equal(open_at(&directory, ""), STATUS_IO);
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_first_and_second_start),
-        cmocka_unit_test(test_the_identity_stays_the_boot_record_does_not),
-        cmocka_unit_test(test_damaged_files_are_refused),
-        cmocka_unit_test(test_a_lost_key_is_not_replaced),
-        cmocka_unit_test(test_a_key_open_to_others),
-        cmocka_unit_test(test_not_writable),
-        cmocka_unit_test(test_not_a_directory),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -106,15 +106,3 @@ TEST(test_a_key_that_was_copied_by_hand)
     scratch_remove(directory);
     scratch_remove(other);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_founder_draws_a_key),
-        cmocka_unit_test(test_seeds_without_a_key),
-        cmocka_unit_test(test_bad_files),
-        cmocka_unit_test(test_a_key_that_was_copied_by_hand),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -77,14 +77,3 @@ TEST(test_trace_points)
     fclose(log.out);
     assert_non_null(strstr(text, "repeated=31"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_formats),
-        cmocka_unit_test(test_levels),
-        cmocka_unit_test(test_trace_points),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -135,15 +135,3 @@ TEST(test_completions)
     assert_non_null(strstr(printed(NULL, "fish"), "complete -c gossamerd -l data -r\n"));
     assert_false(host_completion(stdout, "tcsh"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings),
-        cmocka_unit_test(test_command_line),
-        cmocka_unit_test(test_manual_page),
-        cmocka_unit_test(test_completions),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -85,15 +85,3 @@ TEST(test_ahead)
     assert_true(host_mark_is_ahead(&mark, &(struct host_mark){5, 10, 99, false}));
     assert_true(host_mark_is_ahead(&mark, &(struct host_mark){0, 0, 0, false}));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_was_written_is_read),
-        cmocka_unit_test(test_every_flip_and_prefix_is_found),
-        cmocka_unit_test(test_look_follows_current),
-        cmocka_unit_test(test_ahead),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -23,10 +23,3 @@ TEST(test_drops_code)
     assert_true(resident_of_files() < before);
     host_memory_started(); /* it has just run again */
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_drops_code)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

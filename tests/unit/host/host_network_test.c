@@ -40,13 +40,3 @@ TEST(test_what_is_no_network_is_refused)
         if (host_network_parse(texts[i], &network))
             fail_msg("\"%s\" is taken for a network", texts[i]);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_address_is_in_its_network),
-        cmocka_unit_test(test_what_is_no_network_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -27,10 +27,3 @@ TEST(test_one_datagram)
     close(fd);
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_one_datagram)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

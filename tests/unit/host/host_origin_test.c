@@ -23,10 +23,3 @@ TEST(test_each_address_has_its_own_count)
     assert_false(host_origin_is_full(&origins, &file, 1));
     host_origin_remove(&local);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_each_address_has_its_own_count)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

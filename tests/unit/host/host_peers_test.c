@@ -58,7 +58,7 @@ static void expect_flags(unsigned number, unsigned size, const char *const *expe
     host_peers_drop(&flags);
 }
 
-TEST(test_each_has_its_own)
+TEST_ANEW(test_each_has_its_own)
 {
     static const char *const first[] = {"node.peers=1",
                                         "http.shares_port=true",
@@ -80,7 +80,7 @@ TEST(test_each_has_its_own)
     expect_flags(3, 3, last);
 }
 
-TEST(test_seeds_and_addresses)
+TEST_ANEW(test_seeds_and_addresses)
 {
     static const char *const second[] = {"mesh.seeds=far:7440,127.0.0.1:7440",
                                          "mesh.advertise=10.0.0.1:9001", NULL};
@@ -91,7 +91,7 @@ TEST(test_seeds_and_addresses)
 }
 
 /* Two that found a cluster part for good, so at first only peer 1 may, alone. */
-TEST(test_the_first_does_not_wait_for_the_others)
+TEST_ANEW(test_the_first_does_not_wait_for_the_others)
 {
     struct host_peers_member place = {1, 3, false};
     char detail[HOST_DETAIL_SIZE], second[SCRATCH_SIZE + 8];
@@ -112,7 +112,7 @@ TEST(test_the_first_does_not_wait_for_the_others)
     assert_false(host_peers_has_formed(config));
 }
 
-TEST(test_the_key_is_made_once)
+TEST_ANEW(test_the_key_is_made_once)
 {
     FILE *nowhere = fopen("/dev/null", "w");
     char other[SCRATCH_SIZE + 8], key[SCRATCH_SIZE + 32];
@@ -130,7 +130,7 @@ TEST(test_the_key_is_made_once)
     fclose(nowhere);
 }
 
-TEST(test_sizes_and_ports)
+TEST_ANEW(test_sizes_and_ports)
 {
     FILE *nowhere = fopen("/dev/null", "w");
     struct host_log log;
@@ -158,7 +158,7 @@ TEST(test_sizes_and_ports)
 }
 
 /* Whoever starts with another number of peers by mistake must not find an empty store. */
-TEST(test_data_of_one_and_of_several)
+TEST_ANEW(test_data_of_one_and_of_several)
 {
     FILE *nowhere = fopen("/dev/null", "w");
     char detail[HOST_DETAIL_SIZE], first[SCRATCH_SIZE + 8];
@@ -178,18 +178,4 @@ TEST(test_data_of_one_and_of_several)
     host_config_set(config, SETTING_NODE_PEERS, "1", "test");
     assert_int_equal(host_peers_check_data(config, &log), HOST_EXIT_OK);
     fclose(nowhere);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_each_has_its_own),
-        ANEW(test_seeds_and_addresses),
-        ANEW(test_the_first_does_not_wait_for_the_others),
-        ANEW(test_the_key_is_made_once),
-        ANEW(test_sizes_and_ports),
-        ANEW(test_data_of_one_and_of_several),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

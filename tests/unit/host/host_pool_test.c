@@ -131,14 +131,3 @@ TEST(test_close_drops_what_nobody_took)
     host_pool_close(pool); /* the sanitizer would see a leak */
     host_pool_close(NULL);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_points_pass_ranges),
-        cmocka_unit_test(test_stop_answers_everything),
-        cmocka_unit_test(test_close_drops_what_nobody_took),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

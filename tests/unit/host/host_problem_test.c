@@ -75,15 +75,3 @@ TEST(test_suggestions)
     longest[sizeof longest - 1] = 0;
     assert_null(suggest(longest));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_places),
-        cmocka_unit_test(test_tab_and_width),
-        cmocka_unit_test(test_place_beyond_the_text),
-        cmocka_unit_test(test_suggestions),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -126,13 +126,4 @@ FIXTURE(teardown)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_comes_leaves_however_slowly),
-        cmocka_unit_test(test_what_follows_a_body_waits),
-        cmocka_unit_test(test_an_endless_body_leaves_in_chunks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, teardown);
-}
+TEST_FILE(NULL, teardown);

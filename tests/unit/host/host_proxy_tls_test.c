@@ -85,7 +85,7 @@ static void shown(const char *name, const char *wanted)
     part();
 }
 
-TEST(test_the_name_chooses_the_certificate)
+TEST_ANEW(test_the_name_chooses_the_certificate)
 {
     shown("two", "two");
     shown("one", "one");
@@ -93,7 +93,7 @@ TEST(test_the_name_chooses_the_certificate)
     shown(NULL, "one");
 }
 
-TEST(test_bytes_pass_both_ways)
+TEST_ANEW(test_bytes_pass_both_ways)
 {
     uint8_t *sent = malloc(BIG), *got = malloc(BIG);
     size_t out = 0, in = 0;
@@ -121,7 +121,7 @@ TEST(test_bytes_pass_both_ways)
     free(got);
 }
 
-TEST(test_who_speaks_no_tls_is_told)
+TEST_ANEW(test_who_speaks_no_tls_is_told)
 {
     static const char text[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
     char got[512] = "";
@@ -138,7 +138,7 @@ TEST(test_who_speaks_no_tls_is_told)
     close(ends[1]);
 }
 
-TEST(test_a_new_certificate_is_shown)
+TEST_ANEW(test_a_new_certificate_is_shown)
 {
     char old[SCRATCH_SIZE + 16], new[SCRATCH_SIZE + 16];
 
@@ -153,16 +153,4 @@ TEST(test_a_new_certificate_is_shown)
     host_proxy_certs_look(certs);
     shown("three", "six");
     shown("two", "two");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_the_name_chooses_the_certificate),
-        ANEW(test_bytes_pass_both_ways),
-        ANEW(test_who_speaks_no_tls_is_told),
-        ANEW(test_a_new_certificate_is_shown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

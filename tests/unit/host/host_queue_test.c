@@ -85,14 +85,3 @@ TEST(test_wait_returns_when_stopped)
     assert_ptr_equal(host_queue_pop(&queue), number(1));
     host_queue_close(&queue);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_first_in_first_out_and_full),
-        cmocka_unit_test(test_two_threads),
-        cmocka_unit_test(test_wait_returns_when_stopped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -20,10 +20,3 @@ TEST(test_only_the_cluster_and_what_is_named)
     catalog_delete(catalog);
     host_config_delete(config);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_only_the_cluster_and_what_is_named)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -139,14 +139,3 @@ TEST(test_never_run)
     assert_int_equal(read->status, STATUS_IO); /* what its asker hears when the store is gone */
     host_read_delete(read);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_point),       cmocka_unit_test(test_range),
-        cmocka_unit_test(test_a_long_page), cmocka_unit_test(test_a_value_outlives_its_read),
-        cmocka_unit_test(test_never_run),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -75,13 +75,3 @@ TEST(test_garbage_stays_until_copying_is_allowed)
     host_rocks_close(rocks);
     scratch_remove(directory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_copies_only_where_much_is_garbage),
-        cmocka_unit_test(test_garbage_stays_until_copying_is_allowed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -44,11 +44,3 @@ TEST(test_every_length)
         assert_int_equal(host_rocks_crc(host_rocks_crc(0, bytes, cut), bytes + cut, SIZE - cut),
                          host_rocks_crc_own(0, bytes, SIZE));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_known_values),
-                                       cmocka_unit_test(test_every_length)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

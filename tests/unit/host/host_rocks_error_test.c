@@ -38,10 +38,3 @@ TEST(test_texts)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++)
         assert_int_equal(host_rocks_error(rows[i].text), rows[i].status);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_texts)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

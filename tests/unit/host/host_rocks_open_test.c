@@ -204,17 +204,3 @@ TEST(test_another_format_is_refused)
         scratch_remove(directory);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_opener),
-        cmocka_unit_test(test_damage_is_refused_or_set_aside),
-        cmocka_unit_test(test_an_older_copy_is_noticed),
-        cmocka_unit_test(test_a_newer_store_is_refused),
-        cmocka_unit_test(test_another_format_is_refused),
-        cmocka_unit_test(test_reopen_keeps_ports_and_pins),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

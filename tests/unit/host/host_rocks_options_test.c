@@ -81,11 +81,3 @@ TEST(test_our_order_is_the_librarys)
     host_rocks_settings_close(&settings);
     scratch_remove(path);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_settings_that_are_not_optional),
-                                       cmocka_unit_test(test_our_order_is_the_librarys)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -116,13 +116,3 @@ TEST(test_a_pass_is_due_when_it_frees_enough)
     assert_false(is_due(0, 0, 1000, true));
     assert_true(is_due(0, 1, 1000, true));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_pass_frees_what_was_deleted),
-        cmocka_unit_test(test_a_pass_is_due_when_it_frees_enough),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -151,12 +151,3 @@ TEST(test_what_can_be_read_is_kept)
     host_rocks_close(rocks);
     scratch_remove(directory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_can_be_read_is_kept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -122,14 +122,3 @@ TEST(test_checkpoint_opens)
     scratch_remove(directory);
     scratch_remove(copy);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_cold_and_missing),
-        cmocka_unit_test(test_cold_blob),
-        cmocka_unit_test(test_checkpoint_opens),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

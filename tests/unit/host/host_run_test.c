@@ -103,13 +103,3 @@ TEST(test_refusals)
     host_config_delete(config);
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_life),
-                                       cmocka_unit_test(test_refusals)};
-
-    if (sodium_init() < 0)
-        return 1;
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

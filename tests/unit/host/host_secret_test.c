@@ -131,15 +131,3 @@ TEST(test_explain_names_the_cure)
     assert_int_equal(host_explain(STATUS_MISSING, "/nowhere", "cannot open", detail), STATUS_IO);
     assert_non_null(strstr(detail, "cannot open /nowhere"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_random_differs),
-        cmocka_unit_test(test_a_secret_is_for_its_owner),
-        cmocka_unit_test(test_a_secret_of_root_may_have_a_group),
-        cmocka_unit_test(test_explain_names_the_cure),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

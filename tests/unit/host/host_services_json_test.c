@@ -32,13 +32,3 @@ TEST(test_text_stays_as_written)
     assert_json("name:\nid: ~\naddress: 'null'\n",
                 "{\"name\":null,\"id\":null,\"address\":\"null\"}");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers_and_booleans),
-        cmocka_unit_test(test_text_stays_as_written),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -102,23 +102,6 @@ TEST(test_everything_at_once)
            "/none");
 }
 
-TEST(test_data_that_is_there)
-{
-    struct host_directory directory;
-    char detail[HOST_DETAIL_SIZE], path[HOST_PATH_SIZE];
-
-    assert_int_equal(host_directory_open(&directory, data, detail), STATUS_OK);
-    host_directory_close(&directory);
-    expect(HOST_EXIT_OK, "", "node.name", "n1");
-    expect(HOST_EXIT_CONFIG, "contains the data of a single peer", "node.peers", "2");
-    assert_non_null(host_file_path(path, data, "identity.key"));
-    assert_int_equal(truncate(path, 3), 0);
-    expect(HOST_EXIT_DATA, "is damaged", "node.name", "n1");
-    assert_int_equal(unlink(path), 0);
-    expect(HOST_EXIT_DATA, "is missing from a data directory that has been used", "node.name",
-           "n1");
-}
-
 TEST(test_files_of_services)
 {
     char directory[SCRATCH_SIZE + 8], path[SCRATCH_SIZE + 24];
@@ -138,6 +121,23 @@ TEST(test_files_of_services)
     assert_int_equal(rmdir(directory), 0);
 }
 
+TEST(test_data_that_is_there)
+{
+    struct host_directory directory;
+    char detail[HOST_DETAIL_SIZE], path[HOST_PATH_SIZE];
+
+    assert_int_equal(host_directory_open(&directory, data, detail), STATUS_OK);
+    host_directory_close(&directory);
+    expect(HOST_EXIT_OK, "", "node.name", "n1");
+    expect(HOST_EXIT_CONFIG, "contains the data of a single peer", "node.peers", "2");
+    assert_non_null(host_file_path(path, data, "identity.key"));
+    assert_int_equal(truncate(path, 3), 0);
+    expect(HOST_EXIT_DATA, "is damaged", "node.name", "n1");
+    assert_int_equal(unlink(path), 0);
+    expect(HOST_EXIT_DATA, "is missing from a data directory that has been used", "node.name",
+           "n1");
+}
+
 FIXTURE(open_scratch)
 {
     scratch_make(scratch);
@@ -152,11 +152,4 @@ FIXTURE(close_scratch)
     return 0;
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_a_start_refuses), cmocka_unit_test(test_everything_at_once),
-        cmocka_unit_test(test_files_of_services), cmocka_unit_test(test_data_that_is_there)};
-
-    return cmocka_run_group_tests(tests, open_scratch, close_scratch);
-}
+TEST_FILE(open_scratch, close_scratch);

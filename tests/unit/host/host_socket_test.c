@@ -134,17 +134,3 @@ TEST(test_unix_sockets)
     assert_int_equal(host_socket_open_path(path), -1); /* a file is not */
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_conversions),
-        cmocka_unit_test(test_kinds_of_addresses),
-        cmocka_unit_test(test_advertise),
-        cmocka_unit_test(test_listening),
-        cmocka_unit_test(test_a_deaf_socket_keeps_who_waits),
-        cmocka_unit_test(test_unix_sockets),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -160,17 +160,3 @@ TEST(test_exit_statuses)
     host_config_delete(config);
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_precedence),
-        cmocka_unit_test(test_environment),
-        cmocka_unit_test(test_settings_that_contradict_each_other),
-        cmocka_unit_test(test_variables_with_one_underscore),
-        cmocka_unit_test(test_files_that_are_not_read),
-        cmocka_unit_test(test_exit_statuses),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

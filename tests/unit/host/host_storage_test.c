@@ -243,16 +243,3 @@ TEST(test_memory_is_bounded)
     rig_close(&rig);
     free(large);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_both_engines),
-        cmocka_unit_test(test_reopen_answers_what_was_open),
-        cmocka_unit_test(test_a_broken_store_is_set_aside),
-        cmocka_unit_test(test_without_a_store),
-        cmocka_unit_test(test_memory_is_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -41,13 +41,3 @@ TEST(test_who_stays_away)
     assert_int_equal(life(&child, 9000, EXIT_WITH(HOST_EXIT_FAILURE)), 100);
     assert_true(life(&child, 9000, EXIT_WITH(HOST_EXIT_OK)) == UINT64_MAX); /* it has left */
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_crashes_are_mended_more_and_more_slowly),
-        cmocka_unit_test(test_who_stays_away),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

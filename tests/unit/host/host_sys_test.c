@@ -45,11 +45,3 @@ TEST(test_messages)
     close(pair[0]);
     close(pair[1]);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_calls_are_counted),
-                                       cmocka_unit_test(test_messages)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

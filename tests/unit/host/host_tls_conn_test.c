@@ -117,17 +117,17 @@ static void talk(size_t piece)
     assert_memory_equal(back, said, BIG);
 }
 
-TEST(test_both_hear_what_the_other_says)
+TEST_ANEW(test_both_hear_what_the_other_says)
 {
     talk(HOST_TLS_READ_MAX);
 }
 
-TEST(test_in_small_pieces)
+TEST_ANEW(test_in_small_pieces)
 {
     talk(7);
 }
 
-TEST(test_ends_are_said)
+TEST_ANEW(test_ends_are_said)
 {
     uint8_t byte;
 
@@ -147,7 +147,7 @@ TEST(test_ends_are_said)
     assert_int_equal(SSL_get_shutdown(client) & SSL_RECEIVED_SHUTDOWN, SSL_RECEIVED_SHUTDOWN);
 }
 
-TEST(test_plain_http_is_told)
+TEST_ANEW(test_plain_http_is_told)
 {
     struct slice bytes = slice_text("GET / HTTP/1.1\r\n\r\n"), output;
 
@@ -159,7 +159,7 @@ TEST(test_plain_http_is_told)
     assert_memory_equal(output.data + output.size - 39, "\r\n\r\nThis", 8);
 }
 
-TEST(test_a_broken_seal_ends_it)
+TEST_ANEW(test_a_broken_seal_ends_it)
 {
     uint8_t record[64] = {23, 3, 3, 0, 59};
     struct slice bytes = slice_of(record, sizeof record);
@@ -173,7 +173,7 @@ TEST(test_a_broken_seal_ends_it)
     assert_int_equal(host_tls_send(conn, slice_text("x")), 0);
 }
 
-TEST(test_H12_old_and_foreign_clients_are_refused)
+TEST_ANEW(test_H12_old_and_foreign_clients_are_refused)
 {
     SSL_CTX_set_security_level(context, 0);
     assert_int_equal(SSL_CTX_set_max_proto_version(context, TLS1_1_VERSION), 1);
@@ -181,7 +181,7 @@ TEST(test_H12_old_and_foreign_clients_are_refused)
     assert_false(shake(HOST_TLS_READ_MAX));
 }
 
-TEST(test_H12_weak_ciphers_are_refused)
+TEST_ANEW(test_H12_weak_ciphers_are_refused)
 {
     assert_int_equal(SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION), 1);
     assert_int_equal(SSL_CTX_set_cipher_list(context, "ECDHE-ECDSA-AES128-SHA256"), 1);
@@ -189,7 +189,7 @@ TEST(test_H12_weak_ciphers_are_refused)
     assert_false(shake(HOST_TLS_READ_MAX));
 }
 
-TEST(test_another_protocol_is_refused)
+TEST_ANEW(test_another_protocol_is_refused)
 {
     assert_int_equal(SSL_CTX_set_alpn_protos(context, (const uint8_t *)"\2h3", 3), 0);
     meet("");
@@ -210,12 +210,12 @@ static void chooses(const char *offered, const char *wanted)
     assert_memory_equal(chosen, wanted, size);
 }
 
-TEST(test_http_1_1_is_chosen)
+TEST_ANEW(test_http_1_1_is_chosen)
 {
     chooses("\x08http/1.0\x08http/1.1", "http/1.1");
 }
 
-TEST(test_http_2_can_be_refused)
+TEST_ANEW(test_http_2_can_be_refused)
 {
     const unsigned char *chosen;
     unsigned size;
@@ -230,7 +230,7 @@ TEST(test_http_2_can_be_refused)
 }
 
 /* As a connection does that speaks HTTP/2: what follows goes through the socket. */
-TEST(test_tls_goes_on_at_a_socket)
+TEST_ANEW(test_tls_goes_on_at_a_socket)
 {
     char got[8] = "";
     int ends[2];
@@ -251,7 +251,7 @@ TEST(test_tls_goes_on_at_a_socket)
     close(ends[1]);
 }
 
-TEST(test_H12_no_renegotiation)
+TEST_ANEW(test_H12_no_renegotiation)
 {
     uint8_t byte;
 
@@ -265,37 +265,17 @@ TEST(test_H12_no_renegotiation)
     assert_int_equal(SSL_get_error(client, -1), SSL_ERROR_SSL);
 }
 
-TEST(test_a_client_without_certificate_is_refused)
+TEST_ANEW(test_a_client_without_certificate_is_refused)
 {
     assert_int_equal(SSL_CTX_set_max_proto_version(context, TLS1_2_VERSION), 1);
     meet(cert);
     assert_false(shake(HOST_TLS_READ_MAX));
 }
 
-TEST(test_a_client_with_certificate_is_let_in)
+TEST_ANEW(test_a_client_with_certificate_is_let_in)
 {
     assert_int_equal(SSL_CTX_use_certificate_file(context, cert, SSL_FILETYPE_PEM), 1);
     assert_int_equal(SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM), 1);
     meet(cert);
     assert_true(shake(HOST_TLS_READ_MAX));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_both_hear_what_the_other_says),
-                                       ANEW(test_in_small_pieces),
-                                       ANEW(test_http_2_can_be_refused),
-                                       ANEW(test_ends_are_said),
-                                       ANEW(test_plain_http_is_told),
-                                       ANEW(test_a_broken_seal_ends_it),
-                                       ANEW(test_H12_old_and_foreign_clients_are_refused),
-                                       ANEW(test_H12_weak_ciphers_are_refused),
-                                       ANEW(test_another_protocol_is_refused),
-                                       ANEW(test_http_1_1_is_chosen),
-                                       ANEW(test_tls_goes_on_at_a_socket),
-                                       ANEW(test_H12_no_renegotiation),
-                                       ANEW(test_a_client_without_certificate_is_refused),
-                                       ANEW(test_a_client_with_certificate_is_let_in)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -35,14 +35,14 @@ static enum status open_with(const char *client_ca)
     return status;
 }
 
-TEST(test_a_pair_is_read)
+TEST_ANEW(test_a_pair_is_read)
 {
     assert_int_equal(open_with(""), STATUS_OK);
     assert_non_null(strstr(detail, "one.crt, valid until 2"));
     assert_int_equal(open_with(cert), STATUS_OK);
 }
 
-TEST(test_what_is_wrong_is_told)
+TEST_ANEW(test_what_is_wrong_is_told)
 {
     assert_int_equal(open_with("/nowhere"), STATUS_MISSING);
     assert_string_equal(detail, "/nowhere does not exist");
@@ -59,7 +59,7 @@ TEST(test_what_is_wrong_is_told)
 }
 
 /* Between the two files of a new pair, and with a key that does not fit, the old one stays. */
-TEST(test_a_changed_pair_is_seen_once_it_is_whole)
+TEST_ANEW(test_a_changed_pair_is_seen_once_it_is_whole)
 {
     const struct host_tls_paths paths = {cert, key, ""};
     struct host_tls *tls;
@@ -81,12 +81,4 @@ TEST(test_a_changed_pair_is_seen_once_it_is_whole)
     assert_true(host_tls_has_changed(tls));
     assert_int_equal(host_tls_reload(tls, detail), STATUS_OK);
     host_tls_close(tls);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_a_pair_is_read), ANEW(test_what_is_wrong_is_told),
-                                       ANEW(test_a_changed_pair_is_seen_once_it_is_whole)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -67,10 +67,3 @@ TEST(test_root_checks_as_the_owner_of_the_data)
     }
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_root_checks_as_the_owner_of_the_data)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

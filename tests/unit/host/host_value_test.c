@@ -216,20 +216,3 @@ TEST(test_endpoints)
     memset(longest + 6, 'x', 150);
     assert_false(host_endpoint_parse(longest, &endpoint, why));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sizes_and_durations),
-        cmocka_unit_test(test_counts),
-        cmocka_unit_test(test_weights),
-        cmocka_unit_test(test_choices_and_words),
-        cmocka_unit_test(test_other_spellings),
-        cmocka_unit_test(test_one_spelling_is_kept),
-        cmocka_unit_test(test_ports_and_urls),
-        cmocka_unit_test(test_seeds),
-        cmocka_unit_test(test_endpoints),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

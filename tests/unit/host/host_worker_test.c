@@ -85,13 +85,3 @@ TEST(test_stop_gives_everything_back)
     host_worker_close(&line.worker);
     free(line.jobs);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_job_comes_back_done),
-        cmocka_unit_test(test_stop_gives_everything_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -270,24 +270,3 @@ TEST(test_files)
     host_config_delete(config);
     scratch_remove(scratch);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_problem_in_one_run),
-        cmocka_unit_test(test_not_yaml),
-        cmocka_unit_test(test_values_of_another_shape),
-        cmocka_unit_test(test_nothing_is_a_configuration),
-        cmocka_unit_test(test_a_name_in_any_encoding),
-        cmocka_unit_test(test_a_stray_byte_anywhere),
-        cmocka_unit_test(test_nothing_is_passed_over),
-        cmocka_unit_test(test_why_a_key_is_unknown),
-        cmocka_unit_test(test_strict),
-        cmocka_unit_test(test_values),
-        cmocka_unit_test(test_tags),
-        cmocka_unit_test(test_every_prefix),
-        cmocka_unit_test(test_files),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -273,22 +273,3 @@ TEST(test_network_of_512)
 {
     check_network(512, 3, 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nobody_to_ask),
-        cmocka_unit_test(test_alpha_questions_are_open),
-        cmocka_unit_test(test_hearsay_is_asked_and_not_believed),
-        cmocka_unit_test(test_all_silent_still_ends),
-        cmocka_unit_test(test_endless_referrals_end),
-        cmocka_unit_test(test_surplus_contacts_are_ignored),
-        cmocka_unit_test(test_lookups_are_bounded),
-        cmocka_unit_test(test_network_of_8),
-        cmocka_unit_test(test_network_of_64),
-        cmocka_unit_test(test_network_of_256_with_loss),
-        cmocka_unit_test(test_network_of_512),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

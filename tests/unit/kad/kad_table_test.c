@@ -352,27 +352,3 @@ TEST(test_random_operations_keep_the_buckets_whole)
     assert_in_range(kad_count(fixture.kad), 300, KAD_K * KAD_BUCKETS_KEPT);
     fixture_close(&fixture);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_contacts_stand_in_their_bucket),
-        cmocka_unit_test(test_self_and_addressless_are_refused),
-        cmocka_unit_test(test_order_is_least_recently_proved_first),
-        cmocka_unit_test(test_responsive_contacts_are_never_evicted),
-        cmocka_unit_test(test_silent_contact_yields_to_the_newest_waiting),
-        cmocka_unit_test(test_who_is_watched_is_not_asked),
-        cmocka_unit_test(test_silent_without_replacement_stays_until_displaced),
-        cmocka_unit_test(test_a_proof_ends_silence),
-        cmocka_unit_test(test_moving_up_keeps_the_order),
-        cmocka_unit_test(test_gone_contact_is_replaced),
-        cmocka_unit_test(test_two_of_a_network_per_bucket),
-        cmocka_unit_test(test_ten_of_a_network_per_table),
-        cmocka_unit_test(test_private_networks_are_not_limited),
-        cmocka_unit_test(test_moving_does_not_walk_around_diversity),
-        cmocka_unit_test(test_nearest_is_sorted_and_complete),
-        cmocka_unit_test(test_random_operations_keep_the_buckets_whole),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -318,25 +318,3 @@ TEST(test_round_trips_are_smoothed)
     assert_int_equal(kad_contact_find(fixture.kad, &stranger.id)->rtt_us, 9000);
     fixture_close(&fixture);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_proved_asker_gets_a_whole_answer),
-        cmocka_unit_test(test_who_is_asked_for_itself_names_nobody),
-        cmocka_unit_test(test_an_unproved_asker_gets_what_it_paid_for),
-        cmocka_unit_test(test_asker_is_asked_back),
-        cmocka_unit_test(test_asking_back_is_bounded),
-        cmocka_unit_test(test_unasked_answers_are_refused),
-        cmocka_unit_test(test_silent_contacts_are_not_named),
-        cmocka_unit_test(test_own_id_is_no_peer),
-        cmocka_unit_test(test_checks_stop_at_the_cell),
-        cmocka_unit_test(test_depth_zero_sends_nothing_unasked),
-        cmocka_unit_test(test_refresh_takes_turns),
-        cmocka_unit_test(test_timeouts_follow_the_round_trip),
-        cmocka_unit_test(test_second_try_waits_longer),
-        cmocka_unit_test(test_round_trips_are_smoothed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

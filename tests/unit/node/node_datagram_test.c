@@ -127,15 +127,3 @@ TEST(test_a_blocked_peer_is_not_heard)
     assert_int_equal(node_member_rank(net->peers[0].node, &net->peers[1].identity.id), RANK_ALIVE);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_junk_is_counted_and_answered_by_nothing),
-        cmocka_unit_test(test_W1_a_recorded_datagram_is_refused),
-        cmocka_unit_test(test_W2_a_sender_whose_epoch_is_unproved_gets_an_ack_only),
-        cmocka_unit_test(test_a_blocked_peer_is_not_heard),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

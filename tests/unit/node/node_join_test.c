@@ -236,23 +236,3 @@ TEST(test_S5_a_directory_is_behind_once_however_many_tell)
     assert_false(node_is_recovering(node));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_peer_with_a_silent_seed_never_founds),
-        cmocka_unit_test(test_of_two_new_peers_the_smaller_id_founds),
-        cmocka_unit_test(test_a_newcomer_becomes_active_and_sees_what_is_there),
-        cmocka_unit_test(test_the_founding_is_written_before_any_row),
-        cmocka_unit_test(test_M13_clusters_born_apart_are_not_merged),
-        cmocka_unit_test(test_an_empty_cluster_of_one_gives_way),
-        cmocka_unit_test(test_who_was_answered_by_nobody_asks_again_soon),
-        cmocka_unit_test(test_an_answer_nobody_asked_for_is_ignored),
-        cmocka_unit_test(test_S5_a_boot_counter_used_twice_is_noticed),
-        cmocka_unit_test(test_S5_a_directory_is_behind_once_however_many_tell),
-        cmocka_unit_test(test_M14_an_incarnation_comes_to_rest),
-        cmocka_unit_test(test_M3_a_restart_announces_a_higher_incarnation),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

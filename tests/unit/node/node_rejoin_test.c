@@ -151,16 +151,3 @@ TEST(test_an_invite_tells_seeds_that_are_names)
     assert_int_equal(strncmp(seeds, "db.example:7440,seeds,127.0.0.1:", 32), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_rejoins_is_the_same_peer),
-        cmocka_unit_test(test_nobody_to_join_through),
-        cmocka_unit_test(test_one_address_that_is_right_is_enough),
-        cmocka_unit_test(test_seeds_outlive_the_start_they_were_given_to),
-        cmocka_unit_test(test_an_invite_tells_seeds_that_are_names),
-        cmocka_unit_test(test_an_invite_of_our_own_cluster_has_seeds)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

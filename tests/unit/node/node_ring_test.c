@@ -60,11 +60,3 @@ TEST(test_the_dead_are_missed)
     assert_int_equal(ring(net, 1, false, &result)->unavailable, 8);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_shares_add_up),
-                                       cmocka_unit_test(test_the_dead_are_missed)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

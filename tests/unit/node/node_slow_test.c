@@ -66,12 +66,3 @@ TEST(test_B8_one_slow_peer_is_hardly_noticed)
     assert_true(rr >= 5 * hcl);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_B8_one_slow_peer_is_hardly_noticed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -263,24 +263,3 @@ TEST(test_operations_above_the_bound_are_shed)
     assert_int_equal(net_value(net, 0, "k")->status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_node_that_is_not_open_yet_says_so),
-        cmocka_unit_test(test_a_peer_without_seeds_founds_and_serves),
-        cmocka_unit_test(test_D14_a_write_is_answered_after_its_commit_only),
-        cmocka_unit_test(test_a_silent_disk_is_given_up_at_the_deadline),
-        cmocka_unit_test(test_two_writes_in_flight_do_not_lose_each_other),
-        cmocka_unit_test(test_D8_a_context_replaces_what_it_covers_and_nothing_else),
-        cmocka_unit_test(test_conditions),
-        cmocka_unit_test(test_D4_a_delete_hides_what_it_saw),
-        cmocka_unit_test(test_rows_come_from_the_disk_when_they_are_cold),
-        cmocka_unit_test(test_D6_an_unknown_commit_ends_the_actor),
-        cmocka_unit_test(test_a_full_disk_refuses_and_goes_on),
-        cmocka_unit_test(test_a_cancelled_write_goes_on_in_silence),
-        cmocka_unit_test(test_operations_above_the_bound_are_shed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -106,12 +106,3 @@ TEST(test_where_members_answer_http)
     assert_int_equal(http.family, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_where_members_answer_http),
-                                       cmocka_unit_test(test_who_is_given_up_is_missed_by_nobody),
-                                       cmocka_unit_test(test_who_is_cut_off_is_not_ready)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

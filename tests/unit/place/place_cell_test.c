@@ -264,19 +264,3 @@ TEST(test_a_cell_calls_the_one_beside_it)
     place_delete(place);
     place_cache_delete(cache);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_spelling),
-        cmocka_unit_test(test_K7_a_split_moves_one_set_at_a_time),
-        cmocka_unit_test(test_K2_each_partition_is_of_one_cell),
-        cmocka_unit_test(test_each_half_has_moves_of_its_own),
-        cmocka_unit_test(test_two_cells_become_one),
-        cmocka_unit_test(test_a_step_outlives_its_peer),
-        cmocka_unit_test(test_who_missed_steps_finds_its_cell),
-        cmocka_unit_test(test_a_cell_calls_the_one_beside_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -50,13 +50,3 @@ TEST(test_classes_have_their_own_number_of_owners)
     place_delete(place);
     place_cache_delete(cache);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_partition_is_the_first_bits),
-        cmocka_unit_test(test_classes_have_their_own_number_of_owners),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -56,14 +56,3 @@ TEST(test_only_who_weighs_has_labels_to_come)
     assert_true(place_may_step(PLACE_WEIGHING) && place_may_step(PLACE_GONE));
     assert_false(place_may_step(PLACE_ACTIVE));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_records_that_differ_anywhere_have_an_order),
-        cmocka_unit_test(test_what_decides_owners_is_of_the_layout),
-        cmocka_unit_test(test_only_who_weighs_has_labels_to_come),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -55,15 +55,3 @@ TEST(test_first_rank_is_proportional_to_weight)
         assert_in_range(wins[i], ideal * 95 / 100, ideal * 105 / 100);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scores_never_change),
-        cmocka_unit_test(test_score_divides_by_weight),
-        cmocka_unit_test(test_every_input_matters),
-        cmocka_unit_test(test_first_rank_is_proportional_to_weight),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

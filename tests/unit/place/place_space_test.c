@@ -256,18 +256,3 @@ TEST(test_what_is_not_set_is_that_of_the_default)
     assert_true(settings.quota == 0);
     place_spaces_delete(spaces);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replicas_are_not_taken_back),
-        cmocka_unit_test(test_what_is_strong_stays_so),
-        cmocka_unit_test(test_any_order_ends_alike),
-        cmocka_unit_test(test_a_name_is_found_among_many),
-        cmocka_unit_test(test_deleted_settings_leave_room),
-        cmocka_unit_test(test_deletions_are_forgotten_alike),
-        cmocka_unit_test(test_what_is_not_set_is_that_of_the_default),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -150,18 +150,3 @@ TEST(test_ranks_follow_the_score)
     place_delete(place);
     place_cache_delete(cache);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_host_still_gives_three_peers),
-        cmocka_unit_test(test_two_hosts_are_both_used),
-        cmocka_unit_test(test_three_hosts_are_all_used),
-        cmocka_unit_test(test_zones_are_spread),
-        cmocka_unit_test(test_host_comes_before_zone),
-        cmocka_unit_test(test_first_rank_ignores_labels),
-        cmocka_unit_test(test_ranks_follow_the_score),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -242,20 +242,3 @@ TEST(test_cache_tells_inputs_apart)
     }
     place_cache_delete(cache);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_five_peers_share_evenly),
-        cmocka_unit_test(test_weights_are_respected),
-        cmocka_unit_test(test_join_moves_little),
-        cmocka_unit_test(test_leave_moves_only_what_was_held),
-        cmocka_unit_test(test_owners_never_change),
-        cmocka_unit_test(test_cache_shares_and_keeps),
-        cmocka_unit_test(test_a_table_made_of_another_is_the_same),
-        cmocka_unit_test(test_each_label_and_weight_makes_its_own_table),
-        cmocka_unit_test(test_cache_tells_inputs_apart),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -540,29 +540,3 @@ TEST(test_fallbacks_are_the_next_ranks)
     place_delete(small);
     place_cache_delete(cache);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_preparing_changes_no_answer),
-        cmocka_unit_test(test_moves_wait_in_line),
-        cmocka_unit_test(test_a_weight_changes_one_set_at_a_time),
-        cmocka_unit_test(test_a_host_changes_one_set_at_a_time),
-        cmocka_unit_test(test_a_forgotten_peer_leaves_its_rank_empty),
-        cmocka_unit_test(test_merge_laws_exhaustively),
-        cmocka_unit_test(test_order_is_total),
-        cmocka_unit_test(test_last_writer_wins),
-        cmocka_unit_test(test_order_of_peers_does_not_matter),
-        cmocka_unit_test(test_empty_list_has_no_owners),
-        cmocka_unit_test(test_fewer_peers_give_fewer_owners),
-        cmocka_unit_test(test_weight_zero_and_out_own_nothing),
-        cmocka_unit_test(test_each_step_moves_one_set),
-        cmocka_unit_test(test_owners_are_a_union),
-        cmocka_unit_test(test_layout_ignores_stamps),
-        cmocka_unit_test(test_bounds_and_bad_records),
-        cmocka_unit_test(test_a_full_list_can_do_without_the_oldest_that_is_out),
-        cmocka_unit_test(test_fallbacks_are_the_next_ranks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

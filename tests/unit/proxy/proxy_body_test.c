@@ -92,15 +92,3 @@ TEST(test_what_ends_a_body)
     head = (struct proxy_head){.is_chunked = true};
     assert_int_equal(proxy_body_of_request(&head).framing, PROXY_CHUNKED);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_chunks_are_framed_anew),
-        cmocka_unit_test(test_malformed_chunks_are_refused),
-        cmocka_unit_test(test_a_line_has_a_bound),
-        cmocka_unit_test(test_what_ends_a_body),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

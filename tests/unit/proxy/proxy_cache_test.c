@@ -21,7 +21,7 @@ static bool has(unsigned number)
     return *cached(line, "") != 0;
 }
 
-TEST(test_who_is_of_no_use_goes_first)
+TEST_ANEW(test_who_is_of_no_use_goes_first)
 {
     for (unsigned i = 0; i < 4; i++)
         fill(i, 12000);
@@ -33,7 +33,7 @@ TEST(test_who_is_of_no_use_goes_first)
     assert_true(proxy_cached_bytes(proxy) <= CACHE_SIZE);
 }
 
-TEST(test_what_is_too_large_is_not_kept)
+TEST_ANEW(test_what_is_too_large_is_not_kept)
 {
     fill(1, 100);
     fill(2, CACHE_SIZE / 4 + 1);
@@ -41,7 +41,7 @@ TEST(test_what_is_too_large_is_not_kept)
     assert_false(has(2));
 }
 
-TEST(test_what_is_taken_in_counts)
+TEST_ANEW(test_what_is_taken_in_counts)
 {
     struct proxy_visit visits[8] = {0};
     unsigned kept = 0;
@@ -63,7 +63,7 @@ TEST(test_what_is_taken_in_counts)
     assert_in_range(kept, 2, 5);
 }
 
-TEST(test_a_copy_stays_while_it_is_told)
+TEST_ANEW(test_a_copy_stays_while_it_is_told)
 {
     struct proxy_visit visit = {0};
 
@@ -76,7 +76,7 @@ TEST(test_a_copy_stays_while_it_is_told)
     proxy_cache_leave(&visit, true, NULL);
 }
 
-TEST(test_a_route_that_is_made_anew_begins_empty)
+TEST_ANEW(test_a_route_that_is_made_anew_begins_empty)
 {
     struct proxy_visit visit = {0};
 
@@ -89,7 +89,7 @@ TEST(test_a_route_that_is_made_anew_begins_empty)
     assert_int_equal(proxy_cached_bytes(proxy), 0);
 }
 
-TEST(test_there_are_so_many_ways_to_ask)
+TEST_ANEW(test_there_are_so_many_ways_to_ask)
 {
     for (unsigned i = 0; i < 40; i++) {
         char fields[32];
@@ -99,16 +99,4 @@ TEST(test_there_are_so_many_ways_to_ask)
     }
     assert_string_equal(cached("GET /", "X: 39\r\n"), "x");
     assert_string_equal(cached("GET /", "X: 0\r\n"), "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_who_is_of_no_use_goes_first),
-                                       ANEW(test_what_is_too_large_is_not_kept),
-                                       ANEW(test_what_is_taken_in_counts),
-                                       ANEW(test_a_copy_stays_while_it_is_told),
-                                       ANEW(test_a_route_that_is_made_anew_begins_empty),
-                                       ANEW(test_there_are_so_many_ways_to_ask)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -33,7 +33,7 @@ static void shops(enum route_policy policy)
     (void)ask("a", "/", "");
 }
 
-TEST(test_the_route_that_says_most_is_taken)
+TEST_ANEW(test_the_route_that_says_most_is_taken)
 {
     static const char *const names[] = {"any", "wild", "exact", "api"};
 
@@ -64,21 +64,21 @@ TEST(test_the_route_that_says_most_is_taken)
 #undef LEADS
 }
 
-TEST(test_each_has_its_turn)
+TEST_ANEW(test_each_has_its_turn)
 {
     shops(ROUTE_ROUND_ROBIN);
     assert_int_equal(share("one"), ROUNDS / 3 + 1);
     assert_int_equal(share("big"), ROUNDS / 3);
 }
 
-TEST(test_weights_count)
+TEST_ANEW(test_weights_count)
 {
     shops(ROUTE_WEIGHTED);
     assert_int_equal(share("big"), ROUNDS / 2);
     assert_int_equal(share("one"), ROUNDS / 4);
 }
 
-TEST(test_the_least_busy_is_asked)
+TEST_ANEW(test_the_least_busy_is_asked)
 {
     struct proxy_target *first, *second;
 
@@ -92,7 +92,7 @@ TEST(test_the_least_busy_is_asked)
     proxy_ended(second, PROXY_ANSWERED, now);
 }
 
-TEST(test_the_slow_one_is_asked_less)
+TEST_ANEW(test_the_slow_one_is_asked_less)
 {
     struct proxy_target *slow;
 
@@ -110,7 +110,7 @@ TEST(test_the_slow_one_is_asked_less)
     assert_ptr_equal(choose(NULL), slow);
 }
 
-TEST(test_of_two_by_chance_the_idle_one)
+TEST_ANEW(test_of_two_by_chance_the_idle_one)
 {
     struct proxy_target *busy;
 
@@ -122,7 +122,7 @@ TEST(test_of_two_by_chance_the_idle_one)
     proxy_ended(busy, PROXY_ANSWERED, now);
 }
 
-TEST(test_the_first_is_filled_first)
+TEST_ANEW(test_the_first_is_filled_first)
 {
     struct proxy_target *first, *second;
 
@@ -145,7 +145,7 @@ TEST(test_the_first_is_filled_first)
     assert_null(proxy_tally(proxy, 1));
 }
 
-TEST(test_a_port_is_no_host)
+TEST_ANEW(test_a_port_is_no_host)
 {
     struct proxy_ask asked = {.head = &head, .port = 5432, .now = now};
     struct proxy_port port;
@@ -164,7 +164,7 @@ TEST(test_a_port_is_no_host)
     assert_int_equal(proxy_choose(proxy, &asked, &way), PROXY_NO_ROUTE);
 }
 
-TEST(test_who_asks_for_the_same_gets_the_same)
+TEST_ANEW(test_who_asks_for_the_same_gets_the_same)
 {
     char first[64];
 
@@ -186,7 +186,7 @@ TEST(test_who_asks_for_the_same_gets_the_same)
     }
 }
 
-TEST(test_a_cookie_brings_back)
+TEST_ANEW(test_a_cookie_brings_back)
 {
     char cookie[PROXY_COOKIE_SIZE], field[100];
     struct proxy_target *target;
@@ -220,7 +220,7 @@ static const char *ask_by(const char *method)
     return slice_equal(way.target->id, slice_text("big")) ? "master" : "copy";
 }
 
-TEST(test_writes_go_to_the_master)
+TEST_ANEW(test_writes_go_to_the_master)
 {
     lead("all", (struct route){.path = slice_text("/"),
                                .reads = slice_text("copy"),
@@ -238,7 +238,7 @@ TEST(test_writes_go_to_the_master)
     assert_string_equal(ask_by("POST"), "-");
 }
 
-TEST(test_an_instance_has_so_many_requests_at_once)
+TEST_ANEW(test_an_instance_has_so_many_requests_at_once)
 {
     struct proxy_ask asked = {.head = &head, .now = now};
     struct proxy_target *target;
@@ -256,7 +256,7 @@ TEST(test_an_instance_has_so_many_requests_at_once)
     proxy_ended(target, PROXY_ANSWERED, now);
 }
 
-TEST(test_a_newcomer_gets_little_at_first)
+TEST_ANEW(test_a_newcomer_gets_little_at_first)
 {
     shops(ROUTE_ROUND_ROBIN);
     tell("new", 1, 0);
@@ -271,7 +271,7 @@ static void break_down(struct proxy_target *target)
     proxy_ended(target, PROXY_FAILED, now);
 }
 
-TEST(test_who_fails_is_left_out_for_a_while)
+TEST_ANEW(test_who_fails_is_left_out_for_a_while)
 {
     struct proxy_target *bad, *worse;
 
@@ -298,7 +298,7 @@ TEST(test_who_fails_is_left_out_for_a_while)
         assert_ptr_not_equal(choose(NULL), bad);
 }
 
-TEST(test_requests_a_second_are_known)
+TEST_ANEW(test_requests_a_second_are_known)
 {
     struct proxy_target *target;
 
@@ -314,27 +314,4 @@ TEST(test_requests_a_second_are_known)
     assert_in_range(proxy_pace(target, now), 49, 51);
     assert_in_range(proxy_pace(target, now + INSTANT_S(5)), 24, 26);
     assert_int_equal(proxy_pace(target, now + INSTANT_S(10)), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_requests_a_second_are_known),
-        ANEW(test_of_two_by_chance_the_idle_one),
-        ANEW(test_the_first_is_filled_first),
-        ANEW(test_a_port_is_no_host),
-        ANEW(test_the_route_that_says_most_is_taken),
-        ANEW(test_each_has_its_turn),
-        ANEW(test_weights_count),
-        ANEW(test_the_least_busy_is_asked),
-        ANEW(test_the_slow_one_is_asked_less),
-        ANEW(test_who_asks_for_the_same_gets_the_same),
-        ANEW(test_a_cookie_brings_back),
-        ANEW(test_writes_go_to_the_master),
-        ANEW(test_an_instance_has_so_many_requests_at_once),
-        ANEW(test_a_newcomer_gets_little_at_first),
-        ANEW(test_who_fails_is_left_out_for_a_while),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -1,14 +1,14 @@
 /* proxy_copy_test.c: the body of an answer as it comes. */
 #include "proxy_cache_world.h"
 
-TEST(test_chunks_are_taken_apart)
+TEST_ANEW(test_chunks_are_taken_apart)
 {
     fetch("GET /", "", MAX_AGE "Transfer-Encoding: chunked\r\n",
           "5\r\nhello\r\n2\r\n !\r\n0\r\n\r\n");
     assert_string_equal(cached("GET /", ""), "hello !");
 }
 
-TEST(test_a_body_takes_what_it_needs)
+TEST_ANEW(test_a_body_takes_what_it_needs)
 {
     static char body[5000];
 
@@ -17,7 +17,7 @@ TEST(test_a_body_takes_what_it_needs)
     assert_in_range(proxy_cached_bytes(proxy), sizeof body - 1, sizeof body + 1000);
 }
 
-TEST(test_half_a_body_is_none)
+TEST_ANEW(test_half_a_body_is_none)
 {
     struct proxy_visit visit = {0};
 
@@ -26,13 +26,4 @@ TEST(test_half_a_body_is_none)
     proxy_cache_take(&visit, (const uint8_t *)"pa", 2);
     proxy_cache_leave(&visit, false, NULL);
     assert_string_equal(cached("GET /", ""), "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_chunks_are_taken_apart),
-                                       ANEW(test_a_body_takes_what_it_needs),
-                                       ANEW(test_half_a_body_is_none)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

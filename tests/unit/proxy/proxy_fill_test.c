@@ -12,7 +12,7 @@ static const char *lines_of(const struct proxy_visit *visit)
 }
 
 /* Section 4.3. */
-TEST(test_an_instance_says_that_it_still_holds)
+TEST_ANEW(test_an_instance_says_that_it_still_holds)
 {
     struct proxy_visit visit = {0};
     struct proxy_head head, told;
@@ -45,7 +45,7 @@ TEST(test_an_instance_says_that_it_still_holds)
 }
 
 /* Section 4.3.4: who asked gets the fields, though the answer is kept no longer. */
-TEST(test_what_a_304_says_reaches_the_client)
+TEST_ANEW(test_what_a_304_says_reaches_the_client)
 {
     static const char *const fields[] = {"Set-Cookie: a=b\r\n", "Cache-Control: private\r\n"};
 
@@ -72,7 +72,7 @@ TEST(test_what_a_304_says_reaches_the_client)
 }
 
 /* Section 4.4. */
-TEST(test_a_change_takes_what_was_there_away)
+TEST_ANEW(test_a_change_takes_what_was_there_away)
 {
     struct proxy_visit change = {0}, read = {0};
 
@@ -89,7 +89,7 @@ TEST(test_a_change_takes_what_was_there_away)
     proxy_cache_leave(&change, true, NULL);
 }
 
-TEST(test_what_was_asked_for_before_a_change_is_not_kept)
+TEST_ANEW(test_what_was_asked_for_before_a_change_is_not_kept)
 {
     struct proxy_visit old = {0}, change = {0}, fresh = {0}, late = {0};
 
@@ -111,7 +111,7 @@ TEST(test_what_was_asked_for_before_a_change_is_not_kept)
 }
 
 /* Section 4.2.4, and RFC 5861 section 4. */
-TEST(test_an_old_answer_is_better_than_none)
+TEST_ANEW(test_an_old_answer_is_better_than_none)
 {
     struct proxy_visit visit = {0};
 
@@ -135,15 +135,4 @@ TEST(test_an_old_answer_is_better_than_none)
     assert_int_equal(enter(&visit, "GET /c", ""), PROXY_CACHE_ASK);
     assert_false(proxy_cache_saves(&visit, now));
     proxy_cache_leave(&visit, true, NULL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_an_instance_says_that_it_still_holds),
-                                       ANEW(test_what_a_304_says_reaches_the_client),
-                                       ANEW(test_what_was_asked_for_before_a_change_is_not_kept),
-                                       ANEW(test_a_change_takes_what_was_there_away),
-                                       ANEW(test_an_old_answer_is_better_than_none)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -113,16 +113,3 @@ TEST(test_an_answer_is_read)
     assert_int_equal(proxy_answer_read(&head, slice_text("HTTP/1.1 200 OK\r\nA: b\r\n")),
                      STATUS_INCOMPLETE);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_request_is_read),
-        cmocka_unit_test(test_every_beginning_is_incomplete),
-        cmocka_unit_test(test_what_smuggles_is_refused),
-        cmocka_unit_test(test_a_head_has_bounds),
-        cmocka_unit_test(test_an_answer_is_read),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

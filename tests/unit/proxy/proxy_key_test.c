@@ -2,7 +2,7 @@
 #include "proxy_cache_world.h"
 
 /* Section 4.1. */
-TEST(test_fields_that_vary_are_the_same)
+TEST_ANEW(test_fields_that_vary_are_the_same)
 {
     fetch("GET /", "Accept-Language: de\r\n", MAX_AGE "Vary: Accept-Language, X\r\n", "Seite");
     fetch("GET /", "accept-language: en\r\n", MAX_AGE "Vary: Accept-Language, X\r\n", "page");
@@ -28,7 +28,7 @@ static struct slice key_of(const char *line, const char *fields, bool is_tls)
 }
 
 /* An application that sends its clients to https must not be shown its own redirect there. */
-TEST(test_urls)
+TEST_ANEW(test_urls)
 {
     struct slice one = key_of("http://a.example/x", "", false);
 
@@ -39,7 +39,7 @@ TEST(test_urls)
     assert_false(slice_equal(one, key_of("/", "Host: a\r\nX-Forwarded-Proto: http\r\n", false)));
 }
 
-TEST(test_a_variant_is_keyed_by_what_the_instance_may_see)
+TEST_ANEW(test_a_variant_is_keyed_by_what_the_instance_may_see)
 {
     static const char vary[] = MAX_AGE "Vary: Accept-Language\r\n";
 
@@ -51,12 +51,4 @@ TEST(test_a_variant_is_keyed_by_what_the_instance_may_see)
     assert_false(slice_equal(
         key_of("/", "Host: a\r\nX-Forwarded-Host: a\r\n", false),
         key_of("/", "Host: a\r\nX-Forwarded-Host: a\r\nX-Forwarded-Host: b\r\n", false)));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_a_variant_is_keyed_by_what_the_instance_may_see),
-                                       ANEW(test_fields_that_vary_are_the_same), ANEW(test_urls)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

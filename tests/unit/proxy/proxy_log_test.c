@@ -43,13 +43,3 @@ TEST(test_clients_write_no_fields)
     assert_non_null(
         strstr(line("nonsense\r\n\r\n", slice_text("192.0.2.7"), false), "+0000] \"-\" 200"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_line_is_as_web_servers_write_it),
-        cmocka_unit_test(test_clients_write_no_fields),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

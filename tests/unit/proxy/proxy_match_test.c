@@ -20,7 +20,7 @@ static bool is_admitted(const char *path)
     return proxy_rate_admits(proxy, &asked, &seconds);
 }
 
-TEST(test_spellings_take_the_same_route)
+TEST_ANEW(test_spellings_take_the_same_route)
 {
     lead("all", (struct route){.path = slice_text("/")});
     lead("cafe", (struct route){.host = slice_text("a.example."),
@@ -33,7 +33,7 @@ TEST(test_spellings_take_the_same_route)
     assert_true(is_routed_to("a.example", "/CAF%C3%A9", "shop"));
 }
 
-TEST(test_spellings_count_against_the_same_rate)
+TEST_ANEW(test_spellings_count_against_the_same_rate)
 {
     static const char *const limited[] = {
         "/login", "//login", "/%6cogin",   "/x/../login",
@@ -50,7 +50,7 @@ TEST(test_spellings_count_against_the_same_rate)
         assert_true(is_admitted(other[i]));
 }
 
-TEST(test_a_more_specific_route_replaces_the_rate)
+TEST_ANEW(test_a_more_specific_route_replaces_the_rate)
 {
     lead("all", (struct route){.path = slice_text("/"), .rate = 1, .burst = 1});
     lead("static", (struct route){.path = slice_text("/static")});
@@ -59,7 +59,7 @@ TEST(test_a_more_specific_route_replaces_the_rate)
     assert_true(is_admitted("/static/a"));
 }
 
-TEST(test_spellings_have_the_same_key)
+TEST_ANEW(test_spellings_have_the_same_key)
 {
     char first[64];
 
@@ -74,13 +74,4 @@ TEST(test_spellings_have_the_same_key)
         (void)snprintf(path, sizeof path, "//x/../%u", i);
         assert_string_equal(ask("a", path, ""), first);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_spellings_take_the_same_route), ANEW(test_spellings_count_against_the_same_rate),
-        ANEW(test_a_more_specific_route_replaces_the_rate), ANEW(test_spellings_have_the_same_key)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

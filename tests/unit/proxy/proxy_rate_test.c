@@ -62,7 +62,7 @@ static uint32_t early(unsigned peer, const char *client, const char *fields, ins
     return proxy_rate_admits(peers[peer], &ask, &seconds) ? 0 : seconds;
 }
 
-TEST(test_a_client_gets_its_rate)
+TEST_ANEW(test_a_client_gets_its_rate)
 {
     unsigned got = 0;
 
@@ -75,7 +75,7 @@ TEST(test_a_client_gets_its_rate)
     assert_int_equal(early(0, "10.0.0.2", "", INSTANT_S(10)), 0);
 }
 
-TEST(test_who_the_client_is)
+TEST_ANEW(test_who_the_client_is)
 {
     for (unsigned i = 0; i < RATE; i++) {
         assert_int_equal(early(0, "2001:db8::1", "", 0), 0);
@@ -106,7 +106,7 @@ static void tell(instant now)
         }
 }
 
-TEST(test_five_peers_give_what_one_would)
+TEST_ANEW(test_five_peers_give_what_one_would)
 {
     unsigned got = 0, first = 0;
 
@@ -121,7 +121,7 @@ TEST(test_five_peers_give_what_one_would)
     assert_in_range(got, 50 * RATE, 72 * RATE);
 }
 
-TEST(test_who_stays_below_the_rate_is_never_refused)
+TEST_ANEW(test_who_stays_below_the_rate_is_never_refused)
 {
     static const uint32_t bursts[] = {1, 5, 20};
 
@@ -138,14 +138,4 @@ TEST(test_who_stays_below_the_rate_is_never_refused)
             assert_int_equal(early(0, "10.0.0.1", "", now), 0);
         assert_int_equal(early(0, "10.0.0.1", "", now), 1);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_a_client_gets_its_rate),
-                                       ANEW(test_who_the_client_is),
-                                       ANEW(test_who_stays_below_the_rate_is_never_refused),
-                                       ANEW(test_five_peers_give_what_one_would)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,13 +36,3 @@ TEST(test_repeats_are_a_share_of_requests)
     }
     assert_in_range(repeats, 200, 225);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing_is_done_twice_that_must_not_be),
-        cmocka_unit_test(test_repeats_are_a_share_of_requests),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

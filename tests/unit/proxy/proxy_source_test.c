@@ -76,14 +76,3 @@ TEST(test_families_that_differ)
         assert_string_equal(read_text(writer_done(&out), out.size), "none");
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lines),
-        cmocka_unit_test(test_what_is_written_is_read),
-        cmocka_unit_test(test_families_that_differ),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

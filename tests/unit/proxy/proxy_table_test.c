@@ -18,7 +18,7 @@ static struct proxy_target *target(void)
     return target_again();
 }
 
-TEST(test_changes_hold_at_once)
+TEST_ANEW(test_changes_hold_at_once)
 {
     assert_string_equal(ask("a", "/", ""), "");
     lead("all", (struct route){.path = slice_text("/")});
@@ -32,7 +32,7 @@ TEST(test_changes_hold_at_once)
     assert_string_equal(ask("a", "/", ""), "-");
 }
 
-TEST(test_an_instance_is_at_its_peer_unless_it_says_more)
+TEST_ANEW(test_an_instance_is_at_its_peer_unless_it_says_more)
 {
     char text[ADDRESS_TEXT_MAX];
 
@@ -41,7 +41,7 @@ TEST(test_an_instance_is_at_its_peer_unless_it_says_more)
     assert_string_equal(address_format(&target()->address, text), "10.0.0.1:80");
 }
 
-TEST(test_an_instance_stays_while_it_is_used)
+TEST_ANEW(test_an_instance_stays_while_it_is_used)
 {
     struct proxy_target *used;
 
@@ -60,7 +60,7 @@ TEST(test_an_instance_stays_while_it_is_used)
 }
 
 /* A request is looked up once, however many things its route has. */
-TEST(test_a_head_knows_its_route_until_the_table_changes)
+TEST_ANEW(test_a_head_knows_its_route_until_the_table_changes)
 {
     const struct proxy_route *route;
 
@@ -75,16 +75,4 @@ TEST(test_a_head_knows_its_route_until_the_table_changes)
     head.target = slice_text("/api/x");
     lead("api", (struct route){.path = slice_text("/api"), .service = slice_text("none")});
     assert_null(target_again());
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_changes_hold_at_once),
-        ANEW(test_a_head_knows_its_route_until_the_table_changes),
-        ANEW(test_an_instance_is_at_its_peer_unless_it_says_more),
-        ANEW(test_an_instance_stays_while_it_is_used),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

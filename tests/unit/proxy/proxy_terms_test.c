@@ -121,16 +121,3 @@ TEST(test_our_own_cookie_says_nothing)
     assert_int_equal(shown("Authorization: Basic eA==\r\nCookie: a=b\r\n"),
                      SHOWN_PASSWORD | SHOWN_COOKIE);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_kept),
-        cmocka_unit_test(test_who_shows_who_he_is),
-        cmocka_unit_test(test_how_long),
-        cmocka_unit_test(test_when_it_is_old),
-        cmocka_unit_test(test_our_own_cookie_says_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -12,7 +12,7 @@ static const char *lines_of(const struct proxy_visit *visit)
 }
 
 /* Section 4.3.2. */
-TEST(test_a_client_has_it_already)
+TEST_ANEW(test_a_client_has_it_already)
 {
     static const struct {
         const char *fields;
@@ -43,7 +43,7 @@ TEST(test_a_client_has_it_already)
     }
 }
 
-TEST(test_a_part_of_what_is_kept)
+TEST_ANEW(test_a_part_of_what_is_kept)
 {
     static const char *const rows[][2] = {{"Range: bytes=1-2\r\n", "ag"},
                                           {"Range: bytes=-1\r\nIf-Range: \"one\"\r\n", "e"},
@@ -72,7 +72,7 @@ TEST(test_a_part_of_what_is_kept)
 }
 
 /* Of ten bytes (RFC 9110 section 14.1.2). */
-TEST(test_ranges)
+TEST_ANEW(test_ranges)
 {
     static const struct {
         const char *range;
@@ -94,12 +94,4 @@ TEST(test_ranges)
             fail_msg("%s: %d, %u, %u", rows[i].range, part.is_part, (unsigned)part.first,
                      (unsigned)part.size);
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_a_client_has_it_already),
-                                       ANEW(test_a_part_of_what_is_kept), ANEW(test_ranges)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

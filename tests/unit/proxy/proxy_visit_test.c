@@ -13,7 +13,7 @@ static const char *lines_of(const struct proxy_visit *visit)
     return text;
 }
 
-TEST(test_an_answer_is_told_again)
+TEST_ANEW(test_an_answer_is_told_again)
 {
     struct proxy_visit visit = {0};
     struct proxy_head head;
@@ -35,7 +35,7 @@ TEST(test_an_answer_is_told_again)
 }
 
 /* Section 5.2.1. */
-TEST(test_what_a_client_wants)
+TEST_ANEW(test_what_a_client_wants)
 {
     struct proxy_visit visit = {0};
 
@@ -56,7 +56,7 @@ TEST(test_what_a_client_wants)
 }
 
 /* Section 4: one asks, the others wait for what it brings. */
-TEST(test_the_same_is_asked_for_once)
+TEST_ANEW(test_the_same_is_asked_for_once)
 {
     struct proxy_visit first = {0}, second = {0}, third = {0};
     struct list client, woken;
@@ -79,7 +79,7 @@ TEST(test_the_same_is_asked_for_once)
     proxy_cache_leave(&third, true, NULL);
 }
 
-TEST(test_nobody_waits_for_what_is_not_kept)
+TEST_ANEW(test_nobody_waits_for_what_is_not_kept)
 {
     struct proxy_visit first = {0}, second = {0}, third = {0};
 
@@ -95,7 +95,7 @@ TEST(test_nobody_waits_for_what_is_not_kept)
     assert_string_equal(cached("GET /", ""), "page");
 }
 
-TEST(test_who_says_who_he_is_waits_for_nobody)
+TEST_ANEW(test_who_says_who_he_is_waits_for_nobody)
 {
     static const char *const fields[] = {"Cookie: user=1\r\n", "Authorization: Basic eA==\r\n"};
 
@@ -120,7 +120,7 @@ TEST(test_who_says_who_he_is_waits_for_nobody)
 }
 
 /* His answers are his own: what is kept for the others stays. */
-TEST(test_who_says_who_he_is_takes_nothing_away)
+TEST_ANEW(test_who_says_who_he_is_takes_nothing_away)
 {
     static const char *const fields[] = {"Cookie: user=1\r\n", "Authorization: Basic eA==\r\n"};
 
@@ -218,7 +218,7 @@ static void play(uint64_t seed, unsigned *hits)
     }
 }
 
-TEST(test_nobody_sees_the_page_of_another)
+TEST_ANEW(test_nobody_sees_the_page_of_another)
 {
     unsigned hits = 0;
 
@@ -230,7 +230,7 @@ TEST(test_nobody_sees_the_page_of_another)
 }
 
 /* What a request changes is told to the other peers, which ask anew. */
-TEST(test_a_change_at_another_peer_counts)
+TEST_ANEW(test_a_change_at_another_peer_counts)
 {
     struct spent rows[1 + PROXY_SPENT_MAX];
 
@@ -260,7 +260,7 @@ static void deliver(struct proxy *to)
             proxy_rate_hear(to, &rows[i], now);
 }
 
-TEST(test_no_invalidation_is_lost_in_a_burst)
+TEST_ANEW(test_no_invalidation_is_lost_in_a_burst)
 {
     struct proxy *reader = proxy, *writer = proxy_new(catalog, (const uint8_t[HASH_SEED_SIZE]){2});
     char line[32];
@@ -284,7 +284,7 @@ TEST(test_no_invalidation_is_lost_in_a_burst)
     proxy_delete(writer);
 }
 
-TEST(test_a_change_invalidates_every_spelling_of_its_url)
+TEST_ANEW(test_a_change_invalidates_every_spelling_of_its_url)
 {
     static const char *const lines[] = {"PUT //a?q=b", "PUT /x/../%61?q=%62", "PUT /A/?q=b",
                                         "PUT http://A.:8080/a?q=b"};
@@ -299,7 +299,7 @@ TEST(test_a_change_invalidates_every_spelling_of_its_url)
     }
 }
 
-TEST(test_an_invalidation_applies_while_another_variant_is_fetched)
+TEST_ANEW(test_an_invalidation_applies_while_another_variant_is_fetched)
 {
     struct proxy_visit slow = {0};
 
@@ -313,7 +313,7 @@ TEST(test_an_invalidation_applies_while_another_variant_is_fetched)
     assert_string_equal(cached("GET /a", "X: 2\r\n"), "");
 }
 
-TEST(test_a_change_without_a_response_invalidates)
+TEST_ANEW(test_a_change_without_a_response_invalidates)
 {
     struct proxy_visit visit = {0};
 
@@ -321,23 +321,4 @@ TEST(test_a_change_without_a_response_invalidates)
     assert_int_equal(enter(&visit, "PUT /a", ""), PROXY_CACHE_ASK);
     proxy_cache_leave(&visit, false, NULL);
     assert_string_equal(cached("GET /a", ""), "");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_no_invalidation_is_lost_in_a_burst),
-        ANEW(test_a_change_invalidates_every_spelling_of_its_url),
-        ANEW(test_an_invalidation_applies_while_another_variant_is_fetched),
-        ANEW(test_a_change_without_a_response_invalidates),
-        ANEW(test_an_answer_is_told_again),
-        ANEW(test_a_change_at_another_peer_counts),
-        ANEW(test_what_a_client_wants),
-        ANEW(test_the_same_is_asked_for_once),
-        ANEW(test_nobody_waits_for_what_is_not_kept),
-        ANEW(test_who_says_who_he_is_waits_for_nobody),
-        ANEW(test_who_says_who_he_is_takes_nothing_away),
-        ANEW(test_nobody_sees_the_page_of_another)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -121,18 +121,3 @@ TEST(test_other_spellings_of_controlled_headers_are_removed)
                                false),
                        "https"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_other_spellings_of_controlled_headers_are_removed),
-
-        cmocka_unit_test(test_what_is_for_one_connection_ends_here),
-        cmocka_unit_test(test_a_trusted_proxy_is_believed),
-        cmocka_unit_test(test_a_field_that_frames_cannot_be_taken_out),
-        cmocka_unit_test(test_an_upgrade_passes),
-        cmocka_unit_test(test_an_answer_names_its_instance),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

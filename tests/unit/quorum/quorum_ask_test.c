@@ -16,7 +16,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_as_many_as_are_needed_and_one_more_at_a_time)
+TEST_ANEW(test_as_many_as_are_needed_and_one_more_at_a_time)
 {
     struct quorum_request request = bench_request(1, 5, owners);
 
@@ -30,7 +30,7 @@ TEST(test_as_many_as_are_needed_and_one_more_at_a_time)
     assert_int_equal(quorum_deadline(bench.quorum), INSTANT_S(2)); /* nobody is left */
 }
 
-TEST(test_a_failure_is_followed_at_once)
+TEST_ANEW(test_a_failure_is_followed_at_once)
 {
     struct quorum_request request = bench_request(1, 3, owners);
 
@@ -41,7 +41,7 @@ TEST(test_a_failure_is_followed_at_once)
 }
 
 /* The hedge waits long enough for a disk even when little time is left. */
-TEST(test_the_hedge_is_not_hasty)
+TEST_ANEW(test_the_hedge_is_not_hasty)
 {
     struct quorum_request request = bench_request(1, 3, owners);
 
@@ -51,7 +51,7 @@ TEST(test_the_hedge_is_not_hasty)
 }
 
 /* B5: a slow answer is followed by one question soon, by others only after a long silence. */
-TEST(test_B5_one_hedge_then_retries)
+TEST_ANEW(test_B5_one_hedge_then_retries)
 {
     struct quorum_request request = bench_request(1, 5, owners);
 
@@ -67,7 +67,7 @@ TEST(test_B5_one_hedge_then_retries)
 }
 
 /* Without a budget nobody else is asked, and a failure is one. */
-TEST(test_B5_no_budget_no_questions)
+TEST_ANEW(test_B5_no_budget_no_questions)
 {
     struct quorum_request request = bench_request(1, 3, owners);
 
@@ -83,7 +83,7 @@ TEST(test_B5_no_budget_no_questions)
 }
 
 /* Every question ends once: answered, failed, or no longer needed. */
-TEST(test_every_question_ends_once)
+TEST_ANEW(test_every_question_ends_once)
 {
     struct quorum_request request = bench_request(1, 5, owners);
     struct quorum_answer answer = {.from = 3, .status = STATUS_NOT_MODIFIED};
@@ -109,18 +109,4 @@ TEST(test_every_question_ends_once)
     bench.ends[0] = 0;
     quorum_expire(bench.quorum, INSTANT_S(2));
     assert_string_equal(bench.ends, "2-1994000 3-1994000 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_as_many_as_are_needed_and_one_more_at_a_time),
-        ANEW(test_a_failure_is_followed_at_once),
-        ANEW(test_the_hedge_is_not_hasty),
-        ANEW(test_B5_one_hedge_then_retries),
-        ANEW(test_B5_no_budget_no_questions),
-        ANEW(test_every_question_ends_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -66,7 +66,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_equal_copies_move_no_value)
+TEST_ANEW(test_equal_copies_move_no_value)
 {
     struct state local = state_make(NULL, 7, 1);
     struct hash16 digest;
@@ -83,7 +83,7 @@ TEST(test_equal_copies_move_no_value)
     assert_int_equal(bench.acks, 2);
 }
 
-TEST(test_one_is_answered_at_once)
+TEST_ANEW(test_one_is_answered_at_once)
 {
     struct state local = state_make(NULL, 7, 1);
     struct quorum_request request = bench_request(1, 3, owners);
@@ -95,7 +95,7 @@ TEST(test_one_is_answered_at_once)
     assert_object(&local);
 }
 
-TEST(test_nothing_anywhere)
+TEST_ANEW(test_nothing_anywhere)
 {
     const struct hash16 zero = {{0}};
 
@@ -106,7 +106,7 @@ TEST(test_nothing_anywhere)
     assert_int_equal(bench.object_size, 0);
 }
 
-TEST(test_a_stale_local_copy_is_repaired)
+TEST_ANEW(test_a_stale_local_copy_is_repaired)
 {
     struct state local = state_make(NULL, 7, 1), newer = state_make(&local, 8, 2);
 
@@ -116,7 +116,7 @@ TEST(test_a_stale_local_copy_is_repaired)
     assert_object(&newer);
 }
 
-TEST(test_a_stale_owner_is_repaired)
+TEST_ANEW(test_a_stale_owner_is_repaired)
 {
     struct state old = state_make(NULL, 7, 1), local = state_make(&old, 8, 2);
 
@@ -129,7 +129,7 @@ TEST(test_a_stale_owner_is_repaired)
     bench_expect(&bench, "get:2 done:0 repair:2");
 }
 
-TEST(test_concurrent_copies_become_one)
+TEST_ANEW(test_concurrent_copies_become_one)
 {
     struct state local = state_make(NULL, 7, 1), other = state_make(NULL, 8, 1);
 
@@ -141,7 +141,7 @@ TEST(test_concurrent_copies_become_one)
     assert_int_equal(scratch.value_count, 2);
 }
 
-TEST(test_an_error_sends_the_question_on)
+TEST_ANEW(test_an_error_sends_the_question_on)
 {
     struct state local = state_make(NULL, 7, 1);
 
@@ -164,7 +164,7 @@ TEST(test_an_error_sends_the_question_on)
 }
 
 /* An owner is dead and nobody knows it yet; another one has a newer list. */
-TEST(test_D17_a_disagreement_does_not_wait_for_the_silent)
+TEST_ANEW(test_D17_a_disagreement_does_not_wait_for_the_silent)
 {
     struct state local = state_make(NULL, 7, 1);
 
@@ -176,7 +176,7 @@ TEST(test_D17_a_disagreement_does_not_wait_for_the_silent)
     assert_true(quorum_deadline(bench.quorum) == INSTANT_NEVER);
 }
 
-TEST(test_junk_is_not_counted)
+TEST_ANEW(test_junk_is_not_counted)
 {
     struct state local = state_make(NULL, 7, 1), twin = local;
 
@@ -190,7 +190,7 @@ TEST(test_junk_is_not_counted)
     assert_object(&local);
 }
 
-TEST(test_a_slow_owner_costs_a_hedge)
+TEST_ANEW(test_a_slow_owner_costs_a_hedge)
 {
     struct state local = state_make(NULL, 7, 1);
 
@@ -209,7 +209,7 @@ TEST(test_a_slow_owner_costs_a_hedge)
 }
 
 /* This owner's copy may be old: it does not vote, but what it has is merged and repaired. */
-TEST(test_an_owner_in_recovery_does_not_vote)
+TEST_ANEW(test_an_owner_in_recovery_does_not_vote)
 {
     struct state local = state_make(NULL, 7, 1), newer = state_make(&local, 8, 2);
     struct quorum_request request = bench_request(1, 3, owners);
@@ -227,7 +227,7 @@ TEST(test_an_owner_in_recovery_does_not_vote)
     assert_int_equal(quorum_get(bench.quorum, 0, &request), STATUS_UNREACHABLE);
 }
 
-TEST(test_a_local_copy_that_does_not_decode_is_mended)
+TEST_ANEW(test_a_local_copy_that_does_not_decode_is_mended)
 {
     struct state good = state_make(NULL, 7, 1);
 
@@ -240,7 +240,7 @@ TEST(test_a_local_copy_that_does_not_decode_is_mended)
 }
 
 /* Base 1 2 3, target 3 4 5 with owner 1 asking: one more of base, two of target. */
-TEST(test_a_moving_partition_asks_both_sets)
+TEST_ANEW(test_a_moving_partition_asks_both_sets)
 {
     struct quorum_request request = bench_request(1, 5, owners);
 
@@ -268,7 +268,7 @@ static void begin_wanted(struct slice local, const struct dot *wanted)
     assert_int_equal(quorum_get(bench.quorum, 0, &request), STATUS_OK);
 }
 
-TEST(test_what_a_session_wants_is_looked_for)
+TEST_ANEW(test_what_a_session_wants_is_looked_for)
 {
     struct state old = state_make(NULL, 7, 10), new = state_make(&old, 8, 20);
 
@@ -285,7 +285,7 @@ TEST(test_what_a_session_wants_is_looked_for)
     assert_object(&new);
 }
 
-TEST(test_owners_that_are_behind_are_told)
+TEST_ANEW(test_owners_that_are_behind_are_told)
 {
     struct state old = state_make(NULL, 7, 10);
 
@@ -302,7 +302,7 @@ TEST(test_owners_that_are_behind_are_told)
     bench.log[bench.log_size = 0] = 0;
 }
 
-TEST(test_what_no_owner_knows_was_collected)
+TEST_ANEW(test_what_no_owner_knows_was_collected)
 {
     struct state old = state_make(NULL, 7, 10);
 
@@ -313,7 +313,7 @@ TEST(test_what_no_owner_knows_was_collected)
     assert_int_equal(bench.search, QUORUM_NOWHERE);
 }
 
-TEST(test_settled_is_what_a_quorum_holds)
+TEST_ANEW(test_settled_is_what_a_quorum_holds)
 {
     struct state old = state_make(NULL, 7, 10), new = state_make(&old, 8, 20);
 
@@ -329,7 +329,7 @@ TEST(test_settled_is_what_a_quorum_holds)
 }
 
 /* Otherwise the replicas would refuse every version that a recovering proposer sends. */
-TEST(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises)
+TEST_ANEW(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises)
 {
     struct quorum_request request = bench_request(1, 3, owners);
     struct state held = state_make(NULL, 7, 10);
@@ -347,30 +347,4 @@ TEST(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises)
     }
     assert_int_equal(bench.status, STATUS_OK);
     assert_int_equal(bench.gc, 6); /* the copy from epoch 5 adds nothing */
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_equal_copies_move_no_value),
-        ANEW(test_one_is_answered_at_once),
-        ANEW(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises),
-        ANEW(test_nothing_anywhere),
-        ANEW(test_a_stale_local_copy_is_repaired),
-        ANEW(test_a_stale_owner_is_repaired),
-        ANEW(test_concurrent_copies_become_one),
-        ANEW(test_an_error_sends_the_question_on),
-        ANEW(test_D17_a_disagreement_does_not_wait_for_the_silent),
-        ANEW(test_junk_is_not_counted),
-        ANEW(test_a_slow_owner_costs_a_hedge),
-        ANEW(test_an_owner_in_recovery_does_not_vote),
-        ANEW(test_a_local_copy_that_does_not_decode_is_mended),
-        ANEW(test_a_moving_partition_asks_both_sets),
-        ANEW(test_what_a_session_wants_is_looked_for),
-        ANEW(test_owners_that_are_behind_are_told),
-        ANEW(test_what_no_owner_knows_was_collected),
-        ANEW(test_settled_is_what_a_quorum_holds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

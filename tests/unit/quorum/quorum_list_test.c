@@ -90,7 +90,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_pages_are_merged_by_key)
+TEST_ANEW(test_pages_are_merged_by_key)
 {
     assert_int_equal(begin(3, 1, 10, 7), STATUS_OK);
     bench_expect(&bench, "list:1 list:2 list:3"); /* this peer scans its own keys as well */
@@ -110,7 +110,7 @@ TEST(test_pages_are_merged_by_key)
     bench_expect(&bench, "");
 }
 
-TEST(test_copies_of_a_key_are_merged)
+TEST_ANEW(test_copies_of_a_key_are_merged)
 {
     assert_int_equal(begin(2, 0, 10, 3), STATUS_OK);
     row_with("conflict", 7, 1, "one");
@@ -124,7 +124,7 @@ TEST(test_copies_of_a_key_are_merged)
     assert_string_equal(bench.items, "conflict/2/6 kept/1/5 ");
 }
 
-TEST(test_a_page_ends_where_the_shortest_one_ends)
+TEST_ANEW(test_a_page_ends_where_the_shortest_one_ends)
 {
     assert_int_equal(begin(3, 0, 10, 7), STATUS_OK);
     row("a");
@@ -145,7 +145,7 @@ TEST(test_a_page_ends_where_the_shortest_one_ends)
     assert_string_equal(bench.items, "a/1/4 b/1/4 c/1/4 ...");
 }
 
-TEST(test_the_limit_ends_a_page)
+TEST_ANEW(test_the_limit_ends_a_page)
 {
     assert_int_equal(begin(1, 0, 2, 1), STATUS_OK);
     row("a");
@@ -160,7 +160,7 @@ TEST(test_the_limit_ends_a_page)
     assert_string_equal(bench.items, "a/1/4 b/1/4 ...");
 }
 
-TEST(test_an_empty_namespace)
+TEST_ANEW(test_an_empty_namespace)
 {
     assert_int_equal(begin(2, 0, 10, 3), STATUS_OK);
     give(1, true);
@@ -170,7 +170,7 @@ TEST(test_an_empty_namespace)
 }
 
 /* Pages of nothing but tombstones are walked over, also by a peer that answers late. */
-TEST(test_tombstones_do_not_end_a_listing)
+TEST_ANEW(test_tombstones_do_not_end_a_listing)
 {
     assert_int_equal(begin(3, 1, 2, 7), STATUS_OK);
     bench_expect(&bench, "list:1 list:2 list:3");
@@ -193,7 +193,7 @@ TEST(test_tombstones_do_not_end_a_listing)
 }
 
 /* However few keys are asked for, many that are gone are passed in a few pages. */
-TEST(test_many_tombstones_take_few_pages)
+TEST_ANEW(test_many_tombstones_take_few_pages)
 {
     enum { GONE = 60000 };
     unsigned pages = 0;
@@ -232,7 +232,7 @@ static void give_doubts(void)
     give(2, true); /* too late: its word is not needed */
 }
 
-TEST(test_a_key_in_doubt_is_asked_for)
+TEST_ANEW(test_a_key_in_doubt_is_asked_for)
 {
     give_doubts();
     page_begin();
@@ -243,7 +243,7 @@ TEST(test_a_key_in_doubt_is_asked_for)
 }
 
 /* Who cannot tell of a key in doubt does not count; the one that came too late is asked anew. */
-TEST(test_a_doubt_that_stays_unanswered)
+TEST_ANEW(test_a_doubt_that_stays_unanswered)
 {
     give_doubts();
     page_begin();
@@ -259,7 +259,7 @@ TEST(test_a_doubt_that_stays_unanswered)
     assert_string_equal(bench.items, "d/1/4 ");
 }
 
-TEST(test_somebody_must_answer)
+TEST_ANEW(test_somebody_must_answer)
 {
     assert_int_equal(begin(2, 2, 10, 3), STATUS_OK);
     bench_expect(&bench, "list:1 list:2");
@@ -268,7 +268,7 @@ TEST(test_somebody_must_answer)
     assert_int_equal(bench.required, 1);
 }
 
-TEST(test_too_few_peers_are_refused_or_told)
+TEST_ANEW(test_too_few_peers_are_refused_or_told)
 {
     assert_int_equal(begin(5, 1, 10, 7), STATUS_UNREACHABLE);
     bench_expect(&bench, "");
@@ -285,7 +285,7 @@ TEST(test_too_few_peers_are_refused_or_told)
     bench_expect(&bench, "list:1 list:2 list:3 done:17");
 }
 
-TEST(test_a_bad_page_is_not_counted)
+TEST_ANEW(test_a_bad_page_is_not_counted)
 {
     size_t good;
 
@@ -316,7 +316,7 @@ TEST(test_a_bad_page_is_not_counted)
     }
 }
 
-TEST(test_a_prefix_is_a_promise)
+TEST_ANEW(test_a_prefix_is_a_promise)
 {
     bool is_reachable[] = {true};
     const struct quorum_list_request request = {.id = 1,
@@ -343,7 +343,7 @@ TEST(test_a_prefix_is_a_promise)
     bench_expect(&bench, "done:0 list:1>img/3 done:26");
 }
 
-TEST(test_listings_are_bounded)
+TEST_ANEW(test_listings_are_bounded)
 {
     bool is_reachable[] = {true};
     struct quorum_list_request request = {.deadline = INSTANT_S(2),
@@ -366,26 +366,4 @@ TEST(test_listings_are_bounded)
     quorum_cancel(wide.quorum, 1);
     assert_int_equal(quorum_list(wide.quorum, 0, &request), STATUS_OK);
     quorum_delete(wide.quorum);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_pages_are_merged_by_key),
-        ANEW(test_copies_of_a_key_are_merged),
-        ANEW(test_a_page_ends_where_the_shortest_one_ends),
-        ANEW(test_the_limit_ends_a_page),
-        ANEW(test_an_empty_namespace),
-        ANEW(test_tombstones_do_not_end_a_listing),
-        ANEW(test_many_tombstones_take_few_pages),
-        ANEW(test_a_key_in_doubt_is_asked_for),
-        ANEW(test_a_doubt_that_stays_unanswered),
-        ANEW(test_somebody_must_answer),
-        ANEW(test_too_few_peers_are_refused_or_told),
-        ANEW(test_a_bad_page_is_not_counted),
-        ANEW(test_a_prefix_is_a_promise),
-        ANEW(test_listings_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

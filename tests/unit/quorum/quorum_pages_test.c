@@ -47,7 +47,7 @@ static enum status keep(unsigned at, const char *last)
     return status;
 }
 
-TEST(test_the_smallest_end_is_the_bound)
+TEST_ANEW(test_the_smallest_end_is_the_bound)
 {
     struct slice bound = SLICE_NONE;
 
@@ -60,7 +60,7 @@ TEST(test_the_smallest_end_is_the_bound)
     assert_true(slice_equal(bound, slice_text("g")));
 }
 
-TEST(test_rows_come_in_order_and_merge)
+TEST_ANEW(test_rows_come_in_order_and_merge)
 {
     struct slice key;
 
@@ -82,7 +82,7 @@ TEST(test_rows_come_in_order_and_merge)
     assert_false(quorum_pages_first(pages, 3, &key));
 }
 
-TEST(test_a_contradiction_is_told)
+TEST_ANEW(test_a_contradiction_is_told)
 {
     row("a", 1, "one");
     assert_int_equal(keep(0, NULL), STATUS_OK);
@@ -93,23 +93,11 @@ TEST(test_a_contradiction_is_told)
     assert_true(slice_equal(bench.quorum->a.values[0].body, slice_text("one")));
 }
 
-TEST(test_bytes_are_bounded)
+TEST_ANEW(test_bytes_are_bounded)
 {
     bench.quorum->list_bytes = LIST_BYTES_MAX - 2;
     assert_int_equal(keep(0, "abc"), STATUS_OVERLOAD);
     assert_null(pages[0].bytes);
     assert_int_equal(keep(0, "ab"), STATUS_OK);
     bench.quorum->list_bytes = 2;
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_the_smallest_end_is_the_bound),
-        ANEW(test_rows_come_in_order_and_merge),
-        ANEW(test_a_contradiction_is_told),
-        ANEW(test_bytes_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

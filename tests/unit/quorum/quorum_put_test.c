@@ -31,7 +31,7 @@ static void ack(uint64_t from, enum status status)
     quorum_put_ack(bench.quorum, 1, 1, from, status);
 }
 
-TEST(test_two_of_three_are_enough)
+TEST_ANEW(test_two_of_three_are_enough)
 {
     begin(3, CONSISTENCY_QUORUM);
     assert_int_equal(bench.object_size, 6);
@@ -53,7 +53,7 @@ TEST(test_two_of_three_are_enough)
 
 /* --- who lacks it, once the client was told */
 
-TEST(test_D12_owners_that_do_not_answer_in_a_second_are_named)
+TEST_ANEW(test_D12_owners_that_do_not_answer_in_a_second_are_named)
 {
     begin(3, CONSISTENCY_QUORUM);
     quorum_stored(bench.quorum, INSTANT_MS(3), 1, STATUS_OK);
@@ -73,7 +73,7 @@ TEST(test_D12_owners_that_do_not_answer_in_a_second_are_named)
     assert_int_equal(quorum_deadline(bench.quorum), INSTANT_NEVER);
 }
 
-TEST(test_a_straggler_that_answers_lacks_nothing)
+TEST_ANEW(test_a_straggler_that_answers_lacks_nothing)
 {
     begin(3, CONSISTENCY_QUORUM);
     quorum_stored(bench.quorum, 1, 1, STATUS_OK);
@@ -91,7 +91,7 @@ TEST(test_a_straggler_that_answers_lacks_nothing)
     bench_expect(&bench, "put:2 put:3 done:0 put:2 put:3 done:0");
 }
 
-TEST(test_D12_the_lost_the_refusing_and_the_unreachable_are_named_at_once)
+TEST_ANEW(test_D12_the_lost_the_refusing_and_the_unreachable_are_named_at_once)
 {
     struct quorum_request request = bench_request(1, 5, owners);
 
@@ -112,7 +112,7 @@ TEST(test_D12_the_lost_the_refusing_and_the_unreachable_are_named_at_once)
     bench.log[bench.log_size = 0] = 0;
 }
 
-TEST(test_what_this_peer_does_not_hold_it_cannot_give)
+TEST_ANEW(test_what_this_peer_does_not_hold_it_cannot_give)
 {
     begin(3, CONSISTENCY_QUORUM);
     ack(2, STATUS_OK);
@@ -131,7 +131,7 @@ TEST(test_what_this_peer_does_not_hold_it_cannot_give)
     bench.log[bench.log_size = 0] = 0;
 }
 
-TEST(test_who_lingers_gives_its_place_up)
+TEST_ANEW(test_who_lingers_gives_its_place_up)
 {
     struct quorum_request request = bench_request(1, 3, owners);
 
@@ -145,7 +145,7 @@ TEST(test_who_lingers_gives_its_place_up)
     bench.log[bench.log_size = 0] = 0;
 }
 
-TEST(test_the_local_commit_alone_is_enough_for_one)
+TEST_ANEW(test_the_local_commit_alone_is_enough_for_one)
 {
     begin(3, CONSISTENCY_ONE);
     ack(1, STATUS_OK); /* nobody but the store speaks for this peer */
@@ -154,7 +154,7 @@ TEST(test_the_local_commit_alone_is_enough_for_one)
     bench_expect(&bench, "done:0");
 }
 
-TEST(test_strangers_do_not_count)
+TEST_ANEW(test_strangers_do_not_count)
 {
     begin(3, CONSISTENCY_QUORUM);
     ack(4, STATUS_OK);
@@ -166,7 +166,7 @@ TEST(test_strangers_do_not_count)
     bench_expect(&bench, "done:0");
 }
 
-TEST(test_nothing_is_sent_without_a_quorum)
+TEST_ANEW(test_nothing_is_sent_without_a_quorum)
 {
     struct quorum_request request = bench_request(1, 3, owners);
 
@@ -181,7 +181,7 @@ TEST(test_nothing_is_sent_without_a_quorum)
 }
 
 /* Base 1 2 3, target 1 4 5: two of each. */
-TEST(test_a_moving_partition_needs_both_sets)
+TEST_ANEW(test_a_moving_partition_needs_both_sets)
 {
     struct quorum_request request = bench_request(1, 5, owners);
 
@@ -202,7 +202,7 @@ TEST(test_a_moving_partition_needs_both_sets)
     assert_int_equal(quorum_put(bench.quorum, 0, &request), STATUS_UNREACHABLE);
 }
 
-TEST(test_a_full_cluster_is_certainly_not_stored)
+TEST_ANEW(test_a_full_cluster_is_certainly_not_stored)
 {
     begin(3, CONSISTENCY_QUORUM);
     quorum_stored(bench.quorum, 1, 1, STATUS_NO_SPACE);
@@ -214,7 +214,7 @@ TEST(test_a_full_cluster_is_certainly_not_stored)
     assert_int_equal(bench.acks, 0);
 }
 
-TEST(test_one_copy_somewhere_is_partial)
+TEST_ANEW(test_one_copy_somewhere_is_partial)
 {
     begin(3, CONSISTENCY_QUORUM);
     quorum_stored(bench.quorum, 1, 1, STATUS_NO_SPACE);
@@ -224,7 +224,7 @@ TEST(test_one_copy_somewhere_is_partial)
     assert_int_equal(bench.outcome, OUTCOME_PARTIAL);
 }
 
-TEST(test_a_broken_link_is_unknown)
+TEST_ANEW(test_a_broken_link_is_unknown)
 {
     begin(3, CONSISTENCY_QUORUM);
     quorum_peer_lost(bench.quorum, 1, 2);
@@ -233,7 +233,7 @@ TEST(test_a_broken_link_is_unknown)
     assert_int_equal(bench.outcome, OUTCOME_UNKNOWN);
 }
 
-TEST(test_silence_until_the_deadline)
+TEST_ANEW(test_silence_until_the_deadline)
 {
     begin(3, CONSISTENCY_QUORUM);
     quorum_expire(bench.quorum, INSTANT_S(2));
@@ -247,7 +247,7 @@ TEST(test_silence_until_the_deadline)
     assert_int_equal(bench.outcome, OUTCOME_PARTIAL);
 }
 
-TEST(test_layout_only_when_nothing_else_helps)
+TEST_ANEW(test_layout_only_when_nothing_else_helps)
 {
     begin(3, CONSISTENCY_QUORUM);
     ack(2, STATUS_LAYOUT);
@@ -274,7 +274,7 @@ static void begin_sloppy(bool is_reachable)
     assert_int_equal(quorum_put(bench.quorum, 0, &request), STATUS_OK);
 }
 
-TEST(test_fallbacks_are_left_alone_while_owners_answer)
+TEST_ANEW(test_fallbacks_are_left_alone_while_owners_answer)
 {
     begin_sloppy(true);
     quorum_stored(bench.quorum, 1, 1, STATUS_OK);
@@ -285,7 +285,7 @@ TEST(test_fallbacks_are_left_alone_while_owners_answer)
     assert_int_equal(bench.total, 3);
 }
 
-TEST(test_a_fallback_stands_in_for_owners_that_are_away)
+TEST_ANEW(test_a_fallback_stands_in_for_owners_that_are_away)
 {
     begin_sloppy(false);
     bench_expect(&bench, "put:4"); /* one is enough */
@@ -302,7 +302,7 @@ TEST(test_a_fallback_stands_in_for_owners_that_are_away)
     assert_string_equal(bench.lacking, "2-26 3-26 "); /* a fallback lacks nothing */
 }
 
-TEST(test_a_fallback_stands_in_for_owners_that_break_or_are_slow)
+TEST_ANEW(test_a_fallback_stands_in_for_owners_that_break_or_are_slow)
 {
     begin_sloppy(true);
     quorum_stored(bench.quorum, 1, 1, STATUS_OK);
@@ -323,7 +323,7 @@ TEST(test_a_fallback_stands_in_for_owners_that_break_or_are_slow)
     assert_string_equal(bench.lacking, "2-0 3-0 ");
 }
 
-TEST(test_nobody_stands_in_for_an_owner_that_disagrees)
+TEST_ANEW(test_nobody_stands_in_for_an_owner_that_disagrees)
 {
     begin_sloppy(true);
     quorum_stored(bench.quorum, 1, 1, STATUS_OK);
@@ -332,7 +332,7 @@ TEST(test_nobody_stands_in_for_an_owner_that_disagrees)
     bench_expect(&bench, "put:2 put:3 done:15");
 }
 
-TEST(test_D1_fallbacks_count_only_beside_our_own_copy)
+TEST_ANEW(test_D1_fallbacks_count_only_beside_our_own_copy)
 {
     begin_sloppy(false);
     ack(4, STATUS_OK);
@@ -342,32 +342,4 @@ TEST(test_D1_fallbacks_count_only_beside_our_own_copy)
     quorum_stored(bench.quorum, 1, 1, STATUS_NO_SPACE);
     bench_expect(&bench, "done:32");
     assert_int_equal(bench.outcome, OUTCOME_PARTIAL);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_two_of_three_are_enough),
-        ANEW(test_D12_owners_that_do_not_answer_in_a_second_are_named),
-        ANEW(test_a_straggler_that_answers_lacks_nothing),
-        ANEW(test_D12_the_lost_the_refusing_and_the_unreachable_are_named_at_once),
-        ANEW(test_what_this_peer_does_not_hold_it_cannot_give),
-        ANEW(test_who_lingers_gives_its_place_up),
-        ANEW(test_the_local_commit_alone_is_enough_for_one),
-        ANEW(test_strangers_do_not_count),
-        ANEW(test_nothing_is_sent_without_a_quorum),
-        ANEW(test_a_moving_partition_needs_both_sets),
-        ANEW(test_a_full_cluster_is_certainly_not_stored),
-        ANEW(test_one_copy_somewhere_is_partial),
-        ANEW(test_a_broken_link_is_unknown),
-        ANEW(test_silence_until_the_deadline),
-        ANEW(test_layout_only_when_nothing_else_helps),
-        ANEW(test_fallbacks_are_left_alone_while_owners_answer),
-        ANEW(test_a_fallback_stands_in_for_owners_that_are_away),
-        ANEW(test_a_fallback_stands_in_for_owners_that_break_or_are_slow),
-        ANEW(test_nobody_stands_in_for_an_owner_that_disagrees),
-        ANEW(test_D1_fallbacks_count_only_beside_our_own_copy),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -107,7 +107,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_every_row_is_read_at_a_quorum)
+TEST_ANEW(test_every_row_is_read_at_a_quorum)
 {
     assert_int_equal(begin(3, 10), STATUS_OK);
     bench_expect(&bench, "scan:1 scan:2"); /* the third is not needed */
@@ -126,7 +126,7 @@ TEST(test_every_row_is_read_at_a_quorum)
     assert_int_equal(bench.required, 2);
 }
 
-TEST(test_rows_that_owners_hold_alike_are_told)
+TEST_ANEW(test_rows_that_owners_hold_alike_are_told)
 {
     assert_int_equal(begin(3, 10), STATUS_OK);
     row("c");
@@ -141,7 +141,7 @@ TEST(test_rows_that_owners_hold_alike_are_told)
     assert_int_equal(bench.apart, 1u << 1 | 1u << 3);
 }
 
-TEST(test_the_page_ends_where_the_shortest_one_ends)
+TEST_ANEW(test_the_page_ends_where_the_shortest_one_ends)
 {
     assert_int_equal(begin(3, 10), STATUS_OK);
     row("c");
@@ -159,7 +159,7 @@ TEST(test_the_page_ends_where_the_shortest_one_ends)
     assert_string_equal(rows(), "...k"); /* nothing so far, and more to come */
 }
 
-TEST(test_limits_end_a_page)
+TEST_ANEW(test_limits_end_a_page)
 {
     struct quorum_request request;
 
@@ -183,7 +183,7 @@ TEST(test_limits_end_a_page)
     assert_string_equal(rows(), "c/1 ...c"); /* one row always */
 }
 
-TEST(test_who_fails_or_is_slow_is_followed_by_the_next)
+TEST_ANEW(test_who_fails_or_is_slow_is_followed_by_the_next)
 {
     assert_int_equal(begin(3, 10), STATUS_OK);
     bench_expect(&bench, "scan:1 scan:2");
@@ -212,7 +212,7 @@ TEST(test_who_fails_or_is_slow_is_followed_by_the_next)
 }
 
 /* While a partition moves a row must be read at a quorum of both sets. */
-TEST(test_both_sets_count)
+TEST_ANEW(test_both_sets_count)
 {
     struct quorum_request request = scan_request(5, 10);
 
@@ -239,7 +239,7 @@ static void expect_bad(const char *reach)
     bench_expect(&bench, "scan:1 done:26");
 }
 
-TEST(test_a_bad_page_is_not_counted)
+TEST_ANEW(test_a_bad_page_is_not_counted)
 {
     assert_int_equal(begin(1, 10), STATUS_OK);
     row("a"); /* before the range */
@@ -268,7 +268,7 @@ TEST(test_a_bad_page_is_not_counted)
 }
 
 /* Two contents under one dot: no choice would be right, and leaving the row out would be silent. */
-TEST(test_copies_that_contradict_fail_the_scan)
+TEST_ANEW(test_copies_that_contradict_fail_the_scan)
 {
     assert_int_equal(begin(2, 10), STATUS_OK);
     row_with("c", 7, 1, "one");
@@ -280,7 +280,7 @@ TEST(test_copies_that_contradict_fail_the_scan)
     assert_int_equal(bench.status, STATUS_CORRUPT);
 }
 
-TEST(test_scans_are_bounded)
+TEST_ANEW(test_scans_are_bounded)
 {
     struct quorum_request request = scan_request(1, 10);
     struct bench wide;
@@ -295,21 +295,4 @@ TEST(test_scans_are_bounded)
     quorum_cancel(wide.quorum, 1);
     assert_int_equal(quorum_scan(wide.quorum, 0, &request), STATUS_OK);
     quorum_delete(wide.quorum);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_every_row_is_read_at_a_quorum),
-        ANEW(test_rows_that_owners_hold_alike_are_told),
-        ANEW(test_the_page_ends_where_the_shortest_one_ends),
-        ANEW(test_limits_end_a_page),
-        ANEW(test_who_fails_or_is_slow_is_followed_by_the_next),
-        ANEW(test_both_sets_count),
-        ANEW(test_a_bad_page_is_not_counted),
-        ANEW(test_copies_that_contradict_fail_the_scan),
-        ANEW(test_scans_are_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -96,16 +96,3 @@ TEST(test_a_lost_peer_ends_its_part_in_everything)
     bench_expect(&bench, "");
     quorum_delete(bench.quorum);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_required_numbers),
-        cmocka_unit_test(test_a_full_pool_is_an_answer),
-        cmocka_unit_test(test_deadlines_fire_in_order),
-        cmocka_unit_test(test_what_is_late_already_is_not_begun),
-        cmocka_unit_test(test_a_lost_peer_ends_its_part_in_everything),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

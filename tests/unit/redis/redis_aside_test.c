@@ -45,14 +45,3 @@ TEST(test_places)
     restore("GEOSEARCHOF k FROMMEMBER Palermo BYRADIUS 200 km STOREDIST", "*2 :2 ");
     SAYS("ZRANGE k 0 -1 WITHSCORES", "*4 $7 Palermo $1 0 $7 Catania $18 166.27415156960032");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ranges),
-        cmocka_unit_test(test_lists),
-        cmocka_unit_test(test_places),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -68,15 +68,3 @@ TEST(test_numbers_of_bits)
     SAYS("BITFIELD b OVERFLOW x", "-ERR Invalid OVERFLOW type specified");
     SAYS("BITFIELD b GET u8", "-ERR syntax error");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_bit),
-        cmocka_unit_test(test_counting),
-        cmocka_unit_test(test_finding),
-        cmocka_unit_test(test_numbers_of_bits),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

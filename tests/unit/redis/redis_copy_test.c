@@ -74,15 +74,3 @@ TEST(test_an_invalid_dump_is_refused)
 {
     assert_null(redis_copy_new(slice_text("G1\001nonsense"), 0, NOW, 0));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(
-            test_a_key_without_expiry_is_written_back_as_such_in_a_namespace_with_a_ttl),
-        cmocka_unit_test(test_garbage_is_freed_and_the_value_kept),
-        cmocka_unit_test(test_an_invalid_dump_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

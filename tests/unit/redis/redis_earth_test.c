@@ -37,13 +37,3 @@ TEST(test_cells_cover)
             assert_int_equal(found, 1);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers_are_places),
-        cmocka_unit_test(test_cells_cover),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

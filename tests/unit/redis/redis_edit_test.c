@@ -172,16 +172,3 @@ TEST(test_other_types_are_left_alone)
     assert_false(redis_steps_are_sound(slice_text("\1\1\1")));
     buffer_close(&told);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_conditions),
-        cmocka_unit_test(test_commands_among_steps),
-        cmocka_unit_test(test_scores_and_statuses_match_by_value),
-        cmocka_unit_test(test_what_is_forgotten),
-        cmocka_unit_test(test_other_types_are_left_alone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

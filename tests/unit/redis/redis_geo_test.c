@@ -50,14 +50,3 @@ TEST(test_older_words)
     call_new();
     SAYS("GEORADIUSBYMEMBER g Catania 100 km", "*0");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_places),
-        cmocka_unit_test(test_search),
-        cmocka_unit_test(test_older_words),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -50,14 +50,3 @@ TEST(test_some_of_them)
     call_protocol(3);
     SAYS("hgetall k", "%2 $1 a $1 1 $1 b $1 2");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_fields),
-        cmocka_unit_test(test_numbers),
-        cmocka_unit_test(test_some_of_them),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

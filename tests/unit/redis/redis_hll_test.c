@@ -56,14 +56,3 @@ TEST(test_join)
     SAYS("PFCOUNT h", ":4");
     SAYS("PFJOIN h text", "-WRONGTYPE Key is not a valid HyperLogLog string value.");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_few),
-        cmocka_unit_test(test_many),
-        cmocka_unit_test(test_join),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -107,14 +107,3 @@ TEST(test_of_different_sizes)
     keep(1, "SADD k 7 x", "sinter");
     joined("sintercard", 2, "", ":1");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sets),
-        cmocka_unit_test(test_sorted_sets),
-        cmocka_unit_test(test_of_different_sizes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -133,14 +133,3 @@ TEST(test_object)
     }
     SAYS("OBJECT ENCODING k", "$8 skiplist");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ends),         cmocka_unit_test(test_dump_and_restore),
-        cmocka_unit_test(test_types),        cmocka_unit_test(test_object),
-        cmocka_unit_test(test_memory_usage), cmocka_unit_test(test_an_error_is_one_line),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

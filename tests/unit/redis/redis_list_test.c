@@ -83,14 +83,3 @@ TEST(test_equal_elements)
     SAYS("lrem l 0 c", ":1");
     SAYS("llen l", ":2");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ends),
-        cmocka_unit_test(test_places),
-        cmocka_unit_test(test_equal_elements),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -154,19 +154,3 @@ TEST(test_a_pop_writes_no_page)
     assert_int_equal(call_written, 0);
     SAYS("LRANGE k 0 1", "*2 $4 1000 $8 m0001000");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_push_onto_many),
-        cmocka_unit_test(test_an_addition_anywhere),
-        cmocka_unit_test(test_few_changes_make_pages),
-        cmocka_unit_test(test_a_search_asks_for_few),
-        cmocka_unit_test(test_many_are_removed),
-        cmocka_unit_test(test_pages_are_in_use),
-        cmocka_unit_test(test_restored_bytes_name_none),
-        cmocka_unit_test(test_a_pop_writes_no_page),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -103,14 +103,3 @@ TEST(test_the_scan_continues_when_the_next_member_goes)
     for (unsigned i = 0; i < MEMBERS; i++)
         assert_int_equal(met[i], !is_gone[i]);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_member_is_met_once_in_pieces),
-        cmocka_unit_test(test_nothing_is_left_out_when_the_next_member_goes),
-        cmocka_unit_test(test_the_scan_continues_when_the_next_member_goes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

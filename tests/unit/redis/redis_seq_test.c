@@ -321,14 +321,3 @@ TEST(test_damage)
     }
     end();
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lists), cmocka_unit_test(test_removal_backwards),
-        cmocka_unit_test(test_maps),  cmocka_unit_test(test_few_boxes),
-        cmocka_unit_test(test_cost),  cmocka_unit_test(test_damage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

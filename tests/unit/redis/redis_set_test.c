@@ -106,14 +106,3 @@ TEST(test_many)
         SAYS(line, i % 3 ? ":1" : ":0");
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_members),        cmocka_unit_test(test_by_lot),
-        cmocka_unit_test(test_newer_protocol), cmocka_unit_test(test_errors),
-        cmocka_unit_test(test_many),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -54,11 +54,3 @@ TEST(test_what_cannot_be_shown)
     assert_false(redis_show(slice_text("\x3f"), &edit, &reply)); /* of a newer version */
     buffer_close(&reply);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_each_type),
-                                       cmocka_unit_test(test_what_cannot_be_shown)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

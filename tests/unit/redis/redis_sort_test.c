@@ -44,14 +44,3 @@ TEST(test_other_types)
     SAYS("SET s v", "+OK");
     SAYS("SORTED s '' 0 -1", "-WRONGTYPE Operation against a key holding the wrong kind of value");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_orders),
-        cmocka_unit_test(test_weights),
-        cmocka_unit_test(test_other_types),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

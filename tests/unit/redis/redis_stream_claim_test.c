@@ -52,13 +52,3 @@ TEST(test_autoclaim)
     SAYS("XAUTOCLAIM s x amy 0 -", "-NOGROUP No such key 's' or consumer group 'x'");
     SAYS("XPENDING s g", "*4 :3 $3 1-1 $3 4-1 *1 *2 $3 amy $1 3");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_claim),
-        cmocka_unit_test(test_autoclaim),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

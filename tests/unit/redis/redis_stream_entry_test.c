@@ -91,14 +91,3 @@ TEST(test_setid)
     SAYS("XADD s * a 1",
          "-ERR The stream has exhausted the last possible ID, unable to add more items");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_entries),
-        cmocka_unit_test(test_trimming),
-        cmocka_unit_test(test_setid),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

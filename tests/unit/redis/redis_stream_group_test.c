@@ -65,12 +65,3 @@ TEST(test_groups)
     SAYS("XREADGROUPOF s g eve 0", "*1 *2 $1 s *0");
     SAYS("XPENDING s g", "*4 :0 $-1 $-1 *-1");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_groups),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -48,12 +48,3 @@ TEST(test_info)
          "3-1 $20 max-deleted-entry-id $3 3-1 $13 entries-added :3 $23 recorded-first-entry-id $3 "
          "0-0 $6 groups :2 $11 first-entry $-1 $10 last-entry $-1");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_info),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -57,14 +57,3 @@ TEST(test_long_texts)
         SAYS(line, says);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ids),
-        cmocka_unit_test(test_names_in_errors),
-        cmocka_unit_test(test_long_texts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

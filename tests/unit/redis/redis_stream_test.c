@@ -58,14 +58,3 @@ TEST(test_removed_entries)
     (void)call("XAUTOCLAIM s b eve 0 - COUNT 10000");
     SAYS("XPENDING s b", "*4 :10 $5 591-1 $5 600-1 *1 *2 $3 eve $2 10");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_consumers),
-        cmocka_unit_test(test_groups_with_one_name),
-        cmocka_unit_test(test_removed_entries),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

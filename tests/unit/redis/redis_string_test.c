@@ -119,15 +119,3 @@ TEST(test_storing)
 
     ROWS(rows);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_whole_numbers),
-        cmocka_unit_test(test_decimal_numbers),
-        cmocka_unit_test(test_parts),
-        cmocka_unit_test(test_storing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -37,14 +37,3 @@ TEST(test_too_long)
     call_new();
     assert_memory_equal(call_bytes(args, 4), "-ERR the strings are too long for LCS", 37);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_bits),
-        cmocka_unit_test(test_common),
-        cmocka_unit_test(test_too_long),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -95,13 +95,3 @@ TEST(test_a_step_costs_what_it_changes)
         assert_in_range(call_roomed, 1, 20000 * 200);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_together_is_as_one_after_the_other),
-        cmocka_unit_test(test_a_step_costs_what_it_changes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

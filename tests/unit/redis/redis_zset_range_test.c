@@ -110,14 +110,3 @@ TEST(test_many)
     SAYS("ZCOUNT z -1500 (-1400", ":100");
     SAYS("ZLEXCOUNT z - +", ":200");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_by_rank),  cmocka_unit_test(test_by_score),
-        cmocka_unit_test(test_by_name),  cmocka_unit_test(test_names_of_different_scores),
-        cmocka_unit_test(test_removing), cmocka_unit_test(test_many),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

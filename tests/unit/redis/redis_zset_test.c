@@ -124,15 +124,3 @@ TEST(test_restore)
         copy[i] ^= 9;
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scores),         cmocka_unit_test(test_options),
-        cmocka_unit_test(test_numbers),        cmocka_unit_test(test_ranks_and_pops),
-        cmocka_unit_test(test_newer_protocol), cmocka_unit_test(test_scan),
-        cmocka_unit_test(test_restore),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

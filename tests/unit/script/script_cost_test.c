@@ -81,15 +81,3 @@ TEST(test_a_full_collection_in_steps_frees_all_garbage)
                                    "collectgarbage() left = left + #weak end return left"),
                         ":0\r\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_hidden_work_pauses_a_script_and_stops_it),
-        cmocka_unit_test(test_ordinary_work_is_not_overcharged),
-        cmocka_unit_test(test_a_script_cannot_make_one_step_collect_everything),
-        cmocka_unit_test(test_a_full_collection_in_steps_frees_all_garbage),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -27,13 +27,3 @@ TEST(test_a_string_that_is_made_again_survives_the_sweep)
                                    "wrong = wrong + 1 end end return wrong"),
                         ":0\r\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_similar_strings_take_linear_time),
-        cmocka_unit_test(test_a_string_that_is_made_again_survives_the_sweep),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -19,12 +19,3 @@ TEST(test_steps_of_a_pattern_count)
                             "-ERR the script needs more than 1000000 instructions\r\n");
     assert_string_equal(run_script("return #string.match(('a'):rep(500000), 'a*')"), ":500000\r\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_steps_of_a_pattern_count),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -61,13 +61,3 @@ TEST(test_texts_grow)
     assert_true(slice_equal(slice_of(text.data, text.size), slice_text(wanted)));
     script_free_all(&owner.memory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_blocks_keep_their_bytes),
-        cmocka_unit_test(test_texts_grow),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -77,14 +77,3 @@ TEST(test_a_text_that_only_reads_stays_so)
     }
     script_texts_delete(texts);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_script_leaves_nothing_to_the_next),
-        cmocka_unit_test(test_scripts_that_wait_are_apart),
-        cmocka_unit_test(test_a_text_that_only_reads_stays_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -32,13 +32,3 @@ TEST(test_replies_that_are_handed_on)
                  "*2\r\n,1.50\r\n,1.50\r\n");
     assert_tells("redis.list(2) redis.tell('a') error({err = 'ERR mine'})", "-ERR mine\r\n");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_replies_are_those_of_redis),
-        cmocka_unit_test(test_replies_that_are_handed_on),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

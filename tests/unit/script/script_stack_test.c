@@ -66,13 +66,3 @@ TEST(test_the_deepest_calls_fit)
         script_delete(script);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scripts_wait_inside_of_each_others_time),
-        cmocka_unit_test(test_the_deepest_calls_fit),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

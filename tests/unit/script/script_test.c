@@ -194,21 +194,3 @@ TEST(test_bytes_that_are_no_reply_are_an_error)
         script_delete(script);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commands_wait_for_their_replies),
-        cmocka_unit_test(test_many_run_beside_each_other),
-        cmocka_unit_test(test_what_is_beyond_a_bound_is_stopped),
-        cmocka_unit_test(test_a_script_pauses_in_a_large_reply_that_its_caller_has_freed),
-        cmocka_unit_test(test_a_short_script_does_not_pause_when_others_have_used_the_slice),
-        cmocka_unit_test(test_a_bound_below_the_least_is_told),
-        cmocka_unit_test(test_nothing_outgrows_the_stack),
-        cmocka_unit_test(test_equal_input_gives_equal_replies),
-        cmocka_unit_test(test_who_may_write),
-        cmocka_unit_test(test_bytes_that_are_no_reply_are_an_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -54,13 +54,3 @@ TEST(test_what_was_read_is_not_read_again)
     script_delete(script);
     script_texts_delete(texts);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_same_text_does_the_same),
-        cmocka_unit_test(test_what_was_read_is_not_read_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -83,11 +83,3 @@ TEST(test_a_changed_record_does_not_open)
     assert_false(
         seal_cipher_pull(&fast, &states[2], &tag, slice_of(sealed, sizeof sealed), opened));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_both_ways_are_one),
-                                       cmocka_unit_test(test_a_changed_record_does_not_open)};
-
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -26,7 +26,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void stranger_says_hello(void **state)
+TEST_ANEW(stranger_says_hello)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -44,7 +44,7 @@ static void stranger_says_hello(void **state)
     assert_int_equal(one_open(&f->b, &packet, &opened), STATUS_REPLAY);
 }
 
-static void what_is_old_is_opened_as_stale(void **state)
+TEST_ANEW(what_is_old_is_opened_as_stale)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -67,7 +67,7 @@ static void what_is_old_is_opened_as_stale(void **state)
 }
 
 /* The newer process of a peer keeps its place as candidate when its older one is played again. */
-static void what_is_old_displaces_no_candidate(void **state)
+TEST_ANEW(what_is_old_displaces_no_candidate)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -87,7 +87,7 @@ static void what_is_old_displaces_no_candidate(void **state)
     one_stop(&newer);
 }
 
-static void hello_ends_and_returns(void **state)
+TEST_ANEW(hello_ends_and_returns)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -108,7 +108,7 @@ static void hello_ends_and_returns(void **state)
     assert_int_equal(one_send(&f->a, &f->b, "x").size, 20 + 8 + 1 + 16);
 }
 
-static void bounds(void **state)
+TEST_ANEW(bounds)
 {
     struct fixture *f = *state;
     static uint8_t plain[DATAGRAM_SIZE_MAX], room[DATAGRAM_SIZE_MAX + 1];
@@ -123,7 +123,7 @@ static void bounds(void **state)
     assert_int_equal(seal_datagram(f->a.seal, 1234, 0, SLICE_NONE, &out), STATUS_UNKNOWN_PEER);
 }
 
-static void mutations(void **state)
+TEST_ANEW(mutations)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -146,7 +146,7 @@ static void mutations(void **state)
     assert_int_equal(one_open(&f->b, &plain, &opened), STATUS_OK); /* no window had moved */
 }
 
-static void refused_by_name(void **state)
+TEST_ANEW(refused_by_name)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -173,7 +173,7 @@ static void refused_by_name(void **state)
 
 /* A recording, in order or shuffled, to its receiver, to it restarted, to a third peer and to
  * another cluster with the same key, is never believed. */
-static void recordings(void **state)
+TEST_ANEW(recordings)
 {
     struct fixture *f = *state;
     struct packet *tape = calloc(RECORDED, sizeof *tape);
@@ -214,7 +214,7 @@ static void recordings(void **state)
 }
 
 /* (epoch, sender, counter) is the nonce: none repeats when a peer leaves the table and returns. */
-static void numbers_never_repeat(void **state)
+TEST_ANEW(numbers_never_repeat)
 {
     struct fixture *f = *state;
     uint64_t last = 0;
@@ -231,7 +231,7 @@ static void numbers_never_repeat(void **state)
 }
 
 /* Who seals with another key than our primary is answered in kind, except now and then. */
-static void who_is_behind_is_answered_in_kind(void **state)
+TEST_ANEW(who_is_behind_is_answered_in_kind)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -259,7 +259,7 @@ static void who_is_behind_is_answered_in_kind(void **state)
     assert_int_equal(opened.key_id, fresh.keys[0].id);
 }
 
-static void rotation(void **state)
+TEST_ANEW(rotation)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -275,20 +275,4 @@ static void rotation(void **state)
     assert_int_equal(one_open(&f->b, &old, &opened), STATUS_OK);
     seal_keyring_set(f->b.seal, &fresh);
     assert_int_equal(one_open(&f->b, &late, &opened), STATUS_UNKNOWN_KEY);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(stranger_says_hello),
-                                       ANEW(what_is_old_is_opened_as_stale),
-                                       ANEW(what_is_old_displaces_no_candidate),
-                                       ANEW(hello_ends_and_returns),
-                                       ANEW(bounds),
-                                       ANEW(mutations),
-                                       ANEW(refused_by_name),
-                                       ANEW(recordings),
-                                       ANEW(numbers_never_repeat),
-                                       ANEW(who_is_behind_is_answered_in_kind),
-                                       ANEW(rotation)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,9 +20,3 @@ TEST(follows_from_the_seed)
     seal_identity_wipe(&a);
     assert_true(sodium_is_zero((const uint8_t *)&a, sizeof a));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(follows_from_the_seed)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

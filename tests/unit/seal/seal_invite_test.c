@@ -77,12 +77,3 @@ TEST(too_much_is_refused)
     assert_int_equal(seal_invite_write(&ring, &ticket, slice_of(seeds, sizeof seeds - 1), &out),
                      STATUS_OK);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(read_back), cmocka_unit_test(spelled_as_ever),
-        cmocka_unit_test(damage_is_seen), cmocka_unit_test(too_much_is_refused)};
-
-    return sodium_init() < 0 ? 1 : cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -82,11 +82,3 @@ TEST(same_key_twice)
     snprintf(text, sizeof text, "gossamer-cluster-key 1\ncluster %032x\n%s%s", 7, line, line);
     assert_int_equal(seal_keyring_parse(&ring, slice_text(text)), STATUS_BAD);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(text_round_trip), cmocka_unit_test(every_cut_and_flip),
-        cmocka_unit_test(steps_of_a_rotation), cmocka_unit_test(same_key_twice)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -107,10 +107,3 @@ TEST(every_flipped_bit_is_refused)
         }
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(published_vector),
-                                       cmocka_unit_test(every_flipped_bit_is_refused)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

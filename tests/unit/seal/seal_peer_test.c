@@ -26,7 +26,7 @@ static int teardown(void **state)
     return 0;
 }
 
-static void table(void **state)
+TEST_ANEW(table)
 {
     struct fixture *f = *state;
     struct seal_identity other;
@@ -48,7 +48,7 @@ static void table(void **state)
     assert_int_equal(seal_peer_add(f->a.seal, other.public_key), STATUS_OK);
 }
 
-static void cookie_is_good_once(void **state)
+TEST_ANEW(cookie_is_good_once)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -70,7 +70,7 @@ static void cookie_is_good_once(void **state)
     assert_true(opened.is_verified);
 }
 
-static void cookie_does_not_return_with_the_peer(void **state)
+TEST_ANEW(cookie_does_not_return_with_the_peer)
 {
     struct fixture *f = *state;
     uint64_t cookie = seal_cookie(f->a.seal, f->b.id8);
@@ -80,7 +80,7 @@ static void cookie_does_not_return_with_the_peer(void **state)
 }
 
 /* A recording of an older process displaces the candidate only, and the epoch before is refused. */
-static void old_epochs(void **state)
+TEST_ANEW(old_epochs)
 {
     struct fixture *f = *state;
     struct seal_opened opened;
@@ -101,12 +101,4 @@ static void old_epochs(void **state)
     one_prove(&f->a, &f->b);
     assert_int_equal(one_open(&f->a, &second, &opened), STATUS_REPLAY); /* retired */
     assert_int_not_equal(one_open(&f->a, &live, &opened), STATUS_OK);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(table), ANEW(cookie_is_good_once),
-                                       ANEW(cookie_does_not_return_with_the_peer),
-                                       ANEW(old_epochs)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
 }

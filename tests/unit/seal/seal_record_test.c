@@ -20,9 +20,3 @@ TEST(only_the_same_bytes_and_key)
     bytes[3] ^= 1;
     assert_int_equal(seal_record_verify(a.public_key, record, signature), STATUS_BAD_SEAL);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(only_the_same_bytes_and_key)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

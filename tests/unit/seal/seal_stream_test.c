@@ -307,17 +307,3 @@ TEST(key_changes_by_itself)
     assert_int_equal(f.side[1].records, 4);
     finish(&f);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(any_split),
-                                       cmocka_unit_test(wrong_key_is_named),
-                                       cmocka_unit_test(one_key_in_common_is_enough),
-                                       cmocka_unit_test(same_key_other_cluster_or_secret),
-                                       cmocka_unit_test(rings_in_rotation),
-                                       cmocka_unit_test(wrong_identity),
-                                       cmocka_unit_test(every_byte_changed),
-                                       cmocka_unit_test(a_guest_shows_its_ticket),
-                                       cmocka_unit_test(key_changes_by_itself)};
-    return sodium_init() < 0 || cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -64,11 +64,3 @@ TEST(floor_refuses)
     assert_false(seal_window_allows(&window, 200));
     assert_true(seal_window_allows(&window, 201));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(edges), cmocka_unit_test(every_jump),
-                                       cmocka_unit_test(against_a_set),
-                                       cmocka_unit_test(floor_refuses)};
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

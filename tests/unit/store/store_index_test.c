@@ -292,19 +292,3 @@ TEST(test_an_object_misses_its_index_row)
     assert_int_equal(found.value_size, 0);
     world_close(&world);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_joins_to_the_object),
-        cmocka_unit_test(test_a_lost_object_is_given_empty),
-        cmocka_unit_test(test_rows_dropped_since_are_passed_over),
-        cmocka_unit_test(test_a_damaged_index_row_is_given_as_it_is),
-        cmocka_unit_test(test_a_damaged_key_leads_nowhere),
-        cmocka_unit_test(test_what_is_gone_costs_no_read),
-        cmocka_unit_test(test_the_end_in_an_index_row_is_checked),
-        cmocka_unit_test(test_an_object_misses_its_index_row),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -121,18 +121,3 @@ TEST(test_partition_extremes)
     assert_true(bytes_load_u64(bounds) == 7ull << 48 && bytes_load_u64(bounds + 8) == 8ull << 48);
     assert_false(store_key_partition(16, 0xffff, bounds));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_obj_layout),
-        cmocka_unit_test(test_idx_layout),
-        cmocka_unit_test(test_split_returns_what_was_written),
-        cmocka_unit_test(test_split_refuses),
-        cmocka_unit_test(test_row_names),
-        cmocka_unit_test(test_partitions_tile_the_family),
-        cmocka_unit_test(test_partition_extremes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -244,17 +244,3 @@ TEST(test_many_rows_against_a_model)
     free(model);
     store_memory_delete(memory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_put_get_delete),
-        cmocka_unit_test(test_a_pin_outlives_its_row),
-        cmocka_unit_test(test_all_or_nothing),
-        cmocka_unit_test(test_a_full_engine_takes_deletes),
-        cmocka_unit_test(test_scan_ranges_and_bounds),
-        cmocka_unit_test(test_many_rows_against_a_model),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -88,15 +88,3 @@ TEST(test_nothing_to_delete)
 {
     store_pending_delete(NULL);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_newest_counts),
-        cmocka_unit_test(test_the_same_record_again),
-        cmocka_unit_test(test_full_is_an_answer),
-        cmocka_unit_test(test_nothing_to_delete),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -130,17 +130,3 @@ TEST(test_many_keys_stay_bounded)
     assert_in_range(found, 1, 16);
     store_recent_delete(recent);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_newest_is_found),
-        cmocka_unit_test(test_slots_are_shared_not_mixed_up),
-        cmocka_unit_test(test_large_record_leaves_nothing_stale),
-        cmocka_unit_test(test_head_takes_the_place_of_a_record),
-        cmocka_unit_test(test_four_keys_share_a_set),
-        cmocka_unit_test(test_many_keys_stay_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -84,17 +84,3 @@ TEST(test_a_golden_record)
     assert_int_equal((uint32_t)(bytes_load_u64(record->data) >> 32), 0x2b9d3097);
     blob_drop(&record);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_record_opens),
-        cmocka_unit_test(test_the_wrong_place_is_found),
-        cmocka_unit_test(test_every_flipped_bit_is_found),
-        cmocka_unit_test(test_every_prefix_is_found),
-        cmocka_unit_test(test_an_endless_row_key_is_corrupt),
-        cmocka_unit_test(test_a_golden_record),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

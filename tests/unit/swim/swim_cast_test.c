@@ -96,15 +96,3 @@ TEST(test_few_need_no_tree)
     assert_int_equal(peer->sent, sent);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_news_reach_all_without_a_tick),
-        cmocka_unit_test(test_loss_is_bridged_by_the_second_of_a_subtree),
-        cmocka_unit_test(test_what_was_passed_on_is_passed_on_once),
-        cmocka_unit_test(test_few_need_no_tree),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -92,14 +92,3 @@ TEST(test_two_views_become_one)
         assert_int_equal(swim_alive_count(network->peers[i].swim), COUNT);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_M10_halves_go_their_own_way),
-        cmocka_unit_test(test_M1_a_death_is_seen_afterwards),
-        cmocka_unit_test(test_two_views_become_one),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

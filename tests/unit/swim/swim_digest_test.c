@@ -50,14 +50,3 @@ TEST(test_only_a_lasting_difference_costs_an_exchange)
     assert_int_equal(network->peers[0].tables, 1);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_order_of_arrival_does_not_matter),
-        cmocka_unit_test(test_placement_is_added_and_the_seed_counts),
-        cmocka_unit_test(test_only_a_lasting_difference_costs_an_exchange),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -63,15 +63,3 @@ TEST(test_what_the_disk_remembers_is_no_news)
     assert_int_equal(swim->queue_count, queued);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_record_rides_a_limited_number_of_times),
-        cmocka_unit_test(test_room_and_number_are_kept_and_fewest_sends_go_first),
-        cmocka_unit_test(test_who_left_hears_nothing_and_nobody_hears_of_himself),
-        cmocka_unit_test(test_what_the_disk_remembers_is_no_news),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

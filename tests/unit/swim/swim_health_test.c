@@ -33,11 +33,3 @@ TEST(test_what_the_room_is_busy_with)
     assert_int_equal(swim_work(swim).news, work.news + 1);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_health_has_bounds_and_scales),
-                                       cmocka_unit_test(test_what_the_room_is_busy_with)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -158,20 +158,3 @@ TEST(test_a_broken_connection_is_looked_into_once_a_period)
     assert_int_equal(peer->suspects_seen, 0);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trips_are_smoothed),
-        cmocka_unit_test(test_a_ping_for_somebody_else_is_not_answered),
-        cmocka_unit_test(test_a_relay_knows_only_members_and_tells_silence),
-        cmocka_unit_test(test_a_half_deaf_pair_is_saved_by_relays),
-        cmocka_unit_test(test_a_deaf_peer_that_is_refused_everywhere_evicts_nobody),
-        cmocka_unit_test(test_one_refused_witness_less_is_not_enough),
-        cmocka_unit_test(test_silence_says_nothing_of_a_later_life),
-        cmocka_unit_test(test_a_relay_that_does_not_say_so_accuses_us),
-        cmocka_unit_test(test_a_broken_connection_is_looked_into_once_a_period),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

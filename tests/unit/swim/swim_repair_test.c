@@ -40,13 +40,3 @@ TEST(test_a_malformed_table_is_ignored)
     assert_int_equal(swim_count(network->peers[0].swim), 1);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_exchange_makes_two_tables_equal),
-        cmocka_unit_test(test_a_malformed_table_is_ignored),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

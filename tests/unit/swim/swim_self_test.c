@@ -124,18 +124,3 @@ TEST(test_a_number_that_cannot_be_ours_is_not_followed)
     assert_int_equal(own(network), 1001);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_start_is_above_the_persisted_number_and_the_clock),
-        cmocka_unit_test(test_an_accusation_is_refuted_in_the_same_call),
-        cmocka_unit_test(test_a_stale_accusation_gets_our_record_again),
-        cmocka_unit_test(test_nobody_else_can_raise_our_incarnation),
-        cmocka_unit_test(test_a_record_of_an_earlier_life_is_passed_and_a_twin_told),
-        cmocka_unit_test(test_a_leaver_says_so_and_does_not_come_back),
-        cmocka_unit_test(test_a_number_that_cannot_be_ours_is_not_followed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

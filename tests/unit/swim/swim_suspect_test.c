@@ -132,17 +132,3 @@ TEST(test_of_two_deaths_the_earlier_counts)
     assert_int_equal(network->peers[0].deaths_seen, 1);
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_statements_need_the_record_they_are_about),
-        cmocka_unit_test(test_accusers_are_distinct_known_and_never_the_accused),
-        cmocka_unit_test(test_a_suspicion_shortens_to_its_minimum),
-        cmocka_unit_test(test_a_higher_suspicion_starts_anew),
-        cmocka_unit_test(test_a_clock_read_late_kills_nobody),
-        cmocka_unit_test(test_of_two_deaths_the_earlier_counts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

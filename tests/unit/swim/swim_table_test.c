@@ -182,19 +182,3 @@ TEST(test_who_speaks_for_itself_enters_a_full_table)
     network->peers[0].swim->config.members_max = PEERS_MAX;
     network_delete(network);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_members_stand_in_the_order_of_their_ids),
-        cmocka_unit_test(test_a_higher_record_replaces_address_and_state),
-        cmocka_unit_test(test_only_a_signed_record_makes_a_member_left),
-        cmocka_unit_test(test_two_processes_with_one_identity_are_reported),
-        cmocka_unit_test(test_strangers_of_other_cells_are_reported_not_kept),
-        cmocka_unit_test(test_a_full_table_takes_nobody_in),
-        cmocka_unit_test(test_a_full_table_drops_who_is_gone_for_longest),
-        cmocka_unit_test(test_who_speaks_for_itself_enters_a_full_table),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -255,25 +255,3 @@ TEST(test_nothing_happens_before_the_start)
     swim_delete(swim);
     swim_delete(NULL);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_everybody_knows_everybody_after_joining_one),
-        cmocka_unit_test(test_a_crashed_peer_is_dead_everywhere_within_the_bound),
-        cmocka_unit_test(test_a_refused_peer_is_dead_sooner),
-        cmocka_unit_test(test_a_broken_connection_brings_it_out_within_a_second),
-        cmocka_unit_test(test_a_paused_peer_refutes_and_accuses_nobody),
-        cmocka_unit_test(test_a_peer_paused_for_long_comes_back_from_the_dead),
-        cmocka_unit_test(test_a_leaver_is_left_everywhere_and_stays_so),
-        cmocka_unit_test(test_a_torn_network_grows_together),
-        cmocka_unit_test(test_who_is_alone_asks_the_dead_and_is_back_at_once),
-        cmocka_unit_test(test_loss_of_a_tenth_kills_nobody),
-        cmocka_unit_test(test_an_idle_network_is_quiet),
-        cmocka_unit_test(test_a_restarted_peer_is_alive_under_a_higher_incarnation),
-        cmocka_unit_test(test_a_peer_without_its_state_passes_what_others_remember),
-        cmocka_unit_test(test_nothing_happens_before_the_start),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -284,14 +284,4 @@ TEST(test_a_thousand)
     assert_true(cost.bytes <= 500000);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nothing),
-        cmocka_unit_test(test_one),
-        cmocka_unit_test(test_a_hundred),
-        cmocka_unit_test(test_a_thousand),
-    };
-
-    return cmocka_run_group_tests(tests, cost_open, cost_close);
-}
+TEST_FILE(cost_open, cost_close);

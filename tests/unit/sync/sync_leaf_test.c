@@ -222,17 +222,3 @@ TEST(test_questions_that_are_none)
     assert_int_equal(leaf_answers(NULL)->message.ae_leaf.status, STATUS_LAYOUT);
     leaf_close();
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lacking_rows_are_given),
-        cmocka_unit_test(test_nothing_lacking_is_told),
-        cmocka_unit_test(test_only_the_range_and_the_mask_count),
-        cmocka_unit_test(test_a_page_that_ends_early_is_told),
-        cmocka_unit_test(test_sums_give_a_mask),
-        cmocka_unit_test(test_questions_that_are_none),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

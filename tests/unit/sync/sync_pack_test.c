@@ -96,14 +96,3 @@ TEST(test_partitions)
     assert_false(sync_pack_partitions(slice_of(good, 5), 64));
     assert_false(sync_pack_partitions(slice_of(twice, 4), 64));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_prefix),        cmocka_unit_test(test_bounds_and_order),
-        cmocka_unit_test(test_keys_no_store_holds), cmocka_unit_test(test_partitions),
-        cmocka_unit_test(test_one_fetch),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

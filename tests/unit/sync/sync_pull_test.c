@@ -182,17 +182,3 @@ TEST(test_pages_that_do_not_match)
         mesh_close(&mesh);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ten_thousand_rows_in_one_partition),
-        cmocka_unit_test(test_an_empty_asker_lists_nothing_of_its_own),
-        cmocka_unit_test(test_lists_that_fail),
-        cmocka_unit_test(test_forged_answers_are_dropped),
-        cmocka_unit_test(test_sub_ranges_spare_rows),
-        cmocka_unit_test(test_pages_that_do_not_match),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

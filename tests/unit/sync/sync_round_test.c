@@ -297,22 +297,3 @@ TEST(test_every_prefix_is_dropped)
     assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
     mesh_close(&mesh);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_equal_costs_little),
-        cmocka_unit_test(test_one_difference_touches_one_partition),
-        cmocka_unit_test(test_random_differences_converge),
-        cmocka_unit_test(test_pulled_means_superset_at_once),
-        cmocka_unit_test(test_D1_what_went_meanwhile_is_not_pulled),
-        cmocka_unit_test(test_layouts_differ),
-        cmocka_unit_test(test_layout_changes_meanwhile),
-        cmocka_unit_test(test_silence_ends_the_round),
-        cmocka_unit_test(test_lost_at_any_point),
-        cmocka_unit_test(test_repeated_and_foreign_messages),
-        cmocka_unit_test(test_every_prefix_is_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -208,18 +208,3 @@ TEST(test_damaged_nodes_are_dropped)
     assert_int_equal(last_answer.ae_diff.nodes.size, 8 * (2 + 2 * SYNC_HASH_SIZE));
     mesh_close(&mesh);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_done_counts_only_for_a_round),
-        cmocka_unit_test(test_done_under_another_layout_counts_nothing),
-        cmocka_unit_test(test_a_damaged_done_is_dropped),
-        cmocka_unit_test(test_rows_need_a_round),
-        cmocka_unit_test(test_bad_questions_are_dropped),
-        cmocka_unit_test(test_serves_are_bounded_and_expire),
-        cmocka_unit_test(test_damaged_nodes_are_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

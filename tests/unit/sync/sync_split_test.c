@@ -50,14 +50,3 @@ TEST(test_sums_know_no_order)
     for (unsigned i = 0; i < 8; i++)
         assert_int_equal(up[i] - down[i], i == 5);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_counts),
-        cmocka_unit_test(test_rows_fall_by_their_key),
-        cmocka_unit_test(test_sums_know_no_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -148,17 +148,3 @@ TEST(test_dead_rows_are_counted_per_partition)
     assert_int_equal(sync_dead(sync, 2), 0);
     sync_delete(sync);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_owner_is_raised_only_past_rounds_it_gave_its_vote_in),
-        cmocka_unit_test(test_numbers_of_before_and_after_a_partition_began_anew_do_not_compare),
-        cmocka_unit_test(test_a_promise_remembers_since_when_each_owner_takes_part),
-        cmocka_unit_test(test_ballots_survive_their_bytes_and_damage_does_not_pass),
-        cmocka_unit_test(test_a_number_differs_in_the_comparison_and_is_no_row),
-        cmocka_unit_test(test_dead_rows_are_counted_per_partition),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -106,15 +106,3 @@ TEST(test_a_change_of_layout_ends_what_runs)
     assert_int_equal(mesh.peers[0].last.status, STATUS_LAYOUT);
     mesh_close(&mesh);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_that_is_offered_is_taken),
-        cmocka_unit_test(test_what_is_not_offered_is_not_shown),
-        cmocka_unit_test(test_another_layout_refuses),
-        cmocka_unit_test(test_a_change_of_layout_ends_what_runs),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -162,18 +162,3 @@ TEST(test_messages_of_others_are_dropped)
     assert_null(mesh.first);
     mesh_close(&mesh);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rounds_are_bounded),
-        cmocka_unit_test(test_changes_show_in_the_fingerprint),
-        cmocka_unit_test(test_no_digest_changes_without_the_version),
-        cmocka_unit_test(test_reset_ends_rounds_and_forgets),
-        cmocka_unit_test(test_calls_from_within_an_output),
-        cmocka_unit_test(test_nothing_shared_ends_at_once),
-        cmocka_unit_test(test_messages_of_others_are_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -123,15 +123,3 @@ TEST(test_lists_from_outside)
     assert_false(sync_tree_check(sync, slice_of(room, 132), 1));
     sync_delete(sync);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_shapes),
-        cmocka_unit_test(test_a_descent_ends_at_what_differs),
-        cmocka_unit_test(test_the_root_is_over_what_is_shared),
-        cmocka_unit_test(test_lists_from_outside),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

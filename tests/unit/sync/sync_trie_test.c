@@ -70,15 +70,3 @@ TEST(test_a_row_without_print_is_not_counted)
     sync_sum_change(&sum, &none, &none);
     assert_int_equal(sum.count, 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sums_forget_order),
-        cmocka_unit_test(test_carry_and_borrow_run_through),
-        cmocka_unit_test(test_equal_differences_do_not_cancel),
-        cmocka_unit_test(test_a_row_without_print_is_not_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

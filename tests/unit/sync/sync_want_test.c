@@ -175,17 +175,3 @@ TEST(test_a_rest_and_a_pause)
     assert_int_equal(mesh.peers[0].store.count, 8);
     mesh_close(&mesh);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_left_out_are_asked_for_again),
-        cmocka_unit_test(test_a_failed_merge_is_not_pulled),
-        cmocka_unit_test(test_many_failures_end_the_round),
-        cmocka_unit_test(test_rows_are_asked_for_at_a_rate),
-        cmocka_unit_test(test_a_rest_and_a_pause),
-        cmocka_unit_test(test_items_not_asked_for_are_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

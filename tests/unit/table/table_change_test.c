@@ -347,19 +347,3 @@ TEST(test_random_requests_do_what_a_plain_list_does)
         assert_int_equal(table.size, 2 * live);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_put_get_delete),
-        cmocka_unit_test(test_fields_are_compared),
-        cmocka_unit_test(test_one_test_that_fails_is_enough_and_the_other_acts_are_done),
-        cmocka_unit_test(test_entries_go_with_their_lease),
-        cmocka_unit_test(test_entries_are_named_after_their_revision),
-        cmocka_unit_test(test_nothing_is_done_where_a_lease_is_gone),
-        cmocka_unit_test(test_a_full_table_takes_nothing_more),
-        cmocka_unit_test(test_random_requests_do_what_a_plain_list_does),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

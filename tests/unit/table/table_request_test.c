@@ -75,15 +75,3 @@ TEST(test_what_a_request_may_not_ask)
     assert_true(table_request_is_sound(request(room, sizeof(room), &get, TABLE_ACTS_MAX)));
     assert_false(table_request_is_sound(request(room, sizeof(room), &get, TABLE_ACTS_MAX + 1)));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_range_is_one_name_or_those_up_to_another),
-        cmocka_unit_test(test_a_prefix_is_a_range),
-        cmocka_unit_test(test_a_request_is_sound_as_a_whole_only),
-        cmocka_unit_test(test_what_a_request_may_not_ask),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

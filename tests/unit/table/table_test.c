@@ -168,18 +168,3 @@ TEST(test_a_lock_is_known_by_its_first_entry)
         assert_int_equal(table_is_lock(written()), !has_name[i]);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_value_is_read_as_it_was_written),
-        cmocka_unit_test(test_events_weigh_nothing),
-        cmocka_unit_test(test_old_events_are_forgotten_and_the_floor_says_so),
-        cmocka_unit_test(test_large_values_are_kept_for_watchers_only_up_to_a_bound),
-        cmocka_unit_test(test_damaged_bytes_are_no_table),
-        cmocka_unit_test(test_names_in_the_wrong_order_are_no_table),
-        cmocka_unit_test(test_a_lock_is_known_by_its_first_entry),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

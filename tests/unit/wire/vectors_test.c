@@ -2,8 +2,8 @@
  *
  * proto/vectors/<name>.hex holds the bytes of one message or record in hexadecimal; a line that
  * starts with # is a comment. The values are those of sample.h and records.h. Without an argument
- * the program compares, decodes, cuts and damages them; `vectors_test --write` (from the root of
- * the repository) writes the files anew after a deliberate change of a format: see
+ * the program compares, decodes, cuts and damages them; `VECTORS=write vectors_test` (from the root
+ * of the repository) writes the files anew after a deliberate change of a format: see
  * proto/CHANGING.md. */
 #include "hash.h"
 #include "records.h"
@@ -175,12 +175,18 @@ static size_t vector_read(const struct vector *vector, uint8_t bytes[VECTOR_SIZE
     return size;
 }
 
-static void vectors_write(void **state)
+/* Generates the vectors. With VECTORS=write in the environment it also stores them. */
+FIXTURE(vectors_open)
 {
+    int code = vectors_make(state);
     const struct vectors *vectors = *state;
+
+    if (code != 0 || !getenv("VECTORS"))
+        return code;
     for (size_t i = 0; i < vectors->count; i++)
         vector_write(&vectors->all[i]);
     printf("%zu vectors written to proto/vectors\n", vectors->count);
+    return 0;
 }
 
 /* --- tests */
@@ -235,7 +241,7 @@ static enum status vector_decode_guarded(const struct vector *vector, const uint
     return status;
 }
 
-static void encoders_write_the_golden_bytes(void **state)
+TEST(encoders_write_the_golden_bytes)
 {
     const struct vectors *vectors = *state;
     for (size_t i = 0; i < vectors->count; i++) {
@@ -247,7 +253,7 @@ static void encoders_write_the_golden_bytes(void **state)
     }
 }
 
-static void decoders_read_the_golden_messages(void **state)
+TEST(decoders_read_the_golden_messages)
 {
     const struct vectors *vectors = *state;
     for (size_t i = 0; i < vectors->count; i++) {
@@ -269,7 +275,7 @@ static void decoders_read_the_golden_messages(void **state)
     }
 }
 
-static void every_prefix_is_refused(void **state)
+TEST(every_prefix_is_refused)
 {
     const struct vectors *vectors = *state;
     for (size_t i = 0; i < vectors->count; i++) {
@@ -288,7 +294,7 @@ static void every_prefix_is_refused(void **state)
 
 /* A flipped bit may give another message that is sound; it never gives an answer the door does
  * not name, and never reads behind the end. */
-static void every_flipped_bit_is_answered(void **state)
+TEST(every_flipped_bit_is_answered)
 {
     struct vectors *vectors = *state;
     for (size_t i = 0; i < vectors->count; i++) {
@@ -304,16 +310,4 @@ static void every_flipped_bit_is_answered(void **state)
     }
 }
 
-int main(int argc, char **argv)
-{
-    const struct CMUnitTest writing[] = {cmocka_unit_test(vectors_write)};
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(encoders_write_the_golden_bytes),
-        cmocka_unit_test(decoders_read_the_golden_messages),
-        cmocka_unit_test(every_prefix_is_refused),
-        cmocka_unit_test(every_flipped_bit_is_answered),
-    };
-    if (argc == 2 && strcmp(argv[1], "--write") == 0)
-        return cmocka_run_group_tests(writing, vectors_make, vectors_free);
-    return cmocka_run_group_tests(tests, vectors_make, vectors_free);
-}
+TEST_FILE(vectors_open, vectors_free);

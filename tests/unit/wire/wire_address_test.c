@@ -118,15 +118,3 @@ TEST(what_does_not_fit_is_not_written_in_part)
         assert_int_equal(out.size, 0);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(addresses_are_as_drawn),
-        cmocka_unit_test(addresses_out_of_range_are_bad),
-        cmocka_unit_test(contacts_come_back_with_an_id_of_their_own_key),
-        cmocka_unit_test(a_bad_contact_is_all_zero),
-        cmocka_unit_test(what_does_not_fit_is_not_written_in_part),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

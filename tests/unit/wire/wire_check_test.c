@@ -161,19 +161,3 @@ TEST(every_prefix_of_every_head_is_refused)
             assert_int_equal(skip_of(value, size), STATUS_BAD);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(integers_have_one_spelling),
-        cmocka_unit_test(negative_integers_have_one_spelling),
-        cmocka_unit_test(sizes_and_counts_have_one_spelling),
-        cmocka_unit_test(long_containers_have_one_spelling),
-        cmocka_unit_test(types_outside_the_protocol_are_refused),
-        cmocka_unit_test(containers_nest_eight_deep_and_no_deeper),
-        cmocka_unit_test(bombs_are_refused_at_once),
-        cmocka_unit_test(a_count_beyond_the_bytes_left_is_refused),
-        cmocka_unit_test(every_prefix_of_every_head_is_refused),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -154,20 +154,3 @@ TEST(a_ping_and_the_greatest_record_share_a_datagram)
         updates++;
     assert_true(updates >= 12);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(messages_come_out_in_order),
-        cmocka_unit_test(an_empty_datagram_ends),
-        cmocka_unit_test(unknown_types_are_skipped),
-        cmocka_unit_test(a_newer_peer_may_send_more_fields),
-        cmocka_unit_test(an_older_peer_may_send_fewer_fields),
-        cmocka_unit_test(a_body_that_is_no_array_is_bad),
-        cmocka_unit_test(stream_messages_are_not_taken_from_datagrams),
-        cmocka_unit_test(a_bad_message_ends_the_datagram_for_ever),
-        cmocka_unit_test(what_does_not_fit_leaves_the_writer_as_it_was),
-        cmocka_unit_test(a_ping_and_the_greatest_record_share_a_datagram),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -153,14 +153,3 @@ TEST(a_decoded_slice_points_into_the_input)
     assert_ptr_equal(message.op.key.data, body + 4);
     assert_int_equal(message.op.key.size, 3);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(each_field_keeps_its_bound_and_type),
-        cmocka_unit_test(each_field_of_a_datagram_keeps_its_bound),
-        cmocka_unit_test(random_values_come_back),
-        cmocka_unit_test(a_decoded_slice_points_into_the_input),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -106,16 +106,3 @@ TEST(a_header_is_written_whole_or_not_at_all)
         assert_int_equal(out.size, 0);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_header_is_as_drawn),
-        cmocka_unit_test(what_neither_asks_nor_answers_is_short),
-        cmocka_unit_test(fewer_bytes_are_incomplete),
-        cmocka_unit_test(fields_out_of_range_are_bad),
-        cmocka_unit_test(types_nobody_knows_keep_their_length),
-        cmocka_unit_test(a_header_is_written_whole_or_not_at_all),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

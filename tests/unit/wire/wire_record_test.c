@@ -394,22 +394,3 @@ TEST(what_does_not_fit_leaves_the_writer_as_it_was)
         }
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_self_record_comes_back),
-        cmocka_unit_test(the_greatest_self_record_fits),
-        cmocka_unit_test(tags_are_labels_with_a_value),
-        cmocka_unit_test(a_record_of_another_cluster_is_foreign),
-        cmocka_unit_test(a_self_record_out_of_range_is_not_written),
-        cmocka_unit_test(a_self_record_out_of_range_is_not_read),
-        cmocka_unit_test(place_records_come_back_and_keep_their_ranges),
-        cmocka_unit_test(place_records_of_another_life_have_one_spelling),
-        cmocka_unit_test(namespace_records_come_back_and_keep_their_ranges),
-        cmocka_unit_test(strong_namespace_records_have_a_stamp_and_a_name),
-        cmocka_unit_test(founding_records_come_back_and_keep_their_ranges),
-        cmocka_unit_test(what_does_not_fit_leaves_the_writer_as_it_was),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -127,19 +127,3 @@ TEST(the_largest_value_comes_back)
     free(value);
     free(body);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(zero_fields_take_no_bytes),
-        cmocka_unit_test(keys_must_ascend),
-        cmocka_unit_test(unknown_keys_are_skipped),
-        cmocka_unit_test(trailing_bytes_are_refused),
-        cmocka_unit_test(a_body_is_one_map),
-        cmocka_unit_test(unknown_types_are_unsupported),
-        cmocka_unit_test(what_does_not_fit_leaves_the_writer_as_it_was),
-        cmocka_unit_test(poured_bytes_are_the_encoded_ones),
-        cmocka_unit_test(the_largest_value_comes_back),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -43,13 +43,3 @@ TEST(ids_and_keys_follow_the_rules)
         }
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(every_message_is_known_by_name_and_carrier),
-        cmocka_unit_test(numbers_outside_the_table_are_unknown),
-        cmocka_unit_test(ids_and_keys_follow_the_rules),
-    };
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -170,16 +170,3 @@ TEST(test_what_is_no_rows_is_refused)
     assert_has(client_take(&client), "HTTP/1.1 413 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_page_and_the_way_to_the_next),
-        cmocka_unit_test(test_a_page_that_cannot_be_read_is_no_page),
-        cmocka_unit_test(test_what_no_page_gave_is_refused),
-        cmocka_unit_test(test_rows_come_in),
-        cmocka_unit_test(test_what_is_no_rows_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

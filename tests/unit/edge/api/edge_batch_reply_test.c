@@ -36,10 +36,3 @@ TEST(test_results_say_what_answers_say)
     json_decref(json);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_results_say_what_answers_say)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -28,7 +28,7 @@ static void done(uint32_t slot, enum op_kind kind)
     edge_conn_reply(client.conn, slot, 0, &result);
 }
 
-TEST(test_operations_are_requests)
+TEST_ANEW(test_operations_are_requests)
 {
     assert_true(batch("{\"ops\": [ {\"op\":\"put\",\"ns\":\"app\",\"key\":\"a%/b\",\"data\":\"x\","
                       "\"type\":\"text/plain\",\"ttl\":\"30s\",\"context\":\"abc\"} , "
@@ -58,7 +58,7 @@ TEST(test_operations_are_requests)
     assert_false(next());
 }
 
-TEST(test_one_key_goes_in_order)
+TEST_ANEW(test_one_key_goes_in_order)
 {
     uint32_t first, other;
 
@@ -77,7 +77,7 @@ TEST(test_one_key_goes_in_order)
 }
 
 /* However many values are asked for, few are held. */
-TEST(test_reads_are_few_at_a_time)
+TEST_ANEW(test_reads_are_few_at_a_time)
 {
     char text[4096] = "{\"ops\":[";
     uint32_t first;
@@ -98,7 +98,7 @@ TEST(test_reads_are_few_at_a_time)
     assert_false(next());
 }
 
-TEST(test_one_bad_operation_spoils_no_other)
+TEST_ANEW(test_one_bad_operation_spoils_no_other)
 {
     static const char *const details[] = {"`op` must be get, put",
                                           "\"data\" is not a field",
@@ -145,7 +145,7 @@ TEST(test_one_bad_operation_spoils_no_other)
     json_decref(json);
 }
 
-TEST(test_a_body_that_is_no_batch_begins_nothing)
+TEST_ANEW(test_a_body_that_is_no_batch_begins_nothing)
 {
     static const char *const bad[] = {"",
                                       "[]",
@@ -166,7 +166,7 @@ TEST(test_a_body_that_is_no_batch_begins_nothing)
 }
 
 /* Many operations, and one of many parts: refused before anything is parsed. */
-TEST(test_a_batch_is_bounded)
+TEST_ANEW(test_a_batch_is_bounded)
 {
     static const char op[] = "{\"op\":\"get\",\"ns\":\"a\",\"key\":\"k\"},";
     char *text = malloc(BATCH_OPS_MAX * sizeof op + 100);
@@ -197,7 +197,7 @@ TEST(test_a_batch_is_bounded)
     free(text);
 }
 
-TEST(test_a_repeated_batch_repeats_its_keys)
+TEST_ANEW(test_a_repeated_batch_repeats_its_keys)
 {
     static const char ops[] = "{\"ops\":[{\"op\":\"delete\",\"ns\":\"a\",\"key\":\"k\"},"
                               "{\"op\":\"delete\",\"ns\":\"a\",\"key\":\"l\"}]}";
@@ -219,7 +219,7 @@ TEST(test_a_repeated_batch_repeats_its_keys)
     assert_memory_not_equal(keys[0], keys[1], 26);
 }
 
-TEST(test_what_holds_for_all)
+TEST_ANEW(test_what_holds_for_all)
 {
     static const char ops[] = "{\"ops\":[{\"op\":\"get\",\"ns\":\"a\",\"key\":\"k\"},"
                               "{\"op\":\"put\",\"ns\":\"a\",\"key\":\"k\",\"data\":\"x\"}]}";
@@ -237,7 +237,7 @@ TEST(test_what_holds_for_all)
 }
 
 /* The client sends no more and wants its answers. */
-TEST(test_the_end_of_input_ends_no_batch)
+TEST_ANEW(test_the_end_of_input_ends_no_batch)
 {
     assert_true(batch("{\"ops\":[{\"op\":\"delete\",\"ns\":\"a\",\"key\":\"k\"},"
                       "{\"op\":\"delete\",\"ns\":\"a\",\"key\":\"k\"}]}"));
@@ -254,7 +254,7 @@ TEST(test_the_end_of_input_ends_no_batch)
 }
 
 /* How long all took is known behind the last of them: it stands in the trailer. */
-TEST(test_a_batch_is_traced_as_one)
+TEST_ANEW(test_a_batch_is_traced_as_one)
 {
     static const char parent[] =
         "traceparent: 00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01\r\n";
@@ -284,7 +284,7 @@ TEST(test_a_batch_is_traced_as_one)
     assert_lacks(client_take(&client), "Trailer");
 }
 
-TEST(test_operations_in_a_strong_namespace_run_one_at_a_time)
+TEST_ANEW(test_operations_in_a_strong_namespace_run_one_at_a_time)
 {
     assert_true(batch("{\"ops\":[{\"op\":\"delete\",\"ns\":\"app\",\"key\":\"a\"},"
                       "{\"op\":\"delete\",\"ns\":\"strong\",\"key\":\"b\"},"
@@ -296,24 +296,4 @@ TEST(test_operations_in_a_strong_namespace_run_one_at_a_time)
         done(client.slot, OP_DELETE);
         assert_int_equal(next(), *key != 'd');
     }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_operations_are_requests),
-        ANEW(test_one_key_goes_in_order),
-        ANEW(test_reads_are_few_at_a_time),
-        ANEW(test_one_bad_operation_spoils_no_other),
-        ANEW(test_a_body_that_is_no_batch_begins_nothing),
-        ANEW(test_a_batch_is_bounded),
-        ANEW(test_a_repeated_batch_repeats_its_keys),
-        ANEW(test_what_holds_for_all),
-        ANEW(test_the_end_of_input_ends_no_batch),
-        ANEW(test_a_batch_is_traced_as_one),
-        cmocka_unit_test_setup_teardown(test_operations_in_a_strong_namespace_run_one_at_a_time,
-                                        setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

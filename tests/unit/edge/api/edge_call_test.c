@@ -22,13 +22,3 @@ TEST(test_body_limits_of_routes)
     expect("PUT /v1/kv/app/k", "Content-Length: 1001\r\n", "at most 1000 bytes");
     expect("PUT /nowhere", "Content-Length: 1001\r\n", "HTTP/1.1 413 ");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_expectations),
-        cmocka_unit_test(test_body_limits_of_routes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

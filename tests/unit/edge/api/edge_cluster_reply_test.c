@@ -232,19 +232,3 @@ TEST(test_refusals_name_their_cause)
         client_close(&client);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_members),
-        cmocka_unit_test(test_members_with_tags),
-        cmocka_unit_test(test_rtt),
-        cmocka_unit_test(test_one_member),
-        cmocka_unit_test(test_self),
-        cmocka_unit_test(test_ring),
-        cmocka_unit_test(test_overlay_and_refusal),
-        cmocka_unit_test(test_refusals_name_their_cause),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -113,14 +113,3 @@ TEST(test_lookups)
     assert_int_equal(client.op.ns.size, 0);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lists),     cmocka_unit_test(test_forget_and_drain),
-        cmocka_unit_test(test_rejoin),    cmocka_unit_test(test_invite),
-        cmocka_unit_test(test_bad_lists), cmocka_unit_test(test_lookups),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -195,17 +195,3 @@ TEST(test_long_lists_are_counted_before_they_are_compared)
     assert_int_equal(changes.elements, 0);
     json_decref(update);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_simple_types),
-        cmocka_unit_test(test_time_to_live),
-        cmocka_unit_test(test_collections),
-        cmocka_unit_test(test_several_changes_are_a_list),
-        cmocka_unit_test(test_refusals),
-        cmocka_unit_test(test_long_lists_are_counted_before_they_are_compared),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -139,16 +139,3 @@ TEST(test_a_table_is_asked_elsewhere)
     expect(GET, &result, " 409 ", "use /v1/txn/app/KEY, or /v1/locks/app/KEY");
     expect("GET /v1/kv/app/k", &result, " 409 ", "use /v1/txn/app/KEY");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_type_is_shown),
-        cmocka_unit_test(test_sets_and_maps_are_documents),
-        cmocka_unit_test(test_other_types_are_named_on_both_routes),
-        cmocka_unit_test(test_updates),
-        cmocka_unit_test(test_a_table_is_asked_elsewhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -84,15 +84,3 @@ TEST(test_an_update_may_want_its_value)
     assert_false(client_ask(&client, "PUT /v1/crdt/app/a", ""));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reads_cover_all_they_show),
-        cmocka_unit_test(test_pages_members_and_fields),
-        cmocka_unit_test(test_deletes_name_a_type),
-        cmocka_unit_test(test_an_update_may_want_its_value),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

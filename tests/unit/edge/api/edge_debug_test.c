@@ -108,12 +108,3 @@ TEST(test_what_a_connection_tells)
     assert_int_equal(shown.unsent, edge_conn_output(client.conn).size);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys_that_stand_out), cmocka_unit_test(test_gossip),
-        cmocka_unit_test(test_connections), cmocka_unit_test(test_what_a_connection_tells)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

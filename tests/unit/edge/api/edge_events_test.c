@@ -80,11 +80,3 @@ TEST(test_topics)
     assert_has(client_take(&client), "event: member-dead\ndata: {");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_events),
-                                       cmocka_unit_test(test_topics)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -15,7 +15,7 @@ static int setup(void **state)
     return 0;
 }
 
-TEST(test_the_token_goes_with_the_write)
+TEST_WITH(test_the_token_goes_with_the_write, setup, NULL)
 {
     struct client client;
     struct dot fence;
@@ -51,7 +51,7 @@ TEST(test_the_token_goes_with_the_write)
     client_close(&client);
 }
 
-TEST(test_a_change_of_a_counter)
+TEST_WITH(test_a_change_of_a_counter, setup, NULL)
 {
     struct client client;
 
@@ -65,7 +65,7 @@ TEST(test_a_change_of_a_counter)
 }
 
 /* Holders of a semaphore do not fence each other off. */
-TEST(test_all_holders_may_write)
+TEST_WITH(test_all_holders_may_write, setup, NULL)
 {
     struct client client;
     uint64_t tokens[2];
@@ -89,7 +89,7 @@ TEST(test_all_holders_may_write)
     client_close(&client);
 }
 
-TEST(test_a_lost_lock_writes_nothing)
+TEST_WITH(test_a_lost_lock_writes_nothing, setup, NULL)
 {
     struct client client;
     const char *reply;
@@ -106,7 +106,7 @@ TEST(test_a_lost_lock_writes_nothing)
 }
 
 /* The lock passed on between the read and the write: the owners of the key have noticed. */
-TEST(test_a_later_token_was_there)
+TEST_WITH(test_a_later_token_was_there, setup, NULL)
 {
     struct client client;
 
@@ -119,7 +119,7 @@ TEST(test_a_later_token_was_there)
     client_close(&client);
 }
 
-TEST(test_a_lock_that_cannot_be_read)
+TEST_WITH(test_a_lock_that_cannot_be_read, setup, NULL)
 {
     struct client client;
     const char *reply;
@@ -133,7 +133,7 @@ TEST(test_a_lock_that_cannot_be_read)
     client_close(&client);
 }
 
-TEST(test_what_is_no_fence)
+TEST_WITH(test_what_is_no_fence, setup, NULL)
 {
     static const char *const fences[] = {"",       "app",  "app/a",    "app/a:", "app/a:x",
                                          "app/:1", "/a:1", "_sys/a:1", "app:1",  "a:1/b"};
@@ -150,18 +150,4 @@ TEST(test_what_is_no_fence)
                             "If-Unmodified-Since: Sat, 21 Nov 2026 10:40:00 GMT\r\n"));
     assert_has(client_take(&client), "use If-Match");
     client_close(&client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(test_the_token_goes_with_the_write, setup),
-        cmocka_unit_test_setup(test_a_change_of_a_counter, setup),
-        cmocka_unit_test_setup(test_all_holders_may_write, setup),
-        cmocka_unit_test_setup(test_a_lost_lock_writes_nothing, setup),
-        cmocka_unit_test_setup(test_a_later_token_was_there, setup),
-        cmocka_unit_test_setup(test_a_lock_that_cannot_be_read, setup),
-        cmocka_unit_test_setup(test_what_is_no_fence, setup)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -146,13 +146,3 @@ TEST(test_a_deletion)
     assert_has(reply, "\"prefix\":\"app/img/\"");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_weights),
-                                       cmocka_unit_test(test_refusals), cmocka_unit_test(test_jobs),
-                                       cmocka_unit_test(test_pause),
-                                       cmocka_unit_test(test_a_deletion)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -121,12 +121,3 @@ TEST(test_invites)
         client_close(&client);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_steps), cmocka_unit_test(test_ids_that_are_none),
-        cmocka_unit_test(test_answers), cmocka_unit_test(test_invites)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

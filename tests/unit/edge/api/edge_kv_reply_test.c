@@ -155,15 +155,3 @@ TEST(test_writes)
     assert_has(ask("DELETE /v1/kv/a/b", &result), "HTTP/1.1 204 No Content\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_value),
-        cmocka_unit_test(test_no_value),
-        cmocka_unit_test(test_all_siblings),
-        cmocka_unit_test(test_writes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

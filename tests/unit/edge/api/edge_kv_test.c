@@ -118,19 +118,3 @@ TEST(test_a_prefix_is_deleted_when_confirmed)
     assert_has(client_take(&client), " 400 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_put),
-        cmocka_unit_test(test_nothing_stays_from_the_request_before),
-        cmocka_unit_test(test_one_of_two_types_is_deleted),
-        cmocka_unit_test(test_a_time_to_live),
-        cmocka_unit_test(test_siblings),
-        cmocka_unit_test(test_listing_goes_on_where_it_ended),
-        cmocka_unit_test(test_post_makes_a_key),
-        cmocka_unit_test(test_a_prefix_is_deleted_when_confirmed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -247,19 +247,3 @@ TEST(test_last_page)
     assert_has(reply, "{\"items\":[],\"prefixes\":[],\"next\":null,\"cursor\":null}");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_page),
-        cmocka_unit_test(test_a_key_that_is_no_text),
-        cmocka_unit_test(test_lines),
-        cmocka_unit_test(test_a_prefix_that_is_no_text),
-        cmocka_unit_test(test_values),
-        cmocka_unit_test(test_the_cursor_is_that_of_the_first_page),
-        cmocka_unit_test(test_folded_pages),
-        cmocka_unit_test(test_last_page),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -47,12 +47,3 @@ TEST(test_a_service_says_how_busy_it_is)
     client_close(&client);
     catalog_delete(catalog);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_service_says_how_busy_it_is),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

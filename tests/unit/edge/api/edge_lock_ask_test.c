@@ -115,15 +115,3 @@ TEST(test_a_table_may_be_full)
     lock_join(&claim, &op);
     assert_int_equal(ask(&op), STATUS_TOO_LARGE);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_first_ones_hold_it),
-        cmocka_unit_test(test_another_limit_holds_up_those_behind_it),
-        cmocka_unit_test(test_words_change_and_the_rest_stays),
-        cmocka_unit_test(test_a_table_of_somebody_else_is_no_lock),
-        cmocka_unit_test(test_a_table_may_be_full)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

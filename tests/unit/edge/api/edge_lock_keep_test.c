@@ -50,13 +50,3 @@ TEST(test_releasing_twice)
     assert_has(core_ask(&core, &client, "DELETE /v1/locks/app/a", ""), " 400 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_renewing_and_losing),
-        cmocka_unit_test(test_a_renewal_that_is_repeated_inside_the_cluster),
-        cmocka_unit_test(test_releasing_twice)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -69,12 +69,3 @@ TEST(test_a_namespace_that_knows_no_locks)
                "use an empty or new namespace, and run: gossamer namespaces");
     client_close(&observer);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_only_holders_are_news),
-                                       cmocka_unit_test(test_a_free_lock_is_waited_for),
-                                       cmocka_unit_test(test_a_namespace_that_knows_no_locks)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

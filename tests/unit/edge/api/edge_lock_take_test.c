@@ -24,7 +24,7 @@ static int teardown(void **state)
 }
 
 /* The token is the revision of the only request there was. */
-TEST(test_a_free_lock_costs_one_change)
+TEST_ANEW(test_a_free_lock_costs_one_change)
 {
     const char *reply = core_ask(&core, &first, "POST /v1/locks/app/a?ttl=7s", "me");
 
@@ -34,7 +34,7 @@ TEST(test_a_free_lock_costs_one_change)
     assert_int_equal(core.changes, 1);
 }
 
-TEST(test_who_does_not_wait_leaves_the_line)
+TEST_ANEW(test_who_does_not_wait_leaves_the_line)
 {
     const char *reply;
 
@@ -45,7 +45,7 @@ TEST(test_who_does_not_wait_leaves_the_line)
     assert_has(core_ask(&core, &third, "GET /v1/locks/app/a", ""), "\"queue\":[]");
 }
 
-TEST(test_the_next_one_is_told_when_it_is_free)
+TEST_ANEW(test_the_next_one_is_told_when_it_is_free)
 {
     core_ask(&core, &first, "POST /v1/locks/app/a", "");
     assert_string_equal(core_ask(&core, &second, "POST /v1/locks/app/a?wait=9s&ttl=30s", ""), "");
@@ -57,7 +57,7 @@ TEST(test_the_next_one_is_told_when_it_is_free)
     assert_has(core_run(&core, &second, INSTANT_S(1)), "Gossamer-Token: 2\r\n");
 }
 
-TEST(test_a_place_is_renewed_while_its_client_waits)
+TEST_ANEW(test_a_place_is_renewed_while_its_client_waits)
 {
     core_ask(&core, &first, "POST /v1/locks/app/a", "");
     core_ask(&core, &second, "POST /v1/locks/app/a?wait=9s&ttl=6s", "");
@@ -72,7 +72,7 @@ TEST(test_a_place_is_renewed_while_its_client_waits)
 }
 
 /* The client of a peer that stood still for too long. */
-TEST(test_a_lost_place_is_taken_again_behind_all_others)
+TEST_ANEW(test_a_lost_place_is_taken_again_behind_all_others)
 {
     core_ask(&core, &first, "POST /v1/locks/app/a", "");
     core_ask(&core, &second, "POST /v1/locks/app/a?wait=60s", "");
@@ -83,14 +83,14 @@ TEST(test_a_lost_place_is_taken_again_behind_all_others)
     assert_has(core_run(&core, &third, INSTANT_S(1)), "Gossamer-Token: 3\r\n");
 }
 
-TEST(test_a_semaphore_has_room_for_several)
+TEST_ANEW(test_a_semaphore_has_room_for_several)
 {
     core_ask(&core, &first, "POST /v1/locks/app/a?limit=2", "");
     assert_has(core_ask(&core, &second, "POST /v1/locks/app/a?limit=2", ""), " 201 ");
     assert_has(core_ask(&core, &third, "POST /v1/locks/app/a?limit=2", ""), " 423 ");
 }
 
-TEST(test_all_say_the_same_limit)
+TEST_ANEW(test_all_say_the_same_limit)
 {
     const char *reply;
 
@@ -102,7 +102,7 @@ TEST(test_all_say_the_same_limit)
 }
 
 /* The first answer was lost, and another peer is asked. */
-TEST(test_a_repeated_request_finds_its_place)
+TEST_ANEW(test_a_repeated_request_finds_its_place)
 {
     static const char *const again = "Idempotency-Key: k1\r\n";
 
@@ -116,7 +116,7 @@ TEST(test_a_repeated_request_finds_its_place)
 }
 
 /* A client that waits in short requests, each at another peer. */
-TEST(test_a_place_is_kept_between_requests)
+TEST_ANEW(test_a_place_is_kept_between_requests)
 {
     static const char *const again = "Idempotency-Key: k1\r\n";
     unsigned changes;
@@ -135,7 +135,7 @@ TEST(test_a_place_is_kept_between_requests)
     assert_has(client_take(&third), " 400 ");
 }
 
-TEST(test_who_hangs_up_is_not_kept_in_line)
+TEST_ANEW(test_who_hangs_up_is_not_kept_in_line)
 {
     core_ask(&core, &first, "POST /v1/locks/app/a", "");
     core_ask(&core, &second, "POST /v1/locks/app/a?wait=60s", "");
@@ -143,7 +143,7 @@ TEST(test_who_hangs_up_is_not_kept_in_line)
     assert_false(core_answer(&core, &second, INSTANT_S(5)));
 }
 
-TEST(test_an_error_while_waiting_gives_the_place_back)
+TEST_ANEW(test_an_error_while_waiting_gives_the_place_back)
 {
     const char *reply;
 
@@ -156,31 +156,9 @@ TEST(test_an_error_while_waiting_gives_the_place_back)
     assert_has(core_ask(&core, &third, "GET /v1/locks/app/a", ""), "\"queue\":[]");
 }
 
-TEST(test_words_and_numbers_are_checked)
+TEST_ANEW(test_words_and_numbers_are_checked)
 {
     assert_has(core_ask(&core, &first, "POST /v1/locks/app/a", "a\nb"), " 400 ");
     assert_has(core_ask(&core, &first, "POST /v1/locks/app/a?ttl=1ms", ""), " 400 ");
     assert_has(core_ask(&core, &first, "POST /v1/locks/app/a?limit=0", ""), " 400 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_free_lock_costs_one_change, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_who_does_not_wait_leaves_the_line, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_next_one_is_told_when_it_is_free, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_place_is_renewed_while_its_client_waits, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_a_lost_place_is_taken_again_behind_all_others, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_a_semaphore_has_room_for_several, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_all_say_the_same_limit, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_repeated_request_finds_its_place, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_place_is_kept_between_requests, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_who_hangs_up_is_not_kept_in_line, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_an_error_while_waiting_gives_the_place_back, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_words_and_numbers_are_checked, setup, teardown)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,12 +41,3 @@ TEST(test_a_namespace_without_order_says_what_makes_one)
     assert_has(client_take(&client), "gossamer namespaces set app conflict=strong");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_tokens_have_64_bits), cmocka_unit_test(test_a_key_that_is_no_lock),
-        cmocka_unit_test(test_a_namespace_without_order_says_what_makes_one)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

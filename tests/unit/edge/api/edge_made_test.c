@@ -20,12 +20,3 @@ TEST(test_made_keys_rise)
     assert_true(memcmp(last, key, sizeof key) < 0);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_made_keys_rise),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

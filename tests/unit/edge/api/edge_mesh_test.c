@@ -123,14 +123,3 @@ TEST(test_fifty_peers_are_fifty_kilobytes)
     assert_in_range(strlen(ask("GET /v1/mesh", &mesh)), 30000, 50000);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_now),
-        cmocka_unit_test(test_the_past),
-        cmocka_unit_test(test_fifty_peers_are_fifty_kilobytes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -140,16 +140,3 @@ TEST(test_answers_are_counted_by_class)
     assert_int_equal(client.metrics.values[METRIC_HTTP_REQUESTS_5XX], 1);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_text),
-        cmocka_unit_test(test_durations),
-        cmocka_unit_test(test_openmetrics),
-        cmocka_unit_test(test_services),
-        cmocka_unit_test(test_answers_are_counted_by_class),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

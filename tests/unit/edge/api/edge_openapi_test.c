@@ -157,14 +157,3 @@ TEST(test_parameters_have_types)
     json_decref(json);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_examples_are_of_their_routes),
-                                       cmocka_unit_test(test_generated_programs_send_bodies),
-                                       cmocka_unit_test(test_every_operation_is_described),
-                                       cmocka_unit_test(test_parameters_have_types),
-                                       cmocka_unit_test(test_document)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

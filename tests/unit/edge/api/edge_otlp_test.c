@@ -68,13 +68,3 @@ TEST(test_old_ones_are_forgotten)
     free(text);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_request_is_a_span_with_one_for_each_peer),
-        cmocka_unit_test(test_old_ones_are_forgotten),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -39,13 +39,3 @@ TEST(test_every_problem_has_a_page)
     assert_has(ask("GET /problems/nothing"), " 404 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_pages),
-        cmocka_unit_test(test_every_problem_has_a_page),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -49,11 +49,3 @@ TEST(test_moves)
     assert_has(client_take(&client), "HTTP/1.1 404 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_changes),
-                                       cmocka_unit_test(test_moves)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

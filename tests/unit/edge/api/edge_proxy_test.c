@@ -55,7 +55,7 @@ static void answer(struct client *client, uint64_t stamp)
     client_reply(client, &result);
 }
 
-TEST(test_a_route_lives)
+TEST_ANEW(test_a_route_lives)
 {
     struct client client;
     const char *reply;
@@ -80,7 +80,7 @@ TEST(test_a_route_lives)
     client_close(&client);
 }
 
-TEST(test_a_bad_field_is_named)
+TEST_ANEW(test_a_bad_field_is_named)
 {
     static const char *const bad[][2] = {
         {"{\"host\":\"a\"}", "needs a service"},
@@ -110,7 +110,7 @@ TEST(test_a_bad_field_is_named)
     client_close(&client);
 }
 
-TEST(test_numbers_come_back)
+TEST_ANEW(test_numbers_come_back)
 {
     static const char *const rows[][2] = {
         {"{\"service\":\"a\",\"rate\":\"100/s\"}", "\"rate\":\"100/s\",\"burst\":100,"},
@@ -131,7 +131,7 @@ TEST(test_numbers_come_back)
 }
 
 /* A body may say more than a head. */
-TEST(test_long_fields_are_kept)
+TEST_ANEW(test_long_fields_are_kept)
 {
     struct client client;
     char body[1400], name[251] = "";
@@ -148,7 +148,7 @@ TEST(test_long_fields_are_kept)
     client_close(&client);
 }
 
-TEST(test_a_second_route_of_a_host_and_path_is_refused)
+TEST_ANEW(test_a_second_route_of_a_host_and_path_is_refused)
 {
     struct client client;
 
@@ -163,18 +163,4 @@ TEST(test_a_second_route_of_a_host_and_path_is_refused)
     assert_false(client_send(&client, "{\"host\":\"shop.example\",\"service\":\"shop\"}"));
     assert_has(client_take(&client), "the route \\\"shop\\\" has this host and path");
     client_close(&client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_route_lives, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_numbers_come_back, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_bad_field_is_named, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_long_fields_are_kept, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_second_route_of_a_host_and_path_is_refused, setup,
-                                        teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

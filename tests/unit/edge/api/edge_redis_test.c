@@ -39,7 +39,7 @@ static void answer(const char *reply)
     client_reply(&client, &result);
 }
 
-TEST(test_commands_are_steps_of_one_change)
+TEST_ANEW(test_commands_are_steps_of_one_change)
 {
     struct reader in;
     struct edit_step step;
@@ -61,7 +61,7 @@ TEST(test_commands_are_steps_of_one_change)
     assert_non_null(strstr(client_take(&client), " 412 "));
 }
 
-TEST(test_expected_replies_are_conditions)
+TEST_ANEW(test_expected_replies_are_conditions)
 {
     static const char *const replies[] = {"$3\r\nold\r\n", "$1\r\n\xff\r\n", "$0\r\n\r\n",
                                           ":-7\r\n",       "_\r\n",          ""};
@@ -86,7 +86,7 @@ TEST(test_expected_replies_are_conditions)
     assert_non_null(strstr(client_take(&client), " 412 "));
 }
 
-TEST(test_results_can_be_sent_back)
+TEST_ANEW(test_results_can_be_sent_back)
 {
     struct reader in;
 
@@ -100,7 +100,7 @@ TEST(test_results_can_be_sent_back)
     assert_non_null(strstr(client_take(&client), "a reply differs from its entry in `expect`"));
 }
 
-TEST(test_replies_are_json)
+TEST_ANEW(test_replies_are_json)
 {
     static const char *const rows[][2] = {
         {":7\r\n", "[7]"},
@@ -128,7 +128,7 @@ TEST(test_replies_are_json)
 }
 
 /* The first try has done it, and its answer is lost. */
-TEST(test_a_repeated_request)
+TEST_ANEW(test_a_repeated_request)
 {
     const struct result_value nothing = {.type = TYPE_VALUE};
     const char *text;
@@ -147,7 +147,7 @@ static bool is_strong(void *context, struct slice ns)
     return slice_equal(ns, slice_text("shop"));
 }
 
-TEST(test_a_strong_write_is_not_told_to_lower_its_consistency)
+TEST_ANEW(test_a_strong_write_is_not_told_to_lower_its_consistency)
 {
     client.edge->config.ordered = is_strong;
     assert_true(ask("", "{\"do\":[[\"INCR\"]]}"));
@@ -155,7 +155,7 @@ TEST(test_a_strong_write_is_not_told_to_lower_its_consistency)
     assert_non_null(strstr(client_take(&client), "needs a majority"));
 }
 
-TEST(test_what_is_refused)
+TEST_ANEW(test_what_is_refused)
 {
     static const char *const bodies[] = {
         "{}",
@@ -176,20 +176,4 @@ TEST(test_what_is_refused)
         assert_non_null(strstr(client_take(&client), " 400 "));
     }
     assert_false(ask("If-Match: *\r\n", "{\"do\":[[\"GET\"]]}"));
-}
-
-#define redis_test(name) cmocka_unit_test_setup_teardown(name, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        redis_test(test_commands_are_steps_of_one_change),
-        redis_test(test_replies_are_json),
-        redis_test(test_expected_replies_are_conditions),
-        redis_test(test_a_repeated_request),
-        redis_test(test_results_can_be_sent_back),
-        redis_test(test_a_strong_write_is_not_told_to_lower_its_consistency),
-        redis_test(test_what_is_refused)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

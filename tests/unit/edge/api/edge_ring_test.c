@@ -34,10 +34,3 @@ TEST(test_ring)
                "{\"partition\":10,\"owners\":[\"peer-2\"]}\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_ring)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

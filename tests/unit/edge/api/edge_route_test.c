@@ -96,15 +96,3 @@ TEST(test_keys_of_dots)
     expect("GET /v1/kv/%2F..", " 400 ", "a namespace name must");
     expect("GET /v1/kv/app%2F...", " 400 ", "a namespace name must");
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_unknown_and_reserved),
-        cmocka_unit_test(test_methods),
-        cmocka_unit_test(test_every_op_has_a_route),
-        cmocka_unit_test(test_keys_of_dots),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

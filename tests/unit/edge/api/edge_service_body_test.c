@@ -186,16 +186,3 @@ TEST(test_a_file_registers_one_or_several)
     assert_false(edge_services_read(slice_text("7"), "c", tell, &told, why));
     assert_int_equal(told.count, 3);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_fields_arrive),
-        cmocka_unit_test(test_a_check_by_grpc_names_a_place_and_a_service),
-        cmocka_unit_test(test_a_wrong_field_is_named),
-        cmocka_unit_test(test_a_registration_has_a_bound),
-        cmocka_unit_test(test_a_file_registers_one_or_several),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

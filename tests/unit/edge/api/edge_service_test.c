@@ -80,7 +80,7 @@ static void answer(struct client *client, enum status status)
     client_reply(client, &result);
 }
 
-TEST(test_a_service_is_shown_with_its_instances)
+TEST_ANEW(test_a_service_is_shown_with_its_instances)
 {
     struct client client;
     const char *reply;
@@ -103,7 +103,7 @@ TEST(test_a_service_is_shown_with_its_instances)
     client_close(&client);
 }
 
-TEST(test_who_waits_is_answered_when_the_node_says_so)
+TEST_ANEW(test_who_waits_is_answered_when_the_node_says_so)
 {
     struct client client;
 
@@ -119,7 +119,7 @@ TEST(test_who_waits_is_answered_when_the_node_says_so)
     client_close(&client);
 }
 
-TEST(test_an_instance_is_registered)
+TEST_ANEW(test_an_instance_is_registered)
 {
     static const char body[] = "{\"port\":80}";
     struct client client;
@@ -143,7 +143,7 @@ TEST(test_an_instance_is_registered)
     client_close(&client);
 }
 
-TEST(test_of_two_of_one_id_the_peer_says_which)
+TEST_ANEW(test_of_two_of_one_id_the_peer_says_which)
 {
     struct client client;
 
@@ -169,7 +169,7 @@ TEST(test_of_two_of_one_id_the_peer_says_which)
     client_close(&client);
 }
 
-TEST(test_heartbeats_and_maintenance)
+TEST_ANEW(test_heartbeats_and_maintenance)
 {
     struct client client;
     const char *reply;
@@ -212,7 +212,7 @@ static bool ask_with(struct client *client, const char *line, const char *body)
 }
 
 /* What people put into a body counts, or is refused. */
-TEST(test_a_heartbeat_may_have_a_body)
+TEST_ANEW(test_a_heartbeat_may_have_a_body)
 {
     struct client client;
 
@@ -236,7 +236,7 @@ TEST(test_a_heartbeat_may_have_a_body)
     client_close(&client);
 }
 
-TEST(test_an_instance_says_how_busy_it_is)
+TEST_ANEW(test_an_instance_says_how_busy_it_is)
 {
     static const char *const wrong[] = {"{\"load\":-1}", "{\"load\":1001}", "{\"load\":\"1\"}",
                                         "{}"};
@@ -262,21 +262,4 @@ TEST(test_an_instance_says_how_busy_it_is)
     assert_false(client_ask(&client, "GET /v1/services/shop", ""));
     assert_has(client_take(&client), "\"healthy\":1,\"load\":30,");
     client_close(&client);
-}
-
-#define WITH_CATALOG(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_CATALOG(test_a_service_is_shown_with_its_instances),
-        WITH_CATALOG(test_who_waits_is_answered_when_the_node_says_so),
-        WITH_CATALOG(test_an_instance_is_registered),
-        WITH_CATALOG(test_of_two_of_one_id_the_peer_says_which),
-        WITH_CATALOG(test_heartbeats_and_maintenance),
-        WITH_CATALOG(test_an_instance_says_how_busy_it_is),
-        WITH_CATALOG(test_a_heartbeat_may_have_a_body),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

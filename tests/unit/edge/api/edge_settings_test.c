@@ -65,11 +65,3 @@ TEST(test_changes)
     assert_has(client_take(&client), " 400 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_settings),
-                                       cmocka_unit_test(test_changes)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

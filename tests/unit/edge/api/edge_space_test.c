@@ -178,15 +178,3 @@ TEST(test_answers)
     assert_has(client_take(&client), " 409 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings_are_read),
-        cmocka_unit_test(test_sizes_are_shown_when_asked_for),
-        cmocka_unit_test(test_what_means_nothing_is_refused),
-        cmocka_unit_test(test_answers),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

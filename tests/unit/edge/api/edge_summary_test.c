@@ -161,15 +161,3 @@ TEST(test_consul_keys_that_are_not_strong_are_a_warning)
     assert_has(ask("GET /v1/cluster", &result), "\"warnings\":[]");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_consul_keys_that_are_not_strong_are_a_warning),
-        cmocka_unit_test(test_summary),
-        cmocka_unit_test(test_a_cut_is_told_as_one),
-        cmocka_unit_test(test_ready),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -47,7 +47,7 @@ static void put(const char *name)
     txn.client = watching;
 }
 
-TEST(test_entries_are_shown)
+TEST_ANEW(test_entries_are_shown)
 {
     const char *reply;
 
@@ -60,7 +60,7 @@ TEST(test_entries_are_shown)
     assert_lacks(reply, "\"name\":\"b\"");
 }
 
-TEST(test_a_watcher_is_told_each_change_once)
+TEST_ANEW(test_a_watcher_is_told_each_change_once)
 {
     const char *reply;
 
@@ -84,7 +84,7 @@ TEST(test_a_watcher_is_told_each_change_once)
     assert_has(reply, "event: reset\nid: 0\n");
 }
 
-TEST(test_a_watcher_goes_on_behind_an_event)
+TEST_ANEW(test_a_watcher_goes_on_behind_an_event)
 {
     const char *reply;
 
@@ -97,20 +97,8 @@ TEST(test_a_watcher_goes_on_behind_an_event)
     assert_has(reply, "\"name\":\"b\"");
 }
 
-TEST(test_ids_of_other_watches_are_refused)
+TEST_ANEW(test_ids_of_other_watches_are_refused)
 {
     assert_false(client_ask(&txn.client, "GET /v1/watch/app/shop?since=w1.abc", ""));
     assert_has(client_take(&txn.client), " 400 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_entries_are_shown),
-        ANEW(test_a_watcher_is_told_each_change_once),
-        ANEW(test_a_watcher_goes_on_behind_an_event),
-        ANEW(test_ids_of_other_watches_are_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -158,12 +158,4 @@ TEST(test_the_last_admin_stays)
     client_close(&client);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_token_is_made_and_shown_once),
-                                       cmocka_unit_test(test_what_is_no_token),
-                                       cmocka_unit_test(test_revoking),
-                                       cmocka_unit_test(test_the_last_admin_stays)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -53,7 +53,7 @@ static size_t count(void)
     return size;
 }
 
-TEST(test_only_what_a_client_wants_traced)
+TEST_ANEW(test_only_what_a_client_wants_traced)
 {
     json_t *list, *hop;
     char *text;
@@ -74,7 +74,7 @@ TEST(test_only_what_a_client_wants_traced)
     json_decref(list);
 }
 
-TEST(test_slow_requests)
+TEST_ANEW(test_slow_requests)
 {
     edge_trace_policy(client.edge, SLOW_US, 0);
     assert_has(ask("DELETE /v1/kv/app/a", "", SLOW_US), "Gossamer-Trace-Id: ");
@@ -85,7 +85,7 @@ TEST(test_slow_requests)
     assert_int_equal(count(), 1);
 }
 
-TEST(test_lot_falls_on_one_in_so_many)
+TEST_ANEW(test_lot_falls_on_one_in_so_many)
 {
     size_t before = 0, now;
 
@@ -101,13 +101,4 @@ TEST(test_lot_falls_on_one_in_so_many)
     for (unsigned i = 0; i < 2 * TRACES_MAX; i++)
         ask("HEAD /v1/kv/app/all", "", 1);
     assert_int_equal(count(), TRACES_MAX);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {ANEW(test_only_what_a_client_wants_traced),
-                                       ANEW(test_slow_requests),
-                                       ANEW(test_lot_falls_on_one_in_so_many)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -46,7 +46,7 @@ static const char *steps(struct slice side)
     return text;
 }
 
-TEST(test_each_key_and_table_is_asked_once)
+TEST_ANEW(test_each_key_and_table_is_asked_once)
 {
     struct reader in;
     struct txn_part part;
@@ -98,7 +98,7 @@ static void answer(bool is_then, const struct edit_answer *answers, unsigned cou
 }
 
 /* Results stand in the order of the acts, whatever the order of the keys is. */
-TEST(test_results_of_the_side_that_was_done)
+TEST_ANEW(test_results_of_the_side_that_was_done)
 {
     static const struct edit_answer told[] = {{.kind = ANSWER_NUMBER, .number = 1},
                                               {.kind = ANSWER_NOTHING}};
@@ -113,7 +113,7 @@ TEST(test_results_of_the_side_that_was_done)
     assert_has(client_take(&client), "409");
 }
 
-TEST(test_mistakes_are_named)
+TEST_ANEW(test_mistakes_are_named)
 {
     static const char *const BAD[][2] = {
         {"[]", "object"},
@@ -144,7 +144,7 @@ TEST(test_mistakes_are_named)
 }
 
 /* Comparing revisions would fail while a tombstone is left, and hold again once it is collected. */
-TEST(test_revision_0_means_absent)
+TEST_ANEW(test_revision_0_means_absent)
 {
     struct reader in;
     struct txn_part part;
@@ -155,16 +155,4 @@ TEST(test_revision_0_means_absent)
         assert_true(txn_part_take(&in, &part));
     while (!slice_equal(part.key, slice_text("a")));
     assert_string_equal(steps(part.then), "5/2/0/ ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_each_key_and_table_is_asked_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_results_of_the_side_that_was_done, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_mistakes_are_named, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_revision_0_means_absent, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

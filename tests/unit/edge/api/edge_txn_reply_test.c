@@ -49,14 +49,3 @@ TEST(test_a_key_with_a_value_is_no_table)
     assert_has(client_take(&txn.client), "the key holds a plain value, not a table");
     client_close(&txn.client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_was_done_before_is_told_as_such),
-        cmocka_unit_test(test_why_nothing_was_done),
-        cmocka_unit_test(test_a_key_with_a_value_is_no_table),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

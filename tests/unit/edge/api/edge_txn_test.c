@@ -18,7 +18,7 @@ FIXTURE(teardown)
 #define OK(body) assert_has(txn_do(&txn, body), "\"succeeded\":true")
 #define ELSE(body) assert_has(txn_do(&txn, body), "\"succeeded\":false")
 
-TEST(test_every_condition)
+TEST_ANEW(test_every_condition)
 {
     OK("{\"then\":[{\"put\":\"a\",\"data\":\"x\"}]}"); /* at 101 */
     OK("{\"if\":[{\"name\":\"a\",\"exists\":true},{\"name\":\"b\",\"exists\":false}]}");
@@ -31,7 +31,7 @@ TEST(test_every_condition)
     ELSE("{\"if\":[{\"name\":\"\",\"prefix\":true,\"changed\":\"101\",\"is\":\"<\"}]}");
 }
 
-TEST(test_every_act)
+TEST_ANEW(test_every_act)
 {
     const char *reply;
 
@@ -48,7 +48,7 @@ TEST(test_every_act)
 }
 
 /* A mistake is named, and nothing is done. */
-TEST(test_mistakes)
+TEST_ANEW(test_mistakes)
 {
     static const char *const BAD[] = {
         "[]",
@@ -77,15 +77,4 @@ TEST(test_mistakes)
         if (!strstr(txn_do(&txn, BAD[i]), " 400 "))
             fail_msg("taken: %s", BAD[i]);
     assert_int_equal(txn.core.revision, 100);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_every_condition),
-        ANEW(test_every_act),
-        ANEW(test_mistakes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -96,16 +96,3 @@ TEST(test_no_page_where_it_is_off)
     assert_has(ask("GET /ui/app.js", ""), "HTTP/1.1 404 ");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_files_with_their_fields),
-        cmocka_unit_test(test_a_good_copy_is_not_sent_again),
-        cmocka_unit_test(test_no_other_name),
-        cmocka_unit_test(test_the_page_may_go_on_with_other_peers),
-        cmocka_unit_test(test_no_page_where_it_is_off),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

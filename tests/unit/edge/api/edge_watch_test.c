@@ -34,7 +34,7 @@ static void tell(enum watch_event kind, const char *key, struct result_value *va
     client_reply(&client, &result);
 }
 
-TEST(test_events)
+TEST_ANEW(test_events)
 {
     struct result_value value = {
         .type = TYPE_VALUE, .etag = 1, .size = 2, .body = slice_text("hi")};
@@ -62,7 +62,7 @@ TEST(test_events)
     assert_true(edge_conn_is_stream(client.conn));
 }
 
-TEST(test_lines)
+TEST_ANEW(test_lines)
 {
     struct result result = event(WATCH_RESET, "");
     const char *text;
@@ -80,7 +80,7 @@ TEST(test_lines)
     assert_string_equal(client_take(&client), "00000001\r\n\n\r\n");
 }
 
-TEST(test_large_values_are_announced)
+TEST_ANEW(test_large_values_are_announced)
 {
     static uint8_t body[WATCH_VALUE_MAX + 1];
     struct result_value value = {
@@ -94,7 +94,7 @@ TEST(test_large_values_are_announced)
 }
 
 /* The id of an event, to whichever peer; the field that browsers send wins. */
-TEST(test_cursors_come_back)
+TEST_ANEW(test_cursors_come_back)
 {
     assert_true(client_ask(&client, "GET /v1/watch/app?since=w1.AAAAAAAAAAECAAAAAAAAAAM", ""));
     assert_int_equal(client.op.cursor.stamp, 1);
@@ -105,16 +105,4 @@ TEST(test_cursors_come_back)
     assert_true(client_ask(&client, "GET /v1/watch/app?since=w1.AAAAAAAAAAECAAAAAAAAAAM",
                            "Last-Event-ID: w1.AAAAAAAAAAkCAAAAAAAAAAM\r\n"));
     assert_int_equal(client.op.cursor.stamp, 9);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_events),
-        ANEW(test_lines),
-        ANEW(test_large_values_are_announced),
-        ANEW(test_cursors_come_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

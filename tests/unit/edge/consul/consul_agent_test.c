@@ -61,10 +61,4 @@ TEST(test_health_as_a_status)
     assert_has(consul_done(&consul, STATUS_OK), "HTTP/1.1 404 ");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_agent),
-                                       cmocka_unit_test(test_health_as_a_status)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

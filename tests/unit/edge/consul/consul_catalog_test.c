@@ -51,9 +51,4 @@ TEST(test_the_catalog)
     json_decref(json);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_the_catalog)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -83,11 +83,4 @@ TEST(test_the_end)
     assert_has(consul_done(&consul, STATUS_MISSING), "Unknown service or check ID \"box/app:80\"");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_heartbeats),
-                                       cmocka_unit_test(test_maintenance),
-                                       cmocka_unit_test(test_the_end)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

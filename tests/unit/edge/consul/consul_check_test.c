@@ -54,10 +54,4 @@ TEST(test_a_dead_peer)
     consul_counts(&consul, "/v1/health/service/db?passing", 1);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_maintenance_and_draining),
-                                       cmocka_unit_test(test_a_dead_peer)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -51,9 +51,4 @@ TEST(test_snake_case_and_many_checks)
     answered();
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_snake_case_and_many_checks)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

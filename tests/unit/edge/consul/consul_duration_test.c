@@ -22,10 +22,3 @@ TEST(test_durations)
         if (consul_duration(slice_text(bad[i]), &ms))
             fail_msg("\"%s\" is no duration", bad[i]);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_durations)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

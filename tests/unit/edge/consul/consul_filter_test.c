@@ -32,7 +32,7 @@ static bool fits(const char *text)
     return consul_filter_fits(slice_text(text), row);
 }
 
-TEST(test_what_fits)
+TEST_ANEW(test_what_fits)
 {
     static const char *const yes[] = {
         "",
@@ -113,7 +113,7 @@ TEST(test_what_is_refused)
 }
 
 /* Whatever is cut off or changed: it is refused or evaluated, and nothing is read beyond it. */
-TEST(test_damaged_filters)
+TEST_ANEW(test_damaged_filters)
 {
     static const char text[] = "(ServiceMeta[\"a\"] == \"x\\n\" or not `v` in ServiceTags) and "
                                "ServicePort != 1";
@@ -130,14 +130,4 @@ TEST(test_damaged_filters)
                 (void)consul_filter_fits(slice_of(copy, size), row);
             free(copy);
         }
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_what_fits, setup, teardown),
-        cmocka_unit_test(test_what_is_refused),
-        cmocka_unit_test_setup_teardown(test_damaged_filters, setup, teardown)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

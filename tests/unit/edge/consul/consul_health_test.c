@@ -57,10 +57,4 @@ TEST(test_what_is_refused)
     }
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_what_is_asked_for),
-                                       cmocka_unit_test(test_what_is_refused)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

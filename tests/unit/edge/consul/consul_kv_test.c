@@ -29,7 +29,7 @@ static bool found(const struct result_value *value)
     return edge_conn_next(consul.client.conn, &consul.client.op, &consul.client.slot);
 }
 
-TEST(test_a_key)
+TEST_ANEW(test_a_key)
 {
     struct result_value value = consul_value("hello", 0x123);
     const char *reply;
@@ -59,7 +59,7 @@ TEST(test_a_key)
 }
 
 /* It is as the client knows it: it is waited for, and read once more. */
-TEST(test_a_held_key)
+TEST_ANEW(test_a_held_key)
 {
     struct result_value old = consul_value("1", 1), new = consul_value("2", 2);
     char line[128];
@@ -88,7 +88,7 @@ TEST(test_a_held_key)
     (void)client_take(&consul.client);
 }
 
-TEST(test_writing)
+TEST_ANEW(test_writing)
 {
     struct result_value value = consul_value("1", 7);
     char line[128];
@@ -127,7 +127,7 @@ TEST(test_writing)
 }
 
 /* Versions under one ballot share a millisecond, and their entity tags may end alike. */
-TEST(test_indexes_of_strong_keys_count_versions)
+TEST_ANEW(test_indexes_of_strong_keys_count_versions)
 {
     struct result_value value = consul_value("2", 1);
     char line[128];
@@ -144,7 +144,7 @@ TEST(test_indexes_of_strong_keys_count_versions)
     assert_int_equal(consul.client.op.kind, OP_PUT);
 }
 
-TEST(test_corner_cases_of_consul)
+TEST_ANEW(test_corner_cases_of_consul)
 {
     assert_true(client_ask(&consul.client, "DELETE /v1/kv/a?cas=5", ""));
     assert_false(found(NULL));
@@ -175,7 +175,7 @@ static bool ordered(void *context, struct slice ns)
     return is_strong && slice_equal(ns, slice_text("consul-kv"));
 }
 
-TEST(test_the_cluster_decides_the_namespace)
+TEST_ANEW(test_the_cluster_decides_the_namespace)
 {
     struct edge_config *config = &consul.client.edge->config;
 
@@ -193,7 +193,7 @@ TEST(test_the_cluster_decides_the_namespace)
     assert_slice(consul.client.op.ns, "consul-kv");
 }
 
-TEST(test_parameters_that_limit_a_request_are_not_ignored)
+TEST_ANEW(test_parameters_that_limit_a_request_are_not_ignored)
 {
     static const char *const lines[] = {"DELETE /v1/kv/a?recurse&cas=7", "DELETE /v1/kv/a?ns=team",
                                         "GET /v1/kv/a?partition=eu",
@@ -206,19 +206,4 @@ TEST(test_parameters_that_limit_a_request_are_not_ignored)
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?ns=default&peer=", ""));
     assert_false(found(NULL));
     assert_has(client_take(&consul.client), "HTTP/1.1 404 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_the_cluster_decides_the_namespace),
-        ANEW(test_indexes_of_strong_keys_count_versions),
-        ANEW(test_a_key),
-        ANEW(test_a_held_key),
-        ANEW(test_writing),
-        ANEW(test_corner_cases_of_consul),
-        ANEW(test_parameters_that_limit_a_request_are_not_ignored),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

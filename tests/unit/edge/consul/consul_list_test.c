@@ -106,12 +106,4 @@ TEST(test_the_index_of_a_listing_rises_with_every_change)
     assert_true(index_of(1, index) > index);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_listing),
-        cmocka_unit_test(test_the_index_of_a_listing_rises_with_every_change),
-    };
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -75,10 +75,4 @@ TEST(test_tokens)
     (void)consul_done(&consul, STATUS_OK);
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_held_query),
-                                       cmocka_unit_test(test_tokens)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -23,6 +23,49 @@ static void answered(void)
     assert_has(reply, "Content-Length: 0\r\n");
 }
 
+static size_t checks_after(const char *query, const char *id)
+{
+    char line[128], body[128];
+    json_t *json;
+    size_t count;
+
+    (void)snprintf(line, sizeof line, "PUT /v1/agent/service/register%s", query);
+    (void)snprintf(body, sizeof body,
+                   "{\"Name\":\"web\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"9s\"}}", id);
+    assert_true(consul_send(&consul, line, body));
+    consul_take(&consul, HOME, 0);
+    answered();
+    json = consul_get(&consul, "/v1/health/checks/web");
+    count = json_array_size(json);
+    json_decref(json);
+    return count;
+}
+
+TEST(test_earlier_checks_stay_unless_they_are_replaced)
+{
+    assert_int_equal(checks_after("", "a"), 1);
+    assert_int_equal(checks_after("", "a"), 1);
+    assert_int_equal(checks_after("", "b"), 2);
+    assert_int_equal(checks_after("?replace-existing-checks=true", "c"), 1);
+}
+
+TEST(test_weights_and_tagged_addresses_are_read_back)
+{
+    json_t *json;
+
+    consul_add(&consul, HOME, 0,
+               "{\"Name\":\"web\",\"Meta\":{\"a\":\"b\"},\"Weights\":{\"Passing\":9,\"Warning\":3},"
+               "\"tagged_addresses\":{\"wan\":{\"address\":\"192.0.2.1\",\"port\":443}}}");
+    json = consul_get(&consul, "/v1/health/service/web");
+    assert_number(json, "0.Service.Weights.Warning", 3);
+    assert_text(json, "0.Service.TaggedAddresses.wan.Address", "192.0.2.1");
+    assert_int_equal(json_object_size(consul_at(json, "0.Service.Meta")), 1);
+    json_decref(json);
+    json = consul_get(&consul, "/v1/catalog/service/web");
+    assert_number(json, "0.ServiceTaggedAddresses.wan.Port", 443);
+    json_decref(json);
+}
+
 /* registrator: everything is there, and empty. */
 TEST(test_registrator)
 {
@@ -150,60 +193,4 @@ TEST(test_too_much)
     assert_has(client_take(&consul.client), "16384");
 }
 
-TEST(test_weights_and_tagged_addresses_are_read_back)
-{
-    json_t *json;
-
-    consul_add(&consul, HOME, 0,
-               "{\"Name\":\"web\",\"Meta\":{\"a\":\"b\"},\"Weights\":{\"Passing\":9,\"Warning\":3},"
-               "\"tagged_addresses\":{\"wan\":{\"address\":\"192.0.2.1\",\"port\":443}}}");
-    json = consul_get(&consul, "/v1/health/service/web");
-    assert_number(json, "0.Service.Weights.Warning", 3);
-    assert_text(json, "0.Service.TaggedAddresses.wan.Address", "192.0.2.1");
-    assert_int_equal(json_object_size(consul_at(json, "0.Service.Meta")), 1);
-    json_decref(json);
-    json = consul_get(&consul, "/v1/catalog/service/web");
-    assert_number(json, "0.ServiceTaggedAddresses.wan.Port", 443);
-    json_decref(json);
-}
-
-static size_t checks_after(const char *query, const char *id)
-{
-    char line[128], body[128];
-    json_t *json;
-    size_t count;
-
-    (void)snprintf(line, sizeof line, "PUT /v1/agent/service/register%s", query);
-    (void)snprintf(body, sizeof body,
-                   "{\"Name\":\"web\",\"Check\":{\"CheckID\":\"%s\",\"TTL\":\"9s\"}}", id);
-    assert_true(consul_send(&consul, line, body));
-    consul_take(&consul, HOME, 0);
-    answered();
-    json = consul_get(&consul, "/v1/health/checks/web");
-    count = json_array_size(json);
-    json_decref(json);
-    return count;
-}
-
-TEST(test_earlier_checks_stay_unless_they_are_replaced)
-{
-    assert_int_equal(checks_after("", "a"), 1);
-    assert_int_equal(checks_after("", "a"), 1);
-    assert_int_equal(checks_after("", "b"), 2);
-    assert_int_equal(checks_after("?replace-existing-checks=true", "c"), 1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_earlier_checks_stay_unless_they_are_replaced),
-        cmocka_unit_test(test_weights_and_tagged_addresses_are_read_back),
-        cmocka_unit_test(test_registrator),
-        cmocka_unit_test(test_an_empty_check_is_none),
-        cmocka_unit_test(test_spring),
-        cmocka_unit_test(test_grpc),
-        cmocka_unit_test(test_what_is_refused),
-        cmocka_unit_test(test_too_much)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

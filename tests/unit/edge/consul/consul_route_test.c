@@ -25,9 +25,4 @@ TEST(test_other_routes)
     assert_has(client_take(&consul.client), "docs/reference/consul.md");
 }
 
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_other_routes)};
-
-    return cmocka_run_group_tests(tests, setup, teardown);
-}
+TEST_FILE(setup, teardown);

@@ -17,7 +17,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_names_numbers_and_words_have_several_spellings)
+TEST_ANEW(test_names_numbers_and_words_have_several_spellings)
 {
     static const char *const bodies[] = {
         "{\"key\":\"YQ==\",\"range_end\":\"AA==\",\"limit\":\"1\",\"sort_order\":\"DESCEND\"}",
@@ -33,7 +33,7 @@ TEST(test_names_numbers_and_words_have_several_spellings)
     }
 }
 
-TEST(test_what_is_refused)
+TEST_ANEW(test_what_is_refused)
 {
     static const char *const bodies[][2] = {
         {"{\"key\":5}", "the field key must be a base64 string"},
@@ -59,23 +59,11 @@ TEST(test_what_is_refused)
 }
 
 /* No client sees the mark, whatever it asks for. */
-TEST(test_all_keys_are_those_of_clients)
+TEST_ANEW(test_all_keys_are_those_of_clients)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/range", "{\"key\":\"AA==\",\"range_end\":\"AA==\"}");
 
     assert_etcd(json, "count", "2");
     assert_etcd(json, "kvs.0.key", "YQ==");
     json_decref(json);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_names_numbers_and_words_have_several_spellings, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_all_keys_are_those_of_clients, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

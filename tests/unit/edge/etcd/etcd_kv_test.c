@@ -16,7 +16,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_the_header_has_the_revision_of_the_key)
+TEST_ANEW(test_the_header_has_the_revision_of_the_key)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/put", "{\"key\":\"Yg==\",\"value\":\"Mg==\"}");
 
@@ -28,7 +28,7 @@ TEST(test_the_header_has_the_revision_of_the_key)
     json_decref(json);
 }
 
-TEST(test_what_was_there)
+TEST_ANEW(test_what_was_there)
 {
     json_t *json =
         etcd_json(&etcd, "/v3/kv/put", "{\"key\":\"YQ==\",\"value\":\"Mg==\",\"prev_kv\":true}");
@@ -42,7 +42,7 @@ TEST(test_what_was_there)
     json_decref(json);
 }
 
-TEST(test_a_deletion_of_nothing)
+TEST_ANEW(test_a_deletion_of_nothing)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/deleterange", "{\"key\":\"eg==\"}");
 
@@ -52,7 +52,7 @@ TEST(test_a_deletion_of_nothing)
 }
 
 /* All keys of clients, and not the mark. */
-TEST(test_a_deletion_of_all)
+TEST_ANEW(test_a_deletion_of_all)
 {
     json_t *json =
         etcd_json(&etcd, "/v3/kv/deleterange", "{\"key\":\"AA==\",\"range_end\":\"AA==\"}");
@@ -62,7 +62,7 @@ TEST(test_a_deletion_of_all)
     json_decref(json);
 }
 
-TEST(test_a_put_that_keeps_a_part)
+TEST_ANEW(test_a_put_that_keeps_a_part)
 {
     json_t *json;
 
@@ -84,7 +84,7 @@ TEST(test_a_put_that_keeps_a_part)
         "\"etcdserver: lease is provided\",\"code\":3}");
 }
 
-TEST(test_more_than_a_table_holds)
+TEST_ANEW(test_more_than_a_table_holds)
 {
     static char body[400000];
     size_t at = (size_t)snprintf(body, sizeof body, "{\"key\":\"eg==\",\"value\":\"");
@@ -98,7 +98,7 @@ TEST(test_more_than_a_table_holds)
 }
 
 /* It was done before, and its results are forgotten. */
-TEST(test_a_repeated_change)
+TEST_ANEW(test_a_repeated_change)
 {
     etcd.is_repeated = true;
     etcd_fill(&etcd, "YQ==", "Mg==");
@@ -106,25 +106,8 @@ TEST(test_a_repeated_change)
                "\"code\":14}");
 }
 
-TEST(test_compaction)
+TEST_ANEW(test_compaction)
 {
     assert_has(etcd_post(&etcd, "/v3/kv/compaction", "{\"revision\":102}"), "HTTP/1.1 200 ");
     assert_has(etcd_post(&etcd, "/v3/kv/compaction", "{\"revision\":103}"), "future revision");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_the_header_has_the_revision_of_the_key, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_what_was_there, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_deletion_of_nothing, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_deletion_of_all, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_put_that_keeps_a_part, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_more_than_a_table_holds, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_repeated_change, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_compaction, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

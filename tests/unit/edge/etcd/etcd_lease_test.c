@@ -16,7 +16,7 @@ FIXTURE(teardown)
 }
 
 /* Whoever holds a key compares the lease that a range shows with the one he was given. */
-TEST(test_a_lease_and_its_key)
+TEST_ANEW(test_a_lease_and_its_key)
 {
     json_t *json = etcd_json(&etcd, "/v3/lease/grant", "{\"TTL\":\"30\",\"ID\":0}");
     char id[32], body[128];
@@ -46,7 +46,7 @@ TEST(test_a_lease_and_its_key)
     json_decref(json);
 }
 
-TEST(test_a_chosen_number)
+TEST_ANEW(test_a_chosen_number)
 {
     static const char body[] = "{\"TTL\":5,\"ID\":\"9223372036854775807\"}";
     json_t *json = etcd_json(&etcd, "/v3/lease/grant", body);
@@ -57,7 +57,7 @@ TEST(test_a_chosen_number)
                "\"etcdserver: lease already exists\",\"code\":9}");
 }
 
-TEST(test_renewals)
+TEST_ANEW(test_renewals)
 {
     json_t *json = etcd_json(&etcd, "/v3/lease/grant", "{\"TTL\":5,\"ID\":7}");
 
@@ -75,7 +75,7 @@ TEST(test_renewals)
     json_decref(json);
 }
 
-TEST(test_times_that_are_too_short_or_too_long)
+TEST_ANEW(test_times_that_are_too_short_or_too_long)
 {
     json_t *json = etcd_json(&etcd, "/v3/lease/grant", "{}");
 
@@ -86,16 +86,4 @@ TEST(test_times_that_are_too_short_or_too_long)
     json_decref(json);
     assert_has(etcd_post(&etcd, "/v3/lease/grant", "{\"TTL\":9999999999}"),
                "too large lease TTL\",\"code\":11}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_a_lease_and_its_key, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_chosen_number, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_renewals, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_times_that_are_too_short_or_too_long, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -27,7 +27,7 @@ static struct result_member member(uint8_t last, char *tag, const char *url)
     return made;
 }
 
-TEST(test_all_live_peers_with_a_listener)
+TEST_ANEW(test_all_live_peers_with_a_listener)
 {
     char tags[6][64];
     struct result_member members[] = {
@@ -52,7 +52,7 @@ TEST(test_all_live_peers_with_a_listener)
     json_decref(json);
 }
 
-TEST(test_peers_of_one_machine)
+TEST_ANEW(test_peers_of_one_machine)
 {
     char tags[2][64];
     struct result_member members[] = {member(1, tags[0], "http://127.0.0.1:2379"),
@@ -70,7 +70,7 @@ TEST(test_peers_of_one_machine)
     json_decref(json);
 }
 
-TEST(test_versions_and_status)
+TEST_ANEW(test_versions_and_status)
 {
     json_t *json;
 
@@ -91,7 +91,7 @@ TEST(test_versions_and_status)
     json_decref(json);
 }
 
-TEST(test_a_peer_that_wants_tokens)
+TEST_ANEW(test_a_peer_that_wants_tokens)
 {
     json_t *json;
 
@@ -110,16 +110,4 @@ TEST(test_a_peer_that_wants_tokens)
         client_ask(&etcd.client, "POST /v3/maintenance/status", "Authorization: secret\r\n"));
     assert_true(client_ask(&etcd.client, "POST /v3/maintenance/status",
                            "Authorization: Bearer secret\r\n"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_all_live_peers_with_a_listener, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_peers_of_one_machine, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_versions_and_status, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_peer_that_wants_tokens, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -41,7 +41,7 @@ static const char *shown(const char *fields)
     return letters;
 }
 
-TEST(test_one_key)
+TEST_ANEW(test_one_key)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/range", "{\"key\":\"YQ==\"}");
 
@@ -55,7 +55,7 @@ TEST(test_one_key)
     json_decref(json);
 }
 
-TEST(test_order_and_bounds)
+TEST_ANEW(test_order_and_bounds)
 {
     static const char *const cases[][2] = {
         {"", "abc"},
@@ -76,7 +76,7 @@ TEST(test_order_and_bounds)
         assert_string_equal(shown(cases[i][0]), cases[i][1]);
 }
 
-TEST(test_what_is_left_out)
+TEST_ANEW(test_what_is_left_out)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/range",
                              "{\"key\":\"YQ==\",\"range_end\":\"AA==\",\"limit\":1,"
@@ -92,7 +92,7 @@ TEST(test_what_is_left_out)
 }
 
 /* A lease counts revisions up, and leaves keys as they were. */
-TEST(test_other_revisions)
+TEST_ANEW(test_other_revisions)
 {
     assert_has(etcd_post(&etcd, "/v3/lease/grant", "{\"TTL\":5}"), "HTTP/1.1 200 ");
     assert_string_equal(shown(",\"revision\":\"106\""), "abc");
@@ -101,16 +101,4 @@ TEST(test_other_revisions)
                "\"etcdserver: mvcc: required revision has been compacted\",\"code\":11}");
     assert_has(etcd_post(&etcd, "/v3/kv/range", "{\"key\":\"YQ==\",\"revision\":107}"),
                "\"etcdserver: mvcc: required revision is a future revision\",\"code\":11}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_one_key, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_order_and_bounds, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_left_out, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_other_revisions, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

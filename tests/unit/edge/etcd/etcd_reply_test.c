@@ -16,7 +16,7 @@ FIXTURE(teardown)
 }
 
 /* Never a success without `succeeded`: that would read as "somebody else is the leader". */
-TEST(test_what_cannot_be_done_now)
+TEST_ANEW(test_what_cannot_be_done_now)
 {
     const char *reply;
 
@@ -28,14 +28,14 @@ TEST(test_what_cannot_be_done_now)
 }
 
 /* The connection ends: clients then ask another peer, which may see more owners. */
-TEST(test_too_few_owners)
+TEST_ANEW(test_too_few_owners)
 {
     etcd.status = STATUS_UNREACHABLE;
     assert_string_equal(etcd_post(&etcd, "/v3/kv/txn", "{}"), "");
     assert_true(edge_conn_wants_close(etcd.client.conn));
 }
 
-TEST(test_an_unknown_outcome)
+TEST_ANEW(test_an_unknown_outcome)
 {
     const struct result result = {
         .kind = OP_UPDATE, .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN};
@@ -48,7 +48,7 @@ TEST(test_an_unknown_outcome)
     assert_true(edge_conn_wants_close(etcd.client.conn));
 }
 
-TEST(test_a_key_that_is_no_table)
+TEST_ANEW(test_a_key_that_is_no_table)
 {
     const char *reply;
 
@@ -58,7 +58,7 @@ TEST(test_a_key_that_is_no_table)
     assert_has(reply, "holds other data");
 }
 
-TEST(test_what_is_zero_is_left_out)
+TEST_ANEW(test_what_is_zero_is_left_out)
 {
     json_t *json;
 
@@ -69,17 +69,4 @@ TEST(test_what_is_zero_is_left_out)
     assert_etcd(json, "kvs.0.lease", NULL);
     assert_null(json_object_get(json, "more"));
     json_decref(json);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_what_cannot_be_done_now, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_too_few_owners, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_an_unknown_outcome, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_key_that_is_no_table, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_zero_is_left_out, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_routes_that_need_a_token)
+TEST_ANEW(test_routes_that_need_a_token)
 {
     static const char *const paths[] = {"kv/range",           "kv/put",
                                         "kv/deleterange",     "kv/txn",
@@ -34,14 +34,14 @@ TEST(test_routes_that_need_a_token)
 }
 
 /* Clients ask for these before they have one. */
-TEST(test_routes_that_need_none)
+TEST_ANEW(test_routes_that_need_none)
 {
     assert_false(client_ask(&etcd.client, "GET /version", ""));
     assert_has(client_take(&etcd.client), "HTTP/1.1 200 ");
     assert_true(client_ask(&etcd.client, "POST /v3/cluster/member/list", ""));
 }
 
-TEST(test_what_is_not_there)
+TEST_ANEW(test_what_is_not_there)
 {
     const char *reply = etcd_post(&etcd, "/v3/kv/nothing", "{}");
 
@@ -51,15 +51,4 @@ TEST(test_what_is_not_there)
     assert_has(client_take(&etcd.client), "HTTP/1.1 405 ");
     assert_false(client_ask(&etcd.client, "GET /v1/kv/a/b", "")); /* Gossamer's own */
     assert_has(client_take(&etcd.client), "HTTP/1.1 404 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_routes_that_need_a_token, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_routes_that_need_none, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_not_there, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -15,7 +15,7 @@ FIXTURE(teardown)
     return 0;
 }
 
-TEST(test_the_table_is_marked_once)
+TEST_ANEW(test_the_table_is_marked_once)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/range", "{\"key\":\"YQ==\"}");
 
@@ -29,7 +29,7 @@ TEST(test_the_table_is_marked_once)
 }
 
 /* Another peer has done it: both tell the same cluster. */
-TEST(test_a_mark_that_is_there)
+TEST_ANEW(test_a_mark_that_is_there)
 {
     json_t *json;
 
@@ -44,7 +44,7 @@ TEST(test_a_mark_that_is_there)
     json_decref(json);
 }
 
-TEST(test_a_namespace_becomes_strong)
+TEST_ANEW(test_a_namespace_becomes_strong)
 {
     etcd.is_strong = false;
     etcd_fill(&etcd, "YQ==", "MQ==");
@@ -52,7 +52,7 @@ TEST(test_a_namespace_becomes_strong)
     assert_true(etcd.is_strong);
 }
 
-TEST(test_a_namespace_with_other_keys)
+TEST_ANEW(test_a_namespace_with_other_keys)
 {
     const char *reply;
 
@@ -66,7 +66,7 @@ TEST(test_a_namespace_with_other_keys)
 }
 
 /* Somebody has deleted the table. */
-TEST(test_a_table_that_is_gone)
+TEST_ANEW(test_a_table_that_is_gone)
 {
     etcd_fill(&etcd, "YQ==", "MQ==");
     etcd.core.size = 0;
@@ -75,23 +75,9 @@ TEST(test_a_table_that_is_gone)
     assert_true(etcd.core.size > 0);
 }
 
-TEST(test_prefixes)
+TEST_ANEW(test_prefixes)
 {
     assert_has(etcd_post(&etcd, "/v3beta/kv/put", "{\"key\":\"YQ==\"}"), "HTTP/1.1 200 ");
     assert_has(etcd_post(&etcd, "/v3alpha/kv/put", "{\"key\":\"YQ==\"}"), "HTTP/1.1 200 ");
     assert_has(etcd_post(&etcd, "/v2/kv/put", "{\"key\":\"YQ==\"}"), "HTTP/1.1 404 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_the_table_is_marked_once, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_mark_that_is_there, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_namespace_becomes_strong, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_namespace_with_other_keys, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_table_that_is_gone, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_prefixes, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

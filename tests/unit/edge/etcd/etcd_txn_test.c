@@ -21,7 +21,7 @@ FIXTURE(teardown)
 }
 
 /* The race for the leader's key: the second one has no `succeeded` at all. */
-TEST(test_who_comes_first)
+TEST_ANEW(test_who_comes_first)
 {
     json_t *json = etcd_json(&etcd, "/v3/kv/txn", CREATE);
 
@@ -49,7 +49,7 @@ static bool holds(const char *compare)
     return is_true;
 }
 
-TEST(test_comparisons)
+TEST_ANEW(test_comparisons)
 {
     etcd_fill(&etcd, "YQ==", "MQ==");
     assert_true(holds("\"target\":\"MOD\",\"mod_revision\":\"102\""));
@@ -63,7 +63,7 @@ TEST(test_comparisons)
     assert_true(holds("\"version\":1"));
 }
 
-TEST(test_both_branches)
+TEST_ANEW(test_both_branches)
 {
     static const char body[] =
         "{\"compare\":[{\"target\":\"CREATE\",\"create_revision\":0,\"key\":\"YQ==\"}],"
@@ -83,7 +83,7 @@ TEST(test_both_branches)
     json_decref(json);
 }
 
-TEST(test_what_is_refused)
+TEST_ANEW(test_what_is_refused)
 {
     assert_has(etcd_post(&etcd, "/v3/kv/txn", "{\"success\":[" PUT_A "," PUT_A "]}"),
                "\"etcdserver: duplicate key given in txn request\",\"code\":3}");
@@ -98,7 +98,7 @@ TEST(test_what_is_refused)
                "\"etcdserver: requested lease not found\",\"code\":5}");
 }
 
-TEST(test_more_acts_than_there_may_be)
+TEST_ANEW(test_more_acts_than_there_may_be)
 {
     static char body[128 + 129 * sizeof PUT_A];
     size_t at = (size_t)snprintf(body, sizeof body, "{\"failure\":[");
@@ -110,7 +110,7 @@ TEST(test_more_acts_than_there_may_be)
 }
 
 /* It was done before: what a put is told is known all the same. */
-TEST(test_a_repeated_transaction)
+TEST_ANEW(test_a_repeated_transaction)
 {
     json_t *json;
 
@@ -122,18 +122,4 @@ TEST(test_a_repeated_transaction)
     assert_has(etcd_post(&etcd, "/v3/kv/txn",
                          "{\"success\":[{\"request_delete_range\":{\"key\":\"YQ==\"}}]}"),
                "\"code\":14}");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_who_comes_first, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_comparisons, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_both_branches, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_refused, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_more_acts_than_there_may_be, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_repeated_transaction, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

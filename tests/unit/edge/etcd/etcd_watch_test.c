@@ -72,7 +72,7 @@ static const char *heard(void)
     return *reply ? reply : NULL;
 }
 
-TEST(test_what_happens_from_now_on)
+TEST_ANEW(test_what_happens_from_now_on)
 {
     const char *reply = watch("{\"create_request\":{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}}");
 
@@ -92,7 +92,7 @@ TEST(test_what_happens_from_now_on)
     assert_null(heard());
 }
 
-TEST(test_the_past_comes_first)
+TEST_ANEW(test_the_past_comes_first)
 {
     const char *reply;
 
@@ -105,7 +105,7 @@ TEST(test_the_past_comes_first)
     assert_has(watch("{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":105}}"), "created");
 }
 
-TEST(test_filters)
+TEST_ANEW(test_filters)
 {
     const char *reply;
 
@@ -117,7 +117,7 @@ TEST(test_filters)
 }
 
 /* The stream ends, so that also those read all keys anew who do not look at `canceled`. */
-TEST(test_what_is_forgotten)
+TEST_ANEW(test_what_is_forgotten)
 {
     const char *reply;
 
@@ -130,7 +130,7 @@ TEST(test_what_is_forgotten)
                "\"mod_revision\":\"147\"");
 }
 
-TEST(test_a_fault_ends_the_stream)
+TEST_ANEW(test_a_fault_ends_the_stream)
 {
     (void)watch("{\"create_request\":{\"key\":\"YQ==\"}}");
     etcd_fill(&etcd, "YQ==", "Mg==");
@@ -142,7 +142,7 @@ TEST(test_a_fault_ends_the_stream)
 }
 
 /* Who hears nothing may be cut off: a wait without news is followed by a question to the owners. */
-TEST(test_silence_is_doubted)
+TEST_ANEW(test_silence_is_doubted)
 {
     const struct result silence = {.kind = OP_GET, .status = STATUS_NOT_MODIFIED};
 
@@ -156,7 +156,7 @@ TEST(test_silence_is_doubted)
     turn_to_watcher(false);
 }
 
-TEST(test_nothing_is_said_while_nothing_happens)
+TEST_ANEW(test_nothing_is_said_while_nothing_happens)
 {
     instant due;
 
@@ -167,24 +167,7 @@ TEST(test_nothing_is_said_while_nothing_happens)
     assert_true(edge_conn_is_stream(watcher));
 }
 
-TEST(test_other_requests)
+TEST_ANEW(test_other_requests)
 {
     assert_has(watch("{\"progress_request\":{}}"), "HTTP/1.1 501 ");
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_what_happens_from_now_on, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_the_past_comes_first, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_filters, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_silence_is_doubted, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_what_is_forgotten, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_a_fault_ends_the_stream, setup, teardown),
-        cmocka_unit_test_setup_teardown(test_nothing_is_said_while_nothing_happens, setup,
-                                        teardown),
-        cmocka_unit_test_setup_teardown(test_other_requests, setup, teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

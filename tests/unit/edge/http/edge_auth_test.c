@@ -227,18 +227,3 @@ TEST(test_writes_of_other_sites)
     assert_true(client_ask(&client, "DELETE /v1/kv/a/b", "Origin: https://localhost\r\n"));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_token_on_every_closed_route),
-        cmocka_unit_test(test_H5_every_route_with_every_scope),
-        cmocka_unit_test(test_H5_a_token_of_some_keys),
-        cmocka_unit_test(test_balance_is_for_admins),
-        cmocka_unit_test(test_a_trusted_connection),
-        cmocka_unit_test(test_hosts),
-        cmocka_unit_test(test_writes_of_other_sites),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

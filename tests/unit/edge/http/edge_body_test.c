@@ -82,15 +82,3 @@ TEST(test_discarded_bytes_are_not_kept)
     assert_int_equal(body.size, 3);
     edge_body_close(&body);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_split),
-        cmocka_unit_test(test_limit),
-        cmocka_unit_test(test_broken),
-        cmocka_unit_test(test_discarded_bytes_are_not_kept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

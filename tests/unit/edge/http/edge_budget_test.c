@@ -144,17 +144,3 @@ TEST(test_large_scripts_evict_each_other_and_not_small_ones)
     assert_int_equal(owner->client.edge->held, 0);
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_transaction_that_does_not_fit_is_refused_whole_and_freed),
-        cmocka_unit_test(test_small_clients_work_without_any_budget),
-        cmocka_unit_test(test_many_watched_keys_and_large_scripts_are_refused),
-        cmocka_unit_test(test_a_large_read_is_refused_and_a_write_is_not),
-        cmocka_unit_test(test_unsent_replies_count_until_the_client_is_gone),
-        cmocka_unit_test(test_large_scripts_evict_each_other_and_not_small_ones),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

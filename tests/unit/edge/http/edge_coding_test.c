@@ -152,13 +152,3 @@ TEST(test_a_coded_tag_means_the_value)
     assert_int_equal(client.op.etags[0], 7);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_asks), cmocka_unit_test(test_which_copy_is_held),
-        cmocka_unit_test(test_the_same_document), cmocka_unit_test(test_values_that_are_text),
-        cmocka_unit_test(test_a_coded_tag_means_the_value)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

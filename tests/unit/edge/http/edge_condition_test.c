@@ -48,13 +48,3 @@ TEST(test_a_blind_delete_spares_locks)
         client_close(&client);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_conditions),
-        cmocka_unit_test(test_a_blind_delete_spares_locks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

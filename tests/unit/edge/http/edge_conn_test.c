@@ -138,17 +138,3 @@ TEST(test_idle_connections_hold_no_buffers)
     edge_conn_delete(other);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_answers_leave_in_order),
-        cmocka_unit_test(test_slices_of_an_op_live_until_its_answer),
-        cmocka_unit_test(test_pipeline_is_bounded),
-        cmocka_unit_test(test_unsent_output_stops_reading),
-        cmocka_unit_test(test_end_of_input_answers_what_was_asked),
-        cmocka_unit_test(test_idle_connections_hold_no_buffers),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

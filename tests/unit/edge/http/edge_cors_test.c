@@ -75,14 +75,3 @@ TEST(test_who_may)
     assert_false(may("*", "", "https://a.example"));
     assert_true(may("*", "secret", "https://a.example"));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_may),
-        cmocka_unit_test(test_the_page_of_a_member_may),
-        cmocka_unit_test(test_a_page_from_another_machine_needs_a_token),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -29,12 +29,3 @@ TEST(test_reading)
         assert_int_equal(fault.problem, PROBLEM_BAD_REQUEST);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_reading),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

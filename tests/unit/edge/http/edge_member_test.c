@@ -44,10 +44,3 @@ TEST(test_where_a_member_listens)
         assert_false(edge_member_listens(&other, &self, "etcd=", &scheme, &at));
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_where_a_member_listens)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -77,14 +77,3 @@ TEST(test_find)
     assert_slice(edge_meta_find(slice_of("\x04\x00\x01x\x01\x00\x01y", 8), META_CONTENT_TYPE), "y");
     assert_int_equal(edge_meta_find(slice_of("\x04\x00\x01x", 4), META_CONTENT_TYPE).size, 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_round_trip),
-        cmocka_unit_test(test_hostile_meta),
-        cmocka_unit_test(test_find),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

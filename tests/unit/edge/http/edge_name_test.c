@@ -43,13 +43,3 @@ TEST(test_dots_are_letters)
     }
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_namespaces),
-        cmocka_unit_test(test_dots_are_letters),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -79,16 +79,3 @@ TEST(test_client_that_takes_nothing_is_cut)
     assert_true(edge_conn_wants_close(client.conn));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_slow_head_times_out),
-        cmocka_unit_test(test_slow_body_times_out),
-        cmocka_unit_test(test_idle_connection_ends_silently),
-        cmocka_unit_test(test_waiting_for_the_core_has_no_deadline),
-        cmocka_unit_test(test_client_that_takes_nothing_is_cut),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

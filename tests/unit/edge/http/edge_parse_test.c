@@ -127,17 +127,3 @@ TEST(test_request_lines_with_known_fields)
         assert_int_equal(head.path.size + head.query.size, c == '?' ? 2 : 3);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_facts),
-        cmocka_unit_test(test_absolute_target),
-        cmocka_unit_test(test_framing),
-        cmocka_unit_test(test_nothing_stays_from_the_head_before),
-        cmocka_unit_test(test_fields_that_come_again),
-        cmocka_unit_test(test_request_lines_with_known_fields),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -66,14 +66,3 @@ TEST(test_values)
     assert_int_equal(client.op.sloppy, SLOPPY_YES);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_distance),
-        cmocka_unit_test(test_refusals),
-        cmocka_unit_test(test_values),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -34,10 +34,3 @@ TEST(test_all_small_ranges)
                     assert_int_equal(count, b < size ? b : size);
             }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_all_small_ranges)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -108,16 +108,3 @@ TEST(test_head_of_a_problem_has_no_body)
     assert_string_equal(strstr(reply, "\r\n\r\n"), "\r\n\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_route_field),
-        cmocka_unit_test(test_problem_body),
-        cmocka_unit_test(test_outcomes),
-        cmocka_unit_test(test_a_status_has_its_own_reason),
-        cmocka_unit_test(test_head_of_a_problem_has_no_body),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

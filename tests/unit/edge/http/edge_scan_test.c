@@ -67,15 +67,3 @@ TEST(test_every_split)
                          STATUS_OK);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_complete_head),
-        cmocka_unit_test(test_stops_behind_the_head),
-        cmocka_unit_test(test_refusals),
-        cmocka_unit_test(test_every_split),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -124,16 +124,3 @@ TEST(test_the_date_of_a_strong_key_proves_nothing)
     assert_int_equal(client.op.etag_count, 0);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_date_of_a_strong_key_proves_nothing),
-        cmocka_unit_test(test_a_write_asks_first),
-        cmocka_unit_test(test_a_question_without_an_answer),
-        cmocka_unit_test(test_the_client_goes_away),
-        cmocka_unit_test(test_other_writes_do_not_ask),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

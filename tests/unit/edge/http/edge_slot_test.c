@@ -53,13 +53,3 @@ TEST(test_slot_comes_back_empty)
     buffer_close(&output);
     edge_ring_close(&ring);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers_survive_growth),
-        cmocka_unit_test(test_slot_comes_back_empty),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

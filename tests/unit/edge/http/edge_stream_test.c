@@ -39,7 +39,7 @@ static const char *take_chunk(const char *text, char *into)
     return end + 2 + size + 2;
 }
 
-TEST(test_the_whole_and_then_changes)
+TEST_ANEW(test_the_whole_and_then_changes)
 {
     static char event[8192];
     const char *text;
@@ -64,7 +64,7 @@ TEST(test_the_whole_and_then_changes)
     assert_true(edge_conn_is_stream(client.conn));
 }
 
-TEST(test_others_get_one_answer)
+TEST_ANEW(test_others_get_one_answer)
 {
     assert_true(client_ask(&client, "GET /v1/members", "Accept: */*\r\n"));
     assert_false(client.op.is_watch);
@@ -75,7 +75,7 @@ TEST(test_others_get_one_answer)
 }
 
 /* A browser would never come back after a 503; so it gets a stream that ends at once. */
-TEST(test_browsers_are_told_to_come_again)
+TEST_ANEW(test_browsers_are_told_to_come_again)
 {
     const char *reply;
 
@@ -89,7 +89,7 @@ TEST(test_browsers_are_told_to_come_again)
     assert_true(client_ask(&client, "GET /v1/self", ""));
 }
 
-TEST(test_too_many_watchers_are_told)
+TEST_ANEW(test_too_many_watchers_are_told)
 {
     const char *reply;
 
@@ -102,7 +102,7 @@ TEST(test_too_many_watchers_are_told)
     assert_true(client_ask(&client, "GET /v1/self", "")); /* the connection goes on */
 }
 
-TEST(test_quiet_streams_get_a_comment)
+TEST_ANEW(test_quiet_streams_get_a_comment)
 {
     assert_true(client_ask(&client, "GET /v1/members", ACCEPT));
     client_reply(&client, &whole);
@@ -114,7 +114,7 @@ TEST(test_quiet_streams_get_a_comment)
     assert_false(edge_conn_wants_close(client.conn));
 }
 
-TEST(test_nothing_is_taken_behind_a_stream)
+TEST_ANEW(test_nothing_is_taken_behind_a_stream)
 {
     assert_true(client_ask(&client, "GET /v1/members", ACCEPT));
     client_reply(&client, &whole);
@@ -124,7 +124,7 @@ TEST(test_nothing_is_taken_behind_a_stream)
     assert_true(edge_conn_wants_close(client.conn));
 }
 
-TEST(test_earlier_answers_come_first)
+TEST_ANEW(test_earlier_answers_come_first)
 {
     uint32_t before;
     const char *text;
@@ -143,7 +143,7 @@ TEST(test_earlier_answers_come_first)
     assert_has(text, "event: member\n");
 }
 
-TEST(test_a_slow_watcher_is_cut)
+TEST_ANEW(test_a_slow_watcher_is_cut)
 {
     unsigned told = 0;
 
@@ -159,7 +159,7 @@ TEST(test_a_slow_watcher_is_cut)
     assert_int_equal(edge_conn_output(client.conn).size, 0);
 }
 
-TEST(test_old_clients_get_no_chunks)
+TEST_ANEW(test_old_clients_get_no_chunks)
 {
     const char *text;
 
@@ -172,17 +172,4 @@ TEST(test_old_clients_get_no_chunks)
     assert_has(text, "\r\n\r\nevent: members\n");
     assert_has(text, "}\n\nevent: member\n");
     assert_false(edge_conn_wants_close(client.conn));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_the_whole_and_then_changes),      ANEW(test_others_get_one_answer),
-        ANEW(test_browsers_are_told_to_come_again), ANEW(test_too_many_watchers_are_told),
-        ANEW(test_quiet_streams_get_a_comment),     ANEW(test_nothing_is_taken_behind_a_stream),
-        ANEW(test_earlier_answers_come_first),      ANEW(test_a_slow_watcher_is_cut),
-        ANEW(test_old_clients_get_no_chunks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -92,14 +92,3 @@ TEST(test_where_the_time_went)
                "\r\nServer-Timing: edge;dur=0.000, store;dur=0.534, repl;dur=0.700;");
     hop_count = 0;
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_trace_id),
-        cmocka_unit_test(test_what_a_traced_request_is_told),
-        cmocka_unit_test(test_where_the_time_went),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

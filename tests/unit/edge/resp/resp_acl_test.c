@@ -65,14 +65,3 @@ TEST(test_categories)
     redis_hears(&client, "-ERR Unknown category 'foo'\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_only_user),
-        cmocka_unit_test(test_the_rights_of_a_token),
-        cmocka_unit_test(test_categories),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -32,10 +32,3 @@ TEST(test_a_command_keeps_its_arguments)
     assert_slice(other.key, "first");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_command_keeps_its_arguments)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -68,14 +68,3 @@ TEST(test_RANDOMKEY_chooses_among_the_keys_of_all_pages)
         assert_in_range(seen[i], 70, 130);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_key),
-        cmocka_unit_test(test_owners_and_databases),
-        cmocka_unit_test(test_RANDOMKEY_chooses_among_the_keys_of_all_pages),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

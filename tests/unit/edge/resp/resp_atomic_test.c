@@ -238,22 +238,3 @@ TEST(test_slow_reads_of_many_absent_keys_lock_or_mark_them)
         owner_close(owner);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_write_is_one_transaction),
-        cmocka_unit_test(test_a_refused_MSET_writes_nothing),
-        cmocka_unit_test(test_a_read_never_sees_half_of_a_write),
-        cmocka_unit_test(test_a_read_of_busy_keys_becomes_a_transaction),
-        cmocka_unit_test(test_keys_are_deleted_without_a_record_if_that_is_the_only_way),
-        cmocka_unit_test(test_large_values_are_deleted_without_a_record),
-        cmocka_unit_test(test_many_keys_are_deleted_without_a_record_after_a_failed_transaction),
-        cmocka_unit_test(test_more_keys_than_a_transaction_takes),
-        cmocka_unit_test(test_a_collected_tombstone_is_no_change_but_a_new_one_is),
-        cmocka_unit_test(test_slow_reads_of_an_absent_key_do_not_agree),
-        cmocka_unit_test(test_slow_reads_of_many_absent_keys_lock_or_mark_them),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -129,16 +129,3 @@ TEST(test_a_read_only_token_creates_no_database)
     client_close(&client);
     tokens_delete(tokens);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_H13_no_command_before_AUTH),
-        cmocka_unit_test(test_any_password_will_do_where_none_is_asked_for),
-        cmocka_unit_test(test_H13_strangers_send_little),
-        cmocka_unit_test(test_a_token_for_some_keys_until_it_is_revoked),
-        cmocka_unit_test(test_a_read_only_token_creates_no_database),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -169,20 +169,3 @@ TEST(test_GETs_are_read_until_two_passes_agree)
     redis_hears(&owner->client, "$-1\r\n$-1\r\n$1\r\n8\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_changes_of_one_key_are_one_op),
-        cmocka_unit_test(test_errors_stand_where_they_belong),
-        cmocka_unit_test(test_each_is_told_that_all_failed),
-        cmocka_unit_test(test_a_counter_is_counted_in_order),
-        cmocka_unit_test(test_commands_on_different_keys_run_one_after_the_other),
-        cmocka_unit_test(test_GETs_of_large_values_run_one_by_one),
-        cmocka_unit_test(test_a_refused_batch_runs_one_by_one),
-        cmocka_unit_test(test_a_batch_survives_more_input),
-        cmocka_unit_test(test_GETs_are_read_until_two_passes_agree),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -45,13 +45,3 @@ TEST(test_what_libraries_ask)
     }
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names),
-        cmocka_unit_test(test_what_libraries_ask),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

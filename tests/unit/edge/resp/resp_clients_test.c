@@ -169,15 +169,3 @@ TEST(test_UNBLOCK_answers_a_blocked_client_and_takes_nothing)
     edge_conn_delete(admin.conn);
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_list_of_all_clients),
-        cmocka_unit_test(test_kill),
-        cmocka_unit_test(test_others_are_for_who_may_administer),
-        cmocka_unit_test(test_UNBLOCK_answers_a_blocked_client_and_takes_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -41,13 +41,3 @@ TEST(test_a_wrong_value_sets_nothing)
                          "$15\r\nslowlog-max-len\r\n$3\r\n128\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_which_changes_are_told),
-        cmocka_unit_test(test_a_wrong_value_sets_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

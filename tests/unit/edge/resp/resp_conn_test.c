@@ -204,21 +204,3 @@ TEST(test_every_write_that_may_take_effect_is_NOQUORUM)
     }
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_long_value_leaves_the_others),
-        cmocka_unit_test(test_SELECT_waits_for_what_came_before),
-        cmocka_unit_test(test_what_is_no_command_ends_the_connection),
-        cmocka_unit_test(test_the_end_of_input_is_no_end_of_work),
-        cmocka_unit_test(test_a_slow_command_ends),
-        cmocka_unit_test(test_an_idle_client_stays),
-        cmocka_unit_test(test_a_command_above_8_MiB_leaves_the_others),
-        cmocka_unit_test(test_a_command_begins_when_the_one_before_it_is_answered),
-        cmocka_unit_test(test_commands_that_wait_for_a_slow_EXEC_do_not_time_out),
-        cmocka_unit_test(test_every_write_that_may_take_effect_is_NOQUORUM),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

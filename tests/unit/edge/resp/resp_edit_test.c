@@ -109,16 +109,3 @@ TEST(test_ordinary_namespaces)
     redis_hears(&client, "$2\r\nbc\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_command_is_one_op),
-        cmocka_unit_test(test_newer_clients_get_newer_replies),
-        cmocka_unit_test(test_keys_that_hold_counters),
-        cmocka_unit_test(test_outcomes_are_honest),
-        cmocka_unit_test(test_ordinary_namespaces),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

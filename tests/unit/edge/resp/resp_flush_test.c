@@ -124,16 +124,3 @@ TEST(test_a_flush_that_fails_half_way_says_so)
     assert_has(error, "carried out in part)\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_flushdb_deletes_page_by_page),
-        cmocka_unit_test(test_a_strong_database_is_flushed_in_one_transaction),
-        cmocka_unit_test(test_large_values_are_flushed_without_a_record),
-        cmocka_unit_test(test_flushall_covers_every_database),
-        cmocka_unit_test(test_a_flush_that_fails_half_way_says_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -13,12 +13,3 @@ TEST(test_each_key_is_one_part_with_its_commands_in_order)
     owner_says(owner, "MGET z y", "*2\r\n$1\r\n3\r\n$1\r\n1\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_key_is_one_part_with_its_commands_in_order),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -86,14 +86,3 @@ TEST(test_a_field_goes_with_both_rows)
     redis_hears(&client, ":1\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_set_and_get),
-        cmocka_unit_test(test_counting_needs_a_field_without_text),
-        cmocka_unit_test(test_a_field_goes_with_both_rows),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -97,15 +97,3 @@ TEST(test_a_failure_is_told)
     assert_memory_equal(client_take(&client), "-NOQUORUM ", 10);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_readers_find_no_key),
-        cmocka_unit_test(test_writers_take_its_place),
-        cmocka_unit_test(test_a_writer_is_remembered),
-        cmocka_unit_test(test_a_failure_is_told),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

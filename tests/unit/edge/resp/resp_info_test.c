@@ -40,13 +40,3 @@ TEST(test_keys)
                          "db0:keys=4,expires=0,avg_ttl=0\r\n\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sections),
-        cmocka_unit_test(test_keys),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

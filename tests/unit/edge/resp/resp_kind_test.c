@@ -43,13 +43,3 @@ TEST(test_owners_are_asked_only_where_they_can_tell)
     assert_false(resp_kind_is_vague(slice_text("string"), &list));
     assert_false(resp_kind_is_vague(SLICE_NONE, &list));
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scan_finds_one_of_redis_types),
-        cmocka_unit_test(test_owners_are_asked_only_where_they_can_tell),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

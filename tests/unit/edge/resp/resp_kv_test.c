@@ -160,15 +160,3 @@ TEST(test_del)
     redis_hears(&client, ":0\r\n"); /* there was a tombstone only */
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_get),      cmocka_unit_test(test_keys_are_any_bytes),
-        cmocka_unit_test(test_set),      cmocka_unit_test(test_options_of_set),
-        cmocka_unit_test(test_readings), cmocka_unit_test(test_mset),
-        cmocka_unit_test(test_del),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -83,15 +83,3 @@ TEST(test_other_protocols_get_no_answer)
         assert_null(parser.why);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lines_as_people_save_them),
-        cmocka_unit_test(test_a_line_in_pieces),
-        cmocka_unit_test(test_mistakes_are_named),
-        cmocka_unit_test(test_other_protocols_get_no_answer),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

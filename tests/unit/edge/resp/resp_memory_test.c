@@ -47,11 +47,3 @@ TEST(test_memory_of_the_peer)
     assert_non_null(strstr(text, "\r\nused_memory_peak_human:5.00M\r\n"));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_memory_of_the_peer),
-                                       cmocka_unit_test(test_the_peak_is_never_below)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -206,19 +206,3 @@ TEST(test_nobody_is_tried_for_ever)
     assert_memory_equal(client_take(&client), "-OVERLOADED ", 12);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_getdel),
-        cmocka_unit_test(test_expire_writes_the_value_again),
-        cmocka_unit_test(test_types_of_one_row),
-        cmocka_unit_test(test_getdel_of_a_counter),
-        cmocka_unit_test(test_another_value_takes_its_place),
-        cmocka_unit_test(test_ends_that_do_not_suit),
-        cmocka_unit_test(test_persist),
-        cmocka_unit_test(test_nobody_is_tried_for_ever),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

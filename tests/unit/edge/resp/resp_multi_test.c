@@ -290,26 +290,3 @@ TEST(test_watchers_of_an_absent_key_share_its_tombstone)
     redis_hears(&owner->client, "+OK\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_commands_of_a_transaction_are_refused),
-        cmocka_unit_test(test_discard_and_nothing_at_all),
-        cmocka_unit_test(test_commands_about_one_key_are_one_change),
-        cmocka_unit_test(test_exec_comes_before_what_follows),
-        cmocka_unit_test(test_one_command_that_is_refused_refuses_all),
-        cmocka_unit_test(test_a_field_without_a_value_is_queued),
-        cmocka_unit_test(test_a_watched_key),
-        cmocka_unit_test(test_a_watched_key_and_commands_without_one),
-        cmocka_unit_test(test_a_watched_key_that_stays_as_it_is),
-        cmocka_unit_test(test_exec_of_nothing_tells_of_watched_keys),
-        cmocka_unit_test(test_a_part_that_fails),
-        cmocka_unit_test(test_commands_that_are_made_of_others),
-        cmocka_unit_test(test_exec_that_fails),
-        cmocka_unit_test(test_WATCH_of_an_absent_key_outlives_the_tombstone),
-        cmocka_unit_test(test_watchers_of_an_absent_key_share_its_tombstone),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -42,13 +42,3 @@ TEST(test_names_tell_which_keys)
         client_close(&client);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_letters),
-        cmocka_unit_test(test_names_tell_which_keys),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

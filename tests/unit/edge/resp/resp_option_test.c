@@ -57,13 +57,3 @@ TEST(test_when_a_value_ends)
     }
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_options_that_exclude_each_other),
-        cmocka_unit_test(test_when_a_value_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -66,13 +66,3 @@ TEST(test_fields)
     redis_hears(&client, ":2\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_set_in_two_pages),
-        cmocka_unit_test(test_fields),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -134,18 +134,3 @@ TEST(test_a_request_is_bounded_as_a_whole)
     assert_int_equal(parse("*4\r\n$9\r\n123456789\r\n$9\r\n123456789\r\n$9\r\n123456789\r\n$9\r\n"),
                      STATUS_BAD);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_request),
-        cmocka_unit_test(test_every_prefix_waits),
-        cmocka_unit_test(test_what_is_no_request),
-        cmocka_unit_test(test_an_array_of_nothing),
-        cmocka_unit_test(test_an_empty_line),
-        cmocka_unit_test(test_whole_numbers),
-        cmocka_unit_test(test_a_request_is_bounded_as_a_whole),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

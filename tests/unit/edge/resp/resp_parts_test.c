@@ -204,19 +204,3 @@ TEST(test_a_write_that_fails_half_way_says_so)
     assert_null(strstr(error, "in part"));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_many_keys_are_one_answer),
-        cmocka_unit_test(test_one_failure_is_the_answer),
-        cmocka_unit_test(test_thousands_of_keys),
-        cmocka_unit_test(test_a_list_of_thousands),
-        cmocka_unit_test(test_a_late_failure_is_the_answer),
-        cmocka_unit_test(test_a_list_is_bounded_in_bytes),
-        cmocka_unit_test(test_a_connection_may_end_amid_parts),
-        cmocka_unit_test(test_a_write_that_fails_half_way_says_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -116,15 +116,3 @@ TEST(test_no_list_is_not_no_string)
 
     assert_replies(rows);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sorted_sets),
-        cmocka_unit_test(test_texts),
-        cmocka_unit_test(test_sort),
-        cmocka_unit_test(test_no_list_is_not_no_string),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -276,23 +276,3 @@ TEST(test_a_subscriber_that_missed_events_is_disconnected)
     assert_true(edge_conn_wants_close(client.conn));
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_subscriber_that_missed_events_is_disconnected),
-
-        cmocka_unit_test(test_with_version_2_a_listener_does_nothing_else),
-        cmocka_unit_test(test_with_version_3_messages_are_pushes),
-        cmocka_unit_test(test_many_names_are_many_replies),
-        cmocka_unit_test(test_who_listens_to_nothing_ends_that),
-        cmocka_unit_test(test_a_client_that_does_not_read_is_cut),
-        cmocka_unit_test(test_channels_want_a_token_for_all_keys),
-        cmocka_unit_test(test_who_only_listens_is_let_go),
-        cmocka_unit_test(test_who_listens_is_told),
-        cmocka_unit_test(test_RESET_makes_a_new_client),
-        cmocka_unit_test(test_publish_waits_for_everything_but_another_publish),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -59,13 +59,3 @@ TEST(test_the_first_word_of_an_error)
         buffer_close(&buffer);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_both_forms),
-        cmocka_unit_test(test_the_first_word_of_an_error),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -50,14 +50,3 @@ TEST(test_a_transaction_has_bounds)
     assert_memory_equal(client_take(&client), "-EXECABORT ", 11);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_several_keys_are_one_transaction),
-        cmocka_unit_test(test_a_watched_key_that_has_changed),
-        cmocka_unit_test(test_a_transaction_has_bounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -65,14 +65,3 @@ TEST(test_a_script_removes_the_members_that_it_has_popped)
     owner_says(owner, "SINTER s t", "*0\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_script_draws_anew),
-        cmocka_unit_test(test_each_command_of_one_change_draws_anew),
-        cmocka_unit_test(test_a_script_removes_the_members_that_it_has_popped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -211,22 +211,3 @@ TEST(test_a_read_only_script_that_keeps_losing_asks_for_locks)
     redis_hears(&owner->client, ":1\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys_are_named_at_once),
-        cmocka_unit_test(test_a_blocking_move_outlasts_timeouts),
-        cmocka_unit_test(test_time_is_read_after_all_keys),
-        cmocka_unit_test(test_a_script_may_name_keys_after_the_time),
-        cmocka_unit_test(test_pipelined_scripts_see_increasing_times),
-        cmocka_unit_test(test_keys_of_one_command_are_named_at_once),
-        cmocka_unit_test(test_also_who_changes_nothing_comes_to_an_end),
-        cmocka_unit_test(test_an_element_moves_while_its_lists_change),
-        cmocka_unit_test(test_a_script_that_loses_without_working_copies_returns_to_them),
-        cmocka_unit_test(test_a_refusal_looks_at_few_keys),
-        cmocka_unit_test(test_a_read_only_script_that_keeps_losing_asks_for_locks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

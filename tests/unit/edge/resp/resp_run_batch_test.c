@@ -92,15 +92,3 @@ TEST(test_none_runs_again_that_may_have_been_made)
     }
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_scripts_behind_each_other_have_one_end),
-        cmocka_unit_test(test_all_run_again_when_somebody_was_faster),
-        cmocka_unit_test(test_each_is_made_by_itself_where_drafts_will_not_do),
-        cmocka_unit_test(test_none_runs_again_that_may_have_been_made),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -96,16 +96,3 @@ TEST(test_many_writes_keep_metadata_and_expiry_as_few_do)
         owner_close(owner);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_many_writes_cost_few_questions_and_are_all_made),
-        cmocka_unit_test(test_a_key_that_ends_up_deleted),
-        cmocka_unit_test(test_a_failed_command_of_several_keys_is_undone_in_the_copy),
-        cmocka_unit_test(test_SPOP_removes_the_member_that_the_script_was_given),
-        cmocka_unit_test(test_many_writes_keep_metadata_and_expiry_as_few_do),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

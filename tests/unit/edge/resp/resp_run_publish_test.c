@@ -86,15 +86,3 @@ TEST(test_a_refused_message_is_an_error_among_the_replies)
     owner_says(owner, "GET k", "$1\r\n1\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_EXEC_reports_the_number_of_subscribers),
-        cmocka_unit_test(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit),
-        cmocka_unit_test(test_an_overloaded_peer_refuses_the_whole_script),
-        cmocka_unit_test(test_a_refused_message_is_an_error_among_the_replies),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -17,12 +17,3 @@ TEST(test_each_key_has_one_place)
     resp_run_clear(run);
     free(run);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_key_has_one_place),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

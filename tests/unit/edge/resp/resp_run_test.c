@@ -109,15 +109,3 @@ TEST(test_a_watch_in_another_database_is_refused)
     owner_says(owner, "EXEC", "*1\r\n$-1\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_watch_in_another_database_is_refused),
-        cmocka_unit_test(test_commands_about_several_keys),
-        cmocka_unit_test(test_others_may_be_faster),
-        cmocka_unit_test(test_a_script_about_too_many_keys),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

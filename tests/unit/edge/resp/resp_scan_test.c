@@ -146,17 +146,3 @@ TEST(test_walks_of_one_client_leave_the_cursors_of_others)
     (void)scan_page(&client, mine);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_cursor_stands_for_a_key),
-        cmocka_unit_test(test_dbsize_walks_to_the_end),
-        cmocka_unit_test(test_keys_in_two_pages),
-        cmocka_unit_test(test_keys_ends_at_its_bound),
-        cmocka_unit_test(test_a_long_walk_ends_with_its_client),
-        cmocka_unit_test(test_walks_of_one_client_leave_the_cursors_of_others),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

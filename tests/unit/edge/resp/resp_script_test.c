@@ -196,21 +196,3 @@ TEST(test_a_script_about_one_key_names_more_in_a_command)
     owner_says(owner, "EVAL return~redis.call('unlink','a','b') 1 a", ":0\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_script_about_one_key_is_one_op),
-        cmocka_unit_test(test_a_value_outlives_its_script),
-        cmocka_unit_test(test_names_of_scripts),
-        cmocka_unit_test(test_loading_a_script_does_not_run_it),
-        cmocka_unit_test(test_a_slow_script_leaves_its_owner_and_runs_in_slices),
-        cmocka_unit_test(test_commands_that_scan_a_value_count_as_work_at_the_owner),
-        cmocka_unit_test(test_a_long_script_on_a_busy_key_commits_and_an_endless_one_runs_once),
-        cmocka_unit_test(test_what_is_refused),
-        cmocka_unit_test(test_nothing_passes_a_script_that_reaches_for_other_keys),
-        cmocka_unit_test(test_a_script_about_one_key_names_more_in_a_command),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -174,19 +174,3 @@ TEST(test_a_peer_that_is_starting_replies_LOADING)
     assert_memory_equal(client_take(&client), "-LOADING ", 9);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_select),
-        cmocka_unit_test(test_a_database_is_made_strong_when_it_is_selected),
-        cmocka_unit_test(test_what_comes_behind_it_waits),
-        cmocka_unit_test(test_one_that_cannot_be_made_yet_is_not_selected),
-        cmocka_unit_test(test_others_stay_what_they_are),
-        cmocka_unit_test(test_databases_have_a_bound_where_they_get_an_order),
-        cmocka_unit_test(test_nothing_is_done_to_keys_before_their_database_is_made),
-        cmocka_unit_test(test_a_peer_that_is_starting_replies_LOADING),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -102,14 +102,3 @@ TEST(test_help)
     }
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_ping_echo_quit), cmocka_unit_test(test_hello),
-        cmocka_unit_test(test_time),           cmocka_unit_test(test_what_programs_ask_first),
-        cmocka_unit_test(test_help),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

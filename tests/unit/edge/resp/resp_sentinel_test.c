@@ -117,15 +117,3 @@ TEST(test_what_is_refused)
     assert_memory_equal(ask(&client, "SENTINEL masters"), "-ERR this peer cannot report", 28);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_master_is_who_was_asked),
-        cmocka_unit_test(test_other_peers_are_replicas_and_sentinels),
-        cmocka_unit_test(test_a_stranger_hears_of_no_other_peer),
-        cmocka_unit_test(test_what_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -126,16 +126,3 @@ TEST(test_what_redis_would_watch)
     assert_memory_equal(client_take(&client), "-ERR MONITOR is not supported", 28);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_took_long_is_listed),
-        cmocka_unit_test(test_long_commands_are_cut),
-        cmocka_unit_test(test_the_oldest_makes_room),
-        cmocka_unit_test(test_how_much_is_kept_can_be_set),
-        cmocka_unit_test(test_what_redis_would_watch),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -92,14 +92,3 @@ TEST(test_the_last_ids_of_several_streams_are_of_one_moment)
                 "*1\r\n*2\r\n$1\r\na\r\n*1\r\n*2\r\n$3\r\n2-1\r\n*2\r\n$1\r\ng\r\n$1\r\nw\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_at_once),
-        cmocka_unit_test(test_later),
-        cmocka_unit_test(test_the_last_ids_of_several_streams_are_of_one_moment),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

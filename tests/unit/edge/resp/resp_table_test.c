@@ -75,15 +75,3 @@ TEST(test_what_a_client_learns_of_commands)
     redis_hears(&client, "-ERR syntax error\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_names_ascend_and_are_found),
-        cmocka_unit_test(test_unknown_and_misused_commands),
-        cmocka_unit_test(test_an_unknown_command_with_much_behind_it),
-        cmocka_unit_test(test_what_a_client_learns_of_commands),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -159,17 +159,3 @@ TEST(test_on_and_off)
     assert_memory_equal(client_take(&client), "-ERR client tracking needs the push messages", 38);
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_was_read_is_told_once),
-        cmocka_unit_test(test_a_change_during_the_read_comes_behind_the_answer),
-        cmocka_unit_test(test_many_keys),
-        cmocka_unit_test(test_only_what_is_asked_for),
-        cmocka_unit_test(test_everything_that_begins_so),
-        cmocka_unit_test(test_on_and_off),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

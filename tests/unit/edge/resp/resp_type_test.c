@@ -79,14 +79,3 @@ TEST(test_estimates)
     redis_hears(&client, ":2\r\n");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_counting),
-        cmocka_unit_test(test_members_are_rows),
-        cmocka_unit_test(test_estimates),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -133,18 +133,3 @@ TEST(test_a_later_list_is_popped_only_while_the_earlier_ones_are_empty)
     owner_says(owner, "BZPOPMIN none z 0", "*3\r\n$1\r\nz\r\n$1\r\nm\r\n$1\r\n1\r\n");
     owner_close(owner);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_there_is_taken_at_once),
-        cmocka_unit_test(test_nothing_is_waited_for),
-        cmocka_unit_test(test_nothing_is_taken_for_who_has_gone),
-        cmocka_unit_test(test_a_wait_that_nobody_answers_is_no_error),
-        cmocka_unit_test(test_times),
-        cmocka_unit_test(test_who_has_waited_in_vain_gets_no_list),
-        cmocka_unit_test(test_a_later_list_is_popped_only_while_the_earlier_ones_are_empty),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -54,15 +54,3 @@ TEST(test_decimal_numbers_have_64_bits)
     assert_true(edge_decimal(SLICE_NONE, &number));
     assert_int_equal(number, 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_decimal_numbers_have_64_bits),
-        cmocka_unit_test(test_etag_round_trip),
-        cmocka_unit_test(test_bad_etags),
-        cmocka_unit_test(test_base64_decodes_only_the_one_spelling),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

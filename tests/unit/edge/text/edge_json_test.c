@@ -35,13 +35,3 @@ TEST(test_values)
     buffer_close(&text);
     json_decref(list);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_harmless_in_a_page),
-        cmocka_unit_test(test_values),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -34,13 +34,3 @@ TEST(test_the_longest_key)
                      (KEY_SIZE_MAX + 2) / 3 * 4);
     json_decref(object);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys),
-        cmocka_unit_test(test_the_longest_key),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

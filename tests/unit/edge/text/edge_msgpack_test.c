@@ -170,18 +170,3 @@ TEST(test_a_batch)
                "{\"results\":[{\"status\":204,\"acks\":\"2/3\"},{\"status\":400,\"problem\":{");
     client_close(&client);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_kind_of_value),
-        cmocka_unit_test(test_what_json_cannot_say),
-        cmocka_unit_test(test_hostile_bodies_cost_nothing),
-        cmocka_unit_test(test_out_and_in),
-        cmocka_unit_test(test_who_speaks_it),
-        cmocka_unit_test(test_documents_and_bodies),
-        cmocka_unit_test(test_a_batch),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -96,17 +96,3 @@ TEST(test_too_much_leaves_nothing)
     assert_slice(slice_of(buffer.data, buffer.size), "abc");
     buffer_close(&buffer);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_numbers),
-        cmocka_unit_test(test_base64),
-        cmocka_unit_test(test_etag_is_base64_of_eight_bytes),
-        cmocka_unit_test(test_json_escapes),
-        cmocka_unit_test(test_percent_escapes),
-        cmocka_unit_test(test_too_much_leaves_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -63,14 +63,3 @@ TEST(test_every_code_point)
         assert_int_equal(edge_is_utf8(slice_of(text, size)), code < 0xd800 || code > 0xdfff);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_decode),
-        cmocka_unit_test(test_utf8),
-        cmocka_unit_test(test_every_code_point),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -180,21 +180,3 @@ TEST(test_long_words_are_cut)
     edge_fault_set(&fault, PROBLEM_CONFLICT, text, text, NULL);
     assert_int_equal(strlen(fault.detail), EDGE_DETAIL_MAX - 1);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows),
-        cmocka_unit_test(test_statuses),
-        cmocka_unit_test(test_words_of_a_quorum),
-        cmocka_unit_test(test_a_refusal_by_a_quorum_names_its_cause),
-        cmocka_unit_test(test_words_of_no_answer_at_all),
-        cmocka_unit_test(test_words_of_too_much_work),
-        cmocka_unit_test(test_words_of_a_full_disk),
-        cmocka_unit_test(test_words_of_a_full_namespace),
-        cmocka_unit_test(test_words_of_a_lock_that_is_deleted),
-        cmocka_unit_test(test_long_words_are_cut),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -437,21 +437,3 @@ TEST(test_a_silent_name_server_does_not_hold_the_loop)
     sem_wait(&is_asked);
     sem_post(&answered_already);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_status_says_how_good_it_is),
-        cmocka_unit_test(test_half_an_answer_is_none),
-        cmocka_unit_test(test_a_redirect_is_not_followed),
-        cmocka_unit_test(test_of_a_long_answer_the_beginning_counts),
-        cmocka_unit_test(test_method_and_headers_are_sent_and_ours_cannot_be_replaced),
-        cmocka_unit_test(test_a_connection_is_enough_for_tcp_and_is_closed),
-        cmocka_unit_test(test_only_machines_of_the_cluster_are_reached),
-        cmocka_unit_test(test_only_http_is_spoken),
-        cmocka_unit_test(test_an_application_says_by_grpc_how_it_is),
-        cmocka_unit_test(test_a_silent_name_server_does_not_hold_the_loop),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

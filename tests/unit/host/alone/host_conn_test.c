@@ -1,7 +1,7 @@
 /* host_conn_test.c: one client, from its first byte to its last. */
 #include "host_client.h"
 
-TEST(test_pipelined)
+TEST_WITH(test_pipelined, world_open, world_close)
 {
     int client = connect_http();
 
@@ -15,7 +15,7 @@ TEST(test_pipelined)
 }
 
 /* A client that goes away cancels; a reply that comes late finds nobody and harms nothing. */
-TEST(test_cancel)
+TEST_WITH(test_cancel, world_open, world_close)
 {
     int client = connect_http();
     struct linger now = {1, 0};
@@ -39,7 +39,7 @@ TEST(test_cancel)
 }
 
 /* Whoever answers with a stream hears when the client has taken what was said. */
-TEST(test_taken)
+TEST_WITH(test_taken, world_open, world_close)
 {
     int client = connect_http();
     struct result result = {.kind = OP_WATCH, .is_more = true};
@@ -57,7 +57,7 @@ TEST(test_taken)
 }
 
 /* What a client does not read must not fill the memory the kernel has for everybody. */
-TEST(test_slow_reader_costs_little)
+TEST_WITH(test_slow_reader_costs_little, world_open, world_close)
 {
     enum { LARGE = 4 << 20 };
     static uint8_t body[LARGE];
@@ -78,7 +78,7 @@ TEST(test_slow_reader_costs_little)
     close(client);
 }
 
-TEST(test_refused_request_then_end)
+TEST_WITH(test_refused_request_then_end, world_open, world_close)
 {
     int client = connect_http();
     char room[16];
@@ -98,7 +98,7 @@ TEST(test_refused_request_then_end)
 }
 
 /* A client that shuts its side after the request is still answered. */
-TEST(test_half_closed)
+TEST_WITH(test_half_closed, world_open, world_close)
 {
     int client = connect_http();
 
@@ -107,16 +107,4 @@ TEST(test_half_closed)
     shutdown(client, SHUT_WR);
     hear(client, 1);
     close(client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {world_test(test_pipelined),
-                                       world_test(test_cancel),
-                                       world_test(test_taken),
-                                       world_test(test_slow_reader_costs_little),
-                                       world_test(test_refused_request_then_end),
-                                       world_test(test_half_closed)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -8,7 +8,7 @@ static void perform(struct effect effect)
     assert_int_equal(world.performed, world.effects.count);
 }
 
-TEST(test_opened)
+TEST_WITH(test_opened, world_open, world_close)
 {
     const struct event *event = &world_node.last[EVENT_OPENED];
 
@@ -20,7 +20,7 @@ TEST(test_opened)
 }
 
 /* A new boot record, then OPENED with another actor. */
-TEST(test_reopen)
+TEST_WITH(test_reopen, world_open, world_close)
 {
     uint64_t first;
 
@@ -32,20 +32,20 @@ TEST(test_reopen)
     assert_true(world_node.last[EVENT_OPENED].opened.actor != first);
 }
 
-TEST(test_stop)
+TEST_WITH(test_stop, world_open, world_close)
 {
     perform((struct effect){.kind = EFFECT_STOP, .stop = {.reason = STATUS_OK}});
     assert_true(world.is_stopping);
     assert_int_equal(world.exit, HOST_EXIT_OK);
 }
 
-TEST(test_stop_after_failure)
+TEST_WITH(test_stop_after_failure, world_open, world_close)
 {
     perform((struct effect){.kind = EFFECT_STOP, .stop = {.reason = STATUS_IO}});
     assert_int_equal(world.exit, HOST_EXIT_FAILURE);
 }
 
-TEST(test_read)
+TEST_WITH(test_read, world_open, world_close)
 {
     struct effect effect = {.kind = EFFECT_READ};
 
@@ -60,7 +60,7 @@ TEST(test_read)
 }
 
 /* What is asked of links and tickets that are gone is nothing. */
-TEST(test_gone)
+TEST_WITH(test_gone, world_open, world_close)
 {
     static struct result result = {.kind = OP_METRICS};
     struct effect effect = {.kind = EFFECT_CLOSE};
@@ -76,13 +76,4 @@ TEST(test_gone)
     effect.reply.result = &result;
     perform(effect);
     assert_int_equal(world_node.count, 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {world_test(test_opened), world_test(test_reopen),
-                                       world_test(test_stop),   world_test(test_stop_after_failure),
-                                       world_test(test_read),   world_test(test_gone)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

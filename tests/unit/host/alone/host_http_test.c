@@ -4,7 +4,7 @@
 #include "host_client.h"
 #include "host_conn.h"
 
-TEST(test_request_and_reply)
+TEST_WITH(test_request_and_reply, world_open, world_close)
 {
     int client = connect_http();
 
@@ -17,7 +17,7 @@ TEST(test_request_and_reply)
     close(client);
 }
 
-TEST(test_drain)
+TEST_WITH(test_drain, world_open, world_close)
 {
     int idle = connect_http(), busy = connect_http();
     struct result result = {.kind = OP_GET, .status = STATUS_MISSING};
@@ -34,7 +34,7 @@ TEST(test_drain)
 }
 
 /* Who was connected by the kernel when the peer stops is answered, whether it has asked or will. */
-TEST(test_a_stop_answers_who_waits)
+TEST_WITH(test_a_stop_answers_who_waits, world_open, world_close)
 {
     int clients[100];
 
@@ -58,7 +58,7 @@ TEST(test_a_stop_answers_who_waits)
 
 /* Whoever keeps a connection is told to come no more. One who does not listen ends nothing but
  * its own patience. */
-TEST(test_a_stop_ends_kept_connections)
+TEST_WITH(test_a_stop_ends_kept_connections, world_open, world_close)
 {
     int polite = connect_http(), deaf = connect_http();
     char last;
@@ -80,7 +80,7 @@ TEST(test_a_stop_ends_kept_connections)
     close(deaf);
 }
 
-TEST(test_deadline)
+TEST_WITH(test_deadline, world_open, world_close)
 {
     int client = connect_http();
 
@@ -105,7 +105,7 @@ static void note(void *visitor, const struct edge_client *client)
 }
 
 /* Everybody who is connected is shown, the oldest first. */
-TEST(test_clients_are_shown)
+TEST_WITH(test_clients_are_shown, world_open, world_close)
 {
     struct edge_client seen[2] = {{.age_ms = 0}};
     int first = connect_http(), second;
@@ -130,7 +130,7 @@ TEST(test_clients_are_shown)
 }
 
 /* Another protocol behind another socket; what becomes of its requests is the same. */
-TEST(test_redis_client)
+TEST_WITH(test_redis_client, world_open, world_close)
 {
     int client = world_connect(&world_at.http_at[1].address, SOCK_STREAM);
     char text[64] = "";
@@ -167,7 +167,7 @@ static void check_turns(struct node *node, const struct event *event, struct eff
 }
 
 /* More clients than are served together send several requests each before they listen. */
-TEST(test_a_crowd_is_served_in_order)
+TEST_WITH(test_a_crowd_is_served_in_order, world_open, world_close)
 {
     int clients[CROWD];
 
@@ -196,7 +196,7 @@ TEST(test_a_crowd_is_served_in_order)
 }
 
 /* With places for two clients, the one that nobody uses gives way to a third. */
-TEST(test_idle_clients_give_way)
+TEST_WITH(test_idle_clients_give_way, world_open, world_close)
 {
     int first = connect_http(), second = connect_http(), third;
     char byte;
@@ -220,7 +220,7 @@ TEST(test_idle_clients_give_way)
 
 /* Nobody is idle: whoever asks for the health of the peer is heard, others are told why there is no
  * place, however many come. */
-TEST(test_no_place)
+TEST_WITH(test_no_place, world_open, world_close)
 {
     int busy = connect_http(), other;
 
@@ -248,7 +248,7 @@ TEST(test_no_place)
 }
 
 /* Without memory one large request is read. The next waits unread until that one is gone. */
-TEST(test_large_requests_wait_for_room)
+TEST_WITH(test_large_requests_wait_for_room, world_open, world_close)
 {
     enum { SIZE = 500000 };
     static char body[SIZE];
@@ -287,7 +287,7 @@ TEST(test_large_requests_wait_for_room)
 }
 
 /* A listener with somebody waiting is always ready: without descriptors it must rest. */
-TEST(test_no_descriptor_left)
+TEST_WITH(test_no_descriptor_left, world_open, world_close)
 {
     int client = connect_http(), next = dup(client);
     struct rlimit before, tight;
@@ -308,7 +308,7 @@ TEST(test_no_descriptor_left)
     close(client);
 }
 
-TEST(test_an_address_has_a_limit_of_connections)
+TEST_WITH(test_an_address_has_a_limit_of_connections, world_open, world_close)
 {
     int first = connect_http(), second, third;
 
@@ -327,23 +327,4 @@ TEST(test_an_address_has_a_limit_of_connections)
     assert_non_null(strstr(hear(third, 1), "HTTP/1.1 404 "));
     close(second);
     close(third);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {world_test(test_an_address_has_a_limit_of_connections),
-                                       world_test(test_request_and_reply),
-                                       world_test(test_drain),
-                                       world_test(test_a_stop_answers_who_waits),
-                                       world_test(test_a_stop_ends_kept_connections),
-                                       world_test(test_deadline),
-                                       world_test(test_clients_are_shown),
-                                       world_test(test_redis_client),
-                                       world_test(test_a_crowd_is_served_in_order),
-                                       world_test(test_idle_clients_give_way),
-                                       world_test(test_no_place),
-                                       world_test(test_large_requests_wait_for_room),
-                                       world_test(test_no_descriptor_left)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

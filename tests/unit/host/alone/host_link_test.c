@@ -13,7 +13,7 @@ static void echo(struct node *node, const struct event *event, struct effects *e
     }
 }
 
-TEST(test_inbound)
+TEST_WITH(test_inbound, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_STREAM);
     char room[16];
@@ -30,7 +30,7 @@ TEST(test_inbound)
     assert_int_equal(world_node.last[EVENT_LINK_DOWN].link.reason, STATUS_CLOSED);
 }
 
-TEST(test_outbound)
+TEST_WITH(test_outbound, world_open, world_close)
 {
     struct address any = {.family = 4, .ip = {127, 0, 0, 1}}, there;
     int listener = host_socket_open(&any, SOCK_STREAM, &there), server;
@@ -56,7 +56,7 @@ TEST(test_outbound)
     close(listener);
 }
 
-TEST(test_nobody_there)
+TEST_WITH(test_nobody_there, world_open, world_close)
 {
     struct address any = {.family = 4, .ip = {127, 0, 0, 1}}, nobody;
     struct address none = {0};
@@ -70,7 +70,7 @@ TEST(test_nobody_there)
 }
 
 /* What the kernel does not take waits in order; LINK_ROOM tells when it went. */
-TEST(test_more_than_the_kernel_takes)
+TEST_WITH(test_more_than_the_kernel_takes, world_open, world_close)
 {
     size_t size = 8u << 20, got = 0;
     uint8_t *bytes = malloc(size), *room = malloc(size);
@@ -99,7 +99,7 @@ TEST(test_more_than_the_kernel_takes)
 }
 
 /* A listener with somebody waiting is always ready: without descriptors it must rest. */
-TEST(test_no_descriptor_left)
+TEST_WITH(test_no_descriptor_left, world_open, world_close)
 {
     struct address nobody = {.family = 4, .ip = {127, 0, 0, 1}, .port = 9};
     int client = world_connect(&world_at.mesh[0], SOCK_STREAM), next = dup(client);
@@ -121,17 +121,4 @@ TEST(test_no_descriptor_left)
     assert_int_equal(setrlimit(RLIMIT_NOFILE, &before), 0);
     world_turn_until(EVENT_LINK_UP, 1);
     close(client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        world_test(test_inbound),
-        world_test(test_outbound),
-        world_test(test_nobody_there),
-        world_test(test_more_than_the_kernel_takes),
-        world_test(test_no_descriptor_left),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

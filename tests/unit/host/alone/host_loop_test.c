@@ -11,7 +11,7 @@ static void stall(uint64_t us)
 
 /* A peer that was stalled reads the datagrams that wait before its timer judges anybody, although
  * the timer was due first. */
-TEST(test_datagrams_before_the_timer)
+TEST_WITH(test_datagrams_before_the_timer, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_DGRAM);
 
@@ -30,7 +30,7 @@ TEST(test_datagrams_before_the_timer)
 }
 
 /* The same for bytes of a link, where the fallback ping is answered. */
-TEST(test_links_before_the_timer)
+TEST_WITH(test_links_before_the_timer, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_STREAM);
 
@@ -47,7 +47,7 @@ TEST(test_links_before_the_timer)
     close(client);
 }
 
-TEST(test_timer_comes_when_due)
+TEST_WITH(test_timer_comes_when_due, world_open, world_close)
 {
     instant due = host_clock_now() + INSTANT_MS(3);
 
@@ -79,7 +79,7 @@ static void ask_to_write(struct node *node, const struct event *event, struct ef
     }
 }
 
-TEST(test_store_completions)
+TEST_WITH(test_store_completions, world_open, world_close)
 {
     world_node.answer = ask_to_write;
     world_node.deadline = host_clock_now();
@@ -97,7 +97,7 @@ static void write_for_client(struct node *node, const struct event *event, struc
         push_write(effects);
 }
 
-TEST(test_ask_gets_to_the_end)
+TEST_WITH(test_ask_gets_to_the_end, world_open, world_close)
 {
     struct event event = {.kind = EVENT_REQUEST};
 
@@ -122,7 +122,7 @@ static void tell_peer(struct node *node, const struct event *event, struct effec
     effect->datagram.bytes = bytes;
 }
 
-TEST(test_ask_keeps_what_is_sent)
+TEST_WITH(test_ask_keeps_what_is_sent, world_open, world_close)
 {
     struct event event = {.kind = EVENT_REQUEST};
 
@@ -135,7 +135,7 @@ TEST(test_ask_keeps_what_is_sent)
     assert_int_equal(world.effects.count, 0);
 }
 
-TEST(test_stop)
+TEST_WITH(test_stop, world_open, world_close)
 {
     host_stop(&world, 7);
     host_loop_run(&world); /* nobody is connected: it ends at once */
@@ -144,19 +144,4 @@ TEST(test_stop)
     host_stop(&world, 8); /* the second time says: now */
     assert_int_equal(world.exit, 7);
     assert_true(world.stop_at <= host_clock_now());
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        world_test(test_datagrams_before_the_timer),
-        world_test(test_links_before_the_timer),
-        world_test(test_timer_comes_when_due),
-        world_test(test_store_completions),
-        world_test(test_ask_gets_to_the_end),
-        world_test(test_ask_keeps_what_is_sent),
-        world_test(test_stop),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -58,7 +58,7 @@ FIXTURE(order_close)
     return world_close(state);
 }
 
-TEST(test_it_is_made_as_soon_as_the_peer_serves)
+TEST_WITH(test_it_is_made_as_soon_as_the_peer_serves, order_open, order_close)
 {
     world_is_new = true;
     turns(STATUS_OK, 3);
@@ -75,7 +75,7 @@ TEST(test_it_is_made_as_soon_as_the_peer_serves)
     assert_int_equal(asked, 1);
 }
 
-TEST(test_one_with_keys_or_settings_stays)
+TEST_WITH(test_one_with_keys_or_settings_stays, order_open, order_close)
 {
     static const enum status why[] = {STATUS_CONFLICT, STATUS_PRECONDITION};
 
@@ -90,7 +90,7 @@ TEST(test_one_with_keys_or_settings_stays)
     }
 }
 
-TEST(test_another_peer_may_be_faster)
+TEST_WITH(test_another_peer_may_be_faster, order_open, order_close)
 {
     rival = RIVAL;
     turns(STATUS_PRECONDITION, 5);
@@ -100,7 +100,7 @@ TEST(test_another_peer_may_be_faster)
     assert_true(is_due("redis")); /* it was strong, and did not stay for what is in it */
 }
 
-TEST(test_it_tries_until_enough_peers_are_there)
+TEST_WITH(test_it_tries_until_enough_peers_are_there, order_open, order_close)
 {
     turns(STATUS_UNREACHABLE, 20);
     assert_int_equal(asked, 20);
@@ -108,18 +108,4 @@ TEST(test_it_tries_until_enough_peers_are_there)
     turns(STATUS_OK, 2);
     assert_int_equal(asked, 1);
     assert_false(is_due("redis"));
-}
-
-#define order_test(name) cmocka_unit_test_setup_teardown(name, order_open, order_close)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        order_test(test_it_is_made_as_soon_as_the_peer_serves),
-        order_test(test_one_with_keys_or_settings_stays),
-        order_test(test_another_peer_may_be_faster),
-        order_test(test_it_tries_until_enough_peers_are_there),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -76,7 +76,7 @@ static const char *take(const char *answer)
     return text;
 }
 
-TEST(test_traces_are_sent_until_they_are_taken)
+TEST_WITH(test_traces_are_sent_until_they_are_taken, otlp_setup, otlp_teardown)
 {
     const char *message;
 
@@ -93,14 +93,4 @@ TEST(test_traces_are_sent_until_they_are_taken)
     message = take("HTTP/1.1 200 Good\r\nContent-Length: 2\r\n\r\n{}");
     assert_null(strstr(message, "/v1/kv/app/second"));
     assert_non_null(strstr(message, "/v1/kv/app/third"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_traces_are_sent_until_they_are_taken, otlp_setup,
-                                        otlp_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

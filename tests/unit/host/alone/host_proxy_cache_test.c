@@ -33,7 +33,7 @@ static void wait_until(unsigned wanted)
     assert_int_equal(count, wanted);
 }
 
-TEST(test_one_asks_and_all_are_answered)
+TEST_WITH(test_one_asks_and_all_are_answered, cache_open, proxy_close_world)
 {
     int clients[4], server;
 
@@ -59,7 +59,7 @@ TEST(test_one_asks_and_all_are_answered)
     close(server);
 }
 
-TEST(test_who_asks_may_leave)
+TEST_WITH(test_who_asks_may_leave, cache_open, proxy_close_world)
 {
     int first = world_connect(&proxy_at, SOCK_STREAM), second, server;
 
@@ -78,7 +78,7 @@ TEST(test_who_asks_may_leave)
     close(server);
 }
 
-TEST(test_nobody_waits_for_long)
+TEST_WITH(test_nobody_waits_for_long, cache_open, proxy_close_world)
 {
     int first = world_connect(&proxy_at, SOCK_STREAM), second, server, other;
 
@@ -99,7 +99,7 @@ TEST(test_nobody_waits_for_long)
     close(other);
 }
 
-TEST(test_nobody_waits_for_a_slow_reader)
+TEST_WITH(test_nobody_waits_for_a_slow_reader, cache_open, proxy_close_world)
 {
     int first = world_connect(&proxy_at, SOCK_STREAM), second, server, other;
 
@@ -125,7 +125,7 @@ TEST(test_nobody_waits_for_a_slow_reader)
 }
 
 /* A body that is larger than all buffers, to a client who takes it later. */
-TEST(test_a_large_copy_is_poured)
+TEST_WITH(test_a_large_copy_is_poured, cache_open, proxy_close_world)
 {
     static char body[BIG];
     int client = world_connect(&proxy_at, SOCK_STREAM), server;
@@ -162,7 +162,7 @@ TEST(test_a_large_copy_is_poured)
     close(server);
 }
 
-TEST(test_an_old_answer_when_nobody_is_there)
+TEST_WITH(test_an_old_answer_when_nobody_is_there, cache_open, proxy_close_world)
 {
     int client = world_connect(&proxy_at, SOCK_STREAM), server;
 
@@ -179,18 +179,4 @@ TEST(test_an_old_answer_when_nobody_is_there)
     proxy_send(client, GET);
     assert_non_null(strstr(proxy_read(client, "ok"), "; hit; ttl=-2\r\n"));
     close(client);
-}
-
-#define cache_test(name) cmocka_unit_test_setup_teardown(name, cache_open, proxy_close_world)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cache_test(test_one_asks_and_all_are_answered),
-                                       cache_test(test_who_asks_may_leave),
-                                       cache_test(test_nobody_waits_for_long),
-                                       cache_test(test_nobody_waits_for_a_slow_reader),
-                                       cache_test(test_a_large_copy_is_poured),
-                                       cache_test(test_an_old_answer_when_nobody_is_there)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

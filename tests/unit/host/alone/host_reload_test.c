@@ -24,7 +24,7 @@ static enum edge_change change(enum host_setting_id id)
     return world.settings[id].change;
 }
 
-TEST(test_a_file_is_read_again)
+TEST_WITH(test_a_file_is_read_again, world_open, world_close)
 {
     assert_true(reload("sync: {rate_max: 1MiB/s}\nnode: {zone: b}\n"));
     assert_int_equal(change(SETTING_SYNC_RATE_MAX), CHANGE_APPLIED);
@@ -40,7 +40,7 @@ TEST(test_a_file_is_read_again)
 }
 
 /* What the birth of the cluster has fixed waits for no start. */
-TEST(test_what_is_born_stays)
+TEST_WITH(test_what_is_born_stays, world_open, world_close)
 {
     assert_true(reload("defaults: {ttl: 1h}\ncluster: {partitions: 1024}\nnode: {zone: b}\n"));
     assert_int_equal(change(SETTING_DEFAULTS_TTL), CHANGE_NONE);
@@ -48,7 +48,7 @@ TEST(test_what_is_born_stays)
     assert_int_equal(change(SETTING_NODE_ZONE), CHANGE_WAITS);
 }
 
-TEST(test_a_mistake_changes_nothing)
+TEST_WITH(test_a_mistake_changes_nothing, world_open, world_close)
 {
     assert_true(reload("sync: {rate_max: 1MiB/s}\n"));
     assert_false(reload("sync: {rate_max: 2MiB/s}\nlog: {lefel: warn}\n"));
@@ -57,7 +57,7 @@ TEST(test_a_mistake_changes_nothing)
     assert_int_equal(world_told.sync_rate, 1 << 20);
 }
 
-TEST(test_one_setting)
+TEST_WITH(test_one_setting, world_open, world_close)
 {
     assert_true(host_reload(&world, "log.level", "trace", why));
     assert_int_equal(world.log.level, LEVEL_TRACE);
@@ -65,13 +65,4 @@ TEST(test_one_setting)
     assert_false(host_reload(&world, "log.level", "loud", why));
     assert_int_equal(world.log.level, LEVEL_TRACE);
     assert_true(host_reload(&world, "log.level", "error", why));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        world_test(test_a_file_is_read_again), world_test(test_what_is_born_stays),
-        world_test(test_a_mistake_changes_nothing), world_test(test_one_setting)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

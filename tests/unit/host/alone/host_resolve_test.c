@@ -35,7 +35,7 @@ TEST(test_literals)
         assert_false(host_resolve_literal(slice_text(names[i]), &found));
 }
 
-TEST(test_literals_need_no_thread)
+TEST_WITH(test_literals_need_no_thread, world_open, world_close)
 {
     world_node.answer = keep;
     host_resolve_names(world.resolve, slice_text("1.2.3.4,1.2.3.4:7440,,[::1]:9"));
@@ -44,7 +44,7 @@ TEST(test_literals_need_no_thread)
     assert_int_equal(seeds[1].port, 9);
 }
 
-TEST(test_names)
+TEST_WITH(test_names, world_open, world_close)
 {
     world_node.answer = keep;
     host_resolve_names(world.resolve, slice_text("localhost:81,1.2.3.4,localhost:x"));
@@ -58,16 +58,7 @@ TEST(test_names)
 }
 
 /* A stop does not wait for the thread. */
-TEST(test_abandoned)
+TEST_WITH(test_abandoned, world_open, world_close)
 {
     host_resolve_names(world.resolve, slice_text("localhost"));
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_literals),
-                                       world_test(test_literals_need_no_thread),
-                                       world_test(test_names), world_test(test_abandoned)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -86,7 +86,7 @@ static const char *take(const char *answer)
     return text;
 }
 
-TEST(test_the_url_is_called_until_somebody_takes_it)
+TEST_WITH(test_the_url_is_called_until_somebody_takes_it, scale_setup, scale_teardown)
 {
     const char *request;
 
@@ -102,14 +102,4 @@ TEST(test_the_url_is_called_until_somebody_takes_it)
     (void)take("HTTP/1.1 204 Good\r\n\r\n");
     look_later(INSTANT_S(120));
     assert_int_equal(accept4(listener, NULL, NULL, SOCK_CLOEXEC), -1);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup_teardown(test_the_url_is_called_until_somebody_takes_it, scale_setup,
-                                        scale_teardown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -85,7 +85,7 @@ FIXTURE(services_close)
     return 0;
 }
 
-TEST(test_what_files_say_is_registered_and_goes_with_them)
+TEST_WITH(test_what_files_say_is_registered_and_goes_with_them, services_open, services_close)
 {
     put("web.yaml", "name: web\nport: 80\nchecks:\n  - http: /health\n    interval: 5s\n");
     put("two.json", "{\"services\":[{\"name\":\"db\"},{\"name\":\"mq\",\"port\":5672}]}");
@@ -98,7 +98,7 @@ TEST(test_what_files_say_is_registered_and_goes_with_them)
     expect("remove web-80");
 }
 
-TEST(test_a_mistake_takes_nothing_out)
+TEST_WITH(test_a_mistake_takes_nothing_out, services_open, services_close)
 {
     put("web.yaml", "name: web\nport: 80\n");
     put("db.yaml", "name: db\n");
@@ -112,7 +112,7 @@ TEST(test_a_mistake_takes_nothing_out)
     expect("");
 }
 
-TEST(test_files_are_read_as_people_save_them)
+TEST_WITH(test_files_are_read_as_people_save_them, services_open, services_close)
 {
     char path[SCRATCH_SIZE + 64];
 
@@ -148,7 +148,7 @@ static void expect_problem(const char *text, const char *wanted)
         fail_msg("%s", host_services_problem(world.services));
 }
 
-TEST(test_quotes_make_no_difference)
+TEST_WITH(test_quotes_make_no_difference, services_open, services_close)
 {
     put("web.yaml", "name: 80\nport: \"8080\"\nweight: '2'\ntags: [1, true]\n"
                     "meta: {port: 1, version: 1.10}\nchecks: [{tcp: \"true\", fails: \"3\"}]\n");
@@ -159,7 +159,7 @@ TEST(test_quotes_make_no_difference)
     assert_string_equal(host_services_problem(world.services), "");
 }
 
-TEST(test_mistakes_are_named)
+TEST_WITH(test_mistakes_are_named, services_open, services_close)
 {
     put("web.yaml", "name: web\n");
     expect("put web");
@@ -177,7 +177,7 @@ TEST(test_mistakes_are_named)
     expect_problem("name: web\nport: [\n", "line 3, column 1");
 }
 
-TEST(test_each_file_with_a_mistake_is_named)
+TEST_WITH(test_each_file_with_a_mistake_is_named, services_open, services_close)
 {
     char name[16];
 
@@ -200,7 +200,7 @@ TEST(test_each_file_with_a_mistake_is_named)
 }
 
 /* A folder may be away for a moment: not mounted, or just being replaced. */
-TEST(test_a_folder_that_is_away_takes_nothing_out)
+TEST_WITH(test_a_folder_that_is_away_takes_nothing_out, services_open, services_close)
 {
     char other[SCRATCH_SIZE + 64];
 
@@ -215,7 +215,7 @@ TEST(test_a_folder_that_is_away_takes_nothing_out)
     expect("");
 }
 
-TEST(test_two_files_with_one_id)
+TEST_WITH(test_two_files_with_one_id, services_open, services_close)
 {
     put("a.yaml", "name: web\nport: 80\ntags: [a]\n");
     put("b.yaml", "name: web\nport: 80\ntags: [b]\n");
@@ -228,7 +228,7 @@ TEST(test_two_files_with_one_id)
     assert_non_null(strstr(host_services_problem(world.services), "a.yaml has the id web-80 that"));
 }
 
-TEST(test_files_are_checked_without_registering)
+TEST_WITH(test_files_are_checked_without_registering, services_open, services_close)
 {
     asked[0] = 0;
     put("a.yaml", "name: web\nport: 80\n");
@@ -248,7 +248,7 @@ TEST(test_files_are_checked_without_registering)
     assert_non_null(strstr(host_services_problem(world.services), "notes.txt was ignored"));
 }
 
-TEST(test_what_was_refused_is_tried_again)
+TEST_WITH(test_what_was_refused_is_tried_again, services_open, services_close)
 {
     put("a.yaml", "name: web\n");
     answered = STATUS_READ_ONLY;
@@ -258,30 +258,9 @@ TEST(test_what_was_refused_is_tried_again)
     expect("");
 }
 
-TEST(test_answers_to_clients_are_not_ours)
+TEST_WITH(test_answers_to_clients_are_not_ours, services_open, services_close)
 {
     const struct result result = {.kind = OP_SERVICE};
 
     assert_false(host_services_told(world.services, 8193, &result));
-}
-
-#define WITH_FILES(test) cmocka_unit_test_setup_teardown(test, services_open, services_close)
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        WITH_FILES(test_what_files_say_is_registered_and_goes_with_them),
-        WITH_FILES(test_a_mistake_takes_nothing_out),
-        WITH_FILES(test_files_are_read_as_people_save_them),
-        WITH_FILES(test_quotes_make_no_difference),
-        WITH_FILES(test_mistakes_are_named),
-        WITH_FILES(test_each_file_with_a_mistake_is_named),
-        WITH_FILES(test_a_folder_that_is_away_takes_nothing_out),
-        WITH_FILES(test_two_files_with_one_id),
-        WITH_FILES(test_files_are_checked_without_registering),
-        WITH_FILES(test_what_was_refused_is_tried_again),
-        WITH_FILES(test_answers_to_clients_are_not_ours),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -20,7 +20,7 @@ static int token_of(const char *text, mode_t mode, char *token)
     return host_setup_token(world_config, token, &world.log);
 }
 
-TEST(test_token)
+TEST_WITH(test_token, world_open, world_close)
 {
     static const char good[] = "0123456789abcdef0123456789abcdef\n";
     char token[HOST_TOKEN_SIZE];
@@ -43,7 +43,7 @@ TEST(test_token)
     fclose(world.log.out);
 }
 
-TEST(test_tls)
+TEST_WITH(test_tls, world_open, world_close)
 {
     char path[SCRATCH_SIZE + 8];
 
@@ -87,7 +87,7 @@ static int keys_by(const char *text, const struct seal_keyring *key)
     return exit;
 }
 
-TEST(test_an_invite_stands_in_for_a_key)
+TEST_WITH(test_an_invite_stands_in_for_a_key, world_open, world_close)
 {
     struct seal_entropy entropy = host_entropy();
     struct seal_ticket made = {.expires = 1, .uses = 1};
@@ -110,7 +110,7 @@ TEST(test_an_invite_stands_in_for_a_key)
     fclose(world.log.out);
 }
 
-TEST(test_names)
+TEST_WITH(test_names, world_open, world_close)
 {
     struct label name, machine;
 
@@ -124,7 +124,7 @@ TEST(test_names)
     assert_string_equal(machine.text, "Rack_7");
 }
 
-TEST(test_what_rooms_are_told)
+TEST_WITH(test_what_rooms_are_told, world_open, world_close)
 {
     struct node_config node;
     struct host_storage_config storage = host_setup_storage(&world);
@@ -142,7 +142,7 @@ TEST(test_what_rooms_are_told)
     assert_int_equal(node.address_count, 1);
 }
 
-TEST(test_directory)
+TEST_WITH(test_directory, world_open, world_close)
 {
     char path[HOST_PATH_SIZE];
 
@@ -152,16 +152,4 @@ TEST(test_directory)
     host_config_clear(world_config, SETTING_STORAGE_DIR, NULL);
     host_setup_directory(world_config, path);
     assert_int_equal(path[0], '/');
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {world_test(test_token),
-                                       world_test(test_an_invite_stands_in_for_a_key),
-                                       world_test(test_tls),
-                                       world_test(test_names),
-                                       world_test(test_what_rooms_are_told),
-                                       world_test(test_directory)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -9,7 +9,7 @@ static void raise_and_turn(int number)
         world_turn();
 }
 
-TEST(test_signals)
+TEST_WITH(test_signals, world_open, world_close)
 {
     host_signals_start(&world);
     world.log.level = LEVEL_ERROR;
@@ -21,11 +21,4 @@ TEST(test_signals)
     assert_true(world.is_stopping);
     assert_int_equal(world.exit, HOST_EXIT_OK);
     host_signals_stop(&world);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {world_test(test_signals)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

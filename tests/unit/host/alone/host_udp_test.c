@@ -24,7 +24,7 @@ static void echo(struct node *node, const struct event *event, struct effects *e
     }
 }
 
-TEST(test_there_and_back)
+TEST_WITH(test_there_and_back, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_DGRAM);
     char room[DATAGRAM_SIZE_MAX];
@@ -41,7 +41,7 @@ TEST(test_there_and_back)
 }
 
 /* More than one batch in one turn; each is answered. */
-TEST(test_many)
+TEST_WITH(test_many, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_DGRAM);
     char room[8];
@@ -58,7 +58,7 @@ TEST(test_many)
     close(client);
 }
 
-TEST(test_too_long)
+TEST_WITH(test_too_long, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_DGRAM);
     char room[DATAGRAM_SIZE_MAX + 1] = "";
@@ -72,7 +72,7 @@ TEST(test_too_long)
     close(client);
 }
 
-TEST(test_refused)
+TEST_WITH(test_refused, world_open, world_close)
 {
     int client = world_connect(&world_at.mesh[0], SOCK_DGRAM);
     struct address any = {.family = 4, .ip = {127, 0, 0, 1}};
@@ -86,12 +86,4 @@ TEST(test_refused)
     assert_int_equal(send(client, "y", 1, 0), 1); /* the socket works on */
     world_turn_until(EVENT_DATAGRAM, 2);
     close(client);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {world_test(test_there_and_back), world_test(test_many),
-                                       world_test(test_too_long), world_test(test_refused)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

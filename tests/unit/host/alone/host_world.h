@@ -262,6 +262,4 @@ __attribute__((unused)) static int world_connect(const struct address *address, 
     return fd;
 }
 
-#define world_test(name) cmocka_unit_test_setup_teardown(name, world_open, world_close)
-
 #endif

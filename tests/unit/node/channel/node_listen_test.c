@@ -116,17 +116,3 @@ TEST(test_there_is_an_end_of_room)
     assert_int_equal(net->reply.status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_name_is_counted_once),
-        cmocka_unit_test(test_who_ends_hears_no_more),
-        cmocka_unit_test(test_a_client_that_has_gone_is_forgotten),
-        cmocka_unit_test(test_patterns_are_those_of_redis),
-        cmocka_unit_test(test_many_of_both),
-        cmocka_unit_test(test_there_is_an_end_of_room),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

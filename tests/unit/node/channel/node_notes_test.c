@@ -338,25 +338,3 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
         net_delete(net);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds),
-        cmocka_unit_test(test_a_key_that_is_collected_before_it_is_read_has_still_expired),
-
-        cmocka_unit_test(test_a_burst_is_delivered_or_subscribers_are_disconnected),
-        cmocka_unit_test(test_a_subscription_without_a_watch_is_refused),
-        cmocka_unit_test(test_an_isolated_peer_invalidates_tracked_keys),
-
-        cmocka_unit_test(test_what_happened_and_to_which_key),
-        cmocka_unit_test(test_only_what_is_switched_on),
-        cmocka_unit_test(test_nobody_watches_for_nobody),
-        cmocka_unit_test(test_keys_of_a_namespace),
-        cmocka_unit_test(test_keys_with_one_order_tell_what_has_happened),
-        cmocka_unit_test(test_reading_or_watching_an_absent_key_is_no_event),
-        cmocka_unit_test(test_one_subscription_covers_several_databases),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -147,17 +147,3 @@ TEST(test_counting_subscribers_sends_nothing)
         assert_false(net->told[i].ticket == listener && strcmp(net->told[i].key, "news") == 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_peers_hear),
-        cmocka_unit_test(test_each_message_once_and_in_order),
-        cmocka_unit_test(test_who_is_silent_is_not_waited_for),
-        cmocka_unit_test(test_too_much_for_one_peer_is_refused),
-        cmocka_unit_test(test_all_cells_hear_once),
-        cmocka_unit_test(test_counting_subscribers_sends_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -52,12 +52,3 @@ TEST(test_one_message_acknowledges_all_of_a_turn)
         assert_int_not_equal(net->answered[first + i], 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_message_acknowledges_all_of_a_turn),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

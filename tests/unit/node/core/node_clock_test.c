@@ -272,20 +272,3 @@ TEST(test_clocks_that_never_agree_hold_nobody_up)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_wrong_clock_decides_nothing),
-        cmocka_unit_test(test_who_owns_nothing_waits_for_the_time_too),
-        cmocka_unit_test(test_people_are_told),
-        cmocka_unit_test(test_small_differences_change_nothing),
-        cmocka_unit_test(test_two_clocks_have_no_majority),
-        cmocka_unit_test(test_who_starts_asks_one_that_knows),
-        cmocka_unit_test(test_a_start_alone_forgets_nothing),
-        cmocka_unit_test(test_late_answers_say_nothing),
-        cmocka_unit_test(test_clocks_that_never_agree_hold_nobody_up),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

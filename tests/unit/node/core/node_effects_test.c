@@ -143,17 +143,3 @@ TEST(test_a_warm_arena_does_not_grow)
     assert_ptr_equal(fx.chunks, chunks);
     effects_close(&fx);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_effect_is_zeroed_and_kept_in_order),
-        cmocka_unit_test(test_the_arena_is_zeroed_aligned_and_does_not_move),
-        cmocka_unit_test(test_a_copy_outlives_its_source),
-        cmocka_unit_test(test_large_values_are_kept),
-        cmocka_unit_test(test_a_warm_arena_does_not_grow),
-        cmocka_unit_test(test_pins_and_blobs_are_held_until_reset),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

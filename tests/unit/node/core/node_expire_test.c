@@ -137,14 +137,3 @@ TEST(test_expiry_causes_no_repair)
     assert_int_equal(reads, repaired);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_value_is_there_until_it_expires),
-        cmocka_unit_test(test_no_older_value_returns),
-        cmocka_unit_test(test_expiry_causes_no_repair),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -45,10 +45,3 @@ TEST(test_any_length_arrives)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_any_length_arrives)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

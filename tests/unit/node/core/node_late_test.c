@@ -177,19 +177,3 @@ TEST(test_D11_a_broken_link_ends_no_turn)
     assert_true(net->now - asked >= INSTANT_MS(2000) / 3);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_comes_at_once_is_not_late),
-        cmocka_unit_test(test_a_pause_however_long_hides_nothing),
-        cmocka_unit_test(test_the_first_record_may_be_late),
-        cmocka_unit_test(test_clocks_that_run_apart_are_no_lateness),
-        cmocka_unit_test(test_a_clock_that_was_set_back_is_learnt),
-        cmocka_unit_test(test_deadlines_are_moments_of_the_senders_clock),
-        cmocka_unit_test(test_D11_what_an_owner_slept_through_is_not_done),
-        cmocka_unit_test(test_D11_a_broken_link_ends_no_turn),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -43,13 +43,3 @@ TEST(test_D16_who_is_there_has_to_say_so)
     assert_false(node_handoff_is_enough(node, &owners, dead));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D16_a_majority_of_both_sets_is_enough),
-        cmocka_unit_test(test_D16_who_is_there_has_to_say_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

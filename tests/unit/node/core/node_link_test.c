@@ -168,18 +168,3 @@ TEST(test_messages_of_one_turn_share_a_record)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_junk_ends_the_connection_only),
-        cmocka_unit_test(test_a_silent_stranger_is_closed_after_five_seconds),
-        cmocka_unit_test(test_connections_above_the_bound_are_refused),
-        cmocka_unit_test(test_W4_another_cluster_key_does_not_get_in),
-        cmocka_unit_test(test_a_broken_connection_is_dialled_again),
-        cmocka_unit_test(test_a_large_value_travels_in_chunks),
-        cmocka_unit_test(test_messages_of_one_turn_share_a_record),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -102,15 +102,3 @@ TEST(test_a_copy_outlives_the_original)
     assert_int_equal(kept.kind, OP_PUT);
     blob_drop(&memory);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_conditions),
-        cmocka_unit_test(test_a_lock_is_deleted_by_who_names_a_version),
-        cmocka_unit_test(test_only_changes_of_keys_are_writes),
-        cmocka_unit_test(test_a_copy_outlives_the_original),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

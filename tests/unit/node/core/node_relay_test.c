@@ -131,16 +131,3 @@ TEST(test_B6_a_message_is_relayed_once)
     effects_reset(&net->fx);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_third_peer_passes_on),
-        cmocka_unit_test(test_the_direct_way_takes_over_again),
-        cmocka_unit_test(test_another_relay_is_asked),
-        cmocka_unit_test(test_the_end_of_a_relay_is_noticed),
-        cmocka_unit_test(test_B6_a_message_is_relayed_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -371,25 +371,3 @@ TEST(test_elements_are_not_collapsed)
     assert_false(node_space_is_lww(node, slice_text("m"), slice_text("set")));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_settings_reach_everybody_and_who_comes_later),
-        cmocka_unit_test(test_cut_sides_agree_on_the_newest),
-        cmocka_unit_test(test_settings_for_a_namespace_that_has_none),
-        cmocka_unit_test(test_settings_outlive_the_process),
-        cmocka_unit_test(test_values_get_the_life_of_their_namespace),
-        cmocka_unit_test(test_the_consistency_of_the_namespace),
-        cmocka_unit_test(test_of_concurrent_writes_the_newest_stays),
-        cmocka_unit_test(test_a_namespace_with_keys_keeps_its_settings),
-        cmocka_unit_test(test_what_cannot_be_done_is_refused),
-        cmocka_unit_test(test_elements_are_not_collapsed),
-        cmocka_unit_test(test_a_namespace_is_strong_from_its_first_key),
-        cmocka_unit_test(test_nobody_is_told_strong_before_most_know),
-        cmocka_unit_test(test_what_is_strong_outlives_a_cut_and_a_start),
-        cmocka_unit_test(test_nothing_is_strong_beside_an_older_peer),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

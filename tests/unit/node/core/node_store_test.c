@@ -26,12 +26,3 @@ TEST(test_D9_reads_of_a_slow_disk_leave_room_for_a_reopening)
     assert_int_equal(node->phase, NODE_OPEN);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D9_reads_of_a_slow_disk_leave_room_for_a_reopening),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

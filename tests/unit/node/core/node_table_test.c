@@ -75,14 +75,3 @@ TEST(test_small_tables_are_listed_at_once)
     assert_int_equal(swim_count(net->peers[0].node->swim), 3);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_difference_in_a_large_table_costs_little),
-        cmocka_unit_test(test_equal_tables_cost_their_sums),
-        cmocka_unit_test(test_small_tables_are_listed_at_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -41,13 +41,3 @@ TEST(test_a_deadline_is_bounded)
     node_task_end(node, task);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_task_is_found_until_it_ends),
-        cmocka_unit_test(test_a_deadline_is_bounded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

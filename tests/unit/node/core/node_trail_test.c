@@ -72,14 +72,3 @@ TEST(test_a_peer_that_stood_still_may_lack_rows)
     assert_replaces(net, 2);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_start_knows_that_it_may_lack_rows),
-        cmocka_unit_test(test_a_peer_that_was_cut_off_may_lack_rows),
-        cmocka_unit_test(test_a_peer_that_stood_still_may_lack_rows),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

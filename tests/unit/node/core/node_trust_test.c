@@ -38,13 +38,3 @@ TEST(test_sums_count_when_all_is_counted)
     assert_int_equal(node_uncounted(node), 1);
     free(node);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_partition_is_lacked_and_no_other),
-        cmocka_unit_test(test_sums_count_when_all_is_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

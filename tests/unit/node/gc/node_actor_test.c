@@ -88,14 +88,3 @@ TEST(test_D1_stamps_of_an_actor_never_fall)
     assert_true(node_actor_is_present(node, place_partition(node->place, 0), far.actor));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_a_damaged_row_hides_nothing_others_hold),
-        cmocka_unit_test(test_D1_stamps_of_an_actor_never_fall),
-        cmocka_unit_test(test_an_actor_is_its_openings_until_it_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

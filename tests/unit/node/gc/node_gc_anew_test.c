@@ -62,12 +62,3 @@ TEST(test_D1_who_returns_brings_what_only_it_held)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_who_returns_brings_what_only_it_held),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -49,13 +49,3 @@ TEST(test_an_answer_nobody_asked_for_drops_nothing)
     assert_int_equal(gc_left(net, 0), 3);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D5_an_owner_in_recovery_gives_no_word_and_the_rest_is_not_asked),
-        cmocka_unit_test(test_an_answer_nobody_asked_for_drops_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

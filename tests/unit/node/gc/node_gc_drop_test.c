@@ -77,14 +77,3 @@ TEST(test_a_purge_cut_short_leaves_the_partition_lacking)
     assert_false(node_lacks(node, 0x63)); /* no such partition */
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_drop_that_found_no_room_is_made_later),
-        cmocka_unit_test(test_a_write_behind_a_drop_finds_no_row),
-        cmocka_unit_test(test_a_purge_cut_short_leaves_the_partition_lacking),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -356,23 +356,3 @@ TEST(test_a_recovering_owner_adopts_the_epoch_while_one_of_five_is_down)
     assert_int_equal(net_put(net, 2, "k0", "new")->status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D4_a_copy_read_before_the_drop_is_refused),
-        cmocka_unit_test(test_an_owner_that_counts_its_rows_raises_its_number),
-        cmocka_unit_test(test_D4_an_owner_that_missed_rounds_pulls_its_rows_anew),
-        cmocka_unit_test(test_D1_drops_of_another_time_purge_nothing),
-        cmocka_unit_test(test_an_owner_of_an_earlier_time_answers_what_it_can),
-        cmocka_unit_test(test_an_owner_that_missed_a_promise_is_raised),
-        cmocka_unit_test(test_D1_a_purge_leaves_what_was_written_since),
-        cmocka_unit_test(test_D1_a_purge_makes_no_other_partition_old),
-        cmocka_unit_test(test_D1_nothing_is_purged_while_an_owner_is_suspect),
-        cmocka_unit_test(test_D1_nothing_is_acknowledged_into_a_purge),
-        cmocka_unit_test(test_a_purge_that_cannot_finish_is_not_repeated_at_once),
-        cmocka_unit_test(test_a_recovering_owner_adopts_the_epoch_while_one_of_five_is_down),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

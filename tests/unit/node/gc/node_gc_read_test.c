@@ -112,16 +112,3 @@ TEST(test_no_bytes_are_counted_after_everything_is_collected)
     assert_int_equal(net->peers[0].node->bytes, before);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_bytes_are_counted_after_everything_is_collected),
-        cmocka_unit_test(test_a_row_written_after_it_was_read_is_kept),
-        cmocka_unit_test(test_a_range_of_another_partition_is_none),
-        cmocka_unit_test(test_more_rows_than_a_round_takes_go_in_several),
-        cmocka_unit_test(test_a_long_partition_is_read_in_parts),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

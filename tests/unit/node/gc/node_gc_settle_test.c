@@ -110,13 +110,3 @@ TEST(test_an_actor_that_writes_is_not_folded)
     node_gc_end(node, round);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D7_actors_that_ended_leave_rows),
-        cmocka_unit_test(test_an_actor_that_writes_is_not_folded),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

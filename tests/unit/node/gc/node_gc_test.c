@@ -79,14 +79,3 @@ TEST(test_a_key_written_again_lives_on)
     assert_int_equal(gc_left(net, 0), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D5_deleted_keys_leave_nothing_behind),
-        cmocka_unit_test(test_D5_an_owner_that_is_away_keeps_all_tombstones),
-        cmocka_unit_test(test_a_key_written_again_lives_on),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -83,14 +83,3 @@ TEST(test_a_partition_is_due_at_its_earliest_row)
     assert_false(node_gc_is_due(node, 4));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_T1_rows_that_only_expire_are_collected),
-        cmocka_unit_test(test_T1_many_rows_that_expired_at_once),
-        cmocka_unit_test(test_a_partition_is_due_at_its_earliest_row),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -108,14 +108,3 @@ TEST(test_D1_a_round_that_failed_leaves_only_its_number)
     assert_int_equal(ballot->confirmed, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_no_word_before_the_promise_is_durable),
-        cmocka_unit_test(test_questions_that_are_none_raise_no_number),
-        cmocka_unit_test(test_D1_a_round_that_failed_leaves_only_its_number),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -103,16 +103,3 @@ TEST(test_a_wiped_owner_takes_what_it_missed)
     assert_true(hint_has(net, 2, "k0") && hint_has(net, 2, "k4"));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_returning_owner_is_not_flooded),
-        cmocka_unit_test(test_D12_a_hint_that_is_refused_or_not_answered_is_kept),
-        cmocka_unit_test(test_D12_a_row_that_is_gone_needs_no_hint),
-        cmocka_unit_test(test_D12_what_a_lost_owner_missed_goes_to_the_owner_in_its_place),
-        cmocka_unit_test(test_a_wiped_owner_takes_what_it_missed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -87,15 +87,3 @@ TEST(test_no_row_of_a_hint_remains_on_a_full_disk)
     assert_int_equal(hint_rows(net, 0), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D12_a_restart_keeps_them),
-        cmocka_unit_test(test_what_came_and_went_in_one_tick_is_not_written),
-        cmocka_unit_test(test_damaged_rows_are_passed_over),
-        cmocka_unit_test(test_no_row_of_a_hint_remains_on_a_full_disk),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -160,19 +160,3 @@ TEST(test_too_many_or_too_old_are_left_to_anti_entropy)
     assert_true(hint_has(net, 2, "k4"));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_writes_that_all_acknowledge_leave_nothing),
-        cmocka_unit_test(test_D12_an_owner_that_comes_back_is_given_what_it_missed),
-        cmocka_unit_test(test_D12_silence_is_remembered_after_a_second),
-        cmocka_unit_test(test_a_commit_behind_those_of_others_ends_the_write),
-        cmocka_unit_test(test_D5_nothing_is_collected_while_an_owner_lacks_a_write),
-        cmocka_unit_test(test_equal_copies_make_hints_needless),
-        cmocka_unit_test(test_D12_a_round_under_way_settles_nothing_that_is_missed_since),
-        cmocka_unit_test(test_too_many_or_too_old_are_left_to_anti_entropy),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -137,16 +137,3 @@ TEST(test_keys_with_several_values_are_known_everywhere)
         assert_int_equal(net_do(net, i, &op)->split, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys_with_several_values_are_known_everywhere),
-        cmocka_unit_test(test_the_time_to_the_last_owner_is_counted),
-        cmocka_unit_test(test_what_a_peer_lacks_is_shown),
-        cmocka_unit_test(test_a_lookup_tells_who_remembers_that_an_owner_lacks_the_key),
-        cmocka_unit_test(test_keys_with_several_values_are_counted_as_they_come_and_go),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -69,11 +69,3 @@ TEST(test_I3_who_has_not_heard_is_not_let_in)
         assert_true(node_rank(net->peers[i].node, net->peers[3].node->self) >= RANK_DEAD);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_I3_an_expelled_peer_stops_for_ever),
-                                       cmocka_unit_test(test_I3_who_has_not_heard_is_not_let_in)};
-
-    return cmocka_run_group_tests_name("node expel", tests, NULL, NULL);
-}

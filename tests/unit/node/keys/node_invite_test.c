@@ -146,14 +146,3 @@ TEST(test_an_invite_ends_with_its_key)
     assert_is_refused(net, 4, STATUS_INVITE_UNKNOWN);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_any_member_honours_an_invite_once),
-                                       cmocka_unit_test(test_who_lost_the_answer_has_its_seat),
-                                       cmocka_unit_test(test_an_old_invite_is_worth_nothing),
-                                       cmocka_unit_test(test_guests_at_once_share_the_uses),
-                                       cmocka_unit_test(test_an_invite_ends_with_its_key)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

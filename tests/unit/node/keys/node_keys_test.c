@@ -71,12 +71,3 @@ TEST(test_acknowledged_is_on_the_disk)
     assert_int_equal(step(net, 2, KEY_LIST, 0)->key_missing, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_who_was_away_comes_back),
-                                       cmocka_unit_test(test_who_is_left_behind_is_told),
-                                       cmocka_unit_test(test_acknowledged_is_on_the_disk)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

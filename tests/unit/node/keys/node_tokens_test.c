@@ -109,13 +109,3 @@ TEST(test_a_change_is_answered_from_the_disk)
     assert_int_equal(net->reply.status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_token_and_its_end_reach_everybody),
-                                       cmocka_unit_test(test_a_cut_off_peer_learns_of_a_revocation),
-                                       cmocka_unit_test(test_a_change_is_answered_from_the_disk),
-                                       cmocka_unit_test(test_tokens_outlive_the_process)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -35,13 +35,3 @@ TEST(test_a_restart_is_in_its_cell)
     cell_find_all(net);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_N1_settings_reach_other_cells),
-        cmocka_unit_test(test_a_restart_is_in_its_cell),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -29,10 +29,3 @@ TEST(test_a_leaver_stays_until_it_is_known)
     assert_int_equal(node_place_of(net->peers[0].node, &net->peers[1].identity.id), PLACE_OUT);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_leaver_stays_until_it_is_known)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

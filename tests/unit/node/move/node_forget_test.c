@@ -157,17 +157,3 @@ TEST(test_D1_nobody_moves_up_before_it_has_pulled)
     assert_keys(net, 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_K12_the_dead_are_forgotten_and_replaced),
-        cmocka_unit_test(test_K12_a_minority_forgets_nobody),
-        cmocka_unit_test(test_K12_not_while_another_owner_is_dead),
-        cmocka_unit_test(test_K12_not_below_as_many_hosts_as_replicas),
-        cmocka_unit_test(test_K12_one_at_a_time),
-        cmocka_unit_test(test_D1_nobody_moves_up_before_it_has_pulled),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -86,12 +86,3 @@ TEST(test_identities_come_and_go_for_ever)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_identities_come_and_go_for_ever),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -164,14 +164,3 @@ TEST(test_D1_who_was_out_gives_back_what_only_it_holds)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_owns_a_row_no_more_drops_it),
-        cmocka_unit_test(test_D1_nothing_is_dropped_while_an_owner_cannot_store),
-        cmocka_unit_test(test_D1_who_was_out_gives_back_what_only_it_holds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -247,19 +247,3 @@ TEST(test_a_loss_is_told_when_it_matters)
     assert_int_equal(life_of(net, 0, 1), 1); /* told once */
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D17_other_partitions_are_read_on),
-        cmocka_unit_test(test_a_lost_store_lacks_all),
-        cmocka_unit_test(test_a_lost_store_is_another_life_where_something_is_strong),
-        cmocka_unit_test(test_a_record_that_the_disk_lost_takes_no_life_back),
-        cmocka_unit_test(test_a_new_life_gives_no_stamp_again),
-        cmocka_unit_test(test_a_joiner_that_loses_its_store_begins_another_life),
-        cmocka_unit_test(test_nobody_counts_before_its_new_life_is_on_disk),
-        cmocka_unit_test(test_a_loss_is_told_when_it_matters),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

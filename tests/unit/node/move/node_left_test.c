@@ -109,14 +109,3 @@ TEST(test_D16_a_number_that_no_owner_has_keeps_nothing_here)
     assert_int_equal(net->peers[other].node->keys, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_one_owner_that_gave_no_word_saves_them),
-        cmocka_unit_test(test_D4_they_go_when_every_owner_gave_its_vote),
-        cmocka_unit_test(test_D16_a_number_that_no_owner_has_keeps_nothing_here),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

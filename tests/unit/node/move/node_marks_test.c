@@ -52,11 +52,3 @@ TEST(test_D1_marks_do_not_outlive_the_target_set)
     assert_true(kept > 0 && dropped > 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_marks_do_not_outlive_the_target_set)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

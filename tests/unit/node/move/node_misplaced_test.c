@@ -137,15 +137,3 @@ TEST(test_nothing_is_collected_before_all_have_swept)
     assert_int_equal(holders(net, row_of(net, "k", room)), 0); /* collected at last */
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_as_many_peers_hold_a_key),
-        cmocka_unit_test(test_other_settings_keep_the_replicas),
-        cmocka_unit_test(test_rows_of_before_are_carried),
-        cmocka_unit_test(test_nothing_is_collected_before_all_have_swept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

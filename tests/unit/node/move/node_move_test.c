@@ -177,18 +177,3 @@ TEST(test_K7_a_write_counted_under_another_layout_is_refused)
     free(object);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_joiner_counts_only_after_it_has_pulled),
-        cmocka_unit_test(test_B9_a_leaver_hands_over_before_it_stops),
-        cmocka_unit_test(test_a_leaver_waits_for_an_heir_that_cannot_store),
-        cmocka_unit_test(test_the_last_peer_stays),
-        cmocka_unit_test(test_D11_a_peer_in_recovery_does_not_vote),
-        cmocka_unit_test(test_K7_a_write_counted_under_another_layout_is_refused),
-        cmocka_unit_test(test_D3_a_peer_that_was_away_is_brought_up_to_date),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -79,13 +79,3 @@ TEST(test_who_has_rows_of_ours_left_is_silent)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_no_word_while_a_peer_was_not_heard),
-        cmocka_unit_test(test_who_has_rows_of_ours_left_is_silent),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -203,20 +203,3 @@ TEST(test_D11_a_peer_whose_store_was_lost_waits_for_the_whole_list)
     assert_int_equal(net_do(net, 1, &get)->status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_joiner_that_leaves_never_counts),
-        cmocka_unit_test(test_each_state_of_a_peer_is_said_once),
-        cmocka_unit_test(test_a_leaver_answers_before_it_hands_over),
-        cmocka_unit_test(test_a_peer_that_is_out_stays_out_when_asked_again),
-        cmocka_unit_test(test_K7_a_record_from_a_clock_far_ahead_is_replaced),
-        cmocka_unit_test(test_a_peer_that_forgot_its_leaving_joins_again),
-        cmocka_unit_test(test_another_weight_does_not_move_base_at_once),
-        cmocka_unit_test(test_D11_a_peer_whose_store_was_lost_does_not_vote),
-        cmocka_unit_test(test_D11_a_peer_whose_store_was_lost_waits_for_the_whole_list),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -76,11 +76,3 @@ TEST(test_newcomers_and_strangers)
     assert_int_equal(preview_of(net, "nobody", 0, 0).status, STATUS_MISSING);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_weight_moves_what_was_foretold),
-                                       cmocka_unit_test(test_newcomers_and_strangers)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

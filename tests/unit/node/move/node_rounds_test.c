@@ -75,15 +75,3 @@ TEST(test_more_peers_make_no_more_rounds)
     assert_int_equal(peer->sync_at, node->now + 2 * interval);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_equal_copies_need_no_rounds),
-        cmocka_unit_test(test_a_difference_is_found_and_mended),
-        cmocka_unit_test(test_nothing_is_told_while_it_changes),
-        cmocka_unit_test(test_more_peers_make_no_more_rounds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

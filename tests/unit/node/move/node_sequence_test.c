@@ -152,16 +152,3 @@ TEST(test_a_peer_does_not_list_itself)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_peer_does_not_list_itself),
-        cmocka_unit_test(test_a_returning_peer_proves_the_rollback),
-        cmocka_unit_test(test_later_writes_and_restarts_do_not_hide_it),
-        cmocka_unit_test(test_a_restart_does_not_end_the_recovery),
-        cmocka_unit_test(test_crashes_are_no_rollbacks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

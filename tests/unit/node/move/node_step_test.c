@@ -37,13 +37,3 @@ TEST(test_D1_small_cells_merge)
     cell_find_all(net);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_K5_a_full_cell_splits),
-        cmocka_unit_test(test_D1_small_cells_merge),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -72,14 +72,3 @@ TEST(test_an_offer_that_cannot_be_kept_is_not_taken)
     assert_true(offer(net, "1", "1", 0)->peer != 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_held_already_is_not_pulled),
-        cmocka_unit_test(test_the_rest_is_pulled_in_order),
-        cmocka_unit_test(test_an_offer_that_cannot_be_kept_is_not_taken),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

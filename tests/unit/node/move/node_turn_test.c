@@ -69,13 +69,3 @@ TEST(test_D11_who_waits_is_asked_too)
     assert_int_equal(node_place_state(net->peers[4].node), PLACE_ACTIVE);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D11_neither_half_begins_a_move),
-        cmocka_unit_test(test_D11_who_waits_is_asked_too),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -85,14 +85,3 @@ TEST(test_a_partition_can_be_counted_again)
     assert_true(quota_at(net, 0)->part == held);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_of_before_are_counted),
-        cmocka_unit_test(test_rows_written_meanwhile_count_once),
-        cmocka_unit_test(test_a_partition_can_be_counted_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -80,13 +80,3 @@ TEST(test_parts_of_two_views_are_not_added)
     assert_int_equal(used.name, 0); /* one of them adds up */
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_each_key_counts_once_whoever_is_away),
-        cmocka_unit_test(test_parts_of_two_views_are_not_added),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

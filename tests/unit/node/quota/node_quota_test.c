@@ -105,16 +105,3 @@ TEST(test_small_writes_to_a_full_strong_namespace_are_refused)
     assert_int_equal(quota_put(net, 0, "a", 1), STATUS_QUOTA);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_small_writes_to_a_full_strong_namespace_are_refused),
-        cmocka_unit_test(test_what_adds_is_refused_and_nothing_else),
-        cmocka_unit_test(test_a_delete_always_passes),
-        cmocka_unit_test(test_members_of_a_set_count_as_keys_do),
-        cmocka_unit_test(test_every_peer_refuses_and_says_how_much),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -84,16 +84,3 @@ TEST(test_invalidations_are_resent_until_acknowledged)
         assert_true(list_entry(at, struct node_peer, in_peers)->id8 != net->peers[0].node->self);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_invalidations_are_resent_until_acknowledged),
-
-        cmocka_unit_test(test_what_is_spent_is_added_up),
-        cmocka_unit_test(test_a_peer_alone_answers_itself),
-        cmocka_unit_test(test_a_page_that_changed_is_told_to_all),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -104,14 +104,3 @@ TEST(test_there_are_more_than_have_names)
     assert_int_equal(shown(net).found_count, CONFLICTS_MAX);
     finish(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_conflict_has_a_name_until_it_is_resolved),
-        cmocka_unit_test(test_conflicts_are_found_again),
-        cmocka_unit_test(test_equal_values_are_no_conflict),
-        cmocka_unit_test(test_there_are_more_than_have_names)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -142,16 +142,3 @@ TEST(test_lists_that_found_no_room_are_written_later)
     memory.release(memory.context, &pin);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D8_a_write_that_found_no_room_may_come_with_the_next),
-        cmocka_unit_test(test_S4_deletes_may_use_the_reserve),
-        cmocka_unit_test(test_a_full_disk_is_known_until_it_has_room),
-        cmocka_unit_test(test_a_write_at_a_full_peer_replaces_the_value_that_its_disk_refused),
-        cmocka_unit_test(test_lists_that_found_no_room_are_written_later),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

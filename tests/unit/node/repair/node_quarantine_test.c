@@ -207,17 +207,3 @@ TEST(test_a_block_that_cannot_be_read_reopens_the_store)
     assert_false(node->is_read_only);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D13_a_row_found_by_a_read_is_mended),
-        cmocka_unit_test(test_what_is_written_over_it_counts_once_the_others_were_asked),
-        cmocka_unit_test(test_a_row_nobody_else_has_goes),
-        cmocka_unit_test(test_a_row_damaged_at_two_owners_comes_from_the_third),
-        cmocka_unit_test(test_an_only_copy_is_lost_until_it_is_written_again),
-        cmocka_unit_test(test_a_block_that_cannot_be_read_reopens_the_store),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

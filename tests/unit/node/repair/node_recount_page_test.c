@@ -41,12 +41,3 @@ TEST(test_rows_under_way_count_as_they_were)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_under_way_count_as_they_were),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

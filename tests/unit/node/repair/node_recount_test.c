@@ -46,12 +46,3 @@ TEST(test_sums_are_right_again_under_writes)
     assert_int_equal(node->keys, 60);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sums_are_right_again_under_writes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

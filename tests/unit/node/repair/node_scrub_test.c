@@ -187,18 +187,3 @@ TEST(test_a_damaged_founding_founds_nothing)
     assert_false(node_is_ready(net->peers[0].node));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D13_every_row_is_read_within_the_period),
-        cmocka_unit_test(test_an_index_row_is_made_again_from_its_key),
-        cmocka_unit_test(test_a_lost_row_is_found_by_its_pair),
-        cmocka_unit_test(test_a_stray_index_row_goes),
-        cmocka_unit_test(test_a_listing_reports_what_is_lost),
-        cmocka_unit_test(test_rows_of_our_own_are_written_again),
-        cmocka_unit_test(test_a_damaged_founding_founds_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

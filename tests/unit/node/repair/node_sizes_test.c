@@ -145,15 +145,3 @@ TEST(test_there_is_an_end_to_namespaces)
     assert_int_equal(node->sizes->rest.keys, 3);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_writes_and_deletes_are_counted),
-        cmocka_unit_test(test_a_start_knows_them),
-        cmocka_unit_test(test_what_was_not_kept_is_counted_when_asked),
-        cmocka_unit_test(test_there_is_an_end_to_namespaces),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -150,16 +150,3 @@ TEST(test_a_good_stop_while_counting_keeps_nothing)
                      place_partition_max(net->peers[1].node->place));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_sums_of_a_good_stop_are_taken_over),
-        cmocka_unit_test(test_sums_count_in_the_very_next_opening_only),
-        cmocka_unit_test(test_a_lost_page_means_to_count),
-        cmocka_unit_test(test_who_is_not_counted_is_not_compared),
-        cmocka_unit_test(test_a_good_stop_while_counting_keeps_nothing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

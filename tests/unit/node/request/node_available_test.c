@@ -137,14 +137,3 @@ TEST(test_full_disks_do_not_count_for_writes)
     assert_true(is_ready(net, 0));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_recovering_replica_does_not_count),
-        cmocka_unit_test(test_each_namespace_has_its_own_consistency_and_replicas),
-        cmocka_unit_test(test_full_disks_do_not_count_for_writes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -101,14 +101,3 @@ TEST(test_silence_is_accounted_for)
                          0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_B5_a_slow_owner_is_outrun),
-        cmocka_unit_test(test_writes_are_not_hedged),
-        cmocka_unit_test(test_silence_is_accounted_for),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -90,13 +90,3 @@ TEST(test_the_policy_travels_with_the_request)
     assert_int_equal(picks, 2);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_request_goes_before_its_namespace),
-        cmocka_unit_test(test_the_policy_travels_with_the_request),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -55,13 +55,3 @@ TEST(test_who_sees_whom)
     assert_int_equal(told, 3); /* and when it happened is remembered */
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_is_well),
-        cmocka_unit_test(test_who_sees_whom),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -113,15 +113,3 @@ TEST(test_owners_in_other_cells_are_named)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_peer_is_in_one_cell),
-        cmocka_unit_test(test_W6_keys_change_in_all_cells),
-        cmocka_unit_test(test_W6_one_missing_anywhere_holds_up_a_step),
-        cmocka_unit_test(test_owners_in_other_cells_are_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

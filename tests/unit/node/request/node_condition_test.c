@@ -52,13 +52,3 @@ TEST(test_the_owners_to_blame_are_named)
     outcome = told(roles + 3, 1, STATUS_NO_SPACE);
     assert_int_equal(outcome.absent_count, 0); /* it stood in, it owns nothing */
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_route_says_what_each_peer_did),
-        cmocka_unit_test(test_the_owners_to_blame_are_named),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

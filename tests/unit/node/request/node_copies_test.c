@@ -97,15 +97,3 @@ TEST(test_lost_keys_are_estimated_per_replica_class)
     assert_in_range(shown.none, (600 - shown.full) * 3 / 4, (600 - shown.full) * 5 / 4);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_lost_keys_are_estimated_per_replica_class),
-        cmocka_unit_test(test_keys_are_counted_once_whoever_has_them),
-        cmocka_unit_test(test_copies_that_are_away_are_told),
-        cmocka_unit_test(test_the_first_answer_is_about_right),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

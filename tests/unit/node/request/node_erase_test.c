@@ -257,18 +257,3 @@ TEST(test_it_ends_while_it_pauses)
     assert_int_equal(left(net, "a/"), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_all_with_the_prefix_go),
-                                       cmocka_unit_test(test_a_large_set_goes_as_a_job),
-                                       cmocka_unit_test(test_it_waits_for_a_quorum),
-                                       cmocka_unit_test(test_it_gives_up_without_progress),
-                                       cmocka_unit_test(test_keys_with_one_order_go_too),
-                                       cmocka_unit_test(test_what_is_refused_for_ever_ends_it),
-                                       cmocka_unit_test(test_any_peer_ends_it),
-                                       cmocka_unit_test(test_any_peer_lets_it_pause),
-                                       cmocka_unit_test(test_it_ends_while_it_pauses)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -97,14 +97,3 @@ TEST(test_a_write_after_the_answer_stays)
     assert_int_equal(left(net), 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_answer_comes_when_all_is_deleted),
-        cmocka_unit_test(test_large_sets_are_deleted_one_after_the_other),
-        cmocka_unit_test(test_a_write_after_the_answer_stays),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -114,14 +114,3 @@ TEST(test_who_watches_is_told)
     assert_int_equal(net->peers[0].replies, before);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_death_is_remembered),
-        cmocka_unit_test(test_the_oldest_are_forgotten),
-        cmocka_unit_test(test_what_comes_by_the_thousand_takes_few_lines),
-        cmocka_unit_test(test_peers_go_by_their_names), cmocka_unit_test(test_who_watches_is_told)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -130,17 +130,3 @@ TEST(test_B6_what_was_forwarded_is_not_forwarded_again)
     effects_reset(&net->fx);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_edge_forwards_and_brings_the_answer_back),
-        cmocka_unit_test(test_conditions_are_judged_at_the_owner),
-        cmocka_unit_test(test_D14_a_silent_owner_leaves_the_outcome_unknown),
-        cmocka_unit_test(test_D14_a_dead_owner_leaves_nothing_stored),
-        cmocka_unit_test(test_the_route_names_owners_that_were_silent),
-        cmocka_unit_test(test_B6_what_was_forwarded_is_not_forwarded_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -422,25 +422,3 @@ TEST(test_the_new_value_comes_with_the_answer)
     assert_int_equal(net->reply.elements, 2);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_many_members_at_once),
-        cmocka_unit_test(test_pages_follow_each_other),
-        cmocka_unit_test(test_a_context_limits_a_removal),
-        cmocka_unit_test(test_a_concurrent_add_wins),
-        cmocka_unit_test(test_delete_takes_all_of_it),
-        cmocka_unit_test(test_D4_a_repeated_removal_is_as_durable_as_the_first),
-        cmocka_unit_test(test_D8_a_removal_finds_what_its_owner_lacks),
-        cmocka_unit_test(test_pages_grow_over_what_is_gone),
-        cmocka_unit_test(test_more_readers_than_groups),
-        cmocka_unit_test(test_another_type_stops_the_whole),
-        cmocka_unit_test(test_without_a_quorum_nothing_is_promised),
-        cmocka_unit_test(test_a_map_holds_children),
-        cmocka_unit_test(test_a_retry_counts_once),
-        cmocka_unit_test(test_the_new_value_comes_with_the_answer),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -52,7 +52,7 @@ static void expect(const char *body)
     }
 }
 
-TEST(test_what_is_replaced_is_not_read)
+TEST_ANEW(test_what_is_replaced_is_not_read)
 {
     uint64_t before;
 
@@ -70,7 +70,7 @@ TEST(test_what_is_replaced_is_not_read)
 }
 
 /* One peer shows its copy; the others have the same, and need not look at it. */
-TEST(test_equal_copies_are_not_read)
+TEST_ANEW(test_equal_copies_are_not_read)
 {
     uint64_t before;
 
@@ -82,7 +82,7 @@ TEST(test_equal_copies_are_not_read)
     assert_int_equal(disk_reads(), before);
 }
 
-TEST(test_what_stays_is_read)
+TEST_ANEW(test_what_stays_is_read)
 {
     struct op write = net_op(OP_PUT, "k", new);
     char context[CONTEXT_SIZE_MAX];
@@ -106,7 +106,7 @@ TEST(test_what_stays_is_read)
     }
 }
 
-TEST(test_a_deleted_row_leaves_no_head)
+TEST_ANEW(test_a_deleted_row_leaves_no_head)
 {
     struct op delete = net_op(OP_DELETE, "k", NULL);
 
@@ -117,16 +117,4 @@ TEST(test_a_deleted_row_leaves_no_head)
         assert_int_equal(net_value(net, i, "k")->status, STATUS_MISSING);
     put(1, new);
     expect(new);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_what_is_replaced_is_not_read),
-        ANEW(test_equal_copies_are_not_read),
-        ANEW(test_what_stays_is_read),
-        ANEW(test_a_deleted_row_leaves_no_head),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -47,7 +47,7 @@ static void warm(void)
     assert_in_range(net_metric(net, edge, METRIC_HOT_MISS), 1, 2);
 }
 
-TEST(test_B10_a_copy_is_a_second_old_at_most)
+TEST_ANEW(test_B10_a_copy_is_a_second_old_at_most)
 {
     warm();
     assert_int_equal(net_put(net, owner, "k", "new")->status, STATUS_OK);
@@ -61,7 +61,7 @@ TEST(test_B10_a_copy_is_a_second_old_at_most)
 }
 
 /* Keys of one namespace have places of their own. */
-TEST(test_several_hot_keys_have_copies)
+TEST_ANEW(test_several_hot_keys_have_copies)
 {
     const struct node *node = net->peers[edge].node;
     struct node_id first;
@@ -82,7 +82,7 @@ TEST(test_several_hot_keys_have_copies)
     assert_int_equal(net_metric(net, edge, METRIC_HOT_HIT), 160 - 4 * 16);
 }
 
-TEST(test_a_write_through_the_same_peer_ends_it)
+TEST_ANEW(test_a_write_through_the_same_peer_ends_it)
 {
     warm();
     assert_int_equal(net_put(net, edge, "k", "mine")->status, STATUS_OK);
@@ -90,7 +90,7 @@ TEST(test_a_write_through_the_same_peer_ends_it)
 }
 
 /* Whoever owns them, and whatever is asked. */
-TEST(test_people_are_told_which_keys_are_hot)
+TEST_ANEW(test_people_are_told_which_keys_are_hot)
 {
     struct op op = {.kind = OP_HOT};
     struct result result = {0};
@@ -117,7 +117,7 @@ TEST(test_people_are_told_which_keys_are_hot)
     assert_int_equal(result.found_count, 0);
 }
 
-TEST(test_what_is_read_now_and_then_has_none)
+TEST_ANEW(test_what_is_read_now_and_then_has_none)
 {
     assert_int_equal(net_put(net, owner, "k", "v")->status, STATUS_OK);
     for (unsigned i = 0; i < 60; i++) {
@@ -125,17 +125,4 @@ TEST(test_what_is_read_now_and_then_has_none)
         net_run(net, 150);
     }
     assert_int_equal(net_metric(net, edge, METRIC_HOT_HIT), 0);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_B10_a_copy_is_a_second_old_at_most),
-        ANEW(test_several_hot_keys_have_copies),
-        ANEW(test_a_write_through_the_same_peer_ends_it),
-        ANEW(test_people_are_told_which_keys_are_hot),
-        ANEW(test_what_is_read_now_and_then_has_none),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -205,21 +205,3 @@ TEST(test_a_delete_with_a_key_works_on_full_disks)
         net_delete(net);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_retry_anywhere_gets_the_first_result),
-        cmocka_unit_test(test_another_body_is_refused),
-        cmocka_unit_test(test_a_delete_counts_once),
-        cmocka_unit_test(test_two_at_once_write_once),
-        cmocka_unit_test(test_a_lost_coordinator_leaves_it_undecided_until_it_restarts),
-        cmocka_unit_test(test_a_refused_condition_may_be_tried_again),
-        cmocka_unit_test(test_it_passes_through_an_edge_and_is_not_listed),
-        cmocka_unit_test(test_an_increment_counts_once),
-        cmocka_unit_test(test_a_record_ends_after_ten_minutes),
-        cmocka_unit_test(test_a_delete_with_a_key_works_on_full_disks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

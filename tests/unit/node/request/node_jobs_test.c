@@ -44,10 +44,3 @@ TEST(test_a_join_is_seen_through_every_peer)
     assert_int_equal(jobs(net, 1), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_join_is_seen_through_every_peer)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

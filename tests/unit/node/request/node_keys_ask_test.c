@@ -43,11 +43,3 @@ TEST(test_four_at_most)
     assert_int_equal(step(net, 0, KEY_INSTALL, 0)->status, STATUS_FULL);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_rotation),
-                                       cmocka_unit_test(test_four_at_most)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -122,16 +122,3 @@ TEST(test_a_silent_host_does_not_hold_up_a_listing)
     assert_int_not_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys_of_all_peers_come_in_byte_order_and_pages),
-        cmocka_unit_test(test_a_deleted_key_is_not_listed),
-        cmocka_unit_test(test_a_list_that_would_lack_keys_is_refused),
-        cmocka_unit_test(test_listings_go_on_while_a_peer_joins),
-        cmocka_unit_test(test_a_silent_host_does_not_hold_up_a_listing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

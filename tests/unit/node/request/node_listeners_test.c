@@ -64,15 +64,3 @@ TEST(test_a_list_that_is_too_long_is_refused)
     assert_int_equal(net_do(net, 0, &op)->channels, 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_list_that_is_too_long_is_refused),
-
-        cmocka_unit_test(test_names_are_told_once),
-        cmocka_unit_test(test_listeners_are_counted),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -123,15 +123,3 @@ TEST(test_where_others_own_the_key_they_are_asked)
     assert_int_equal(net->reply.required, 2);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_write_of_the_only_owner_is_over_at_once),
-        cmocka_unit_test(test_what_cannot_be_done_at_once_is_told_by_the_ordinary_way),
-        cmocka_unit_test(test_a_write_does_not_overtake_what_is_queued),
-        cmocka_unit_test(test_where_others_own_the_key_they_are_asked),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -38,13 +38,3 @@ TEST(test_R1_rows_of_all_cells_are_read)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_K5_keys_of_other_cells),
-        cmocka_unit_test(test_R1_rows_of_all_cells_are_read),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -60,14 +60,3 @@ TEST(test_there_is_a_bound)
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_death_is_told),
-        cmocka_unit_test(test_who_is_cancelled_hears_nothing),
-        cmocka_unit_test(test_there_is_a_bound),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -43,14 +43,3 @@ TEST(test_late_answers_are_dropped)
     assert_int_equal(net->reply.spaces[0].keys, 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_is_silent_is_counted),
-        cmocka_unit_test(test_one_peer_asks_nobody),
-        cmocka_unit_test(test_late_answers_are_dropped),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -98,14 +98,3 @@ TEST(test_names_of_open_changes_are_kept)
     assert_int_equal(names_in_row(net), 7);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_what_is_written_while_a_namespace_becomes_strong_is_kept),
-        cmocka_unit_test(test_names_of_answered_changes_are_not_kept),
-        cmocka_unit_test(test_names_of_open_changes_are_kept),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -104,14 +104,3 @@ TEST(test_samples_are_of_ten_seconds)
     assert_int_equal(seen->mesh.from, last + 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rates_are_those_of_the_last_seconds),
-        cmocka_unit_test(test_what_fails_is_an_error),
-        cmocka_unit_test(test_samples_are_of_ten_seconds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

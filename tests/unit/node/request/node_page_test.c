@@ -116,14 +116,3 @@ TEST(test_a_page_across_two_layouts_is_refused)
     assert_int_equal(net->reply.items, 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_of_others_are_passed_over),
-        cmocka_unit_test(test_an_old_copy_of_an_expired_key_is_not_listed),
-        cmocka_unit_test(test_a_page_across_two_layouts_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -35,10 +35,3 @@ TEST(test_a_join_pauses)
     assert_int_equal(node_place_state(newcomer), PLACE_ACTIVE);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {cmocka_unit_test(test_a_join_pauses)};
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

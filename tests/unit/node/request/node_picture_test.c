@@ -85,14 +85,3 @@ TEST(test_each_peer_reports_its_own_usage)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_questions_and_moves_have_two_ends),
-        cmocka_unit_test(test_each_peer_reports_its_own_usage),
-        cmocka_unit_test(test_keys_that_stand_out_are_named_once),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -63,13 +63,3 @@ TEST(test_names_are_of_the_operation)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_records_come_back),
-        cmocka_unit_test(test_names_are_of_the_operation),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -46,7 +46,7 @@ static const char *shown(void)
     return text;
 }
 
-TEST(test_S8_the_archive_takes_the_place_of_what_is_there)
+TEST_ANEW(test_S8_the_archive_takes_the_place_of_what_is_there)
 {
     add(&node->object_b, 9, 90, "b");
     add(&node->object_b, 7, 100, "a");
@@ -56,7 +56,7 @@ TEST(test_S8_the_archive_takes_the_place_of_what_is_there)
     assert_string_equal(shown(), "a b ");
 }
 
-TEST(test_S8_the_same_restore_again_changes_nothing)
+TEST_ANEW(test_S8_the_same_restore_again_changes_nothing)
 {
     struct hash16 first, again;
 
@@ -74,7 +74,7 @@ TEST(test_S8_the_same_restore_again_changes_nothing)
 }
 
 /* Beside a value a tombstone only says what was overwritten there. */
-TEST(test_S8_a_tombstone_comes_back_alone)
+TEST_ANEW(test_S8_a_tombstone_comes_back_alone)
 {
     add(&node->object_b, 7, 100, "a");
     add(&node->object_b, 9, 200, NULL);
@@ -117,16 +117,4 @@ TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
     assert_int_equal(net->reply.ticket, asked);
     assert_int_equal(net->reply.status, STATUS_FOREIGN);
     net_delete(net);
-}
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        ANEW(test_S8_the_archive_takes_the_place_of_what_is_there),
-        ANEW(test_S8_the_same_restore_again_changes_nothing),
-        ANEW(test_S8_a_tombstone_comes_back_alone),
-        cmocka_unit_test(test_a_strong_key_that_an_older_peer_skips_fails_the_restore),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
 }

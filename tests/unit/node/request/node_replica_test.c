@@ -55,14 +55,3 @@ TEST(test_S5_a_copy_in_doubt_is_not_shown)
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_owners_agree_on_the_layout_first),
-        cmocka_unit_test(test_D1_what_is_acknowledged_is_durable),
-        cmocka_unit_test(test_S5_a_copy_in_doubt_is_not_shown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

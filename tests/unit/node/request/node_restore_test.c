@@ -563,29 +563,3 @@ TEST(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing)
     assert_int_equal(net->reply.rows_stored, 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_cluster_comes_back_in_another),
-        cmocka_unit_test(test_a_restored_row_is_durable_at_w),
-        cmocka_unit_test(test_deleted_keys_come_back_and_newer_ones_stay),
-        cmocka_unit_test(test_a_counter_comes_back_once),
-        cmocka_unit_test(test_keys_survive_a_change_of_replicas),
-        cmocka_unit_test(test_a_later_archive_supersedes_an_earlier_one),
-        cmocka_unit_test(test_strong_keys_are_replaced),
-        cmocka_unit_test(test_an_emptied_table_comes_back_without_its_events),
-        cmocka_unit_test(test_the_etcd_marker_does_not_prevent_a_restore),
-        cmocka_unit_test(test_rows_may_be_superseded),
-        cmocka_unit_test(test_a_damaged_page_writes_nothing),
-        cmocka_unit_test(test_keys_with_one_order_take_only_their_own),
-        cmocka_unit_test(test_a_value_leaves_its_order_behind),
-        cmocka_unit_test(test_a_restored_lock_ends),
-        cmocka_unit_test(test_a_lock_that_is_held_is_not_restored),
-        cmocka_unit_test(test_a_restored_lease_ends),
-        cmocka_unit_test(test_a_deleted_strong_key_comes_back),
-        cmocka_unit_test(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -79,14 +79,3 @@ TEST(test_a_script_learns_its_outcome)
         net_delete(net);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_requests_outlast_a_restart_of_the_others),
-        cmocka_unit_test(test_requests_fail_at_once_when_the_owners_are_dead),
-        cmocka_unit_test(test_a_script_learns_its_outcome),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

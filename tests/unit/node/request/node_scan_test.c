@@ -266,21 +266,3 @@ TEST(test_degraded_partitions_are_read_from_their_survivors)
     assert_true(expected > 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_row_is_seen_once_through_any_peer),
-        cmocka_unit_test(test_rows_of_one_namespace),
-        cmocka_unit_test(test_copies_are_merged),
-        cmocka_unit_test(test_a_scan_that_would_lack_rows_is_refused),
-        cmocka_unit_test(test_a_damaged_row_is_not_left_out),
-        cmocka_unit_test(test_rows_of_a_collection_lie_beside_each_other),
-        cmocka_unit_test(test_what_is_no_partition_is_refused),
-        cmocka_unit_test(test_a_silent_owner_is_waited_for_once),
-        cmocka_unit_test(test_a_backup_ends_at_the_last_possible_partition),
-        cmocka_unit_test(test_degraded_partitions_are_read_from_their_survivors),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -229,21 +229,3 @@ TEST(test_sessions_pass_through_an_edge)
     assert_false(session.entries[0].is_weak);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D9_reads_its_own_write_elsewhere),
-        cmocka_unit_test(test_D9_monotonic_reads),
-        cmocka_unit_test(test_D9_a_delete_is_seen_as_well),
-        cmocka_unit_test(test_D9_behind_is_told),
-        cmocka_unit_test(test_D9_who_waits_is_served_when_it_comes),
-        cmocka_unit_test(test_D9_writes_go_above_what_was_seen),
-        cmocka_unit_test(test_a_collected_row_is_no_reason_to_wait),
-        cmocka_unit_test(test_a_full_session_reads_stricter),
-        cmocka_unit_test(test_a_foreign_token_is_refused),
-        cmocka_unit_test(test_sessions_pass_through_an_edge),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

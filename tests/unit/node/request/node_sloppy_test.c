@@ -193,17 +193,3 @@ TEST(test_D1_nobody_stands_in_for_who_lacks_the_partition)
     assert_int_equal(put(net, order[0], "a", SLOPPY_YES)->status, STATUS_UNREACHABLE);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_nobody_stands_in_for_who_lacks_the_partition),
-        cmocka_unit_test(test_D1_a_fallback_holds_a_row_until_every_owner_does),
-        cmocka_unit_test(test_D1_the_coordinator_may_be_lost_for_ever),
-        cmocka_unit_test(test_D4_a_fallback_learns_the_number_of_the_partition),
-        cmocka_unit_test(test_a_namespace_may_say_that_writes_are_sloppy),
-        cmocka_unit_test(test_without_any_owner_nothing_is_taken),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

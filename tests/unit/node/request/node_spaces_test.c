@@ -67,13 +67,3 @@ TEST(test_copies_that_are_away_are_reckoned)
     assert_in_range(reply->spaces[2].keys, 7, 13);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_peer_tells_all_namespaces),
-        cmocka_unit_test(test_copies_that_are_away_are_reckoned),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -57,14 +57,3 @@ TEST(test_values_and_deletion_of_all_cells)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_N3_pages_of_all_cells),
-        cmocka_unit_test(test_N3_no_short_list_without_a_cell),
-        cmocka_unit_test(test_values_and_deletion_of_all_cells),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -151,14 +151,3 @@ TEST(test_a_dead_newcomer_is_counted_among_the_owners)
     assert_int_equal(net->reply.required, 2);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_D1_a_late_acknowledgement_is_never_anothers),
-        cmocka_unit_test(test_a_new_life_does_not_go_by_the_numbers_of_the_last),
-        cmocka_unit_test(test_a_dead_newcomer_is_counted_among_the_owners),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -58,13 +58,3 @@ TEST(test_a_failure_names_its_trace)
     assert_int_equal(net->traced[TRACE_REQUEST_FAILED], TRACE_ID);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_peer_a_request_crosses_hears_its_trace),
-        cmocka_unit_test(test_a_failure_names_its_trace),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

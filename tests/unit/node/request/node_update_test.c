@@ -327,25 +327,3 @@ TEST(test_a_stale_owner_finds_the_head_elsewhere)
     assert_int_equal(types_of(net, 0, IN_SET("b")), 1u << TYPE_VALUE);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_peer_counts),
-        cmocka_unit_test(test_an_edge_that_owns_no_copy_counts_once),
-        cmocka_unit_test(test_a_silent_owner_is_not_followed_by_another),
-        cmocka_unit_test(test_a_refused_commit_was_never_sent),
-        cmocka_unit_test(test_a_counter_without_quorum_is_refused_before_it_counts),
-        cmocka_unit_test(test_C1_who_stops_owning_in_the_middle_counts_once),
-        cmocka_unit_test(test_a_key_keeps_its_type),
-        cmocka_unit_test(test_a_stale_owner_asks_before_it_gives_a_type),
-        cmocka_unit_test(test_one_of_two_types_is_removed),
-        cmocka_unit_test(test_registers_and_sketches),
-        cmocka_unit_test(test_an_element_makes_its_head_once),
-        cmocka_unit_test(test_an_element_of_another_type_is_refused),
-        cmocka_unit_test(test_a_removal_takes_what_was_observed),
-        cmocka_unit_test(test_a_stale_owner_finds_the_head_elsewhere),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -88,14 +88,3 @@ TEST(test_no_value_is_left_out_without_a_quorum)
     assert_int_equal(net->reply.outcome, OUTCOME_NONE);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_page_has_the_values_in_order),
-        cmocka_unit_test(test_a_page_ends_before_it_is_too_large),
-        cmocka_unit_test(test_no_value_is_left_out_without_a_quorum),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

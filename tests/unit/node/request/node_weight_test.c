@@ -182,18 +182,3 @@ TEST(test_a_side_without_most_of_the_peers_changes_no_weight)
     assert_int_equal(weigh(net, 0, "peer-0", 64), STATUS_OK);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_larger_weight_brings_more),
-        cmocka_unit_test(test_D1_a_weight_waits_for_the_heirs),
-        cmocka_unit_test(test_a_change_is_taken_back_and_goes_on_after_a_start),
-        cmocka_unit_test(test_a_host_that_changed_counts_after_a_start),
-        cmocka_unit_test(test_a_host_waits_until_all_can_read_it),
-        cmocka_unit_test(test_who_may_not_change_its_weight),
-        cmocka_unit_test(test_a_side_without_most_of_the_peers_changes_no_weight),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -134,17 +134,3 @@ TEST(test_a_reason_with_other_numbers_is_no_news)
     assert_true(changed_by(net, "HTTP/1.1 503 Oh 9:45") > before);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_failure_is_none),
-        cmocka_unit_test(test_others_look_while_home_is_dead),
-        cmocka_unit_test(test_heartbeats_have_to_come),
-        cmocka_unit_test(test_the_answer_to_a_heartbeat_shows_its_effect),
-        cmocka_unit_test(test_an_application_that_still_starts_is_looked_at_soon),
-        cmocka_unit_test(test_a_reason_with_other_numbers_is_no_news),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -59,14 +59,3 @@ TEST(test_A4_one_too_many_is_told_nothing_false)
     assert_int_equal(drain(net, 60000), STATUS_BUSY);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_A4_every_peer_says_that_it_sends_nothing),
-        cmocka_unit_test(test_a_dead_peer_sends_nothing),
-        cmocka_unit_test(test_A4_one_too_many_is_told_nothing_false),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -140,17 +140,3 @@ TEST(test_everybody_has_the_routes)
     assert_int_equal(catalog_routes(node_catalog(net->peers[0].node)), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_everybody_knows_what_registers_anywhere),
-        cmocka_unit_test(test_everybody_knows_how_busy_it_is_for_a_minute),
-        cmocka_unit_test(test_who_slept_learns_all_of_it),
-        cmocka_unit_test(test_A2_what_went_stays_away_when_all_restart),
-        cmocka_unit_test(test_an_id_at_two_peers_needs_its_peer),
-        cmocka_unit_test(test_everybody_has_the_routes),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

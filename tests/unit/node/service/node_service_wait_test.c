@@ -55,14 +55,3 @@ TEST(test_who_knows_nothing_yet_says_so)
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_NOT_READY);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_waiter_hears_of_its_service),
-        cmocka_unit_test(test_who_knows_less_is_answered_at_once),
-        cmocka_unit_test(test_who_knows_nothing_yet_says_so),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

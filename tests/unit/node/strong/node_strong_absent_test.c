@@ -109,15 +109,3 @@ TEST(test_rows_that_share_a_place)
     assert_in_range(node_strong_absent(node, &tasks[1]), ballot + BALLOT, ballot + 2 * BALLOT);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_new_key_costs_a_commit_of_each_owner),
-        cmocka_unit_test(test_a_promise_outlives_the_process),
-        cmocka_unit_test(test_what_the_disk_does_not_cover_goes_into_the_row),
-        cmocka_unit_test(test_rows_that_share_a_place),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -152,18 +152,3 @@ TEST(test_the_time_of_a_strong_key_is_that_of_its_last_change)
     assert_int_equal(strong_do(net, 2, OP_GET, NULL)->modified_ms, second);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_change_that_is_repeated_counts_once),
-        cmocka_unit_test(test_a_context_that_is_old_is_refused),
-        cmocka_unit_test(test_nobody_sees_a_value_again_whose_time_is_up),
-        cmocka_unit_test(test_a_write_under_an_old_token_is_refused),
-        cmocka_unit_test(test_a_full_namespace_takes_no_more),
-        cmocka_unit_test(test_what_was_refused_is_not_done_later),
-        cmocka_unit_test(test_the_time_of_a_strong_key_is_that_of_its_last_change),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -209,20 +209,3 @@ TEST(test_a_retry_of_a_failed_request_fails)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_tombstone_is_kept_after_the_clocks_step_back),
-        cmocka_unit_test(test_all_peers_count),
-        cmocka_unit_test(test_who_repeats_gets_the_first_answer),
-        cmocka_unit_test(test_a_lost_answer_is_unknown),
-        cmocka_unit_test(test_where_it_is_refused),
-        cmocka_unit_test(test_who_repeats_a_pop_gets_its_element),
-        cmocka_unit_test(test_a_held_tombstone_is_collected_late),
-        cmocka_unit_test(test_each_request_draws_anew),
-        cmocka_unit_test(test_a_retry_of_a_failed_request_fails),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -275,23 +275,3 @@ TEST(test_every_peer_reports_the_time_that_is_left)
     assert_true(table_lease(net, 2, TABLE_REMAINING, 0).result.is_missing);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_peer_reports_the_time_that_is_left),
-        cmocka_unit_test(test_a_lease_ends_when_nobody_renews_it),
-        cmocka_unit_test(test_who_renews_keeps_it),
-        cmocka_unit_test(test_a_lease_ends_while_an_owner_is_dead),
-        cmocka_unit_test(test_an_owner_that_slept_ends_no_lease),
-        cmocka_unit_test(test_a_start_gives_more_time),
-        cmocka_unit_test(test_a_lease_ends_after_a_start_that_nobody_noticed),
-        cmocka_unit_test(test_a_good_stop_forgets_no_lease),
-        cmocka_unit_test(test_a_lease_ends_in_a_full_namespace),
-        cmocka_unit_test(test_a_wiped_owner_counts_again),
-        cmocka_unit_test(test_a_new_owner_counts),
-        cmocka_unit_test(test_a_damaged_table_is_mended),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -113,16 +113,3 @@ TEST(test_a_check_writes_a_version)
     is_whole(net);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_expired_list_that_nobody_reads_leaves_nothing),
-        cmocka_unit_test(test_chunks_go_when_their_deletion_failed),
-        cmocka_unit_test(test_chunks_of_a_replaced_list_go_after_a_crash),
-        cmocka_unit_test(test_referenced_chunks_stay_without_a_round),
-        cmocka_unit_test(test_a_check_writes_a_version),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -202,21 +202,3 @@ TEST(test_those_that_are_named_stay)
     is_whole(net);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_items_stay_in_order),
-        cmocka_unit_test(test_pages_on_the_disk_are_read_first),
-        cmocka_unit_test(test_a_lost_disk),
-        cmocka_unit_test(test_who_deletes_the_key_deletes_them),
-        cmocka_unit_test(test_a_reader_gets_all),
-        cmocka_unit_test(test_a_backup_has_them),
-        cmocka_unit_test(test_they_come_back_before_their_value),
-        cmocka_unit_test(test_orphans_that_a_restore_needs_stay),
-        cmocka_unit_test(test_those_that_nobody_names_go),
-        cmocka_unit_test(test_those_that_are_named_stay),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -115,16 +115,3 @@ TEST(test_a_list_is_read_when_nothing_can_be_written)
         net_delete(net);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_full_disk_of_three_stops_no_key),
-        cmocka_unit_test(test_a_list_is_read_trimmed_and_deleted_on_full_disks),
-        cmocka_unit_test(test_new_data_is_refused_until_there_is_space),
-        cmocka_unit_test(test_two_full_disks_of_three_take_no_new_data),
-        cmocka_unit_test(test_a_list_is_read_when_nothing_can_be_written),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

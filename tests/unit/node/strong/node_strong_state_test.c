@@ -22,12 +22,3 @@ TEST(test_changes_of_many_keys_cost_what_writes_cost)
                     3100); /* one at each owner */
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_changes_of_many_keys_cost_what_writes_cost),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -174,21 +174,3 @@ TEST(test_a_retry_of_a_refused_request_is_refused)
     assert_int_equal(table_get(net, 0, "a").result.total, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_every_peer_sees_what_was_put),
-        cmocka_unit_test(test_a_request_that_is_repeated_is_done_once),
-        cmocka_unit_test(test_what_changes_nothing_tells_the_latest_revision),
-        cmocka_unit_test(test_a_key_is_a_table_or_something_else),
-        cmocka_unit_test(test_other_namespaces_keep_no_tables),
-        cmocka_unit_test(test_an_empty_table_stays_with_its_events),
-        cmocka_unit_test(test_a_table_goes_with_its_last_lease),
-        cmocka_unit_test(test_renewals_are_no_news),
-        cmocka_unit_test(test_a_request_with_a_key_is_told_the_same_again),
-        cmocka_unit_test(test_a_retry_of_a_refused_request_is_refused),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -299,23 +299,3 @@ TEST(test_a_repeat_finds_what_a_dead_peer_did)
     assert_int_equal(net_do(net, ((unsigned)first + 1) % 3, &op)->status, STATUS_PRECONDITION);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_write_is_read_everywhere),
-        cmocka_unit_test(test_of_two_who_saw_the_same_one_writes),
-        cmocka_unit_test(test_many_at_once_count_each),
-        cmocka_unit_test(test_a_majority_goes_on),
-        cmocka_unit_test(test_an_owner_that_stands_still_is_passed_over_soon),
-        cmocka_unit_test(test_an_owner_that_stands_still_costs_one_turn),
-        cmocka_unit_test(test_a_peer_that_stood_still_finishes_what_it_began),
-        cmocka_unit_test(test_rounds_are_counted),
-        cmocka_unit_test(test_a_key_outlives_its_order),
-        cmocka_unit_test(test_who_hears_late_of_an_order_keeps_it),
-        cmocka_unit_test(test_a_ballot_ends_with_its_layout),
-        cmocka_unit_test(test_a_repeat_finds_what_a_dead_peer_did),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -140,16 +140,3 @@ TEST(test_D4_a_purged_tombstone_does_not_bring_the_value_back)
         net_delete(net);
     }
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_promise_is_on_the_disk_first),
-        cmocka_unit_test(test_who_lost_its_disk_has_no_word),
-        cmocka_unit_test(test_a_copy_spreads_by_a_round),
-        cmocka_unit_test(test_an_owner_with_an_old_gc_epoch_votes_and_proposes),
-        cmocka_unit_test(test_D4_a_purged_tombstone_does_not_bring_the_value_back),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

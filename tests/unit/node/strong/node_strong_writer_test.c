@@ -146,16 +146,3 @@ TEST(test_owners_that_outbid_each_other_come_to_an_end)
     assert_in_range(writer_metric(net, METRIC_ROUNDS_REFUSED), 40, 400);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_only_writer_goes_on_by_itself),
-        cmocka_unit_test(test_a_key_that_two_write_stays_where_it_is),
-        cmocka_unit_test(test_a_key_whose_writer_died_goes_on),
-        cmocka_unit_test(test_nothing_moves_where_some_own_nothing),
-        cmocka_unit_test(test_owners_that_outbid_each_other_come_to_an_end),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -117,14 +117,3 @@ TEST(test_who_takes_keys_forgets_what_they_had_shown)
     node->fx = NULL;
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_only_reads_writes_nothing),
-        cmocka_unit_test(test_a_reader_sees_one_moment),
-        cmocka_unit_test(test_who_takes_keys_forgets_what_they_had_shown),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -51,13 +51,3 @@ TEST(test_who_only_reads_is_told_whether_it_holds)
     assert_int_equal(net_metric(net, 1, METRIC_TXNS), made);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_waits_goes_with_the_others),
-        cmocka_unit_test(test_who_only_reads_is_told_whether_it_holds),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -176,18 +176,3 @@ TEST(test_a_copy_stands_only_for_its_own_revision)
     effects_reset(&net->fx);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_an_owner_asks_nobody_for_a_draft),
-        cmocka_unit_test(test_a_copy_that_is_behind_changes_nothing),
-        cmocka_unit_test(test_who_only_reads_copies_looks_twice),
-        cmocka_unit_test(test_scripts_of_all_peers_go_through_a_value_with_pages),
-        cmocka_unit_test(test_a_chunk_that_a_script_misses_is_read_for_its_next_try),
-        cmocka_unit_test(test_who_has_no_pages_has_no_draft),
-        cmocka_unit_test(test_a_copy_stands_only_for_its_own_revision),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

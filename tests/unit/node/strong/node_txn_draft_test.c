@@ -89,14 +89,3 @@ TEST(test_a_draft_of_a_value_with_pages_has_all_of_it)
     assert_memory_equal(REPLY(net, true, T("lindex"), T("k"), T("0")).data, "$5\r\nshort", 9);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_draft_holds_any_type),
-        cmocka_unit_test(test_a_draft_ends_with_its_key),
-        cmocka_unit_test(test_a_draft_of_a_value_with_pages_has_all_of_it),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -165,15 +165,3 @@ TEST(test_a_deadlock_is_resolved_in_favour_of_the_deletion)
     assert_true(counted(net, METRIC_TXNS_HELPED) > 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_keys_of_any_type_are_deleted_and_counted_on_full_disks),
-        cmocka_unit_test(test_a_broken_lock_fails_the_deletion),
-        cmocka_unit_test(test_garbage_collection_breaks_only_an_abandoned_lock),
-        cmocka_unit_test(test_a_deadlock_is_resolved_in_favour_of_the_deletion),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

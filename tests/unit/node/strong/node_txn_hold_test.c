@@ -188,16 +188,3 @@ TEST(test_late_scripts_get_more_time)
     assert_in_range(held_ms(net), 30, 150);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_late_scripts_get_more_time),
-        cmocka_unit_test(test_a_client_that_is_gone_keeps_no_key),
-        cmocka_unit_test(test_a_dead_peer_keeps_no_key),
-        cmocka_unit_test(test_a_script_on_keys_of_two_held_transactions_keeps_its_place),
-        cmocka_unit_test(test_a_waiting_script_is_not_committed_after_what_it_read_has_changed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

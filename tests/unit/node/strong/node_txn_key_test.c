@@ -190,17 +190,3 @@ TEST(test_a_deleted_key_that_a_dead_peer_had_is_collected)
         assert_int_equal(gc_left(net, i), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_nobody_else_reads_or_changes_a_key_that_is_had),
-        cmocka_unit_test(test_a_read_waits_for_a_lock_that_has_deleted_the_value),
-        cmocka_unit_test(test_who_lets_a_key_go_changes_nothing_that_clients_see),
-        cmocka_unit_test(test_a_record_is_decided_once),
-        cmocka_unit_test(test_a_table_has_two_sides),
-        cmocka_unit_test(test_a_deleted_key_that_a_dead_peer_had_is_collected),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -109,14 +109,3 @@ TEST(test_keys_written_before_an_upgrade_are_found)
     send_all(net, 1, 'a', true);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_the_part_tells_which_side_was_done_of_which_request),
-        cmocka_unit_test(test_keys_have_as_many_replicas_as_the_data),
-        cmocka_unit_test(test_keys_written_before_an_upgrade_are_found),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

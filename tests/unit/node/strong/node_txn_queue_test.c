@@ -248,20 +248,3 @@ TEST(test_one_slow_probe_does_not_count_as_distance)
     assert_in_range(node_txn_latency(node), 0, INSTANT_MS(50));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_contending_transactions_all_commit_on_a_slow_network),
-        cmocka_unit_test(test_overload_with_deadlines_still_commits),
-        cmocka_unit_test(test_a_queue_without_a_quorum_fails_in_time),
-        cmocka_unit_test(test_clients_with_short_timeouts_free_an_abandoned_lock),
-        cmocka_unit_test(test_a_request_for_a_lock_does_not_fail_before_its_deadline),
-        cmocka_unit_test(test_reads_finish_while_transactions_queue),
-        cmocka_unit_test(test_no_live_transaction_is_aborted),
-        cmocka_unit_test(test_a_plain_write_waits_its_turn_on_a_slow_network),
-        cmocka_unit_test(test_one_slow_probe_does_not_count_as_distance),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

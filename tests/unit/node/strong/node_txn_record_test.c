@@ -132,16 +132,3 @@ TEST(test_records_of_an_unused_class_have_owners)
     assert_false(txn_is_record(slice_text("_txn8")));
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_five_replicas_survive_two_dead_peers),
-        cmocka_unit_test(test_a_record_avoids_partitions_without_a_quorum),
-        cmocka_unit_test(test_records_stay_where_an_older_peer_finds_them),
-        cmocka_unit_test(test_a_name_with_replicas_has_an_ordinary_timestamp),
-        cmocka_unit_test(test_records_of_an_unused_class_have_owners),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -229,20 +229,3 @@ TEST(test_a_read_only_script_can_ask_for_the_locks)
     }
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_disks_that_fill_up_cannot_stop_a_committed_transaction),
-        cmocka_unit_test(test_scripts_at_the_owner_see_different_times),
-        cmocka_unit_test(test_scripts_of_one_peer_follow_each_other),
-        cmocka_unit_test(test_who_was_late_is_made_at_once_then),
-        cmocka_unit_test(test_a_script_begins_when_nobody_runs),
-        cmocka_unit_test(test_a_listing_behind_a_script_finds_what_it_made),
-        cmocka_unit_test(test_a_listing_waits_for_locked_keys),
-        cmocka_unit_test(test_a_script_that_goes_on_asking_keeps_its_turn),
-        cmocka_unit_test(test_a_read_only_script_can_ask_for_the_locks),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -366,23 +366,3 @@ TEST(test_an_absent_key_is_not_trusted_across_a_garbage_collection)
     assert_int_equal(reruns_after_a_stall(false), 0);
     assert_true(reruns_after_a_stall(true) > 0);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_all_keys_change_or_none),
-        cmocka_unit_test(test_a_key_is_named_once_and_keys_have_an_order),
-        cmocka_unit_test(test_who_dies_leaves_all_keys_changed_or_none),
-        cmocka_unit_test(test_a_record_that_is_left_is_ended),
-        cmocka_unit_test(test_many_at_once_wait_for_each_other),
-        cmocka_unit_test(test_who_wants_the_same_keys_waits_for_the_first),
-        cmocka_unit_test(test_a_request_with_a_name_is_made_once),
-        cmocka_unit_test(test_what_a_dead_peer_began_can_be_repeated),
-        cmocka_unit_test(test_answers_that_are_too_large_together_change_nothing),
-        cmocka_unit_test(test_keys_of_a_dead_peer_are_waited_for_once),
-        cmocka_unit_test(test_the_most_keys_change_as_one),
-        cmocka_unit_test(test_an_absent_key_is_not_trusted_across_a_garbage_collection),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -107,15 +107,3 @@ TEST(test_a_get_waits_for_a_key_of_another_cell)
     assert_string_equal(net->reply.bodies[0], "1");
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_changes_in_all_cells_are_told),
-        cmocka_unit_test(test_a_watcher_outlives_a_split),
-        cmocka_unit_test(test_a_contact_that_dies_is_followed),
-        cmocka_unit_test(test_a_get_waits_for_a_key_of_another_cell),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

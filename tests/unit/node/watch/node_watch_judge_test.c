@@ -192,20 +192,3 @@ TEST(test_a_cursor_does_not_advance_while_changes_may_be_missed)
                 crdt_stamp_ms(silent_from) + 5000);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_one_peer_may_be_missing),
-        cmocka_unit_test(test_the_second_to_restart_costs_a_reset),
-        cmocka_unit_test(test_nothing_is_promised_without_a_quorum),
-        cmocka_unit_test(test_a_cursor_goes_on_at_another_peer),
-        cmocka_unit_test(test_gaps_before_and_behind_a_cursor_add_up),
-        cmocka_unit_test(test_a_cursor_of_other_keys_or_too_old_is_a_reset),
-        cmocka_unit_test(test_a_new_strong_namespace_resets_no_watch),
-        cmocka_unit_test(test_watches_go_on_while_a_failure_domain_is_silent),
-        cmocka_unit_test(test_a_cursor_does_not_advance_while_changes_may_be_missed),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

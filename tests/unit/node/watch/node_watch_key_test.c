@@ -79,15 +79,3 @@ TEST(test_too_slow_is_a_reset)
     assert_int_equal(watch_told(net, 0, asker, WATCH_PUT, "last"), 1);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_watchers_share_reads),
-        cmocka_unit_test(test_only_what_is_wanted),
-        cmocka_unit_test(test_a_slow_client_gets_the_latest),
-        cmocka_unit_test(test_too_slow_is_a_reset),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -66,14 +66,3 @@ TEST(test_it_ends)
     assert_null(node->watches->log.rows);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_rows_behind_a_stamp),
-        cmocka_unit_test(test_the_oldest_go_first),
-        cmocka_unit_test(test_it_ends),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -77,15 +77,3 @@ TEST(test_expiry_is_told)
     assert_int_equal(watch_last(net, asker, "a")->reason, REASON_EXPIRED);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_who_asks_no_more_is_forgotten),
-        cmocka_unit_test(test_other_owners_cost_one_reset),
-        cmocka_unit_test(test_only_keys_of_clients_are_told),
-        cmocka_unit_test(test_expiry_is_told),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

@@ -89,13 +89,3 @@ TEST(test_what_was_lost_is_told_again)
     assert_int_equal(net->peers[0].node->watches->turn, turn);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_missed_word_is_asked_for),
-        cmocka_unit_test(test_what_was_lost_is_told_again),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

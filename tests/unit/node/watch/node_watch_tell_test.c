@@ -102,16 +102,3 @@ TEST(test_of_a_key_with_one_order_only_changes_are_told)
     assert_int_equal(watch_told(net, 0, asker, WATCH_DELETE, NULL), 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_change_is_told_once),
-        cmocka_unit_test(test_deletes_and_siblings),
-        cmocka_unit_test(test_a_counter_is_no_conflict),
-        cmocka_unit_test(test_members_are_told_as_their_set),
-        cmocka_unit_test(test_of_a_key_with_one_order_only_changes_are_told),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}

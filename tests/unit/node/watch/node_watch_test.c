@@ -204,20 +204,3 @@ TEST(test_a_watch_waits_for_one_change)
     assert_int_equal(net->peers[2].node->watches->count, 0);
     net_delete(net);
 }
-
-int main(void)
-{
-    const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_changes_through_any_peer_are_told),
-        cmocka_unit_test(test_who_is_cancelled_hears_nothing),
-        cmocka_unit_test(test_there_is_a_bound),
-        cmocka_unit_test(test_a_cursor_stays_behind_what_was_not_told),
-        cmocka_unit_test(test_a_listing_says_where_to_go_on),
-        cmocka_unit_test(test_an_old_listing_costs_a_reset),
-        cmocka_unit_test(test_a_get_waits_for_a_value),
-        cmocka_unit_test(test_a_get_waits_for_another_value),
-        cmocka_unit_test(test_a_watch_waits_for_one_change),
-    };
-
-    return cmocka_run_group_tests(tests, NULL, NULL);
-}
