@@ -1,5 +1,5 @@
 /* cli.c: the table of commands. Help, did-you-mean and dispatch are made of it. */
-#include "cli_lock.h"
+#include "data/cli_lock.h"
 
 #include <locale.h>
 #include <signal.h>

@@ -3,7 +3,7 @@
 #ifndef GOSSAMER_HOST_ABSENCE_H
 #define GOSSAMER_HOST_ABSENCE_H
 
-#include "host_room.h"
+#include "core/host_room.h"
 
 /* host_absence_is_long returns whether the peer was stopped for longer than the setting allows. It
  * is called once at the start, and logs the reason. */

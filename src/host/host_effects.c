@@ -1,12 +1,12 @@
 /* host_effects.c: what the node asks for, done. One line per effect. */
 #include "ensure.h"
 #include "hash.h"
-#include "host_check.h"
-#include "host_conn.h"
-#include "host_keyring.h"
+#include "checks/host_check.h"
+#include "net/host_conn.h"
+#include "storage/host_keyring.h"
 #include "host_order.h"
-#include "host_room.h"
-#include "host_services.h"
+#include "core/host_room.h"
+#include "checks/host_services.h"
 
 void host_opened(struct host *host, bool is_recovering)
 {

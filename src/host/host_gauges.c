@@ -3,8 +3,8 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
-#include "host_files.h"
-#include "host_room.h"
+#include "os/host_files.h"
+#include "core/host_room.h"
 
 #define USAGE_INTERVAL_US INSTANT_S(5)
 

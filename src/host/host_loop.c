@@ -9,13 +9,13 @@
  *
  * libev 4.33 runs timers before I/O of equal priority, so a peer that was stalled would judge its
  * neighbours before it read their answers; hence the priorities. */
-#include "host_room.h"
+#include "core/host_room.h"
 
 #include <stdlib.h>
 
-#include "host_clock.h"
-#include "host_memory.h"
-#include "host_notify.h"
+#include "os/host_clock.h"
+#include "os/host_memory.h"
+#include "os/host_notify.h"
 
 #define ROUNDS_MAX 16u     /* of events that effects cause at once, in one turn */
 #define START_SECONDS 2.   /* until what only a start needs has run */

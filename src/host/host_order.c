@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-#include "host_room.h"
+#include "core/host_room.h"
 
 #define TICKET_ORDER (UINT64_C(1) << 62) /* below those of host_services.c, above clients' */
 #define SOON_S .05                       /* until the peer serves */

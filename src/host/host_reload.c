@@ -6,8 +6,8 @@
 
 #include <string.h>
 
-#include "host_room.h"
-#include "host_services.h"
+#include "core/host_room.h"
+#include "checks/host_services.h"
 #include "host_setup.h"
 
 static bool reload_is_same(const struct host_value *a, const struct host_value *b)

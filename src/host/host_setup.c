@@ -10,12 +10,12 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
-#include "host_keyring.h"
+#include "storage/host_keyring.h"
 #include "host_order.h"
 #include "host_reload.h"
-#include "host_secret.h"
-#include "host_proxy.h"
-#include "host_tls.h"
+#include "os/host_secret.h"
+#include "proxy/host_proxy.h"
+#include "net/host_tls.h"
 
 #define TOKEN_SIZE_MIN 32u
 #define MARK_INTERVAL_MS 1000u

@@ -2,9 +2,9 @@
 #ifndef GOSSAMER_HOST_SETUP_H
 #define GOSSAMER_HOST_SETUP_H
 
-#include "host_bind.h"
-#include "host_keyring.h"
-#include "host_room.h"
+#include "net/host_bind.h"
+#include "storage/host_keyring.h"
+#include "core/host_room.h"
 
 #define HOST_TOKEN_SIZE 512 /* bytes of an admin token, its zero included */
 

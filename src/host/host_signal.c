@@ -1,10 +1,10 @@
 #include <signal.h>
 
-#include "host_file.h"
-#include "host_proxy.h"
+#include "os/host_file.h"
+#include "proxy/host_proxy.h"
 #include "host_reload.h"
-#include "host_room.h"
-#include "host_tls.h"
+#include "core/host_room.h"
+#include "net/host_tls.h"
 
 #define LOOK_S 1. /* between two looks at the files of the certificate */
 

@@ -1,5 +1,6 @@
 /* sim_edge_conn.c: the connections between clients and peers. Each peer has a real front end, which
- * this file drives as src/host/host_conn.c does. Bytes are delayed and arrive in arbitrary pieces.
+ * this file drives as src/host/net/host_conn.c does. Bytes are delayed and arrive in arbitrary
+ * pieces.
  *
  *   client --> `up` --> edge_conn_receive --> edge_conn_next --> sim_step
  *   client <-- `down` <-- edge_conn_output <-- edge_conn_reply <-- EFFECT_REPLY */

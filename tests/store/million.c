@@ -10,7 +10,7 @@
 #include "bytes.h"
 #include "crdt.h"
 #include "ensure.h"
-#include "host_rocks.h"
+#include "storage/host_rocks.h"
 #include "store.h"
 
 #define BATCH 1000u

@@ -2,7 +2,7 @@
  * batches go to both; every read and every scan must agree, across reopenings. */
 #include "test.h"
 #include "bytes.h"
-#include "host_rocks.h"
+#include "storage/host_rocks.h"
 #include "prng.h"
 #include "scratch.h"
 #include "store.h"

@@ -9,7 +9,7 @@
 #include "test.h"
 #include "bytes.h"
 #include "ensure.h"
-#include "host_rocks.h"
+#include "storage/host_rocks.h"
 #include "prng.h"
 #include "scratch.h"
 #include "store.h"

@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "test.h"
-#include "host_config.h"
+#include "config/host_config.h"
 #include "scratch.h"
 
 static char scratch[SCRATCH_SIZE], socket_path[SCRATCH_SIZE + 16];

@@ -12,8 +12,8 @@
 
 #include "bytes.h"
 #include "hash.h"
-#include "host_check.h"
-#include "host_socket.h"
+#include "checks/host_check.h"
+#include "net/host_socket.h"
 
 struct server {
     int listens;

@@ -6,7 +6,7 @@
 #include "host_world.h"
 
 #include "catalog.h"
-#include "host_dns.h"
+#include "net/host_dns.h"
 
 #define INSTANCES 500u
 #define QUERY_SIZE (sizeof QUERY - 1)

@@ -2,7 +2,7 @@
 #include <sys/resource.h>
 
 #include "host_client.h"
-#include "host_conn.h"
+#include "net/host_conn.h"
 
 TEST_WITH(test_request_and_reply, world_open, world_close)
 {

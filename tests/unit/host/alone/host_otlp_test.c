@@ -2,7 +2,7 @@
 #include "host_world.h"
 
 #include "edge.h"
-#include "host_otlp.h"
+#include "checks/host_otlp.h"
 
 static struct host_otlp *otlp;
 static int listener;

@@ -5,7 +5,7 @@
 
 #include "host_world.h"
 
-#include "host_proxy.h"
+#include "proxy/host_proxy.h"
 
 #define INSTANCES 2u
 

@@ -2,7 +2,7 @@
 #include "host_world.h"
 
 #include "hash.h"
-#include "host_scale.h"
+#include "checks/host_scale.h"
 
 static struct host_scale *scale;
 static int listener;

@@ -2,7 +2,7 @@
 #include <sys/stat.h>
 
 #include "hash.h"
-#include "host_services.h"
+#include "checks/host_services.h"
 #include "host_world.h"
 
 static char directory[SCRATCH_SIZE + 16];

@@ -1,9 +1,9 @@
 #include <sys/stat.h>
 
 #include "cert.h"
-#include "host_entropy.h"
-#include "host_keyring.h"
-#include "host_tls.h"
+#include "os/host_entropy.h"
+#include "storage/host_keyring.h"
+#include "net/host_tls.h"
 #include "host_world.h"
 
 static int token_of(const char *text, mode_t mode, char *token)

@@ -10,11 +10,11 @@
 #include "test.h"
 #include "bytes.h"
 #include "catalog.h"
-#include "host_bind.h"
-#include "host_clock.h"
-#include "host_room.h"
+#include "net/host_bind.h"
+#include "os/host_clock.h"
+#include "core/host_room.h"
 #include "host_setup.h"
-#include "host_socket.h"
+#include "net/host_socket.h"
 #include "scratch.h"
 
 #define SEEN_MAX 256

@@ -1,0 +1,283 @@
+/* cli_forget.c: removes a dead peer from the cluster. If too many replicas are unreachable, that
+ * loses acknowledged writes. The command finds the affected keys first: afterwards the survivors'
+ * copies count as the truth, and nothing distinguishes them. */
+#include "transfer/cli_backup.h"
+
+#include <stdio.h>
+
+#include "crdt.h"
+#include "rows.h"
+#include "txn.h"
+
+#define KEYS_SHOWN 10u /* before the question */
+
+/* What is lost if the unreachable peers never return. */
+struct forget_risk {
+    json_t *keys;         /* NS/KEY of those that may be stale, escaped as in a URL path */
+    json_int_t degraded;  /* unavailable partitions */
+    json_int_t ownerless; /* partitions without a readable replica */
+    json_int_t lost;      /* an estimate of their keys */
+    json_int_t partitions;
+    bool is_listed; /* `keys` is complete */
+};
+
+/* --- finding the affected keys */
+
+static void risk_add(struct forget_risk *risk, const struct row *row)
+{
+    static struct crdt_object object;
+    size_t size = strnlen((const char *)row->name.data, row->name.size);
+    size_t count = json_array_size(risk->keys);
+    char name[CLI_URL_MAX];
+    struct writer out = writer_over(name, sizeof(name));
+    json_t *key;
+
+    /* Chunks and idempotency records have a second zero byte after the key. */
+    if (txn_is_record(row->ns) || (row->name.size > size + 1 && row->name.data[size + 1] == 0) ||
+        crdt_object_decode(row->object, &object) != STATUS_OK || crdt_object_is_dead(&object, 0))
+        return;
+    write_slice(&out, row->ns);
+    write_u8(&out, '/');
+    cli_escape(&out, slice_of(row->name.data, size), true);
+    key = json_stringn(name, out.size);
+    if (count == 0 || !json_equal(key, json_array_get(risk->keys, count - 1)))
+        (void)json_array_append(risk->keys, key);
+    json_decref(key);
+}
+
+/* Reads the degraded partitions from their survivors. A peer of an older version cannot. */
+static bool risk_list(const struct cli *cli, struct forget_risk *risk)
+{
+    char path[CLI_URL_MAX], next[CLI_NEXT_MAX] = "";
+    struct cli_request request = {.method = "POST", .path = path, .is_quiet = true};
+    struct cli patient = *cli;
+    bool is_good = true, is_last = false;
+
+    patient.timeout_ms = 35000;
+    while (is_good && !is_last) {
+        struct writer out = writer_over(path, sizeof(path) - 1);
+        struct cli_reply reply;
+        struct reader in;
+        struct row row;
+
+        write_slice(&out, slice_text("/v1/backup?timeout=30s&degraded=true"));
+        write_slice(&out, slice_text(next[0] ? "&after=" : ""));
+        cli_escape(&out, slice_text(next), false);
+        path[out.size] = 0;
+        is_good = cli_ask(&patient, &request, &reply) == CLI_DONE && reply.status == 200;
+        in = reader_over(slice_of(reply.body.data, reply.body.size));
+        while (is_good && row_read(&in, &row) == STATUS_OK)
+            risk_add(risk, &row);
+        is_last = !reply.next[0];
+        is_good &= is_last || strcmp(reply.next, next) != 0;
+        snprintf(next, sizeof(next), "%s", reply.next);
+        cli_reply_close(&reply);
+    }
+    return is_good;
+}
+
+static int risk_find(const struct cli *cli, struct forget_risk *risk)
+{
+    struct cli_reply reply;
+    json_t *cluster = NULL, *partitions;
+    int code = cli_get_cluster(cli, &cluster, &reply);
+
+    partitions = json_object_get(cluster, "partitions");
+    risk->partitions = json_integer_value(json_object_get(partitions, "total"));
+    risk->degraded = json_integer_value(json_object_get(partitions, "unavailable"));
+    risk->ownerless = json_integer_value(json_object_get(partitions, "ownerless"));
+    risk->lost = json_integer_value(json_object_get(json_object_get(cluster, "keys"), "none"));
+    json_decref(cluster);
+    cli_reply_close(&reply);
+    risk->is_listed = code == CLI_DONE && risk_list(cli, risk);
+    return code;
+}
+
+static bool risk_exists(const struct forget_risk *risk)
+{
+    return json_array_size(risk->keys) > 0 || risk->ownerless > 0 ||
+           (!risk->is_listed && risk->degraded > 0);
+}
+
+/* --- reporting them */
+
+static void risk_warn(const struct forget_risk *risk)
+{
+    fputs(
+        "warning: unless the unreachable peers return with their disks, acknowledged writes may be "
+        "lost:\n",
+        stderr);
+    if (risk->ownerless > 0)
+        fprintf(stderr,
+                "  lost: about %lld key%s (%lld of %lld partitions). No surviving peer knows their "
+                "names.\n",
+                (long long)risk->lost, risk->lost == 1 ? "" : "s", (long long)risk->ownerless,
+                (long long)risk->partitions);
+    fprintf(stderr,
+            "  possibly stale: %zu keys whose surviving replicas may have missed the latest write "
+            "or delete, even in strong namespaces. New keys that those replicas never received are "
+            "lost.\n",
+            json_array_size(risk->keys));
+    if (!risk->is_listed)
+        fputs("  The list of these keys is incomplete: the surviving replicas could not be read.\n",
+              stderr);
+}
+
+/* Shows the first keys to a person who is about to be asked. */
+static void risk_preview(const struct forget_risk *risk)
+{
+    size_t count = json_array_size(risk->keys);
+
+    for (size_t i = 0; i < count && i < KEYS_SHOWN; i++)
+        fprintf(stderr, "    %s\n", json_string_value(json_array_get(risk->keys, i)));
+    if (count > KEYS_SHOWN)
+        fputs("    ... use --dry-run to list all of them\n", stderr);
+}
+
+/* Writes the peer's reply (NULL: it was not asked) with the risk added to it. */
+static int forget_report_json(const struct forget_risk *risk, const struct cli_reply *reply)
+{
+    json_t *json =
+        reply ? json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL) : NULL;
+
+    json = json ? json : json_object();
+    (void)json_object_update_new(json, json_pack("{s:I, s:I, s:O, s:b}", "lost_partitions",
+                                                 risk->ownerless, "lost_keys_about", risk->lost,
+                                                 "stale_keys", risk->keys, "stale_keys_complete",
+                                                 risk->is_listed));
+    return cli_put_json(json);
+}
+
+/* Writes the outcome: one JSON object, or the keys on standard output, one on each line. */
+static int forget_report(const struct cli *cli, const struct forget_risk *risk, const char *done,
+                         const struct cli_reply *reply)
+{
+    json_t *key;
+    size_t at;
+
+    if (cli->is_json)
+        return forget_report_json(risk, reply);
+    json_array_foreach(risk->keys, at, key)
+    {
+        puts(json_string_value(key));
+    }
+    if (fflush(stdout) != 0)
+        return cli_unwritten();
+    fprintf(stderr, "%s\n", done);
+    if (risk_exists(risk) && reply)
+        fprintf(stderr,
+                "warning: the %zu keys on standard output may be stale%s. Keep this list: it "
+                "cannot be generated again.\n"
+                "hint: `gossamer restore FILE` restores keys from a backup\n",
+                json_array_size(risk->keys),
+                risk->ownerless > 0 ? ", and the keys of the lost partitions are gone" : "");
+    return CLI_DONE;
+}
+
+/* --- the command */
+
+/* Says how much others have to copy. */
+static int forget_consent(struct cli *cli, const json_t *member)
+{
+    const char *id = json_string_value(json_object_get(member, "id"));
+    struct cli_reply reply = {0};
+    long long partitions = 0;
+    json_t *ring = NULL, *peer;
+    char room[3][32];
+    size_t at;
+    int code;
+
+    if (!cli_is_asked(cli))
+        return CLI_DONE;
+    code = cli_get_json(cli, "/v1/ring", &ring, &reply);
+    json_array_foreach(json_object_get(ring, "peers"), at, peer)
+    {
+        const char *prefix = json_string_value(json_object_get(peer, "id"));
+
+        if (prefix && id && strncmp(id, prefix, strlen(prefix)) == 0)
+            partitions = json_integer_value(json_object_get(peer, "partitions"));
+    }
+    if (code == CLI_DONE)
+        code =
+            cli_consent(cli,
+                        "%s is %s and holds a replica of %lld of %s partitions; other peers will "
+                        "rebuild those replicas%s.",
+                        cli_text(member, "name", room[0]), cli_text(member, "state", room[1]),
+                        partitions, cli_text(ring, "partitions", room[2]),
+                        cli->options[OPTION_REVOKE] ? ", and it will never be admitted again" : "");
+    json_decref(ring);
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* Looks up a peer by its name or the beginning of its id. */
+static int forget_member(struct cli *cli, const char *name, json_t **member)
+{
+    struct cli_reply reply;
+    char path[CLI_URL_MAX];
+    int code;
+
+    if (strlen(name) > 64 || strpbrk(name, "/?#% "))
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid peer \"%s\"", name);
+    (void)snprintf(path, sizeof(path), "/v1/members/%s", cli_peer_name(name));
+    code = cli_get_json(cli, path, member, &reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
+static int forget_send(const struct cli *cli, const json_t *member, const struct forget_risk *risk)
+{
+    char path[CLI_URL_MAX], text[32];
+    struct cli_request request = {.method = "DELETE", .path = path};
+    bool is_expelled = cli->options[OPTION_REVOKE] != NULL;
+    const char *id = cli_text(member, "id", text);
+    struct cli_reply reply;
+    int code;
+
+    (void)snprintf(path, sizeof(path), "/v1/members/%.64s?confirm=%.64s%s%s", id, id,
+                   is_expelled ? "&revoke=true" : "",
+                   cli->options[OPTION_FORCE] ? "&force=true" : "");
+    code = cli_ask(cli, &request, &reply);
+    if (code == CLI_DONE && reply.status >= 400)
+        code = cli_problem(cli, &reply);
+    else if (code == CLI_DONE)
+        code =
+            forget_report(cli, risk,
+                          is_expelled ? "expelled: other peers are taking over its data. It still "
+                                        "has the cluster key; rotate that key with `gossamer keys`"
+                                      : "forgotten: other peers are taking over its data",
+                          &reply);
+    cli_reply_close(&reply);
+    return code;
+}
+
+int cli_forget(struct cli *cli)
+{
+    bool is_dry = cli->options[OPTION_DRY_RUN] != NULL;
+    struct forget_risk risk = {.keys = json_array()};
+    json_t *member = NULL;
+    int code = cli_consent_known(cli, is_dry || !cli->options[OPTION_FORCE]);
+
+    if (code == CLI_DONE)
+        code = forget_member(cli, cli->arguments[0], &member);
+    if (code == CLI_DONE)
+        code = risk_find(cli, &risk);
+    if (code == CLI_DONE && risk_exists(&risk))
+        risk_warn(&risk);
+    if (code == CLI_DONE && is_dry) {
+        code = forget_report(cli, &risk,
+                             risk_exists(&risk)
+                                 ? "dry run: nothing was changed"
+                                 : "dry run: no acknowledged write is at risk; nothing was changed",
+                             NULL);
+    } else if (code == CLI_DONE) {
+        if (cli_is_asked(cli))
+            risk_preview(&risk);
+        code = forget_consent(cli, member);
+        if (code == CLI_DONE)
+            code = forget_send(cli, member, &risk);
+    }
+    json_decref(member);
+    json_decref(risk.keys);
+    return code;
+}

@@ -1,0 +1,159 @@
+/* host_setup_check.c: what a start refuses, and files of services that it would not understand,
+ * asked without starting. The functions are those of the start; nothing is made, written or left
+ * open. */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "host_peers.h"
+#include "proxy/host_proxy.h"
+#include "os/host_secret.h"
+#include "checks/host_services.h"
+#include "host_setup.h"
+#include "net/host_socket.h"
+#include "net/host_tls.h"
+#include "os/host_user.h"
+
+#define CHECKED_MAX 64u /* addresses compared with each other; no reason but a bound */
+
+static const enum host_setting_id check_listens[] = {
+    SETTING_MESH_LISTEN, SETTING_HTTP_LISTEN, SETTING_RESP_LISTEN,  SETTING_CONSUL_LISTEN,
+    SETTING_ETCD_LISTEN, SETTING_DNS_LISTEN,  SETTING_PROXY_LISTEN, SETTING_PROXY_TLS_LISTEN};
+#define LISTENS (sizeof check_listens / sizeof check_listens[0])
+
+/* A setting whose address is none of this machine's. The port is not tried: the peer itself may
+ * have it. */
+static int host_check_addresses(const struct host_config *config, enum host_setting_id id,
+                                struct host_log *log)
+{
+    const struct host_value *listen = &config->values[id];
+
+    for (unsigned i = 0; i < listen->count; i++) {
+        struct host_endpoint endpoint;
+        char why[HOST_WHY_SIZE];
+        struct address bound;
+        int fd;
+
+        if (!host_endpoint_parse(listen->items[i], &endpoint, why) || endpoint.path[0] != 0)
+            continue;
+        endpoint.address.port = 0;
+        fd = host_socket_open(&endpoint.address, SOCK_STREAM, &bound);
+        if (fd < 0) {
+            host_log(log, LEVEL_ERROR, "%s: cannot listen on %s: %s", host_setting(id)->key,
+                     listen->items[i], strerror(errno));
+            return HOST_EXIT_BIND;
+        }
+        close(fd);
+    }
+    return HOST_EXIT_OK;
+}
+
+/* Tells whether a socket at the one address keeps the other from being bound. */
+static bool host_check_meets(const struct host_endpoint *a, const struct host_endpoint *b)
+{
+    static const uint8_t any[sizeof a->address.ip];
+    size_t size = a->address.family == 4 ? 4 : sizeof any;
+
+    if (a->path[0] != 0 || b->path[0] != 0)
+        return strcmp(a->path, b->path) == 0;
+    return a->address.port == b->address.port && a->address.port != 0 &&
+           a->address.family == b->address.family &&
+           (memcmp(a->address.ip, b->address.ip, size) == 0 ||
+            memcmp(a->address.ip, any, size) == 0 || memcmp(b->address.ip, any, size) == 0);
+}
+
+/* Tells of addresses that two sockets of this peer would have to share. Several peers share all of
+ * http.listen and resp.listen anyway. */
+static int host_check_twice(const struct host_config *config, struct host_log *log)
+{
+    struct host_endpoint seen[CHECKED_MAX];
+    char why[HOST_WHY_SIZE];
+    unsigned count = 0;
+    int exit = HOST_EXIT_OK;
+
+    for (unsigned k = 0; k < LISTENS; k++) {
+        const struct host_value *listen = &config->values[check_listens[k]];
+
+        for (unsigned i = 0; i < listen->count && count < CHECKED_MAX; i++) {
+            if (!host_endpoint_parse(listen->items[i], &seen[count], why))
+                continue;
+            for (unsigned other = 0; other < count; other++)
+                if (host_check_meets(&seen[other], &seen[count])) {
+                    host_log(log, LEVEL_ERROR,
+                             "%s: cannot listen on %s: another listener of this peer uses the same "
+                             "address",
+                             host_setting(check_listens[k])->key, listen->items[i]);
+                    exit = HOST_EXIT_BIND;
+                    break;
+                }
+            count++;
+        }
+    }
+    return exit;
+}
+
+static int host_check_clients(struct host *trial)
+{
+    char token[HOST_TOKEN_SIZE];
+    int exit = host_setup_token(trial->config, token, &trial->log);
+
+    if (exit == HOST_EXIT_OK)
+        exit = host_bind_check(trial->config, token[0] != 0, &trial->log);
+    host_wipe(token, sizeof token);
+    return exit;
+}
+
+/* The data directory and the cluster key; of several peers, those of the first. */
+static int host_check_data(struct host *trial)
+{
+    char *path = trial->directory.path, detail[HOST_DETAIL_SIZE];
+    enum status status;
+    bool is_awaited;
+
+    host_setup_directory(trial->config, path);
+    is_awaited = host_user_awaits_directory(path);
+    if (host_config_number(trial->config, SETTING_NODE_PEERS) != 1)
+        host_peers_directory(trial->config, 1, path);
+    status = is_awaited ? STATUS_OK : host_directory_check(path, detail);
+    if (status == STATUS_OK)
+        return host_setup_keys(trial, host_keyring_find);
+    host_log(&trial->log, LEVEL_ERROR, "storage.dir: %s", detail);
+    return host_setup_exit(status);
+}
+
+int host_setup_check(struct host_config *config, struct host_log *log, bool is_start)
+{
+    struct host *trial = calloc(1, sizeof *trial);
+    int exits[16] = {0}, exit = HOST_EXIT_OK;
+    unsigned count = 0;
+
+    if (!trial || !(trial->seeds = host_setup_seeds(config))) {
+        free(trial);
+        return HOST_EXIT_FAILURE;
+    }
+    trial->config = config;
+    trial->log = *log;
+    if (trial->log.level > LEVEL_WARN)
+        trial->log.level = LEVEL_WARN; /* what goes well is told by the start */
+    exits[count++] = host_peers_check_data(config, &trial->log);
+    exits[count++] = host_config_number(config, SETTING_NODE_PEERS) != 1
+                         ? host_peers_check(config, &trial->log)
+                         : host_check_twice(config, &trial->log);
+    exits[count++] = host_check_clients(trial);
+    exits[count++] = host_setup_tls(trial);
+    exits[count++] = host_setup_log(config, &trial->log);
+    for (unsigned i = 0; i < LISTENS; i++)
+        exits[count++] = host_check_addresses(config, check_listens[i], &trial->log);
+    exits[count++] = host_check_data(trial);
+    if (!is_start && !host_services_check(trial))
+        exits[count++] = HOST_EXIT_CONFIG;
+    for (unsigned i = 0; i < count && exit == HOST_EXIT_OK; i++)
+        exit = exits[i];
+    host_tls_close(trial->tls);
+    host_proxy_certs_close(trial->certs);
+    seal_keyring_wipe(&trial->keyring);
+    free(trial->seeds);
+    free(trial);
+    return exit;
+}

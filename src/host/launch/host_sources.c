@@ -1,0 +1,319 @@
+/* host_sources.c: where settings come from besides the command line, and the commands that only
+ * look at them. */
+#include <ctype.h>
+#include <dirent.h>
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "bytes.h"
+#include "config/host_args.h"
+#include "host_demo.h"
+#include "os/host_entropy.h"
+#include "storage/host_identity.h"
+#include "host_setup.h"
+#include "os/host_user.h"
+#include "config/host_yaml.h"
+#include "seal.h"
+
+#define FILE_DEFAULT "/etc/gossamer/gossamer.yaml"
+#define VARIABLE_PREFIX "GOSSAMER_"
+
+/* --- environment */
+
+/* GOSSAMER_MESH__LISTEN is mesh.listen. */
+static void host_variable_key(const char *name, char *key, size_t room)
+{
+    size_t used = 0;
+
+    for (; *name != 0 && used + 1 < room; name++) {
+        bool is_dot = name[0] == '_' && name[1] == '_';
+
+        key[used++] = is_dot ? '.' : (char)tolower((unsigned char)*name);
+        name += is_dot;
+    }
+    key[used] = 0;
+}
+
+/* GOSSAMER_MESH_LISTEN is as well: the setting that has the same letters, or -1. */
+static int host_variable_resembles(const char *name)
+{
+    for (int i = 0; i < SETTING_COUNT; i++) {
+        const char *key = host_setting((enum host_setting_id)i)->key, *at = name;
+
+        do {
+            key += strspn(key, "._");
+            at += strspn(at, "_");
+        } while (*key != 0 && *key++ == tolower((unsigned char)*at++));
+        if (*key == 0 && *at == 0)
+            return i;
+    }
+    return -1;
+}
+
+/* Variables of the command line tool and of scripts name no group and are not ours. Those that a
+ * container platform makes for a service may: only what resembles a setting is worth a line. */
+static void host_variable_unknown(struct host_config *config, const char *name, char *key)
+{
+    struct host_place place = {.source = name};
+    char *dot = strrchr(key, '.'), near[64];
+    bool is_proper = dot != NULL;
+
+    if (!dot)
+        dot = strchr(key, '_');
+    if (!dot)
+        return;
+    *dot = 0;
+    if (host_setting_is_group(key) && host_setting_suggest(key, dot + 1, near))
+        host_problem(&config->problems, HOST_WARNING, &place,
+                     "there is no setting \"%s.%s\" (did you mean \"%s.%s\"?)", key, dot + 1, key,
+                     near);
+    else if (is_proper)
+        host_problem(&config->problems, HOST_WARNING, &place, "there is no setting \"%s.%s\"", key,
+                     dot + 1);
+}
+
+/* The proper names come last, so that they decide where somebody sets both. */
+static void host_variable_apply(struct host_config *config, const char *variable, bool is_proper)
+{
+    const char *equals = strchr(variable, '=');
+    char key[64], name[80];
+    int id, near;
+
+    if (!equals)
+        return;
+    snprintf(name, sizeof name, "%.*s", (int)(equals - variable), variable);
+    host_variable_key(name + strlen(VARIABLE_PREFIX), key, sizeof key);
+    id = host_setting_find(key);
+    near = id < 0 ? host_variable_resembles(name + strlen(VARIABLE_PREFIX)) : -1;
+    if (is_proper != (near < 0))
+        return;
+    if (id >= 0 || near >= 0)
+        host_config_set(config, id >= 0 ? id : near, equals + 1, name);
+    else
+        host_variable_unknown(config, name, key);
+}
+
+void host_environment_apply(struct host_config *config, char **environment)
+{
+    for (unsigned is_proper = 0; is_proper < 2; is_proper++)
+        for (char **at = environment; *at; at++)
+            if (strncmp(*at, VARIABLE_PREFIX, strlen(VARIABLE_PREFIX)) == 0)
+                host_variable_apply(config, *at, is_proper != 0);
+}
+
+/* --- files */
+
+/* What somebody may take for a file of settings. */
+static int host_is_yaml(const struct dirent *entry)
+{
+    const char *dot = strrchr(entry->d_name, '.');
+
+    return entry->d_name[0] != '.' && dot &&
+           (strcasecmp(dot, ".yaml") == 0 || strcasecmp(dot, ".yml") == 0);
+}
+
+/* Reads one file of conf.d. */
+static void host_file_apply(struct host_config *config, const char *directory, const char *name)
+{
+    char path[HOST_PATH_SIZE];
+    struct host_place place = {.source = path};
+
+    snprintf(path, sizeof path, "%s/%s", directory, name);
+    if (strcmp(strrchr(name, '.'), ".yaml") == 0)
+        host_yaml_file(config, path);
+    else
+        host_problem(&config->problems, HOST_WARNING, &place,
+                     "ignored, because its name does not end in .yaml");
+}
+
+/* Says that settings may stand where we cannot look. Nothing there is the usual case. */
+static void host_files_hidden(struct host_config *config, const char *path)
+{
+    struct host_place place = {.source = path};
+
+    if (errno != ENOENT && errno != ENOTDIR)
+        host_problem(&config->problems, HOST_WARNING, &place, "cannot read its settings: %s",
+                     strerror(errno));
+}
+
+void host_files_apply(struct host_config *config, const char *path)
+{
+    const char *main_path = !path ? FILE_DEFAULT : path;
+    const char *slash = strrchr(main_path, '/');
+    struct dirent **entries = NULL;
+    char directory[HOST_PATH_SIZE / 2];
+    int count;
+
+    if (path || access(main_path, F_OK) == 0)
+        host_yaml_file(config, main_path);
+    else
+        host_files_hidden(config, main_path);
+    snprintf(directory, sizeof directory, "%.*sconf.d", !slash ? 0 : (int)(slash - main_path) + 1,
+             main_path);
+    count = scandir(directory, &entries, host_is_yaml, alphasort);
+    if (count < 0)
+        host_files_hidden(config, directory);
+    for (int i = 0; i < count; i++) {
+        host_file_apply(config, directory, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free(entries);
+}
+
+/* --- commands */
+
+/* Makes a cluster key: into a new file of mode 0600, or on standard output. */
+static int host_keygen(const char *path)
+{
+    struct seal_entropy entropy = host_entropy();
+    struct seal_keyring ring;
+    uint8_t text[SEAL_KEYRING_TEXT_MAX];
+    struct writer out = writer_over(text, sizeof text);
+    FILE *file = stdout;
+    bool is_written;
+
+    seal_keyring_make(&ring, &entropy);
+    if (seal_keyring_write(&ring, &out) != STATUS_OK)
+        return HOST_EXIT_FAILURE;
+    if (path) {
+        umask(077);
+        file = fopen(path, "wx");
+        if (!file) {
+            fprintf(stderr, "error: cannot create %s: %s\n", path, strerror(errno));
+            return HOST_EXIT_FAILURE;
+        }
+    }
+    is_written = fwrite(text, 1, out.size, file) == out.size;
+    is_written &= (!path ? fflush(file) : fclose(file)) == 0;
+    seal_keyring_wipe(&ring);
+    host_wipe(text, sizeof text);
+    return is_written ? HOST_EXIT_OK : HOST_EXIT_FAILURE;
+}
+
+static int host_complete(const char *shell)
+{
+    if (host_completion(stdout, shell))
+        return HOST_EXIT_OK;
+    fprintf(stderr, "error: unsupported shell \"%s\"\nhint: use bash, zsh or fish\n", shell);
+    return HOST_EXIT_USAGE;
+}
+
+/* What two settings say together. */
+static void host_config_agree(struct host_config *config)
+{
+    const char *from = config->values[SETTING_SERVICES_SCALE_HIGH].from;
+    const struct host_place place = {
+        .source = from ? from : config->values[SETTING_SERVICES_SCALE_LOW].from};
+
+    if (config->problems.errors == 0 && host_config_number(config, SETTING_SERVICES_SCALE_LOW) >=
+                                            host_config_number(config, SETTING_SERVICES_SCALE_HIGH))
+        host_problem(&config->problems, HOST_ERROR, &place,
+                     "services.scale_low (%s) must be below services.scale_high (%s)",
+                     host_config_text(config, SETTING_SERVICES_SCALE_LOW),
+                     host_config_text(config, SETTING_SERVICES_SCALE_HIGH));
+}
+
+static void host_config_read(struct host_config *config, const struct host_args *args,
+                             char **environment)
+{
+    config->file = host_config_source(config, args->config ? args->config : FILE_DEFAULT);
+    host_files_apply(config, args->config);
+    host_environment_apply(config, environment);
+    host_args_apply(args, config);
+    host_config_agree(config);
+}
+
+/* Root can read every file and owns none of the service's secrets, so its own check would be wrong
+ * in both directions. Switches to the user of the data directory first. False: that failed. */
+static bool host_check_switch_user(struct host_config *config, const struct host_args *args,
+                                   char **environment)
+{
+    struct host_config *probe = host_config_new();
+    char directory[HOST_PATH_SIZE];
+    struct host_user user;
+
+    if (!probe)
+        return false;
+    host_config_read(probe, args, environment);
+    host_setup_directory(probe, directory);
+    if (!host_config_is_set(probe, SETTING_STORAGE_DIR)) /* the default depends on the user */
+        host_config_set(config, SETTING_STORAGE_DIR, directory, "the default");
+    host_config_delete(probe);
+    if (!host_user_of(directory, &user))
+        return true;
+    if (!user.name[0])
+        printf("checking file access as user %u, who owns %s\n", (unsigned)user.uid, directory);
+    else
+        printf("checking as user %s, who runs the peer in %s\n", user.name, directory);
+    (void)fflush(stdout);
+    if (host_user_become(&user))
+        return true;
+    fprintf(stderr, "error: cannot switch to that user: %s\n", strerror(errno));
+    return false;
+}
+
+/* Reads every source and prints what is wrong; false when something is. */
+static bool host_config_gather(struct host_config *config, const struct host_args *args,
+                               char **environment)
+{
+    host_config_read(config, args, environment);
+    fputs(host_problems_text(&config->problems), stderr);
+    return config->problems.errors == 0;
+}
+
+/* Says whether a start with these settings, here and now, would be refused. */
+static int host_check(struct host_config *config)
+{
+    struct host_log log;
+    int status;
+
+    host_log_init(&log, stderr, LEVEL_WARN, HOST_LOG_HUMAN);
+    status = host_setup_check(config, &log, false);
+    if (status == HOST_EXIT_OK)
+        puts("the configuration is valid");
+    return status;
+}
+
+int host_config_load(struct host_config *config, int argc, char **argv, char **environment)
+{
+    struct host_args *args = calloc(1, sizeof *args);
+    int status = HOST_EXIT_OK;
+
+    config->argc = argc;
+    config->argv = argv;
+    config->environment = environment;
+    if (!args || !host_args_read(args, argc, argv, stderr)) {
+        free(args);
+        return HOST_EXIT_USAGE;
+    }
+    if (args->command == HOST_COMMAND_HELP)
+        host_args_help(stdout);
+    else if (args->command == HOST_COMMAND_MAN)
+        host_manual(stdout);
+    else if (args->command == HOST_COMMAND_COMPLETION)
+        status = host_complete(args->argument);
+    else if (args->command == HOST_COMMAND_DEMO)
+        status = host_demo(args->argument);
+    else if (args->command == HOST_COMMAND_VERSION)
+        puts("gossamerd " GOSSAMER_VERSION);
+    else if (args->command == HOST_COMMAND_EXAMPLE)
+        host_config_example(stdout);
+    else if (args->command == HOST_COMMAND_KEYGEN)
+        status = host_keygen(args->argument);
+    else if (args->command == HOST_COMMAND_CHECK && geteuid() == 0 &&
+             !host_check_switch_user(config, args, environment))
+        status = HOST_EXIT_PERMISSION;
+    else if (!host_config_gather(config, args, environment))
+        status = HOST_EXIT_CONFIG;
+    else if (args->command == HOST_COMMAND_RUN)
+        status = HOST_RUN;
+    else if (args->command == HOST_COMMAND_DUMP)
+        host_config_dump(config, stdout);
+    else
+        status = host_check(config);
+    free(args);
+    return status;
+}

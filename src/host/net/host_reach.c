@@ -1,0 +1,29 @@
+#include "host_reach.h"
+
+#include <string.h>
+
+#include "os/host_network.h"
+#include "host_socket.h"
+
+bool host_may_reach(const struct host_config *config, const struct catalog *catalog,
+                    const struct address *to)
+{
+    const struct host_value *networks = &config->values[SETTING_SERVICES_CHECK_NETWORKS];
+
+    if (host_socket_is_loopback(to))
+        return true;
+    for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
+        const struct catalog_peer *peer = catalog_peer_at(catalog, i);
+
+        if (peer->address.family == to->family &&
+            memcmp(peer->address.ip, to->ip, sizeof to->ip) == 0)
+            return true;
+    }
+    for (unsigned i = 0; i < networks->count; i++) {
+        struct host_network network;
+
+        if (host_network_parse(networks->items[i], &network) && host_network_has(&network, to))
+            return true;
+    }
+    return false;
+}

@@ -1,0 +1,408 @@
+/* host_proxy.c: the proxy's listeners, and who has been waited for long enough. What to do with a
+ * request is decided by proxy.h. */
+#include "host_proxy.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "os/host_entropy.h"
+#include "os/host_files.h"
+#include "os/host_network.h"
+#include "net/host_socket.h"
+#include "os/host_sys.h"
+
+#define ACCEPTS_MAX 16u            /* per turn and listener */
+#define LAST_TURNS 64u             /* of them when a listener closes */
+#define MISSES_MAX 32u             /* that wait still, and are looked at */
+#define LOOK_S .25                 /* between two looks at who waits */
+#define LEAVING_US INSTANT_MS(500) /* a client that is silent so long while we stop is let go */
+
+/* --- waiting */
+
+void host_proxy_wait(struct host_proxy *proxy, struct host_proxy_timed *timed,
+                     enum host_proxy_wait wait)
+{
+    list_remove(&timed->in_waits);
+    timed->wait = wait;
+    timed->since = proxy->host->now;
+    if (wait != PROXY_WAITS)
+        list_push_back(&proxy->waits[wait], &timed->in_waits);
+}
+
+void host_proxy_watch(struct host_proxy *proxy, ev_io *io, int events)
+{
+    if ((ev_is_active(io) ? io->events & (EV_READ | EV_WRITE) : 0) == events)
+        return;
+    ev_io_stop(proxy->host->loop, io);
+    ev_io_set(io, io->fd, events);
+    if (events != 0)
+        ev_io_start(proxy->host->loop, io);
+}
+
+static void proxy_late(struct host_proxy_timed *timed)
+{
+    struct host_proxy_server *server;
+
+    if (timed->wait < PROXY_WAIT_CONNECT) {
+        host_proxy_client_late(list_entry(timed, struct host_proxy_client, timed));
+        return;
+    }
+    server = list_entry(timed, struct host_proxy_server, timed);
+    if (timed->wait == PROXY_WAIT_USE) {
+        host_proxy_server_free(server, PROXY_LEFT);
+    } else {
+        struct host_proxy_client *client = server->client;
+
+        host_proxy_server_lost(server, "does not accept connections");
+        host_proxy_client_turn(client);
+    }
+}
+
+/* Those that wait have their turn. Some may wait for another service than that which has room. */
+static void proxy_on_next(struct ev_loop *loop, ev_timer *watcher, int events)
+{
+    struct host_proxy *proxy = watcher->data;
+    unsigned misses = 0;
+
+    (void)loop;
+    (void)events;
+    host_proxy_cache_next(proxy);
+    list_for_each_safe (&proxy->waits[PROXY_WAIT_TURN], link) {
+        struct host_proxy_client *client =
+            list_entry(link, struct host_proxy_client, timed.in_waits);
+        SCRATCH struct proxy_head head;
+
+        if (misses == MISSES_MAX)
+            return;
+        if (host_proxy_client_head(client, &head))
+            host_proxy_ask(client, &head);
+        misses += client->queue != NULL;
+        if (!client->queue)
+            host_proxy_client_turn(client);
+    }
+}
+
+void host_proxy_free_place(struct host_proxy *proxy)
+{
+    if (!list_is_empty(&proxy->waits[PROXY_WAIT_TURN]))
+        ev_feed_event(proxy->host->loop, &proxy->next, EV_CUSTOM);
+}
+
+/* Passes rate counts and cache invalidations to the node. The last event is not full, and may be
+ * empty: it makes the node send the invalidations that other peers have not acknowledged. */
+static void proxy_tell_spent(struct host_proxy *proxy)
+{
+    struct spent rows[PROXY_SPENT_MAX];
+    struct event event;
+
+    do {
+        event = (struct event){.kind = EVENT_SPENT,
+                               .spent = {rows, proxy_rate_tell(proxy->table, rows)}};
+        for (unsigned i = 0; i < event.spent.count; i++)
+            proxy->has_invalidated |= rows[i].rate == 0;
+        if (event.spent.count > 0 || proxy->has_invalidated)
+            host_step(proxy->host, &event);
+    } while (event.spent.count == PROXY_SPENT_MAX);
+}
+
+void host_proxy_spent(struct host *host, const struct spent *row)
+{
+    if (host->proxy)
+        proxy_rate_hear(host->proxy->table, row, host->now);
+}
+
+/* Requests that wait for an instance which may stand still. */
+static void proxy_doubt(struct host_proxy *proxy)
+{
+    uint64_t after = INSTANT_MS(host_config_number(proxy->host->config, SETTING_PROXY_DOUBT_AFTER));
+
+    list_for_each_safe (&proxy->waits[PROXY_WAIT_MOVE], link) {
+        struct host_proxy_client *client =
+            list_entry(link, struct host_proxy_client, timed.in_waits);
+
+        if (after == 0 ||
+            !instant_is_due(instant_add(client->timed.since, after), proxy->host->now))
+            return;
+        if (client->server && !client->is_answered)
+            host_proxy_server_doubt(client->server);
+    }
+}
+
+static void proxy_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
+{
+    struct host_proxy *proxy = watcher->data;
+    instant now = proxy->host->now;
+
+    (void)events;
+    for (unsigned i = 0; i < PROXY_WAITS; i++)
+        while (!list_is_empty(&proxy->waits[i])) {
+            struct host_proxy_timed *timed =
+                list_entry(proxy->waits[i].next, struct host_proxy_timed, in_waits);
+
+            if (!instant_is_due(instant_add(timed->since, proxy->patience[i]), now))
+                break;
+            proxy_late(timed);
+        }
+    proxy_doubt(proxy);
+    host_proxy_log_flush(proxy);
+    host_proxy_cache_look(proxy);
+    proxy_tell_spent(proxy);
+    proxy_panic(proxy->table,
+                (unsigned)host_config_number(proxy->host->config, SETTING_PROXY_PANIC));
+    host_proxy_free_place(proxy); /* perhaps there is a new instance */
+    for (unsigned i = 0; i < proxy->listener_count; i++)
+        ev_io_start(loop, &proxy->listeners[i].io);
+    for (unsigned i = 0; i < HOST_STREAMS_MAX; i++)
+        if (proxy->streams[i].port > 0 && proxy->streams[i].io.fd >= 0)
+            ev_io_start(loop, &proxy->streams[i].io);
+    if (proxy->count == 0 && proxy->server_count == 0 && !proxy->has_invalidated)
+        ev_timer_stop(loop, watcher);
+}
+
+/* --- clients */
+
+/* The client that has been silent for longest gives way. */
+static bool proxy_make_place(struct host_proxy *proxy)
+{
+    uint32_t count = proxy->count;
+
+    while (proxy->count == count && !list_is_empty(&proxy->waits[PROXY_WAIT_NEXT]))
+        host_proxy_client_free(list_entry(proxy->waits[PROXY_WAIT_NEXT].next,
+                                          struct host_proxy_client, timed.in_waits));
+    return proxy->count < count || host_h2_yield(proxy->h2);
+}
+
+/* Serves a new connection, unless its address is over http.max_per_ip. A trusted proxy carries many
+ * clients, and has no limit. */
+static void proxy_admit(struct host_proxy_client *client,
+                        const struct host_proxy_listener *listener)
+{
+    struct host_proxy *proxy = client->proxy;
+    uint64_t max = host_config_number(proxy->host->config, SETTING_HTTP_MAX_PER_IP);
+
+    if (max > 0 && !host_proxy_trusts(client) &&
+        host_origin_is_full(&proxy->origins, &client->from, max)) {
+        metric_add(&proxy->host->metrics, METRIC_PROXY_LIMITED, 1);
+        host_proxy_client_free(client);
+        return;
+    }
+    host_origin_add(&proxy->origins, &client->origin, &client->from);
+    host_proxy_stream_accept(client, listener);
+}
+
+static void proxy_on_accept(struct ev_loop *loop, ev_io *watcher, int events)
+{
+    const struct host_proxy_listener *listener = (struct host_proxy_listener *)(void *)watcher;
+    struct host_proxy *proxy = watcher->data;
+
+    (void)events;
+    if (!ev_is_active(&proxy->look))
+        ev_timer_again(loop, &proxy->look);
+    for (unsigned i = 0; i < ACCEPTS_MAX; i++) {
+        struct sockaddr_storage storage;
+        struct address from;
+        int fd = -1;
+
+        if (proxy->count >= proxy->count_max && !proxy_make_place(proxy)) {
+            ev_io_stop(loop, watcher); /* they wait in the kernel until the next look */
+            return;
+        }
+        fd = host_sys_accept(&proxy->host->metrics, watcher->fd, &storage);
+        if (fd < 0 && host_files_are_out(errno))
+            ev_io_stop(loop, watcher);
+        if (fd < 0)
+            return;
+        from = host_socket_from(&storage);
+        if (fd < proxy->files_max) {
+            struct host_proxy_client *client =
+                host_proxy_client_new(proxy, fd, &from, listener->is_tls);
+
+            if (client)
+                proxy_admit(client, listener);
+        } else {
+            close(fd);
+        }
+    }
+}
+
+void host_proxy_listen(struct host_proxy *proxy, struct host_proxy_listener *listener, int fd)
+{
+    ev_io_init(&listener->io, proxy_on_accept, fd, EV_READ);
+    listener->io.data = proxy;
+    if (fd >= 0)
+        ev_io_start(proxy->host->loop, &listener->io);
+}
+
+/* --- who is who */
+
+bool host_proxy_trusts(const struct host_proxy_client *client)
+{
+    const struct host_value *networks = &client->proxy->host->config->values[SETTING_PROXY_TRUSTED];
+    struct host_network network;
+
+    for (unsigned i = 0; i < networks->count; i++)
+        if (host_network_parse(networks->items[i], &network) &&
+            host_network_has(&network, &client->from))
+            return true;
+    return false;
+}
+
+bool host_proxy_is_self(const struct host_proxy *proxy, const struct address *to)
+{
+    const struct catalog_peer *self =
+        catalog_peer(node_catalog(proxy->host->node), id_prefix(node_self(proxy->host->node)));
+
+    if (!host_socket_is_loopback(to) &&
+        !(self && memcmp(self->address.ip, to->ip, sizeof to->ip) == 0))
+        return false;
+    for (unsigned i = 0; i < proxy->port_count; i++)
+        if (proxy->ports[i] == to->port)
+            return true;
+    return host_proxy_streams_has(proxy, to->port);
+}
+
+static void proxy_add_port(struct host_proxy *proxy, uint16_t port)
+{
+    if (port != 0 && proxy->port_count < sizeof proxy->ports / sizeof proxy->ports[0])
+        proxy->ports[proxy->port_count++] = port;
+}
+
+/* --- life */
+
+static void proxy_set_patience(struct host_proxy *proxy)
+{
+    const struct host_config *config = proxy->host->config;
+
+    proxy->patience[PROXY_WAIT_NEXT] =
+        INSTANT_MS(host_config_number(config, SETTING_HTTP_IDLE_TIMEOUT));
+    proxy->patience[PROXY_WAIT_HEAD] =
+        INSTANT_MS(host_config_number(config, SETTING_HTTP_HEADER_TIMEOUT));
+    proxy->patience[PROXY_WAIT_MOVE] =
+        INSTANT_MS(host_config_number(config, SETTING_PROXY_TIMEOUT));
+    proxy->patience[PROXY_WAIT_TUNNEL] = INSTANT_NEVER;
+    proxy->patience[PROXY_WAIT_TURN] = INSTANT_S(10);
+    proxy->patience[PROXY_WAIT_COPY] = INSTANT_S(5);
+    proxy->patience[PROXY_WAIT_LINGER] = INSTANT_S(1);
+    proxy->patience[PROXY_WAIT_CONNECT] = INSTANT_S(2);
+    proxy->patience[PROXY_WAIT_USE] =
+        INSTANT_MS(host_config_number(config, SETTING_PROXY_IDLE_TIMEOUT));
+}
+
+bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
+{
+    struct seal_entropy entropy = host_entropy();
+    uint8_t seed[HASH_SEED_SIZE];
+    struct host_proxy *proxy;
+    struct host_h2_home home = {NULL, host_proxy_client_serve, host_proxy_client_left};
+
+    if (sockets->proxy_count == 0)
+        return true;
+    proxy = host->proxy = calloc(1, sizeof *proxy);
+    if (!proxy)
+        return false;
+    home.context = proxy;
+    proxy->h2 = host_h2_new(host, &home);
+    if (proxy->h2)
+        host_h2_count_in(proxy->h2, &proxy->origins);
+    proxy->host = host;
+    entropy.fill(entropy.context, seed, sizeof seed);
+    proxy->table = proxy_new(node_catalog(host->node), seed);
+    list_init(&proxy->woken);
+    proxy->count_max = (uint32_t)host_config_number(host->config, SETTING_HTTP_MAX_CONNECTIONS);
+    proxy->files_max = host_files_for_clients();
+    for (unsigned i = 0; i < PROXY_WAITS; i++)
+        list_init(&proxy->waits[i]);
+    list_init(&proxy->names);
+    proxy_set_patience(proxy);
+    if (proxy->table)
+        proxy_panic(proxy->table, (unsigned)host_config_number(host->config, SETTING_PROXY_PANIC));
+    ev_timer_init(&proxy->look, proxy_on_look, LOOK_S, LOOK_S);
+    ev_timer_init(&proxy->next, proxy_on_next, 0., 0.);
+    proxy->look.data = proxy->next.data = proxy;
+    for (unsigned i = 0; i < sockets->http_count; i++)
+        proxy_add_port(proxy, sockets->http_at[i].address.port);
+    for (unsigned i = 0; i < sockets->proxy_count; i++) {
+        struct host_proxy_listener *listener = &proxy->listeners[proxy->listener_count++];
+
+        proxy_add_port(proxy, sockets->proxy[i].port);
+        listener->is_tls = sockets->proxy_is_tls[i];
+        host_proxy_listen(proxy, listener, sockets->proxy_fd[i]);
+    }
+    host_proxy_streams_open(proxy, sockets);
+    proxy->certs = host->certs;
+    return proxy->table && proxy->h2 && host_proxy_log_open(proxy);
+}
+
+struct edge_traffic host_proxy_traffic(void *context, uint64_t name)
+{
+    const struct host *host = context;
+    const struct proxy_target *target =
+        host->proxy ? proxy_target_at(host->proxy->table, name) : NULL;
+
+    return target ? (struct edge_traffic){target->open, proxy_pace(target, host->now)}
+                  : (struct edge_traffic){0};
+}
+
+bool host_proxy_tally(void *context, unsigned index, struct edge_tally *tally)
+{
+    const struct host *host = context;
+    const struct proxy_tally *found = host->proxy ? proxy_tally(host->proxy->table, index) : NULL;
+
+    if (!found)
+        return false;
+    *tally = (struct edge_tally){slice_text(found->service), found->answered, found->failed,
+                                 found->us, found->waiting};
+    return true;
+}
+
+bool host_proxy_leave(struct host_proxy *proxy)
+{
+    if (!proxy)
+        return true;
+    while (proxy->listener_count > 0) { /* who waits to be accepted is: a close would reset them */
+        ev_io *listener = &proxy->listeners[--proxy->listener_count].io;
+        struct pollfd waiting = {.fd = listener->fd, .events = POLLIN};
+
+        host_socket_deafen(listener->fd);
+        for (unsigned i = 0; i < LAST_TURNS && poll(&waiting, 1, 0) == 1; i++)
+            proxy_on_accept(proxy->host->loop, listener, EV_READ);
+        ev_io_stop(proxy->host->loop, listener);
+        close(listener->fd);
+    }
+    host_proxy_streams_close(proxy);
+    if (proxy->h2)
+        host_h2_leave(proxy->h2);
+    proxy->is_leaving = true;
+    if (proxy->host->is_stopping && !proxy->host->is_ending)
+        proxy_tell_spent(proxy);
+    proxy->patience[PROXY_WAIT_NEXT] = LEAVING_US;
+    return proxy->count == 0;
+}
+
+void host_proxy_close(struct host_proxy *proxy)
+{
+    if (!proxy)
+        return;
+    (void)host_proxy_leave(proxy);
+    host_h2_delete(proxy->h2);
+    for (unsigned i = 0; i < PROXY_WAITS; i++)
+        while (!list_is_empty(&proxy->waits[i])) {
+            struct host_proxy_timed *timed =
+                list_entry(proxy->waits[i].next, struct host_proxy_timed, in_waits);
+
+            if (timed->wait < PROXY_WAIT_CONNECT)
+                host_proxy_client_free(list_entry(timed, struct host_proxy_client, timed));
+            else
+                host_proxy_server_free(list_entry(timed, struct host_proxy_server, timed),
+                                       PROXY_LEFT);
+        }
+    ev_timer_stop(proxy->host->loop, &proxy->look);
+    ev_timer_stop(proxy->host->loop, &proxy->next); /* forgets that it was fed */
+    host_proxy_log_close(proxy);
+    host_proxy_names_close(proxy);
+    host_proxy_rooms_close(&proxy->rooms);
+    proxy_delete(proxy->table);
+    free(proxy);
+}

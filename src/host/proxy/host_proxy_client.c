@@ -1,0 +1,593 @@
+/* host_proxy_client.c: a client, and its requests one after the other.
+ *
+ *   next --head--> asking: body -> instance, answer -> client --all has left--> next, or the end
+ */
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "hash.h"
+#include "host_proxy.h"
+#include "os/host_sys.h"
+
+#define UNSENT_MAX (128 << 10) /* bytes the kernel holds for a client that does not read them */
+#define POURS_MAX 4u           /* buffers of a copy that are sent in one turn */
+
+/* --- our own answers */
+
+static const char *status_name(unsigned status)
+{
+    static const struct {
+        unsigned status;
+        const char *name;
+    } rows[] = {{400, "Bad Request"},
+                {404, "Not Found"},
+                {408, "Request Timeout"},
+                {429, "Too Many Requests"},
+                {431, "Request Header Fields Too Large"},
+                {501, "Not Implemented"},
+                {502, "Bad Gateway"},
+                {503, "Service Unavailable"},
+                {504, "Gateway Timeout"},
+                {505, "HTTP Version Not Supported"}};
+
+    for (unsigned i = 0; i < sizeof rows / sizeof rows[0]; i++)
+        if (rows[i].status == status)
+            return rows[i].name;
+    return "Error";
+}
+
+void host_proxy_client_tell(struct host_proxy_client *client, unsigned status, const char *text)
+{
+    struct host_proxy_room *out;
+    char later[32] = "";
+    int size;
+
+    if (client->port > 0) { /* it would not know what this says */
+        client->is_asking = client->is_answered = client->is_closing = true;
+        client->up.body.is_done = client->down.body.is_done = true;
+        metric_add(&client->proxy->host->metrics, METRIC_PROXY_FAILED, 1);
+        return;
+    }
+    if (status >= 502 && status <= 504 && host_proxy_cache_saves(client))
+        return;
+    host_proxy_cache_leave(client, false);
+    client->is_asking = client->is_answered = true;
+    client->is_closing |= !client->up.body.is_done;
+    client->down.body = (struct proxy_body){.is_done = true};
+    metric_add(&client->proxy->host->metrics,
+               status >= 502 && status <= 504 ? METRIC_PROXY_FAILED
+               : status == 429                ? METRIC_PROXY_LIMITED
+                                              : METRIC_PROXY_REFUSED,
+               1);
+    if (status == 429)
+        snprintf(later, sizeof later, "Retry-After: %u\r\n", client->later_s);
+    host_proxy_room_drop(client->down.rooms, &client->down.out);
+    out = host_proxy_room(client->down.rooms, &client->down.out);
+    if (!out) {
+        client->is_closing = true;
+        return;
+    }
+    size = snprintf((char *)out->bytes, HOST_PROXY_BYTES,
+                    "HTTP/1.1 %u %s\r\nContent-Type: text/plain; charset=utf-8\r\n"
+                    "Content-Length: %zu\r\nCache-Control: no-store\r\n"
+                    "X-Content-Type-Options: nosniff\r\n%s%s\r\n%s\n",
+                    status, status_name(status), strlen(text) + 1, later,
+                    client->is_closing ? "Connection: close\r\n" : "", text);
+    host_proxy_log_head(client, status, (size_t)size - strlen(text) - 1);
+    out->ready = out->size = (uint32_t)size - (client->is_head ? (uint32_t)strlen(text) + 1 : 0);
+}
+
+/* --- requests */
+
+bool host_proxy_client_head(const struct host_proxy_client *client, struct proxy_head *head)
+{
+    const struct host_proxy_room *out = client->up.out;
+
+    if (client->port > 0) {
+        memset(head, 0, sizeof *head);
+        return true;
+    }
+    return out && proxy_request_read(head, slice_of(out->bytes, out->ready)) == STATUS_OK;
+}
+
+/* Has an instance asked. */
+static void client_ask(struct host_proxy_client *client, struct proxy_head *head)
+{
+    struct host_proxy_room *out = host_proxy_room(client->up.rooms, &client->up.out);
+    SCRATCH uint8_t room[PROXY_HEAD_MAX];
+    struct writer writer, lines = writer_over(room, sizeof room);
+
+    if (!out) {
+        host_proxy_client_tell(client, 503, "this peer is out of memory");
+        return;
+    }
+    proxy_cache_ask(&client->visit, head, &lines);
+    client->who.lines = writer_done(&lines);
+    writer = writer_over(out->bytes, HOST_PROXY_BYTES);
+    proxy_request_write(head, &client->who, &writer);
+    client->who.lines = SLICE_NONE;
+    out->ready = out->size = (uint32_t)writer.size;
+    proxy_budget_asked(&client->proxy->budget);
+    if (writer.is_full)
+        host_proxy_client_tell(client, 431, "the request headers are too large to forward");
+    else
+        host_proxy_ask(client, head);
+}
+
+/* Seconds until it may make this request; 0: now. */
+static uint32_t client_is_early(const struct host_proxy_client *client, struct proxy_head *head)
+{
+    struct proxy_ask ask = {.head = head,
+                            .client = client->who.address,
+                            .is_trusted = client->who.is_trusted,
+                            .now = client->proxy->host->now};
+    uint32_t seconds = 0;
+
+    return proxy_rate_admits(client->proxy->table, &ask, &seconds) ? 0 : seconds;
+}
+
+static void client_begin(struct host_proxy_client *client, struct proxy_head *head,
+                         enum proxy_cached cached)
+{
+    client->is_asking = true;
+    client->is_answered = client->is_tunnel = client->is_shut = false;
+    client->is_head = slice_equal(head->method, slice_text("HEAD"));
+    client->is_idempotent = proxy_is_idempotent(head);
+    client->may_move = proxy_is_safe(head);
+    client->doubted = 0;
+    client->is_http10 = head->is_http10;
+    client->is_closing |= head->is_closing || client->proxy->is_leaving;
+    client->tries = 0;
+    client->last[0] = client->last[1] = NULL;
+    client->up.body = proxy_body_of_request(head);
+    client->up.is_kept = true;
+    host_proxy_log_begin(client, head);
+    if (client->later_s > 0) {
+        host_proxy_client_tell(client, 429, "rate limit exceeded");
+    } else if (cached == PROXY_CACHE_HIT) {
+        host_proxy_cache_tell(client);
+    } else if (cached == PROXY_CACHE_ONLY) {
+        host_proxy_cache_leave(client, false);
+        host_proxy_client_tell(
+            client, 504, "the response is not cached, and the request specified only-if-cached");
+    } else {
+        client_ask(client, head);
+    }
+}
+
+/* Reads the next request. False: it has not come. */
+static bool client_next(struct host_proxy_client *client)
+{
+    struct slice bytes = host_proxy_unread(&client->up);
+    SCRATCH struct proxy_head head;
+    enum proxy_cached cached;
+    enum status status;
+
+    if (!list_is_empty(&client->in_page))
+        return false;
+    status = bytes.size == 0 ? STATUS_INCOMPLETE : proxy_request_read(&head, bytes);
+    if (status == STATUS_INCOMPLETE) {
+        enum host_proxy_wait wait = bytes.size == 0 ? PROXY_WAIT_NEXT : PROXY_WAIT_HEAD;
+
+        if (client->timed.wait != wait)
+            host_proxy_wait(client->proxy, &client->timed, wait);
+        return false;
+    }
+    if (status != STATUS_OK) {
+        client->is_closing = true;
+        client->is_head = false;
+        client->up.body.is_done = false; /* what follows cannot be told apart */
+        host_proxy_log_begin(client, &head);
+        host_proxy_client_tell(client, head.refusal, head.fault);
+        return true;
+    }
+    client->who.is_trusted = host_proxy_trusts(client);
+    client->is_authenticated |= proxy_authenticates_connection(&head);
+    if (!client->visit.page) /* else it has waited, and counts already */
+        client->later_s = client_is_early(client, &head);
+    cached = client->later_s > 0 ? PROXY_CACHE_ASK : host_proxy_cache_enter(client, &head);
+    if (cached == PROXY_CACHE_WAIT)
+        return false;
+    client_begin(client, &head, cached);
+    host_proxy_took(&client->up, head.size);
+    return true;
+}
+
+/* --- answers */
+
+static bool answer_write(struct host_proxy_client *client, const struct proxy_head *head)
+{
+    struct host_proxy_server *server = client->server;
+    struct host_proxy_room *out = host_proxy_room(client->down.rooms, &client->down.out);
+    bool shows = host_config_number(client->proxy->host->config, SETTING_PROXY_SHOWS_INSTANCE) != 0;
+    char cookie[PROXY_COOKIE_SIZE];
+    struct proxy_told told = {.is_http10 = client->is_http10,
+                              .is_closing = client->is_closing,
+                              .is_tls = client->who.is_tls};
+    uint8_t room[256];
+    struct writer writer, lines = writer_over(room, sizeof room);
+
+    if (!out)
+        return false;
+    proxy_cache_lines(&client->visit, client->proxy->host->now, &lines);
+    told.lines = writer_done(&lines);
+    if (shows)
+        told.served_by = server->target->id;
+    if (client->cookie_path[0] != 0) {
+        proxy_cookie(server->target, cookie);
+        told.cookie = slice_of(cookie, sizeof cookie);
+        told.cookie_path = slice_text(client->cookie_path);
+    }
+    writer = writer_over(out->bytes + out->size, HOST_PROXY_BYTES - out->size);
+    proxy_answer_write(head, &told, &writer);
+    host_proxy_log_head(client, head->status, writer.size);
+    out->size += (uint32_t)writer.size;
+    out->ready = out->size;
+    return !writer.is_full;
+}
+
+/* What is known once the answer itself begins. */
+static void answer_begin(struct host_proxy_client *client, const struct proxy_head *head)
+{
+    struct host_proxy_server *server = client->server;
+    bool is_endless;
+
+    client->is_answered = true;
+    client->is_tunnel = head->status == 101;
+    client->down.body = proxy_body_of_answer(head, client->is_head);
+    client->down.body.is_plain = client->is_http10;
+    is_endless = client->down.body.framing == PROXY_ENDLESS;
+    client->down.body.is_cut = is_endless && !client->is_tunnel && !client->is_http10;
+    client->is_closing |= (is_endless && !client->down.body.is_cut) || !client->up.body.is_done;
+    if (client->is_tunnel)
+        client->up.body = (struct proxy_body){.framing = PROXY_ENDLESS};
+    client->up.is_kept = false; /* it is not sent again */
+    if (client->up.out && client->up.out->at == client->up.out->size)
+        host_proxy_room_drop(client->up.rooms, &client->up.out);
+    server->is_last = head->is_closing;
+    server->is_failing = head->status >= 502 && head->status <= 504;
+    host_proxy_server_begins(server);
+}
+
+bool host_proxy_client_answer(struct host_proxy_client *client, const char **why)
+{
+    SCRATCH struct proxy_head head;
+
+    while (!client->is_answered) {
+        struct slice bytes = host_proxy_unread(&client->down);
+        enum status status = bytes.size == 0 ? STATUS_INCOMPLETE : proxy_answer_read(&head, bytes);
+
+        if (status == STATUS_INCOMPLETE)
+            return true;
+        *why = head.fault;
+        if (status != STATUS_OK)
+            return false;
+        if (head.status >= 200 || head.status == 101)
+            answer_begin(client, &head);
+        if (client->is_answered && host_proxy_cache_answer(client, &head))
+            return true;
+        head.is_chunked |= client->is_answered && client->down.body.is_cut;
+        *why = "its headers are too large to forward";
+        if ((client->is_answered || !client->is_http10) && !answer_write(client, &head))
+            return false;
+        host_proxy_took(&client->down, head.size);
+    }
+    return true;
+}
+
+/* --- what moves */
+
+/* Everything is said. What the client is still sending is read for a moment: a reset would eat the
+ * answer. */
+static void client_close(struct host_proxy_client *client)
+{
+    bool is_quiet = client->up.body.is_done && !client->up.unread;
+
+    host_proxy_tls_end(client->end.ssl);
+    if (is_quiet || client->is_ended || shutdown(client->io.fd, SHUT_WR) != 0) {
+        host_proxy_client_free(client);
+        return;
+    }
+    client->is_lingering = true;
+    host_proxy_pipe_close(&client->up);
+    host_proxy_wait(client->proxy, &client->timed, PROXY_WAIT_LINGER);
+    host_proxy_watch(client->proxy, &client->io, EV_READ);
+}
+
+/* To the instance. */
+static void client_move_up(struct host_proxy_client *client)
+{
+    struct host_proxy_server *server = client->server;
+    size_t left;
+    enum status status;
+
+    if (!server || server->is_connecting || server->is_deaf)
+        return;
+    left = host_proxy_left(&client->up);
+    status = host_proxy_drain(&client->up, &server->end);
+    server->is_sent |= host_proxy_left(&client->up) != left || !client->up.is_kept;
+    if (status == STATUS_BAD && !client->is_answered) {
+        host_proxy_server_free(server, PROXY_LEFT);
+        client->up.body.is_done = false;
+        host_proxy_client_tell(client, 400, "invalid framing of the request body");
+    } else if (status != STATUS_OK) {
+        server->is_deaf = true; /* reading tells the rest */
+    } else if (client->is_tunnel && client->up.body.is_done && !client->is_shut &&
+               host_proxy_left(&client->up) == 0) {
+        client->is_shut = true;
+        (void)shutdown(server->end.fd, SHUT_WR);
+    }
+}
+
+/* To the client. False: it is gone. */
+static bool client_move_down(struct host_proxy_client *client)
+{
+    enum status status = host_proxy_drain(&client->down, &client->end);
+
+    for (unsigned i = 0; status == STATUS_OK && host_proxy_left(&client->down) == 0 &&
+                         host_proxy_cache_pour(client) && i < POURS_MAX;
+         i++)
+        status = host_proxy_drain(&client->down, &client->end);
+    if (status != STATUS_OK) { /* an answer that is malformed must not look complete */
+        host_proxy_client_free(client);
+        return false;
+    }
+    if (client->server && client->is_answered && client->down.body.is_done &&
+        !host_proxy_stream_stays(client))
+        host_proxy_server_done(client->server);
+    if (!client->visit.is_told && client->is_answered && client->down.body.is_done)
+        host_proxy_cache_leave(client, true);
+    return true;
+}
+
+/* Of a body that nobody wants any more nothing is read until the answer has left. */
+static bool client_reads(const struct host_proxy_client *client)
+{
+    return !client->is_ended && (client->server || client->up.body.is_done) &&
+           host_proxy_has_room(&client->up);
+}
+
+static void client_watch(struct host_proxy_client *client)
+{
+    bool is_reading = client_reads(client);
+
+    if (is_reading && host_proxy_tls_waits(client->end.ssl))
+        ev_feed_event(client->proxy->host->loop, &client->io, EV_READ);
+    host_proxy_watch(client->proxy, &client->io,
+                     (is_reading ? EV_READ : 0) |
+                         (host_proxy_left(&client->down) > 0 ? EV_WRITE : 0));
+    if (client->server)
+        host_proxy_server_watch(client->server);
+}
+
+void host_proxy_client_turn(struct host_proxy_client *client)
+{
+    if (client->is_lingering)
+        return;
+    while (client->is_asking || client_next(client)) {
+        if (client->queue) {
+            client_watch(client);
+            return;
+        }
+        client_move_up(client);
+        if (!client_move_down(client))
+            return;
+        if (client->server || host_proxy_left(&client->down) > 0) {
+            host_proxy_wait(client->proxy, &client->timed,
+                            client->is_tunnel ? PROXY_WAIT_TUNNEL : PROXY_WAIT_MOVE);
+            client_watch(client);
+            return;
+        }
+        host_proxy_log_end(client);
+        if (client->is_closing) {
+            client_close(client);
+            return;
+        }
+        client->is_asking = false;
+        host_proxy_cache_leave(client, true);
+        host_proxy_room_drop(client->up.rooms, &client->up.out);
+    }
+    if (client->is_ended)
+        host_proxy_client_free(client);
+    else
+        client_watch(client);
+}
+
+/* --- reading */
+
+/* The client sends no more. An answer to a whole request is still wanted. False: it is gone. */
+static bool client_end(struct host_proxy_client *client)
+{
+    client->is_ended = client->is_closing = true;
+    if (client->is_tunnel || client->port > 0)
+        client->up.body.is_done = true;
+    if (client->is_asking && client->up.body.is_done && !client->queue)
+        return true;
+    host_proxy_client_free(client);
+    return false;
+}
+
+static bool client_read(struct host_proxy_client *client)
+{
+    bool is_body = client->is_asking && !client->up.body.is_done;
+    ssize_t size;
+
+    if (client->is_lingering)
+        host_proxy_room_drop(client->up.rooms, &client->up.unread);
+    size = is_body && !client->is_lingering ? host_proxy_fill(&client->up, &client->end)
+                                            : host_proxy_hear(&client->up, &client->end);
+    if (size > 0 || (size < 0 && (errno == EAGAIN || errno == EMSGSIZE)))
+        return true;
+    if (size == 0 && !client->is_lingering)
+        return client_end(client);
+    if (size < 0 && errno == EBADMSG && !client->is_answered) {
+        if (client->server)
+            host_proxy_server_free(client->server, PROXY_LEFT);
+        host_proxy_client_tell(client, 400, "invalid framing of the request body");
+        return true;
+    }
+    host_proxy_client_free(client);
+    return false;
+}
+
+/* Whether the client speaks HTTP/2, or may yet; then it is nobody's here. */
+static bool client_is_h2(struct host_proxy_client *client)
+{
+    struct host_proxy *proxy = client->proxy;
+    struct slice bytes = host_proxy_unread(&client->up);
+    enum status status = host_h2_begins(bytes);
+    const struct host_h2_client taken = {client->io.fd, client->end.ssl, client->from, NULL};
+
+    client->is_known = status == STATUS_BAD;
+    if (status != STATUS_OK)
+        return status == STATUS_INCOMPLETE;
+    ev_io_stop(proxy->host->loop, &client->io);
+    client->io.fd = -1;
+    client->end.ssl = NULL;
+    proxy->count++;
+    host_h2_take(proxy->h2, &taken, bytes);
+    host_proxy_client_free(client);
+    return true;
+}
+
+static void client_on_event(struct ev_loop *loop, ev_io *watcher, int events)
+{
+    struct host_proxy_client *client = watcher->data;
+
+    (void)loop;
+    if (client->is_foreign && !host_proxy_stream_source(client))
+        return;
+    if (!(events & EV_READ) || !(client->is_lingering || client_reads(client)) ||
+        client_read(client)) {
+        if (client->is_known || !client_is_h2(client))
+            host_proxy_client_turn(client);
+    }
+}
+
+/* --- life */
+
+void host_proxy_client_late(struct host_proxy_client *client)
+{
+    if (client->timed.wait == PROXY_WAIT_COPY) {
+        host_proxy_cache_late(client);
+    } else if (client->timed.wait == PROXY_WAIT_HEAD) {
+        client->is_closing = true;
+        client->up.body.is_done = false;
+        host_proxy_client_tell(client, 408,
+                               "timed out reading the request headers (http.header_timeout)");
+    } else if (client->queue) {
+        host_proxy_queue(client, NULL);
+        host_proxy_client_tell(client, 503,
+                               "every instance has reached its limit of concurrent requests");
+    } else if (client->timed.wait == PROXY_WAIT_MOVE && client->server && !client->is_answered) {
+        host_proxy_server_free(client->server, PROXY_FAILED);
+        host_proxy_client_tell(client, 504, "the instance did not respond in time (proxy.timeout)");
+    } else {
+        host_proxy_client_free(client);
+        return;
+    }
+    host_proxy_client_turn(client);
+}
+
+/* Whether a client takes the end of its connection for that of the body. */
+static bool ends_with_close(const struct proxy_body *body)
+{
+    return !body->is_done && !body->is_cut &&
+           (body->framing == PROXY_ENDLESS || (body->framing == PROXY_CHUNKED && body->is_plain));
+}
+
+void host_proxy_client_free(struct host_proxy_client *client)
+{
+    struct host_proxy *proxy = client->proxy;
+
+    if (client->is_answered && ends_with_close(&client->down.body))
+        host_proxy_reset(client->io.fd); /* half an answer must not look like a whole one */
+    if (client->server && client->is_tunnel && !client->up.body.is_done)
+        host_proxy_reset(client->server->end.fd);
+    if (client->server)
+        host_proxy_server_free(client->server, PROXY_LEFT);
+    if (client->pinned)
+        host_proxy_server_free(client->pinned, PROXY_LEFT);
+    host_proxy_queue(client, NULL);
+    host_proxy_log_end(client);
+    host_proxy_cache_leave(client, client->is_answered && client->down.body.is_done);
+    host_proxy_wait(proxy, &client->timed, PROXY_WAITS);
+    host_proxy_pipe_close(&client->up);
+    host_proxy_pipe_close(&client->down);
+    ev_io_stop(proxy->host->loop, &client->io);
+    host_proxy_tls_delete(client->end.ssl);
+    if (client->io.fd >= 0)
+        close(client->io.fd);
+    host_origin_remove(&client->origin);
+    proxy->count -= !client->is_lane;
+    metric_set(&proxy->host->metrics, METRIC_PROXY_CLIENTS, proxy->count);
+    free(client);
+}
+
+void host_proxy_client_name(struct host_proxy_client *client, const struct address *from)
+{
+    struct address bare = *from;
+    size_t size;
+
+    client->from = *from;
+    bare.port = 0;
+    size = strlen(address_format(&bare, client->text)) - 2; /* without ":0" */
+    client->who.address =
+        from->family == 6 ? slice_of(client->text + 1, size - 2) : slice_of(client->text, size);
+}
+
+void host_proxy_client_serve(void *context, int fd, const struct host_h2_client *client)
+{
+    struct host_proxy *proxy = context;
+    struct host_proxy_client *lane = host_proxy_client_new(proxy, fd, &client->from, false);
+
+    if (!lane)
+        return;
+    lane->who.is_tls = client->ssl != NULL;
+    lane->is_known = lane->is_lane = true;
+    metric_set(&proxy->host->metrics, METRIC_PROXY_CLIENTS, --proxy->count);
+}
+
+void host_proxy_client_left(void *context)
+{
+    struct host_proxy *proxy = context;
+
+    metric_set(&proxy->host->metrics, METRIC_PROXY_CLIENTS, --proxy->count);
+}
+
+struct host_proxy_client *host_proxy_client_new(struct host_proxy *proxy, int fd,
+                                                const struct address *from, bool is_tls)
+{
+    struct host_proxy_client *client = calloc(1, sizeof *client);
+    int on = 1, unsent = UNSENT_MAX;
+
+    if (client && is_tls)
+        client->end.ssl = host_proxy_tls_new(proxy->certs, fd);
+    if (!client || (is_tls && !client->end.ssl)) {
+        free(client);
+        close(fd);
+        return NULL;
+    }
+    client->end.metrics = &proxy->host->metrics;
+    client->end.fd = fd;
+    client->who.is_tls = is_tls;
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
+    (void)setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
+    client->proxy = proxy;
+    host_proxy_client_name(client, from);
+    client->up.rooms = client->down.rooms = &proxy->rooms;
+    client->up.body.is_done = client->down.body.is_done = true;
+    list_init(&client->timed.in_waits);
+    list_init(&client->in_page);
+    client->timed.wait = PROXY_WAITS;
+    ev_io_init(&client->io, client_on_event, fd, EV_READ);
+    ev_set_priority(&client->io, HOST_PRIORITY_REST);
+    client->io.data = client;
+    ev_io_start(proxy->host->loop, &client->io);
+    host_proxy_wait(proxy, &client->timed, PROXY_WAIT_NEXT);
+    metric_set(&proxy->host->metrics, METRIC_PROXY_CLIENTS, ++proxy->count);
+    return client;
+}

@@ -1,0 +1,324 @@
+/* host_rocks_reclaim.c: RocksDB frees the space of a deleted row only in a compaction, and starts
+ * compactions only when new data arrives. A full disk takes no new data. So this thread starts them
+ * when enough was deleted (docs/internals/storage.md#reclaiming-space).
+ *
+ * A compaction writes its output before it deletes its input. The thread therefore also scales all
+ * compactions, RocksDB's own included, to the free space that is left. */
+#include "host_rocks_reclaim.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/statvfs.h>
+#include <time.h>
+
+#include "bytes.h"
+#include "os/host_clock.h"
+#include "host_rocks_blobs.h"
+#include "host_rocks_impl.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define DELETED_KEY "deleted" /* beside the seal row; older versions ignore it */
+#define DELETED_MIN (4 * MIB)
+#define DELETED_PART 16u      /* a pass is due when this part of the store was deleted */
+#define LOW_GAIN_MIN MIB      /* on a full disk, this much is worth a pass */
+#define LOW_MARGIN (16 * MIB) /* above min_free, where large values are refused already */
+#define REST_US INSTANT_S(10) /* between passes, or REST_TIMES as long as the last one took */
+#define REST_TIMES 4u
+#define SIZED_MIN (64 * MIB)        /* the smallest min_free */
+#define SIZED_MAX (2048 * MIB)      /* from here on, sizes are RocksDB's defaults */
+#define SIZED_PASS_MAX (1024 * MIB) /* automatic compactions wait for each step of a pass */
+#define FLUSH_SPACE (16 * MIB)      /* the memtables and a new log */
+#define FORCE_LAST_LEVEL 3          /* BottommostLevelCompaction::kForceOptimized */
+#define TICK_NS 250000000L
+
+static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE_HINT};
+#define RECLAIM_FAMILIES (sizeof reclaim_families / sizeof reclaim_families[0])
+
+/* --- counting */
+
+void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *rows,
+                              uint32_t count, rocksdb_writebatch_t *batch)
+{
+    struct host_reclaim *reclaim = &rocks->reclaim;
+    uint64_t deleted = 0, replaced = 0;
+    uint8_t number[8];
+
+    for (uint32_t i = 0; i < count; i++) {
+        uint64_t size = rows[i].is_delete ? 0 : rows[i].key.size + rows[i].value.size;
+
+        replaced += rows[i].replaced;
+        deleted += rows[i].replaced > size ? rows[i].replaced - size : 0;
+    }
+    reclaim->replaced += replaced;
+    deleted += atomic_fetch_add(&reclaim->deleted, deleted);
+    if (deleted / MIB == reclaim->saved / MIB)
+        return;
+    reclaim->saved = deleted;
+    bytes_store_u64(number, deleted);
+    rocksdb_writebatch_put_cf(batch, rocks->families[FAMILY_DEFAULT], DELETED_KEY,
+                              sizeof DELETED_KEY - 1, (const char *)number, sizeof number);
+}
+
+bool host_rocks_reclaim_is_due(const struct host_reclaim_state *state)
+{
+    if (state->is_low)
+        return state->replaced >= LOW_GAIN_MIN;
+    return state->deleted >= DELETED_MIN && state->deleted >= state->size / DELETED_PART;
+}
+
+/* --- measuring */
+
+static uint64_t reclaim_free(const struct host_rocks *rocks)
+{
+    struct statvfs info;
+
+    return statvfs(rocks->database, &info) == 0 ? (uint64_t)info.f_bavail * info.f_frsize
+                                                : SIZED_MAX;
+}
+
+static uint64_t reclaim_property(struct host_rocks *rocks, enum store_family family,
+                                 const char *name)
+{
+    uint64_t value = 0;
+
+    return rocksdb_property_int_cf(rocks->db, rocks->families[family], name, &value) == 0 ? value
+                                                                                          : 0;
+}
+
+static struct host_reclaim_state reclaim_state(struct host_rocks *rocks)
+{
+    uint64_t min_free = rocks->options.min_free;
+
+    return (struct host_reclaim_state){
+        .deleted = rocks->reclaim.deleted,
+        .replaced = rocks->reclaim.replaced,
+        .size = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size") +
+                reclaim_property(rocks, STORE_IDX, "rocksdb.live-sst-files-size") +
+                reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size"),
+        .is_low = reclaim_free(rocks) < min_free + LOW_MARGIN};
+}
+
+/* Returns the output of the one compaction that cannot be split: of level 0 into level 1. It is
+ * estimated from the share of the store that was deleted. */
+static uint64_t reclaim_first_step(struct host_rocks *rocks, const struct host_reclaim_state *state)
+{
+    const rocksdb_livefiles_t *files = rocksdb_livefiles(rocks->db);
+    uint64_t size = 0;
+
+    for (int i = 0; i < rocksdb_livefiles_count(files); i++)
+        if (rocksdb_livefiles_level(files, i) <= 1 &&
+            strcmp(rocksdb_livefiles_column_family_name(files, i),
+                   host_rocks_families[STORE_OBJ]) == 0)
+            size += rocksdb_livefiles_size(files, i);
+    rocksdb_livefiles_destroy(files);
+    return state->deleted >= state->size ? 0
+                                         : size / 100 * (100 - state->deleted * 100 / state->size);
+}
+
+/* --- the size of compactions */
+
+/* Sets the sizes of files, of level 1 and of compactions so that one fits into `space` bytes. */
+static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
+{
+    static const char *const keys[] = {"target_file_size_base",
+                                       "max_bytes_for_level_base",
+                                       "max_compaction_bytes",
+                                       "blob_file_size",
+                                       "level0_file_num_compaction_trigger",
+                                       "level0_slowdown_writes_trigger",
+                                       "level0_stop_writes_trigger"};
+    enum { KEYS = sizeof keys / sizeof keys[0] };
+    uint64_t sized = SIZED_MIN;
+    const char *values[KEYS];
+    char texts[KEYS][24];
+
+    while (sized < SIZED_MAX && 2 * sized <= space)
+        sized *= 2;
+    if (sized == rocks->reclaim.sized_for)
+        return;
+
+    bool is_tight = sized < 512 * MIB; /* level 0 could outgrow it: 36 files of 8 MiB */
+    const uint64_t numbers[KEYS] = {sized / 32,
+                                    sized / 8,
+                                    sized == SIZED_MAX ? 1600 * MIB : sized / 4,
+                                    sized < 512 * MIB ? sized / 8 : 64 * MIB,
+                                    sized == SIZED_MIN ? 2 : 4,
+                                    is_tight ? sized / (16 * MIB) : 20,
+                                    is_tight ? sized / (16 * MIB) + 1 : 36};
+
+    for (unsigned i = 0; i < KEYS; i++) {
+        snprintf(texts[i], sizeof texts[i], "%llu", (unsigned long long)numbers[i]);
+        values[i] = texts[i];
+    }
+    rocks->reclaim.sized_for = sized;
+    for (unsigned i = 0; i < RECLAIM_FAMILIES; i++) {
+        char *error = NULL;
+
+        rocksdb_set_options_cf(rocks->db, rocks->families[reclaim_families[i]], KEYS, keys, values,
+                               &error);
+        if (error)
+            rocks->reclaim.sized_for = 0; /* the next tick tries again */
+        rocksdb_free(error);
+    }
+}
+
+/* --- a pass */
+
+/* A log file is deleted only when every family has flushed what it wrote there. */
+static void reclaim_flush(struct host_rocks *rocks)
+{
+    rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
+
+    for (unsigned i = 0; i < FAMILIES; i++) {
+        char *error = NULL;
+
+        rocksdb_flush_cf(rocks->db, options, rocks->families[i], &error);
+        rocksdb_free(error); /* the next write reports it */
+    }
+    rocksdb_flushoptions_destroy(options);
+}
+
+/* RocksDB splits this into steps of max_compaction_bytes and deletes the input after each. */
+static void reclaim_compact(struct host_rocks *rocks, enum store_family family)
+{
+    rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
+    uint64_t space = reclaim_free(rocks);
+
+    reclaim_scale(rocks, space < SIZED_PASS_MAX ? space : SIZED_PASS_MAX);
+    rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
+    rocksdb_compactoptions_set_bottommost_level_compaction(options, FORCE_LAST_LEVEL);
+    rocksdb_compact_range_cf_opt(rocks->db, rocks->families[family], options, NULL, 0, NULL, 0);
+    rocksdb_compactoptions_destroy(options);
+}
+
+static bool reclaim_has_blob_garbage(struct host_rocks *rocks)
+{
+    struct host_reclaim_state state = reclaim_state(rocks);
+
+    state.deleted = state.replaced =
+        reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-garbage-size");
+    return host_rocks_reclaim_is_due(&state);
+}
+
+/* Copies the live values out of the oldest blob files, as many at a time as there is space for,
+ * until little garbage is left or every file was rewritten once. */
+static void reclaim_blobs(struct host_rocks *rocks)
+{
+    struct host_blob_files files = host_rocks_blobs_oldest(rocks, reclaim_free(rocks) / 4);
+    uint64_t last = files.newest, done = 0;
+
+    while (files.oldest > done && files.oldest <= last && !rocks->reclaim.is_stopped &&
+           files.size < reclaim_free(rocks) && reclaim_has_blob_garbage(rocks)) {
+        done = files.oldest;
+        host_rocks_blobs_allow(rocks, files.share);
+        reclaim_compact(rocks, STORE_OBJ);
+        host_rocks_blobs_allow(rocks, 0);
+        files = host_rocks_blobs_oldest(rocks, reclaim_free(rocks) / 4);
+    }
+}
+
+void host_rocks_reclaim_pass(struct host_rocks *rocks)
+{
+    struct host_reclaim_state state = reclaim_state(rocks);
+
+    if (reclaim_free(rocks) < FLUSH_SPACE)
+        return;
+    reclaim_flush(rocks);
+    if (reclaim_free(rocks) < reclaim_first_step(rocks, &state))
+        return;
+    if (rocks->blob_share > 0)
+        host_rocks_blobs_allow(rocks, 0);
+    for (unsigned i = 0; i < RECLAIM_FAMILIES; i++)
+        reclaim_compact(rocks, reclaim_families[i]);
+    reclaim_blobs(rocks);
+    if (rocks->reclaim.is_stopped)
+        return; /* it may have been cancelled: the next start repeats it */
+    rocks->reclaim.deleted -= state.deleted;
+    rocks->reclaim.replaced -= state.replaced;
+}
+
+/* --- the thread */
+
+/* Waits for one tick. False: the thread is to stop. */
+static bool reclaim_wait(struct host_reclaim *reclaim)
+{
+    struct timespec until;
+
+    clock_gettime(CLOCK_MONOTONIC, &until);
+    until.tv_sec += (until.tv_nsec + TICK_NS) / 1000000000L;
+    until.tv_nsec = (until.tv_nsec + TICK_NS) % 1000000000L;
+    pthread_mutex_lock(&reclaim->lock);
+    if (!reclaim->is_stopped)
+        (void)pthread_cond_timedwait(&reclaim->wake, &reclaim->lock, &until);
+    pthread_mutex_unlock(&reclaim->lock);
+    return !reclaim->is_stopped;
+}
+
+static void *reclaim_run(void *context)
+{
+    struct host_rocks *rocks = context;
+    instant ended = 0;
+    uint64_t took = 0;
+
+    while (reclaim_wait(&rocks->reclaim) && !rocks->is_failed) {
+        struct host_reclaim_state state = reclaim_state(rocks);
+        uint64_t space = reclaim_free(rocks), rest = REST_TIMES * took;
+        instant now = host_clock_now();
+
+        if (space < FLUSH_SPACE)
+            continue;
+        reclaim_scale(rocks, space);
+        host_rocks_blobs_look(rocks, space / 4);
+        rest = state.is_low ? INSTANT_S(1) : rest > REST_US ? rest : REST_US;
+        if (now < ended + rest || !host_rocks_reclaim_is_due(&state))
+            continue;
+        host_rocks_reclaim_pass(rocks);
+        ended = host_clock_now();
+        took = ended - now;
+    }
+    return NULL;
+}
+
+enum status host_rocks_reclaim_start(struct host_rocks *rocks)
+{
+    struct store_row row = {.family = FAMILY_DEFAULT, .key = slice_text(DELETED_KEY)};
+    struct host_reclaim *reclaim = &rocks->reclaim;
+    struct store_pin pin = {.handle = NULL};
+    pthread_condattr_t monotonic;
+
+    reclaim->saved = 0;
+    if (host_rocks_get_by(rocks, rocks->settings.read_blocking, &row, &pin) == STATUS_OK &&
+        pin.value.size == sizeof reclaim->saved)
+        reclaim->saved = bytes_load_u64(pin.value.data);
+    host_rocks_release(rocks, &pin);
+    reclaim->deleted = reclaim->saved;
+    reclaim->replaced = LOW_GAIN_MIN; /* unknown: a disk that is or becomes full gets one pass */
+    reclaim->sized_for = SIZED_MAX;
+    reclaim->is_stopped = false;
+    if (rocks->options.min_free == 0)
+        return STATUS_OK;
+    pthread_mutex_init(&reclaim->lock, NULL);
+    pthread_condattr_init(&monotonic);
+    pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
+    pthread_cond_init(&reclaim->wake, &monotonic);
+    pthread_condattr_destroy(&monotonic);
+    reclaim->is_running = pthread_create(&reclaim->thread, NULL, reclaim_run, rocks) == 0;
+    return reclaim->is_running ? STATUS_OK : STATUS_MEMORY;
+}
+
+void host_rocks_reclaim_stop(struct host_rocks *rocks)
+{
+    struct host_reclaim *reclaim = &rocks->reclaim;
+
+    if (!reclaim->is_running)
+        return;
+    pthread_mutex_lock(&reclaim->lock);
+    reclaim->is_stopped = true;
+    pthread_cond_signal(&reclaim->wake);
+    pthread_mutex_unlock(&reclaim->lock);
+    rocksdb_disable_manual_compaction(rocks->db);
+    pthread_join(reclaim->thread, NULL);
+    pthread_cond_destroy(&reclaim->wake);
+    pthread_mutex_destroy(&reclaim->lock);
+    reclaim->is_running = false;
+}

@@ -1,0 +1,46 @@
+/* cli_lock_test.c: a lock is asked for at whichever peer answers. */
+#include "cli_fixture.h"
+#include "data/cli_lock.h"
+
+TEST(test_the_next_peer_is_asked)
+{
+    struct stub stub;
+    struct told told;
+    char addresses[80];
+
+    stub_open(&stub);
+    snprintf(addresses, sizeof(addresses), "unix:/nowhere/api.sock,%s", stub.addr);
+    tool(&told, "lock", "app/free", "--addr", addresses, "--", "true", NULL);
+    assert_int_equal(told.code, CLI_DONE);
+    tool(&told, "lock", "app/free", "--addr", "unix:/nowhere/api.sock", "--", "true", NULL);
+    assert_int_equal(told.code, LOCK_EXIT_FAILED);
+    assert_has(told.err, "no peer responds");
+    stub_close(&stub);
+}
+
+TEST(test_somebody_else_has_it)
+{
+    struct stub stub;
+    struct told told;
+
+    stub_open(&stub);
+    tool(&told, "lock", "app/held", "--wait", "0s", "--addr", stub.addr, "--", "echo", "x", NULL);
+    assert_int_equal(told.code, LOCK_EXIT_BUSY);
+    assert_string_equal(told.out, "");
+    tool(&told, "lock", "app/none", "--addr", stub.addr, "--", "true", NULL);
+    assert_int_equal(told.code, LOCK_EXIT_FAILED);
+    stub_close(&stub);
+}
+
+TEST(test_what_is_no_lock)
+{
+    struct told told;
+
+    tool(&told, "lock", "app", "--", "true", NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    tool(&told, "lock", "app/a", "--ttl", "10ms", "--", "true", NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    tool(&told, "lock", "app/a", "--limit", "0", "--", "true", NULL);
+    assert_int_equal(told.code, CLI_USAGE);
+    assert_has(told.err, "--limit from 1 to 1000");
+}

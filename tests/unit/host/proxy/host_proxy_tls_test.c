@@ -1,0 +1,156 @@
+/* host_proxy_tls_test.c: a client of OpenSSL at the other end of a socket. */
+#include <errno.h>
+#include <openssl/ssl.h>
+#include <openssl/x509.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "test.h"
+#include "cert.h"
+#include "proxy/host_proxy.h"
+#include "scratch.h"
+
+#define BIG (200u << 10)
+
+static char scratch[SCRATCH_SIZE];
+static struct host_config *config;
+static struct host_log told;
+static struct host_proxy_certs *certs;
+static SSL_CTX *context;
+static SSL *client, *server;
+static int ends[2];
+
+/* Certificates for the names "one" and "two", in this order. */
+FIXTURE(setup)
+{
+    char files[2 * SCRATCH_SIZE + 32];
+
+    scratch_make(scratch);
+    cert_make(scratch, "one");
+    cert_make(scratch, "two");
+    config = host_config_new();
+    host_log_init(&told, stderr, LEVEL_ERROR, HOST_LOG_LOGFMT);
+    (void)snprintf(files, sizeof files, "%s/one.crt,%s/two.crt", scratch, scratch);
+    host_config_set(config, SETTING_PROXY_CERTIFICATES, files, "test");
+    certs = host_proxy_certs_open(config, &told);
+    assert_non_null(certs);
+    context = SSL_CTX_new(TLS_client_method());
+    return 0;
+}
+
+FIXTURE(teardown)
+{
+    SSL_CTX_free(context);
+    host_proxy_certs_close(certs);
+    host_config_delete(config);
+    scratch_remove(scratch);
+    return 0;
+}
+
+static void meet(const char *name)
+{
+    uint8_t byte;
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
+    server = host_proxy_tls_new(certs, ends[0]);
+    client = SSL_new(context);
+    assert_int_equal(SSL_set_fd(client, ends[1]), 1);
+    if (name)
+        assert_int_equal(SSL_set_tlsext_host_name(client, name), 1);
+    while (SSL_connect(client) != 1) {
+        assert_int_equal(host_proxy_tls_read(server, ends[0], &byte, 1), -1);
+        assert_int_equal(errno, EAGAIN);
+    }
+}
+
+static void part(void)
+{
+    SSL_free(client);
+    host_proxy_tls_delete(server);
+    close(ends[0]);
+    close(ends[1]);
+}
+
+/* The name in the certificate that a client is shown who asks for `name`. */
+static void shown(const char *name, const char *wanted)
+{
+    char text[64];
+    X509 *cert;
+
+    meet(name);
+    cert = SSL_get1_peer_certificate(client);
+    X509_NAME_get_text_by_NID(X509_get_subject_name(cert), NID_commonName, text, sizeof text);
+    assert_string_equal(text, wanted);
+    X509_free(cert);
+    part();
+}
+
+TEST_ANEW(test_the_name_chooses_the_certificate)
+{
+    shown("two", "two");
+    shown("one", "one");
+    shown("three", "one");
+    shown(NULL, "one");
+}
+
+TEST_ANEW(test_bytes_pass_both_ways)
+{
+    uint8_t *sent = malloc(BIG), *got = malloc(BIG);
+    size_t out = 0, in = 0;
+
+    for (size_t i = 0; i < BIG; i++)
+        sent[i] = (uint8_t)(i * 7);
+    meet("one");
+    while (in < BIG) {
+        ssize_t size = out < BIG ? host_proxy_tls_write(server, ends[0], sent + out, BIG - out) : 0;
+        int more = SSL_read(client, got + in, (int)(BIG - in));
+
+        out += size > 0 ? (size_t)size : 0;
+        in += more > 0 ? (size_t)more : 0;
+    }
+    assert_memory_equal(sent, got, BIG);
+    assert_int_equal(SSL_write(client, sent, 100), 100);
+    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 60), 60);
+    assert_true(host_proxy_tls_waits(server)); /* the socket has nothing more to tell */
+    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 60), 40);
+    assert_false(host_proxy_tls_waits(server));
+    (void)SSL_shutdown(client);
+    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 60), 0);
+    part();
+    free(sent);
+    free(got);
+}
+
+TEST_ANEW(test_who_speaks_no_tls_is_told)
+{
+    static const char text[] = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+    char got[512] = "";
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
+    server = host_proxy_tls_new(certs, ends[0]);
+    assert_int_equal(send(ends[1], text, sizeof text - 1, 0), sizeof text - 1);
+    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 10), -1);
+    assert_int_equal(errno, EPROTO);
+    assert_true(recv(ends[1], got, sizeof got - 1, 0) > 0);
+    assert_non_null(strstr(got, "use https://"));
+    host_proxy_tls_delete(server);
+    close(ends[0]);
+    close(ends[1]);
+}
+
+TEST_ANEW(test_a_new_certificate_is_shown)
+{
+    char old[SCRATCH_SIZE + 16], new[SCRATCH_SIZE + 16];
+
+    cert_make(scratch, "six");
+    for (unsigned i = 0; i < 2; i++) {
+        (void)snprintf(old, sizeof old, "%s/one.%s", scratch, i ? "crt" : "key");
+        (void)snprintf(new, sizeof new, "%s/six.%s", scratch, i ? "crt" : "key");
+        assert_int_equal(rename(new, old), 0);
+    }
+    host_proxy_certs_look(certs); /* perhaps somebody still writes */
+    shown("three", "one");
+    host_proxy_certs_look(certs);
+    shown("three", "six");
+    shown("two", "two");
+}

@@ -1,0 +1,118 @@
+/* host_rocks_reclaim_test.c: deleted rows give their disk space back. */
+#include <dirent.h>
+#include <sys/stat.h>
+
+#include "test.h"
+#include "bytes.h"
+#include "storage/host_rocks_impl.h"
+#include "scratch.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define DATA (6 * MIB)
+
+static struct host_rocks *opened(const char *directory, uint64_t min_free)
+{
+    const struct host_rocks_options options = {.cache_size = 8 * MIB, .min_free = min_free};
+    char detail[HOST_DETAIL_SIZE];
+    struct host_rocks *rocks;
+    bool is_recovering;
+
+    assert_int_equal(host_rocks_open(&rocks, directory, &options, &is_recovering, detail),
+                     STATUS_OK);
+    assert_false(is_recovering);
+    return rocks;
+}
+
+static uint64_t size_on_disk(const struct host_rocks *rocks)
+{
+    DIR *files = opendir(rocks->database);
+    const struct dirent *file;
+    struct stat info;
+    uint64_t size = 0;
+
+    assert_non_null(files);
+    while ((file = readdir(files)))
+        if (fstatat(dirfd(files), file->d_name, &info, 0) == 0)
+            size += (uint64_t)info.st_size;
+    closedir(files);
+    return size;
+}
+
+/* Writes DATA bytes in values of `size`, or deletes three of every four of them. */
+static void change(struct host_rocks *rocks, uint32_t size, bool is_delete)
+{
+    static uint8_t value[65536], keys[DATA / 4096][8];
+    static struct store_row rows[DATA / 4096];
+    struct store store = host_rocks_ports(rocks);
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < DATA / size; i++) {
+        bytes_store_u64(keys[i], i);
+        if (!is_delete || i % 4 != 0)
+            rows[count++] = (struct store_row){.family = STORE_OBJ,
+                                               .is_delete = is_delete,
+                                               .replaced = is_delete ? size : 0,
+                                               .key = slice_of(keys[i], 8),
+                                               .value = slice_of(value, is_delete ? 0 : size)};
+    }
+    assert_int_equal(store.apply(store.context, rows, count), STATUS_OK);
+}
+
+static void has_a_quarter(struct host_rocks *rocks, uint32_t size)
+{
+    struct store store = host_rocks_ports_blocking(rocks);
+
+    for (uint32_t i = 0; i < DATA / size; i++) {
+        struct store_pin pin = {0};
+        uint8_t key[8];
+
+        bytes_store_u64(key, i);
+        assert_int_equal(store.get(store.context, STORE_OBJ, slice_of(key, 8), &pin),
+                         i % 4 == 0 ? STATUS_OK : STATUS_MISSING);
+        assert_int_equal(pin.value.size, i % 4 == 0 ? size : 0);
+        store.release(store.context, &pin);
+    }
+}
+
+/* Values in tables, then in a blob file that keeps some live ones. A restart comes in between. */
+TEST(test_a_pass_frees_what_was_deleted)
+{
+    for (uint32_t size = 4096; size <= 65536; size *= 16) {
+        char directory[SCRATCH_SIZE];
+        struct host_rocks *rocks;
+
+        scratch_make(directory);
+        rocks = opened(directory, 0);
+        change(rocks, size, false);
+        host_rocks_reclaim_pass(rocks);
+        change(rocks, size, true);
+        host_rocks_close(rocks);
+        rocks = opened(directory, 0);
+        assert_int_equal(rocks->reclaim.deleted, DATA / 4 * 3);
+        assert_true(size_on_disk(rocks) > DATA);
+        host_rocks_reclaim_pass(rocks);
+        assert_in_range(size_on_disk(rocks), DATA / 4, DATA / 4 + MIB / 2);
+        assert_int_equal(rocks->reclaim.deleted, 0);
+        has_a_quarter(rocks, size);
+        host_rocks_close(rocks);
+        rocks = opened(directory, 64 * MIB); /* the thread starts and stops */
+        host_rocks_close(rocks);
+        scratch_remove(directory);
+    }
+}
+
+static bool is_due(uint64_t deleted, uint64_t replaced, uint64_t size, bool is_low)
+{
+    return host_rocks_reclaim_is_due(
+        &(struct host_reclaim_state){deleted * MIB, replaced * MIB, size * MIB, is_low});
+}
+
+TEST(test_a_pass_is_due_when_it_frees_enough)
+{
+    assert_false(is_due(0, 5000, 100, false)); /* RocksDB compacts overwritten rows by itself */
+    assert_false(is_due(3, 3, 3, false));
+    assert_false(is_due(50, 50, 1000, false));
+    assert_true(is_due(100, 100, 1000, false));
+    assert_false(is_due(0, 0, 1000, true));
+    assert_true(is_due(0, 1, 1000, true));
+}
