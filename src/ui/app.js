@@ -63,7 +63,7 @@ function go() {
   const [name, ...parts] = location.hash.replace(/^#\/?/, "").split("/").map(unescaped),
     view = Object.hasOwn(VIEWS, name) ? VIEWS[name] : home;
   close?.();
-  document.querySelector("dialog")?.close();
+  document.querySelector("dialog[open]")?.close();
   const root = el("div", { "data-view": name || "home" });
   $("view").replaceChildren(root);
   show(

@@ -66,14 +66,15 @@ function moveOn() {
   return moving;
 }
 
-/* Goes back to the peer this page came from, once it serves again. */
+/* Returns to the peer that served this page once it can coordinate requests again. /readyz demands more: it can fail
+ * for as long as another peer is down, because this peer cannot finish recovering its own replicas until then. */
 export async function moveBack() {
   if (!hasMoved() || moving || performance.now() - triedAt < RETURN_MS) return;
   triedAt = performance.now();
-  const reply = await send(own.base, "/readyz?exclude=quorum", { patience: PROBE_MS }).catch(
-    () => null,
-  );
-  if (reply?.ok) asked = own;
+  const cluster = await send(own.base, "/v1/cluster", { patience: PROBE_MS })
+    .then((reply) => reply.json())
+    .catch(() => null);
+  if (cluster?.ready) asked = own;
 }
 
 class Refusal extends Error {
@@ -124,16 +125,19 @@ function enter(wasWrong) {
 /* ask returns the answer if it is one: below 400. A read is repeated at another peer, a write is not. */
 export async function ask(path, options = {}) {
   if (entering) await entering;
-  const shown = token;
+  const shown = token,
+    peer = asked;
   let reply;
   try {
-    reply = await send(options.at ?? asked.base, path, options);
+    reply = await send(options.at ?? peer.base, path, options);
   } catch (error) {
     if (options.signal?.aborted || options.at !== undefined) throw error;
-    const silent = asked.name ?? "this peer";
-    await moveOn().catch(() => {
-      throw new Error(`${silent} is not responding, and no other peer is reachable`);
-    });
+    const silent = peer.name ?? "this peer";
+    /* If another request has already failed over, this failure says nothing about the new peer. */
+    if (asked === peer)
+      await moveOn().catch(() => {
+        throw new Error(`${silent} is not responding, and no other peer is reachable`);
+      });
     if (options.method && options.method !== "GET")
       throw new Error(
         `${silent} did not respond, so the change may or may not have been applied. Check before you retry. The web UI is now using ${asked.name}`,

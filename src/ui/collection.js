@@ -133,7 +133,7 @@ function edit(type, done, row) {
         seen = { name: name.get(), value: null };
       if (isPush) await type.push(value.get(), isFirst.checked);
       else await guarded(type, seen, notice, (old) => type.put(seen.name, value?.get(), old));
-      done();
+      await done();
     },
   }).addEventListener("close", () => seen.value !== (row?.value ?? null) && done());
 }
@@ -156,7 +156,7 @@ function remove(type, done, row) {
     async act() {
       if (seen.value !== null)
         await guarded(type, seen, notice, (old) => type.remove(row.name, old));
-      done();
+      await done();
     },
   }).addEventListener("close", () => seen.value !== row.value && done());
 }
@@ -267,10 +267,10 @@ function setTtl({ run }, { ttl: left, expiry }, done) {
     preview: el("label", { class: "field" }, "TTL in seconds", field),
     act: () =>
       run([["PEXPIRETIME"], field.value ? ["EXPIRE", field.value] : ["PERSIST"]], [expiry]).then(
-        () => void done(),
-        (error) => {
+        async () => void (await done()),
+        async (error) => {
           if (error.status !== 412) throw error;
-          done();
+          await done();
           throw new Error(
             "Another client changed the TTL or deleted the key. Close this dialog to see its current state.",
           );

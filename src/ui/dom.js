@@ -41,6 +41,30 @@ export function show(parent, ...children) {
   giveBack();
 }
 
+/* A browser drops a click if its target is replaced between press and release, so periodic redraws wait for
+ * `released()`. The wait is limited, because some presses, such as one that opens a context menu, have no release. */
+const PRESS_MAX_MS = 1000;
+let press = null,
+  endPress = null;
+export const released = () => press;
+function beginPress() {
+  press ??= new Promise((done) => {
+    endPress = done;
+    setTimeout(done, PRESS_MAX_MS);
+  }).then(() => {
+    press = null;
+  });
+}
+addEventListener("pointerdown", beginPress, true);
+addEventListener(
+  "keydown",
+  ({ key, target }) => key === " " && target.matches("button") && beginPress(),
+  true,
+);
+/* The click follows the release in the same task. */
+for (const type of ["pointerup", "pointercancel", "keyup"])
+  addEventListener(type, () => press && setTimeout(endPress), true);
+
 /* A table that is moved sideways by itself. A head is a text, whether numbers are below it, and what it means. */
 export const table = (label, heads, body) =>
   el(

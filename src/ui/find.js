@@ -97,6 +97,8 @@ export function makeFind(root) {
   root.append(field, list);
 
   function hide() {
+    turn++; /* a search in flight must not reopen the list */
+    listed = "";
     list.hidden = true;
     field.setAttribute("aria-expanded", "false");
     field.removeAttribute("aria-activedescendant");
@@ -148,7 +150,7 @@ export function makeFind(root) {
   /* Who types fast means what is typed, and not what the list still shows. */
   async function take() {
     if (listed !== field.value.trim()) await look();
-    if (!list.hidden) go(list.acts[chosen]);
+    if (!list.hidden && listed === field.value.trim()) go(list.acts[chosen]);
   }
   function press(event) {
     const step = { ArrowDown: 1, ArrowUp: -1 }[event.key];

@@ -2,7 +2,7 @@
 import { askJson } from "./ask.js";
 import { charts } from "./chart.js";
 import { cancel, canPause, forget, invite, mend, pause, resume } from "./deeds.js";
-import { ago, el, many, named, number, short, show, to, toKey } from "./dom.js";
+import { ago, el, many, named, number, released, short, show, to, toKey } from "./dom.js";
 import { makeMesh } from "./mesh.js";
 import { peerTable } from "./peer.js";
 import { makeReplay } from "./replay.js";
@@ -264,6 +264,7 @@ export function open(root) {
   const stop = poll(async () => {
     /* After a failed request the last known state stays. */
     ({ services } = await askJson("/v1/services").catch(() => ({ services })));
+    await released();
     if (latest) showTasks();
   });
   return () => {

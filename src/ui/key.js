@@ -12,6 +12,7 @@ import {
   named,
   pathOf,
   query,
+  released,
   short,
   show,
   to,
@@ -59,11 +60,14 @@ export function trail(ns, key) {
   );
 }
 
-/* Who has a copy, and whether they agree. */
+/* Describes the replicas of a key, and reports whether all of them responded and agree. */
 async function copies(ns, key) {
   const { owners, agree } = await askJson(`/v1/ring/lookup?${query({ ns, key, verify: true })}`);
   const silent = owners.filter((owner) => owner.answer !== "ok").map((owner) => owner.peer);
-  return `${named(owners.map((owner) => owner.peer))}${silent.length ? `; ${named(silent)} did not respond` : agree ? " (in sync)" : " (not yet in sync)"}`;
+  return {
+    text: `${named(owners.map((owner) => owner.peer))}${silent.length ? `; ${named(silent)} did not respond` : agree ? " (in sync)" : " (not yet in sync)"}`,
+    isInSync: agree && !silent.length,
+  };
 }
 
 /* The conflict setting of a namespace; lww, which needs the most care, if it is unknown. */
@@ -93,8 +97,10 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
     ends = headers.get("Gossamer-Expires");
   const seek = () =>
     copies(ns, key).then(
-      (said) => {
-        where.textContent = said;
+      (replicas) => {
+        where.textContent = replicas.text;
+        /* A write is acknowledged before the last replica has it. */
+        if (!replicas.isInSync) again(where, {}, seek);
       },
       (error) => {
         where.textContent = "unknown";
@@ -200,76 +206,87 @@ const leftOver = (place, done) =>
     el("button", { type: "button", click: () => throwAway(place, done) }, "Discard"),
   );
 
+/* Fills `body` and `acts` with the current state of a key. It may return a function that frees the view's resources. */
+async function showKey(body, acts, { ns, key, place, name }, reopen) {
+  // Where too many peers are away for a list, the key itself may still be read.
+  const found = await read(
+    `/v1/kv/${encodeURIComponent(ns)}?${query({ prefix: key, limit: 1 })}`,
+  ).then(
+    async (reply) => (await reply.json()).items.find((item) => keyOf(item) === key),
+    () => ({ type: "value", size: 5e5 }),
+  );
+  if (found?.type === "value")
+    return showOne(body, acts, { ns, key, place, name, size: found.size }, reopen);
+  if (!found) {
+    const form = el("div", { "data-new": true });
+    body.append(
+      el("p", { class: "lead" }, "This key does not exist yet. Enter a value to create it."),
+      form,
+    );
+    openEditor(form, {
+      ...{ place, name, text: "", context: "" },
+      save: (value, type) =>
+        change("PUT", pathOf(ns, key), value, { "If-None-Match": "*", "Content-Type": type }),
+      done: reopen,
+    });
+    conflictOf(ns).then(
+      (conflict) => conflict === "strong" && form.after(creators(ns, key, reopen)),
+    );
+    return null;
+  }
+  show(acts, el("button", { type: "button", click: () => remove(ns, key) }, "Delete …"));
+  if (found.type === "table") await showTable(body, (room) => pathOf(ns, key, room));
+  else if (found.type === REDIS) await showRedis(body, acts, ns, key, reopen);
+  else {
+    body.append(
+      facts([
+        ["Type", found.type],
+        ["TTL", ttlUntil(found.expires)],
+      ]),
+    );
+    if (found.type === "map") await showEntries(body, mapType(pathOf(ns, key, "crdt")));
+    else await showTyped(body, pathOf(ns, key, "crdt"), found.type, reopen, { place, name });
+  }
+  return null;
+}
+
 export function open(root, [ns = "", key = ""]) {
-  const acts = el("div", { class: "row" }),
-    body = el("div"),
-    place = toKey(ns, key),
-    name = `${ns}/${key}`,
-    reopen = () =>
-      look().catch((error) => {
-        show(body, el("p", { class: "bad" }, error.message));
-        again(body, error, reopen);
-      });
+  const place = toKey(ns, key),
+    name = `${ns}/${key}`;
+  let shown = { acts: el("div"), body: el("div") },
+    latest = 0;
   root.append(
     trail(ns, key),
     el(
       "div",
       { class: "title" },
       el("h1", {}, short(key.split("/").at(-1) || key || "New key")),
-      acts,
+      shown.acts,
     ),
-    body,
+    shown.body,
   );
-  let close = null;
-  async function look() {
-    // Where too many peers are away for a list, the key itself may still be read.
-    const found = await read(
-      `/v1/kv/${encodeURIComponent(ns)}?${query({ prefix: key, limit: 1 })}`,
-    ).then(
-      async (reply) => (await reply.json()).items.find((item) => keyOf(item) === key),
-      () => ({ type: "value", size: 5e5 }),
-    );
-    const giveBack = hold(root);
-    close?.();
-    close = null;
-    acts.replaceChildren();
-    body.replaceChildren();
-    if (!found) {
-      body.append(
-        el("p", { class: "lead" }, "This key does not exist yet. Enter a value to create it."),
-      );
-      const form = el("div");
-      body.append(form);
-      openEditor(form, {
-        ...{ place, name, text: "", context: "" },
-        save: (value, type) =>
-          change("PUT", pathOf(ns, key), value, { "If-None-Match": "*", "Content-Type": type }),
-        done: reopen,
-      }).focus();
-      conflictOf(ns).then(
-        (conflict) => conflict === "strong" && form.after(creators(ns, key, reopen)),
-      );
-    } else if (found.type === "value") {
-      close = await showOne(body, acts, { ns, key, place, name, size: found.size }, reopen);
-    } else {
-      show(acts, el("button", { type: "button", click: () => remove(ns, key) }, "Delete …"));
-      if (found.type === "table") await showTable(body, (room) => pathOf(ns, key, room));
-      else if (found.type === REDIS) await showRedis(body, acts, ns, key, reopen);
-      else {
-        body.append(
-          facts([
-            ["Type", found.type],
-            ["TTL", ttlUntil(found.expires)],
-          ]),
-        );
-        if (found.type === "map") await showEntries(body, mapType(pathOf(ns, key, "crdt")));
-        else await showTyped(body, pathOf(ns, key, "crdt"), found.type, reopen, { place, name });
-      }
-    }
+  /* The new content is built off screen and replaces the old in one step. Buttons therefore do not vanish while it
+   * loads, and of two overlapping calls only the later one is shown. */
+  async function reopen() {
+    const mine = ++latest,
+      acts = el("div", { class: "row" }),
+      body = el("div");
+    const close = await showKey(body, acts, { ns, key, place, name }, reopen).catch((error) => {
+      show(body, el("p", { class: "bad" }, error.message));
+      again(body, error, reopen);
+    });
+    await released();
+    if (mine !== latest || !root.isConnected) return void close?.();
     if (draftOf(place) && !body.querySelector("textarea, [data-id=member]"))
       body.append(leftOver(place, reopen));
+    const giveBack = hold(root);
+    shown.close?.();
+    shown.acts.replaceWith(acts);
+    shown.body.replaceWith(body);
+    shown = { acts, body, close };
+    body.querySelector("[data-new] textarea")?.focus();
     giveBack();
   }
   reopen();
-  return () => close?.();
+  return () => shown.close?.();
 }

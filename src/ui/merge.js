@@ -202,8 +202,8 @@ export function showValues(root, { path, place, name }, { context, values }, reo
     button: isMerged ? "Keep the merged value" : "Keep this text",
     save: (text, type) => keep(living[0], text, type),
     done: () => {
-      reopen();
       refresh();
+      return reopen();
     },
   });
 }

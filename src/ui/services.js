@@ -1,6 +1,18 @@
 /* services.js: registered services with their instances and proxy routes. Unhealthy ones come first. */
 import { askJson, change } from "./ask.js";
-import { askFirst, el, many, number, optional, query, rate, show, state, table } from "./dom.js";
+import {
+  askFirst,
+  el,
+  many,
+  number,
+  optional,
+  query,
+  rate,
+  released,
+  show,
+  state,
+  table,
+} from "./dom.js";
 
 const PERIOD_MS = 3000,
   SHOWN_MAX = 200,
@@ -191,6 +203,7 @@ export function open(root) {
         askJson("/v1/services"),
         askJson("/v1/routes"),
       ]);
+      await released();
       const all = services.flatMap((service) => service.instances),
         critical = all.filter((instance) => stateOf(instance) === "critical").length,
         latest = JSON.stringify([services, routes]);

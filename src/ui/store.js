@@ -1,7 +1,7 @@
 /* store.js: what the page knows of the cluster, asked every second or two while somebody looks, and what
  * it was in the last hour. Views read `store` and are told when it is new. */
 import { askJson, moveBack, remember, served } from "./ask.js";
-import { byName, keyOf } from "./dom.js";
+import { byName, keyOf, released } from "./dom.js";
 
 const BUSY_MS = 1000,
   CALM_MS = 2000,
@@ -322,10 +322,12 @@ function join(mesh) {
   store.hot = named(mesh.hot);
 }
 
-async function look() {
+async function look(signal) {
   const [cluster, { jobs: all }] = await Promise.all([askJson("/v1/cluster"), askJson("/v1/jobs")]);
   const jobs = all.filter((job) => !/done|failed|cancelled/.test(job.state)); // a deletion that ended
+  if (signal?.aborted) return;
   await askMembers(cluster);
+  if (signal?.aborted) return;
   join(await askMesh(cluster));
   for (const job of jobs) {
     const peer = store.peers.find((one) => one.name === job.peer);
@@ -345,10 +347,11 @@ async function watch(signal) {
   while (!signal.aborted) {
     moveBack();
     try {
-      await look();
+      await look(signal);
     } catch (error) {
       store.error = error.message;
     }
+    await released();
     if (signal.aborted) return;
     tell();
     const isBusy =

@@ -225,7 +225,7 @@ export const throwAway = (place, done) =>
     isDangerous: true,
     act: async () => {
       keepDraft(place);
-      done();
+      await done();
     },
   });
 
@@ -283,13 +283,13 @@ export function openEditor(root, { place, name, text, type, context, now, button
     try {
       await save(new Blob([typed()]), as);
       keepDraft(place);
-      if (root.isConnected) done();
+      if (root.isConnected) await done();
     } catch (error) {
       told.textContent = `${error.message}. Your changes are kept here.`;
       if (error.status === 412) {
         /* somebody was faster */
         keepDraft(place, { name, text: field.value, context });
-        if (root.isConnected) done();
+        if (root.isConnected) await done();
       }
     }
     field.readOnly = false;
