@@ -27,6 +27,14 @@ FLAGS = [
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 ]
 
+# The address changes at once, but the page draws the new view in a later task, on "hashchange".
+# Until then the previous view is still there, so Browser.run() waits while this count is positive.
+COUNT_NAVIGATIONS = """window.pendingNavigations = 0;
+window.navigation?.addEventListener("navigate", (event) => {
+  if (event.hashChange) pendingNavigations++;
+});
+addEventListener("hashchange", () => pendingNavigations--);"""
+PENDING = "a navigation is pending"
 
 KEYS = {"Tab": 9, "Enter": 13, "Escape": 27, "ArrowUp": 38, "ArrowDown": 40}
 
@@ -74,6 +82,7 @@ class Browser:
         self.session = self.ask("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
         for room in ("Page", "Runtime", "Log"):
             self.ask(f"{room}.enable")
+        self.ask("Page.addScriptToEvaluateOnNewDocument", source=COUNT_NAVIGATIONS)
         self.resize(width, height)
 
     def close(self) -> None:
@@ -143,6 +152,7 @@ class Browser:
             deviceScaleFactor=1,
             mobile=False,
         )
+        self.wait(f"innerWidth === {width} && innerHeight === {height}")
 
     def paint(self, colors: str) -> None:
         """Has it prefer "dark" or "light"."""
@@ -150,31 +160,41 @@ class Browser:
         self.ask("Emulation.setEmulatedMedia", features=[feature])
 
     def open(self, url: str) -> None:
-        """Goes to an address."""
+        """Goes to an address, and returns when the previous page or view is gone."""
         self.ask("Page.navigate", url=url)
+        self._arrive(f"location.href === {json.dumps(url)}")
 
     def reload(self) -> None:
         """Loads the page anew, and returns when the old one is gone."""
         self.run("window.isOld = true")
         self.ask("Page.reload")
+        self._arrive("!window.isOld")
+
+    def _arrive(self, script: str) -> None:
         end = time.monotonic() + 20
         while time.monotonic() < end:
             try:
-                if not self.run("window.isOld"):
+                if self.run(script):
                     return
             except RuntimeError:  # asked while one page gave way to the other
                 pass
             time.sleep(0.1)
-        raise AssertionError("the page was never loaded anew")
+        raise AssertionError(f"never true: {script}")
 
     def run(self, script: str) -> Any:
-        """What an expression is in the page; a promise is waited for."""
-        answer = self.ask(
-            "Runtime.evaluate", expression=script, awaitPromise=True, returnByValue=True
-        )
-        if "exceptionDetails" in answer:
-            raise RuntimeError(answer["exceptionDetails"]["exception"]["description"])
-        return answer["result"].get("value")
+        """Evaluates a script in the view of the current address, and awaits its result."""
+        guarded = f"if (window.pendingNavigations > 0) '{PENDING}'; else {{ {script} }}"
+        end = time.monotonic() + 20
+        while time.monotonic() < end:
+            answer = self.ask(
+                "Runtime.evaluate", expression=guarded, awaitPromise=True, returnByValue=True
+            )
+            if "exceptionDetails" in answer:
+                raise RuntimeError(answer["exceptionDetails"]["exception"]["description"])
+            if (value := answer["result"].get("value")) != PENDING:
+                return value
+            time.sleep(0.01)
+        raise AssertionError(PENDING)
 
     def busy(self) -> float:
         """Seconds of processor time that the page's thread has taken (after Performance.enable)."""
@@ -199,9 +219,15 @@ class Browser:
 
     def click(self, words: str) -> None:
         """Clicks the button or link that says this."""
+        self.click_on("button, a, summary", f"one.innerText.includes({json.dumps(words)})")
+
+    def click_on(self, selector: str, condition: str = "true") -> None:
+        """Clicks the first match, named `one` in the condition, as soon as a user could: it is
+        visible, enabled and not behind a dialog."""
         find = (
-            f"[...document.querySelectorAll('button, a, summary')].find("
-            f"(found) => !found.disabled && found.innerText.includes({json.dumps(words)}))"
+            "[...(document.querySelector('dialog[open]') ?? document)"
+            f".querySelectorAll({json.dumps(selector)})]"
+            f".find((one) => !one.disabled && one.checkVisibility() && {condition})"
         )
         # One evaluation, because the page may be redrawn between two.
         self.wait(f"((found) => (found?.click(), Boolean(found)))({find})")

@@ -64,7 +64,7 @@ def test_draft(browser: Browser, cluster: Cluster) -> None:
 def test_overtaken(browser: Browser, cluster: Cluster) -> None:
     """Somebody else writes meanwhile: both texts are shown before one replaces the other."""
     url = cluster.peers[0].url
-    ask(f"{url}/v1/namespaces/firm", "PUT", b'{"conflict":"strong"}')
+    cluster.configure("firm", "strong")
     for ns in ("desk", "firm"):
         browser.open(f"{url}/ui/#/key/{ns}/new")
         write(browser, "mine")
@@ -88,7 +88,7 @@ def test_last_write_wins(browser: Browser, cluster: Cluster) -> None:
     """Where no two values stay side by side, an edit replaces nothing that was not shown."""
     url = cluster.peers[0].url
     for ns, conflict in (("last", "lww"), ("firm", "strong")):
-        ask(f"{url}/v1/namespaces/{ns}", "PUT", json.dumps({"conflict": conflict}).encode())
+        cluster.configure(ns, conflict)
         ask(f"{url}/v1/kv/{ns}/k", "PUT", b"first")
         browser.open(f"{url}/ui/#/key/{ns}/k")
         browser.click("Edit")
@@ -109,16 +109,27 @@ def test_member(browser: Browser, cluster: Cluster) -> None:
     url = cluster.peers[0].url
     ask(f"{url}/v1/crdt/desk/set", "POST", b'{"set":{"add":["x","y"]}}')
     browser.open(f"{url}/ui/#/key/desk/set")
-    browser.wait("document.querySelector('[data-id=member]')?.focus() === undefined")
     browser.see("\u00d7")
     browser.run("document.querySelector('[data-id=member]').focus()")
     browser.type("zeta")
-    browser.run("document.querySelector('.members button').click()")
+    browser.click_on(".members button")
     browser.wait("document.querySelectorAll('.members button').length === 1")
     assert browser.run("document.querySelector('[data-id=member]').value") == "zeta"
     browser.click("Add")
     browser.see("zeta")
     assert browser.run("document.querySelector('[data-id=member]').value") == ""
+    browser.quiet()
+
+
+def test_double_click(browser: Browser, cluster: Cluster) -> None:
+    """Each of several quick changes reloads the key, and the key is still shown only once."""
+    url = cluster.peers[0].url
+    ask(f"{url}/v1/crdt/desk/count", "POST", b'{"counter":{"add":1}}')
+    browser.open(f"{url}/ui/#/key/desk/count")
+    browser.see("+ 1")
+    browser.run("for (let i = 0; i < 4; i++) document.querySelector('[data-id=\"+ 1\"]').click()")
+    outputs = "[...document.querySelectorAll('#view output')].map((one) => one.innerText).join()"
+    browser.wait(f"{outputs} === '5'")
     browser.quiet()
 
 
@@ -200,7 +211,6 @@ def test_bytes(browser: Browser, cluster: Cluster) -> None:
         browser.wait(f"{TYPED} === undefined")
         assert ask(f"{url}/v1/kv/desk/bytes")[2] == begin + b"2]" + end
         browser.open("about:blank")
-        browser.wait("location.href === 'about:blank'")
     browser.quiet()
 
 
@@ -259,6 +269,7 @@ SHARED: list[Callable[[Browser, Cluster], None]] = [
     test_overtaken,
     test_last_write_wins,
     test_member,
+    test_double_click,
     test_long_set,
     test_json,
     test_bytes,

@@ -24,7 +24,7 @@ class Key:
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.url = f"{cluster.peers[1].url}/v1/redis/redis/{name}"
         self.view = f"{cluster.peers[0].url}/ui/#/key/redis/{name}"
-        ask(f"{cluster.peers[0].url}/v1/namespaces/redis", "PUT", b'{"conflict":"strong"}')
+        cluster.configure("redis", "strong")
         wait("it is strong", lambda: ask(self.url, "POST", b'{"do":[["DEL"]]}')[0] == 200)
 
     def __call__(self, *command: Any) -> Any:
@@ -41,18 +41,16 @@ def see_rows(browser: Browser, rows: list[list[str]]) -> None:
 
 def begin(browser: Browser, button: str) -> None:
     """Opens a dialog with the button that has this id."""
-    found = f"document.querySelector('[data-id=\"{button}\"]')"
-    browser.wait(f"Boolean({found}) && !document.querySelector('dialog')")
-    browser.run(f"{found}.click()")
+    browser.click_on(f'[data-id="{button}"]')
 
 
 def submit(browser: Browser, refusal: str = "", **fields: str) -> None:
     """Fills in the dialog and submits it. It closes, or shows the refusal."""
-    browser.wait("document.querySelector('dialog .end :last-child')?.disabled === false")
+    browser.wait("document.querySelector('dialog[open] .end :last-child')?.disabled === false")
     for label, text in fields.items():
-        field = f"document.querySelector('dialog [aria-label^={label}]')"
+        field = f"document.querySelector('dialog[open] [aria-label^={label}]')"
         browser.run(f"void ({field}.value = {json.dumps(text)})")
-    browser.run("document.querySelector('dialog .end :last-child').click()")
+    browser.click_on("dialog .end :last-child")
     if refusal:
         browser.see(refusal)
     else:
@@ -217,8 +215,7 @@ def test_read_only(browser: Browser) -> None:
         cluster = Cluster(Path(home))
         try:
             url = cluster.add().url
-            wait("it is ready", lambda: ask(f"{url}/readyz")[0] == 200)
-            ask(f"{url}/v1/namespaces/redis", "PUT", b'{"conflict":"strong"}')
+            cluster.configure("redis", "strong")
             ask(f"{url}/v1/redis/redis/k", "POST", b'{"do":[["RPUSH","kept"]]}')
             bearer: dict[str, str] = {}
             for scope in ("admin", "read"):  # the first token must be an admin's

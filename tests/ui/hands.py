@@ -95,10 +95,43 @@ def test_times(browser: Browser) -> None:
     browser.run("location.hash = '#/peer/peer-3'")
     browser.click("Decommission …")
     browser.see("Every key would have two replicas instead of three")
-    fake.close()
-    fake = Fake(Scene(3, 1, idle=True))
-    browser.open(f"{fake.url}/ui/")
+    idle = Fake(Scene(3, 1, idle=True))
+    browser.open(f"{idle.url}/ui/")
+    fake.close()  # only now, because the previous page kept polling it
     browser.see("idle\t")
+    idle.close()
+    browser.quiet()
+
+
+# Delays the last response of the next poll until finishPoll(), and returns the button's position.
+# The page's limit on the length of a press is disabled, because a loaded machine may exceed it.
+HOLD_POLL = """new Promise((held) => {
+  const { fetch, setTimeout } = window;
+  window.setTimeout = (act, ms) => (ms === 1000 ? 0 : setTimeout(act, ms));
+  window.fetch = async (path, options) => {
+    const reply = await fetch(path, options);
+    if (!path.startsWith("/v1/mesh")) return reply;
+    window.fetch = fetch;
+    const body = await reply.json();
+    reply.json = async () => body;
+    const { x, y } = document.querySelector("[data-id=leave]").getBoundingClientRect();
+    held([x + 5, y + 5]);
+    return new Promise((done) => { window.finishPoll = () => done(reply); });
+  };
+})"""
+
+
+def test_slow_click(browser: Browser) -> None:
+    """A click counts although new data arrives between the press and the release."""
+    fake = Fake(Scene(3, 1))
+    browser.open(f"{fake.url}/ui/#/peer/peer-3")
+    browser.see("Decommission …")
+    x, y = browser.run(HOLD_POLL)
+    mouse = {"x": x, "y": y, "button": "left", "clickCount": 1}
+    browser.ask("Input.dispatchMouseEvent", type="mousePressed", **mouse)
+    browser.run("finishPoll()")
+    browser.ask("Input.dispatchMouseEvent", type="mouseReleased", **mouse)
+    browser.see("Decommission peer-3?")
     fake.close()
     browser.quiet()
 
@@ -122,7 +155,8 @@ def test_back(browser: Browser, cluster: Cluster) -> None:
     browser.click("Delete …")
     browser.run("history.back()")
     browser.wait("document.activeElement.innerText?.startsWith('b40')")
-    assert browser.run("[scrollY, document.querySelectorAll('dialog').length]") == [scrolled, 0]
+    assert browser.run("[scrollY, document.querySelector('dialog[open]')]") == [scrolled, None]
+    browser.wait("!document.querySelector('dialog')")  # its "close" event comes later
     assert "a00" not in browser.text()
     browser.run("history.forward()")
     browser.see("Stored on")
@@ -246,7 +280,7 @@ def test_ended(browser: Browser) -> None:
 def test_sizes(browser: Browser, cluster: Cluster) -> None:
     """The page and the tool count alike."""
     url = cluster.peers[0].url
-    ask(f"{url}/v1/kv/weighed/a", "PUT", b"x" * 700)
+    ask(f"{url}/v1/kv/weighed/a?consistency=all", "PUT", b"x" * 700)
     tool = [str(DAEMON.with_name("gossamer")), "--addr", url, "namespaces", "list", "--all"]
 
     def told() -> list[str]:
@@ -311,7 +345,6 @@ def test_client(browser: Browser) -> None:
             peers = [peer.url for peer in cluster.peers]
             cluster.peers[2].kill()
             browser.open(f"{site}/")
-            browser.wait(f"location.origin === '{site}'")
             told = browser.run(CALLS.replace("PEERS", json.dumps(peers)))
         finally:
             cluster.close()
@@ -329,6 +362,7 @@ def test_client(browser: Browser) -> None:
 ALONE: list[Callable[[Browser], None]] = [
     test_keyboard,
     test_times,
+    test_slow_click,
     test_islands,
     test_ended,
     test_client,

@@ -50,27 +50,22 @@ def test_names(browser: Browser, cluster: Cluster) -> None:
     for _, name in NAMES + FOLDED:
         folder = next((one for one in folders if name.startswith(one)), None)
         for link in [folder, folder + "/" if folder and "//" in name else None, name]:
-            links = "[...document.querySelectorAll('.keys a')]"
-            click = f"{links}.find((a) => a.title === {json.dumps(link)})"
             if link == "b/./c":
-                browser.wait("document.querySelector('.keys a')?.title === 'b/./'")
-                browser.run("document.querySelector('.keys a').click()")
+                browser.click_on(".keys li:first-child a", "one.title === 'b/./'")
             if link:
-                browser.wait(f"Boolean({click})")
-                browser.run(f"{click}.click()")
+                browser.click_on(".keys a", f"one.title === {json.dumps(link)}")
         browser.see(f"<{name}>")
         browser.see("(in sync)")
         browser.run("location.hash = '#/keys/odd'")
     for path in ("..", "b/./c", "%FF%C3%BC"):
         browser.run(f"location.hash = '#/key/odd/{path.replace('/', '%2F')}'")
-        browser.wait("document.querySelector('h1')?.textContent !== 'odd'")
         browser.click("Edit")
         browser.run("void (document.querySelector('#view textarea').value = 'new')")
         browser.click("Save")
         browser.wait("document.querySelector('.value pre')?.textContent === 'new'")
         assert send(url, "GET", f"/v1/kv/odd/{path}") == (200, b"new")
         browser.click("Delete …")
-        browser.run("document.querySelector('dialog .danger').click()")
+        browser.click_on("dialog .danger")
         browser.wait("!document.querySelector('dialog')")
         assert send(url, "GET", f"/v1/kv/odd/{path}")[0] == 404
         browser.run("location.hash = '#/keys/odd'")

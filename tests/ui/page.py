@@ -222,7 +222,7 @@ def test_keys(browser: Browser, cluster: Cluster) -> None:
     assert (status, body, fields["gossamer-meta-who"]) == (200, b'{"a":2}', "me")
     browser.click("Delete …")
     browser.see("Delete note?")
-    browser.run("document.querySelector('dialog .danger').click()")
+    browser.click_on("dialog .danger")
     wait("the key is gone", lambda: ask(f"{url}/v1/kv/app/note")[0] == 404)
     browser.quiet()
 
@@ -248,6 +248,9 @@ def test_services(browser: Browser, cluster: Cluster) -> None:
     ask(f"{service}/health?state=critical&output=%3Cu%3Efull", "PUT")
     route = f"{cluster.peers[0].url}/v1/routes/front"
     ask(route, "PUT", b'{"host":"shop.example","path":"/cart","service":"<b>shop"}')
+    # The overview requests the services only every few seconds, and less often under load.
+    services = f"{cluster.peers[1].url}/v1/services"
+    wait("peer-2 knows the check's output", lambda: b"<u>full" in ask(services)[2])
     browser.open(f"{cluster.peers[1].url}/ui/")
     browser.see("Instance <i>1 of service <b>shop is critical")
     browser.run("location.hash = '#/services'")
@@ -321,7 +324,7 @@ def test_both(browser: Browser, cluster: Cluster) -> None:
 def test_tables(browser: Browser, cluster: Cluster) -> None:
     """The entries of a table, and who holds a lock."""
     url = cluster.peers[0].url
-    ask(f"{url}/v1/namespaces/strong", "PUT", b'{"conflict":"strong"}')
+    cluster.configure("strong", "strong")
     ask(f"{url}/v1/txn/strong/orders", "POST", b'{"then":[{"put":"<b>7</b>","data":"chair"}]}')
     ask(f"{url}/v1/locks/strong/backup?ttl=10m", "POST", b"host-7")
     browser.open(f"{url}/ui/#/key/strong/orders")
@@ -362,8 +365,13 @@ def test_sixth(browser: Browser, cluster: Cluster) -> None:
         ask(f"{cluster.peers[0].url}/v1/kv/bulk/{i}", "PUT", os.urandom(1_000_000))
     browser.open(f"{cluster.peers[0].url}/ui/")
     browser.see("peer-5")
-    cluster.add()
+    # The join takes about as long as one poll, so it is paused until the UI has shown it.
+    config = cluster.home / "peer-6.yaml"
+    config.write_text("rebalance: { rate_max: 0 }\n")
+    peer = cluster.add(config=config)
     browser.see("peer-6 is joining")
+    config.write_text("rebalance: { rate_max: 32MiB/s }\n")
+    assert ask(f"{peer.url}/v1/config/reload", "POST")[0] < 300
     time.sleep(1)  # the others make room
     browser.shoot(PICTURES / "sixth.png")
     wait("peer-6 has its share", lambda: cluster.active() == 6, 60)
@@ -393,13 +401,14 @@ def test_cut(browser: Browser, cluster: Cluster) -> None:
     browser.shoot(PICTURES / "cut.png")
     cluster.heal()
     browser.wait("!document.body.innerText.includes('The network is partitioned.')", 40)
+    wait("all peers are reconnected", lambda: all(map(cluster.is_connected, cluster.peers)))
     # A peer that died earlier is asked too, and does not answer.
     browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
     browser.quiet()
 
 
 def test_moves_on(browser: Browser, cluster: Cluster) -> None:
-    """Its own peer dies: the page goes on with another, until it is back."""
+    """The UI fails over when its peer dies, and returns even if /readyz of that peer fails."""
     browser.open(f"{cluster.peers[0].url}/ui/")
     browser.see("peer-1")
     browser.see("Alerts and activity")
@@ -407,7 +416,13 @@ def test_moves_on(browser: Browser, cluster: Cluster) -> None:
     browser.see("peer-1 is not responding.")
     browser.see("peer-1 has been unreachable")
     browser.shoot(PICTURES / "moved.png")
+    # /readyz succeeds until the restarted peer learns that peer-6 is dead. The browser is kept away
+    # during that interval, so that the test always covers the harder case.
+    browser.ask("Network.enable")
+    browser.ask("Network.setBlockedURLs", urls=[f"{cluster.peers[0].url}/*"])
     cluster.peers[0].again()
+    wait("peer-1 knows which peers are alive", lambda: cluster.is_connected(cluster.peers[0]))
+    browser.ask("Network.setBlockedURLs", urls=[])
     browser.wait("!document.body.innerText.includes('peer-1 is not responding.')")
     browser.see("connected to peer-1")
     browser.errors = [error for error in browser.errors if "net::ERR_" not in error]
@@ -420,12 +435,12 @@ def test_silence(browser: Browser) -> None:
         cluster = Cluster(Path(home))
         try:
             peer = cluster.add()
-            wait("it is ready", lambda: ask(f"{peer.url}/readyz")[0] == 200)
             ask(f"{peer.url}/v1/kv/app/note", "PUT", b"here again")
             for view, words in (("key/app/note", "here again"), ("keys", "app\t")):
                 browser.open(f"{peer.url}/ui/#/events")
                 browser.see("connected to peer-1")
                 peer.process.send_signal(signal.SIGSTOP)
+                os.waitpid(peer.process.pid, os.WUNTRACED)
                 browser.run(f"location.hash = '#/{view}'")
                 browser.see("and no other peer is reachable")
                 assert words not in browser.text()
@@ -488,7 +503,6 @@ def main() -> int:
             if sys.argv[1:] and name not in sys.argv[1:]:
                 continue
             browser.open("about:blank")
-            browser.wait("location.href === 'about:blank'")
             browser.errors.clear()
             browser.questions.clear()
             begun = time.monotonic()

@@ -39,7 +39,7 @@ def wait(claim: str, holds: Any, seconds: float = 30) -> None:
 class Peer:
     """One running gossamerd."""
 
-    def __init__(self, home: Path, number: int, seed: Peer | None, *settings: str) -> None:
+    def __init__(self, home: Path, number: int, seed: Peer | None, extra: list[str]) -> None:
         self.name = f"peer-{number}"
         self.log = home / f"{self.name}.log"
         flags = ["--name", self.name, "--data", str(home / self.name), "--store", "memory"]
@@ -47,7 +47,7 @@ class Peer:
         flags += ["--set", f"mesh.secret_file={home / 'cluster.key'}"]
         flags += ["--set", f"node.host={self.name}"]
         flags += ["--join", seed.mesh] if seed else []
-        self.flags = flags + [part for setting in settings for part in ("--set", setting)]
+        self.flags = flags + extra
         self.start()
         self.url = self._found(r"clients at (http://127\.0\.0\.1:\d+)")
         self.mesh: str = self._found(r"mesh at (127\.0\.0\.1:\d+)")
@@ -99,15 +99,33 @@ class Cluster:
             self.add()
         wait("all have their share", lambda: self.active() == count)
 
-    def add(self, *settings: str) -> Peer:
-        """One more, that may still be joining."""
+    def add(self, *settings: str, config: Path | None = None) -> Peer:
+        """Starts one more peer. The first is ready on return; later ones may still be joining."""
         seed = self.peers[0] if self.peers else None
-        self.peers.append(Peer(self.home, len(self.peers) + 1, seed, *settings))
+        flags = [part for setting in settings for part in ("--set", setting)]
+        flags += ["--config", str(config)] if config else []
+        self.peers.append(Peer(self.home, len(self.peers) + 1, seed, flags))
+        if not seed:
+            wait("the cluster is founded", lambda: ask(f"{self.peers[0].url}/readyz")[0] == 200)
         return self.peers[-1]
 
     def active(self) -> int:
         """The smallest number of peers with their share that anybody sees."""
         return min(int(peer.get("/v1/cluster")["members"]["active"]) for peer in self.peers)
+
+    def is_connected(self, peer: Peer) -> bool:
+        """Whether a peer counts exactly the peers of this cluster as alive, and suspects none."""
+        members = peer.get("/v1/cluster").get("members", {})
+        return (members.get("alive"), members.get("suspect")) == (len(self.peers), 0)
+
+    def configure(self, ns: str, conflict: str) -> None:
+        """Sets the conflict setting of a namespace, and waits until every peer uses it."""
+        path = f"/v1/namespaces/{ns}"
+        ask(self.peers[0].url + path, "PUT", json.dumps({"conflict": conflict}).encode())
+        wait(
+            f"{ns} is {conflict}",
+            lambda: all(peer.get(path).get("conflict") == conflict for peer in self.peers),
+        )
 
     def part(self, *sides: list[int]) -> None:
         """Cuts the network between sides; peers go by their places in the list."""
