@@ -1,12 +1,17 @@
 /* host_effects.c: what the node asks for, done. One line per effect. */
+#include "checks/host_check.h"
+#include "checks/host_services.h"
+#include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
-#include "checks/host_check.h"
-#include "net/host_conn.h"
-#include "storage/host_keyring.h"
+#include "host_loop.h"
 #include "host_order.h"
-#include "core/host_room.h"
-#include "checks/host_services.h"
+#include "net/host_conn.h"
+#include "net/host_link.h"
+#include "net/host_resolve.h"
+#include "net/host_udp.h"
+#include "proxy/host_proxy.h"
+#include "storage/host_keyring.h"
 
 void host_opened(struct host *host, bool is_recovering)
 {
@@ -117,6 +122,25 @@ static void host_effect_stop(struct host *host, const struct effect *effect)
                                           : HOST_EXIT_FAILURE);
 }
 
+static void host_seeds_found(void *context, const struct address *addresses, uint32_t count)
+{
+    struct host *host = context;
+    struct event event = {.kind = EVENT_SEEDS, .seeds = {.addresses = addresses, .count = count}};
+
+    host->resolve = NULL;
+    host_step(host, &event);
+}
+
+static void host_find_seeds(struct host *host, struct slice names)
+{
+    const struct host_resolve_query query = {names, true, host_seeds_found, host};
+
+    ensure(!host->resolve); /* the node waits for the result before it repeats the request */
+    host->resolve = host_resolve_start(host->loop, &query);
+    if (!host->resolve)
+        host_seeds_found(host, NULL, 0); /* the node will retry */
+}
+
 static void host_effect(struct host *host, const struct effect *effect)
 {
     switch (effect->kind) {
@@ -144,7 +168,7 @@ static void host_effect(struct host *host, const struct effect *effect)
         host_reply(host, effect);
         return;
     case EFFECT_RESOLVE:
-        host_resolve_names(host->resolve, effect->resolve.names);
+        host_find_seeds(host, effect->resolve.names);
         return;
     case EFFECT_REOPEN:
         host_reopen(host);

@@ -3,8 +3,9 @@
 #include <sys/statvfs.h>
 #include <time.h>
 
-#include "os/host_files.h"
 #include "core/host_room.h"
+#include "host_loop.h"
+#include "os/host_files.h"
 
 #define USAGE_INTERVAL_US INSTANT_S(5)
 

@@ -9,13 +9,17 @@
  *
  * libev 4.33 runs timers before I/O of equal priority, so a peer that was stalled would judge its
  * neighbours before it read their answers; hence the priorities. */
-#include "core/host_room.h"
+#include "host_loop.h"
 
 #include <stdlib.h>
 
+#include "net/host_conn.h"
+#include "net/host_link.h"
+#include "net/host_udp.h"
 #include "os/host_clock.h"
 #include "os/host_memory.h"
 #include "os/host_notify.h"
+#include "proxy/host_proxy.h"
 
 #define ROUNDS_MAX 16u     /* of events that effects cause at once, in one turn */
 #define START_SECONDS 2.   /* until what only a start needs has run */

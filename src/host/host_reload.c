@@ -6,8 +6,10 @@
 
 #include <string.h>
 
-#include "core/host_room.h"
 #include "checks/host_services.h"
+#include "config/host_sources.h"
+#include "config/host_yaml.h"
+#include "core/host_room.h"
 #include "host_setup.h"
 
 static bool reload_is_same(const struct host_value *a, const struct host_value *b)
@@ -61,8 +63,7 @@ bool host_reload(void *context, const char *key, const char *text, char why[EDGE
     if (is_good && id >= 0)
         host_config_set(fresh, id, text, "an API request");
     else if (is_good)
-        is_good =
-            host_config_load(fresh, config->argc, config->argv, config->environment) == HOST_RUN;
+        is_good = host_config_reread(fresh, config);
     if (is_good && fresh->problems.errors == 0) {
         for (int i = 0; i < SETTING_COUNT; i++)
             changes[i] = id >= 0 && i != id ? CHANGE_NONE : reload_value(host, fresh, i);

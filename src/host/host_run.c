@@ -8,28 +8,35 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "checks/host_check.h"
+#include "checks/host_otlp.h"
+#include "checks/host_scale.h"
+#include "checks/host_services.h"
+#include "core/host_room.h"
 #include "field.h"
 #include "hash.h"
 #include "host_absence.h"
+#include "host_loop.h"
+#include "host_order.h"
+#include "host_reload.h"
+#include "host_setup.h"
 #include "net/host_bind.h"
-#include "checks/host_check.h"
+#include "net/host_conn.h"
+#include "net/host_dns.h"
+#include "net/host_link.h"
+#include "net/host_resolve.h"
+#include "net/host_tls.h"
+#include "net/host_udp.h"
 #include "os/host_cipher.h"
 #include "os/host_clock.h"
 #include "os/host_entropy.h"
 #include "os/host_files.h"
-#include "storage/host_keyring.h"
 #include "os/host_memory.h"
 #include "os/host_notify.h"
-#include "proxy/host_proxy.h"
-#include "core/host_room.h"
-#include "checks/host_otlp.h"
-#include "checks/host_scale.h"
 #include "os/host_secret.h"
-#include "host_order.h"
-#include "checks/host_services.h"
-#include "host_setup.h"
-#include "net/host_tls.h"
 #include "place.h"
+#include "proxy/host_proxy.h"
+#include "storage/host_keyring.h"
 
 #define TABLES_MAX 2u /* partition tables kept: base and target */
 
@@ -50,7 +57,7 @@ static int host_start_directory(struct host *host)
     char path[HOST_PATH_SIZE], detail[HOST_DETAIL_SIZE] = "";
     enum status status;
 
-    host_setup_directory(host->config, path);
+    host_config_directory(host->config, path);
     status = host_directory_open(&host->directory, path, detail);
     if (status != STATUS_OK) {
         host_log(&host->log, LEVEL_ERROR, "%s", detail);
@@ -113,6 +120,7 @@ static int host_start_rooms(struct host *host, struct host_sockets *sockets, con
     struct edge_config config = host_setup_edge(host, token);
     bool is_whole;
 
+    config.configure = host_reload;
     host->edge = edge_new(&config);
     host->udp = host_udp_open(host, sockets->udp, sockets->mesh_count);
     host->links = host_links_open(host, sockets->tcp, sockets->mesh_count, HOST_LINKS_MAX);
@@ -121,10 +129,9 @@ static int host_start_rooms(struct host *host, struct host_sockets *sockets, con
     is_whole = host_proxy_open(host, sockets);
     sockets->proxy_count = 0;
     sockets->http_count = 0;
-    host->resolve = host_resolve_open(host);
     is_whole &= host_dns_open(host, sockets);
     sockets->dns_count = 0;
-    if (!is_whole || !host->edge || !host->udp || !host->links || !host->http || !host->resolve) {
+    if (!is_whole || !host->edge || !host->udp || !host->links || !host->http) {
         host_log(&host->log, LEVEL_ERROR, "out of memory");
         return HOST_EXIT_FAILURE;
     }
@@ -263,8 +270,8 @@ static void host_end(struct host *host)
     host_proxy_close(host->proxy);
     host_http_close(host->http);
     host_tls_close(host->tls);
-    host_proxy_certs_close(host->certs);
-    host_resolve_close(host->resolve);
+    host_tls_close(host->certs);
+    host_resolve_cancel(host->resolve);
     host_checks_close(host->checks);
     host_scale_close(host->scale);
     host_otlp_close(host->otlp);

@@ -10,12 +10,13 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
-#include "storage/host_keyring.h"
+#include "host_loop.h"
 #include "host_order.h"
-#include "host_reload.h"
+#include "net/host_conn.h"
+#include "net/host_tls.h"
 #include "os/host_secret.h"
 #include "proxy/host_proxy.h"
-#include "net/host_tls.h"
+#include "storage/host_keyring.h"
 
 #define TOKEN_SIZE_MIN 32u
 #define MARK_INTERVAL_MS 1000u
@@ -34,21 +35,6 @@ int host_setup_exit(enum status status)
 }
 
 /* --- files */
-
-void host_setup_directory(const struct host_config *config, char *path)
-{
-    const char *set = host_config_text(config, SETTING_STORAGE_DIR);
-    const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
-
-    if (set[0] != 0)
-        snprintf(path, HOST_PATH_SIZE, "%s", set);
-    else if (geteuid() == 0 || !home || access("/var/lib/gossamer", W_OK) == 0)
-        snprintf(path, HOST_PATH_SIZE, "/var/lib/gossamer");
-    else if (data && data[0] == '/')
-        snprintf(path, HOST_PATH_SIZE, "%s/gossamer", data);
-    else
-        snprintf(path, HOST_PATH_SIZE, "%s/.local/share/gossamer", home);
-}
 
 const char *host_setup_secret(const char *name, char path[HOST_PATH_SIZE])
 {
@@ -114,14 +100,32 @@ static int setup_own_tls(struct host *host)
     return status == STATUS_OK ? HOST_EXIT_OK : host_secret_exit(status);
 }
 
+static int setup_proxy_tls(struct host *host)
+{
+    const struct host_value *files = &host->config->values[SETTING_PROXY_CERTIFICATES];
+
+    for (unsigned i = 0; i < files->count; i++) {
+        const struct host_tls_paths paths = {files->items[i], NULL, ""};
+        char detail[HOST_DETAIL_SIZE];
+        bool is_open = host_tls_add(&host->certs, &paths, detail) == STATUS_OK;
+
+        host_log(&host->log, is_open ? LEVEL_INFO : LEVEL_ERROR, "proxy.certificates: %s", detail);
+        if (!is_open)
+            return HOST_EXIT_CONFIG;
+    }
+    if (host->certs)
+        return HOST_EXIT_OK;
+    host_log(&host->log, LEVEL_ERROR, "proxy.tls_listen needs proxy.certificates");
+    return HOST_EXIT_CONFIG;
+}
+
 int host_setup_tls(struct host *host)
 {
     int exit = setup_own_tls(host);
 
     if (exit != HOST_EXIT_OK || host->config->values[SETTING_PROXY_TLS_LISTEN].count == 0)
         return exit;
-    host->certs = host_proxy_certs_open(host->config, &host->log);
-    return host->certs ? HOST_EXIT_OK : HOST_EXIT_CONFIG;
+    return setup_proxy_tls(host);
 }
 
 int host_setup_log(const struct host_config *config, struct host_log *log)
@@ -526,7 +530,6 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .pipeline_max = HOST_PIPELINE_MAX,
         .settings = host->settings,
         .setting_count = SETTING_COUNT,
-        .configure = host_reload,
         .clients = host_http_clients,
         .closed = host_http_closed,
         .traffic = host_proxy_traffic,

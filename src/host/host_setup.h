@@ -2,17 +2,15 @@
 #ifndef GOSSAMER_HOST_SETUP_H
 #define GOSSAMER_HOST_SETUP_H
 
+#include "core/host_room.h"
 #include "net/host_bind.h"
 #include "storage/host_keyring.h"
-#include "core/host_room.h"
 
 #define HOST_TOKEN_SIZE 512 /* bytes of an admin token, its zero included */
 
 /* host_setup_exit is the status to leave with when the data directory or the store gave `status`.
  */
 int host_setup_exit(enum status status);
-/* host_setup_directory writes the data directory into `path` (HOST_PATH_SIZE bytes). */
-void host_setup_directory(const struct host_config *config, char *path);
 /* host_setup_token reads http.admin_token_file into `token` (HOST_TOKEN_SIZE bytes, "" when none is
  * configured). HOST_EXIT_OK, _PERMISSION or _CONFIG with a line that says why. */
 int host_setup_token(const struct host_config *config, char *token, struct host_log *log);
@@ -29,11 +27,6 @@ char *host_setup_seeds(const struct host_config *config);
 /* host_setup_keys takes the cluster key from `source`, which makes it when this peer founds a
  * cluster. HOST_EXIT_OK, _PERMISSION, _DATA or _CONFIG with a line. */
 int host_setup_keys(struct host *host, host_keyring_source *source);
-/* host_setup_check says everything for which a start would be refused before it touches anything:
- * settings that do not go together, files that are missing or open to others, data of another kind.
- * `config check` hears of files of services as well, without which a start goes on. HOST_EXIT_OK,
- * or the first status to leave with. */
-int host_setup_check(struct host_config *config, struct host_log *log, bool is_start);
 /* host_setup_machine gives the name and the machine's name as far as settings and the system know
  * them, empty otherwise; host_setup_names falls back on the identity. */
 void host_setup_machine(const struct host_config *config, struct label *name,

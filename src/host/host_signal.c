@@ -1,21 +1,30 @@
 #include <signal.h>
 
-#include "os/host_file.h"
-#include "proxy/host_proxy.h"
-#include "host_reload.h"
 #include "core/host_room.h"
+#include "host_loop.h"
+#include "host_reload.h"
 #include "net/host_tls.h"
+#include "os/host_file.h"
 
 #define LOOK_S 1. /* between two looks at the files of the certificate */
 
-static void host_reload_tls(struct host *host)
+static void host_reload_tls(struct host *host, struct host_tls *tls)
 {
+    bool is_http = tls == host->tls;
+    const char *setting = is_http ? "http.tls" : "proxy.certificates";
     char detail[HOST_DETAIL_SIZE];
 
-    if (host_tls_reload(host->tls, detail) == STATUS_OK)
-        host_log(&host->log, LEVEL_INFO, "http.tls: new %s", detail);
+    if (host_tls_reload(tls, detail) == STATUS_OK)
+        host_log(&host->log, LEVEL_INFO, "%s: %s%s", setting, is_http ? "new " : "", detail);
     else
-        host_log(&host->log, LEVEL_ERROR, "http.tls: %s; keeping the old certificate", detail);
+        host_log(&host->log, LEVEL_ERROR, "%s: %s; keeping the old certificate", setting, detail);
+}
+
+static void host_reload_changed(struct host *host, struct host_tls *first)
+{
+    for (struct host_tls *tls = first; tls; tls = host_tls_next(tls))
+        if (host_tls_has_changed(tls))
+            host_reload_tls(host, tls);
 }
 
 static void host_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
@@ -24,9 +33,8 @@ static void host_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
 
     (void)loop;
     (void)events;
-    if (host->tls && host_tls_has_changed(host->tls))
-        host_reload_tls(host);
-    host_proxy_certs_look(host->certs);
+    host_reload_changed(host, host->tls);
+    host_reload_changed(host, host->certs);
 }
 
 static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)
@@ -40,7 +48,7 @@ static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)
         if (!host_reload(host, NULL, NULL, why))
             host_log(&host->log, LEVEL_ERROR, "SIGHUP: %s; the configuration was not changed", why);
         if (host->tls)
-            host_reload_tls(host);
+            host_reload_tls(host, host->tls);
         return;
     }
     host_log(&host->log, LEVEL_INFO, "%s: stopping; this peer remains a member of the cluster",

@@ -18,6 +18,7 @@ import subprocess
 import sys
 
 import doors
+import layers
 from pages import cited_pages
 
 FILE_LINES_MAX = 600
@@ -426,7 +427,7 @@ class Tidy:
                        self.door_comments, self.checked_statuses, self.hardening):
             self.rule(method.__name__.replace("_", "-"), method())
         self.rule("cited-pages", cited_pages())
-        for name, violations in doors.rules(self.build):
+        for name, violations in (*doors.rules(self.build), *layers.rules()):
             self.rule(name, violations)
         if os.path.exists(f"{self.build}/release/libcore.a"):
             joined = self.joined_core()

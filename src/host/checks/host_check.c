@@ -20,13 +20,13 @@
 #include <unistd.h>
 
 #include "bytes.h"
-#include "ensure.h"
-#include "os/host_file_decode.h"
-#include "host_grpc.h"
-#include "net/host_reach.h"
 #include "core/host_room.h"
-#include "net/host_socket.h"
+#include "ensure.h"
+#include "host_grpc.h"
 #include "list.h"
+#include "net/host_reach.h"
+#include "net/host_socket.h"
+#include "os/host_file_decode.h"
 
 #define BODY_MAX 65536u /* bytes that are read of an answer; more is as good */
 #define SHOWN_MAX 512u  /* and kept; SERVICE_OUTPUT_MAX of them are told to others */

@@ -5,8 +5,8 @@
 #include <ev.h>
 
 #include "catalog.h"
-#include "effect.h"
 #include "config/host_config.h"
+#include "effect.h"
 
 struct host_checks;
 

@@ -15,12 +15,12 @@
 
 #include "bytes.h"
 #include "catalog.h"
+#include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
+#include "host_services_json.h"
 #include "os/host_file.h"
 #include "os/host_file_decode.h"
-#include "core/host_room.h"
-#include "host_services_json.h"
 
 #define FILE_SIZE_MAX (1u << 20)
 #define TICKET_OURS (UINT64_C(1) << 63) /* those of clients count from 1 */

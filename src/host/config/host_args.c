@@ -1,4 +1,5 @@
 #include "host_args.h"
+#include "host_yaml.h"
 
 #include <stdlib.h>
 #include <string.h>

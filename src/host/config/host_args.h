@@ -47,15 +47,4 @@ void host_args_help(FILE *out);
 const struct host_word *host_word_command(unsigned at);
 const struct host_word *host_word_option(unsigned at);
 
-/* host_manual prints gossamerd(8). */
-void host_manual(FILE *out);
-/* host_completion prints what a shell sources to complete words; false: there is no such shell. */
-bool host_completion(FILE *out, const char *shell);
-
-/* host_environment_apply sets what GOSSAMER_GROUP__NAME=value variables say. */
-void host_environment_apply(struct host_config *config, char **environment);
-/* host_files_apply reads the configuration file and then conf.d beside it, in name order. `path`
- * NULL: /etc/gossamer/gossamer.yaml, if it is there. */
-void host_files_apply(struct host_config *config, const char *path);
-
 #endif

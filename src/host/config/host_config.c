@@ -2,9 +2,10 @@
 
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "ensure.h"
-#include "host_yaml.h"
+#include "os/host_file.h"
 #include "seal.h"
 
 static const struct host_setting host_settings[SETTING_COUNT] = {
@@ -175,42 +176,6 @@ void host_config_add(struct host_config *config, int id, const char *text,
     value->count++;
 }
 
-/* Adds each text between commas. */
-static void host_config_split(struct host_config *config, int id, const char *text,
-                              const struct host_place *place)
-{
-    char *copy = strdup(text), *rest = copy, *item;
-
-    ensure(copy != NULL);
-    while ((item = strsep(&rest, ","))) {
-        item += strspn(item, " ");
-        item[strcspn(item, " ")] = 0;
-        if (item[0] != 0)
-            host_config_add(config, id, item, place);
-    }
-    free(copy);
-}
-
-void host_config_set(struct host_config *config, int id, const char *text, const char *source)
-{
-    struct host_place place = {.source = host_config_source(config, source)};
-    size_t size = strlen(text);
-    bool is_flow = size >= 2 && ((text[0] == '[' && text[size - 1] == ']') ||
-                                 (text[0] == '{' && text[size - 1] == '}'));
-
-    host_config_clear(config, id, place.source);
-    if (host_settings[id].flags & SETTING_INERT)
-        host_problem(&config->problems, HOST_WARNING, &place,
-                     "%s is obsolete and has no effect: %s", host_settings[id].key,
-                     host_settings[id].help);
-    if (is_flow || text[0] == '"' || text[0] == '\'')
-        host_yaml_value(config, id, text, place.source);
-    else if (host_value_is_list(host_settings[id].kind))
-        host_config_split(config, id, text, &place);
-    else
-        host_config_add(config, id, text, &place);
-}
-
 const char *host_config_text(const struct host_config *config, enum host_setting_id id)
 {
     return config->values[id].count == 0 ? "" : config->values[id].items[0];
@@ -224,6 +189,21 @@ uint64_t host_config_number(const struct host_config *config, enum host_setting_
 bool host_config_is_set(const struct host_config *config, enum host_setting_id id)
 {
     return config->values[id].from != NULL;
+}
+
+void host_config_directory(const struct host_config *config, char *path)
+{
+    const char *set = host_config_text(config, SETTING_STORAGE_DIR);
+    const char *data = getenv("XDG_DATA_HOME"), *home = getenv("HOME");
+
+    if (set[0] != 0)
+        snprintf(path, HOST_PATH_SIZE, "%s", set);
+    else if (geteuid() == 0 || !home || access("/var/lib/gossamer", W_OK) == 0)
+        snprintf(path, HOST_PATH_SIZE, "/var/lib/gossamer");
+    else if (data && data[0] == '/')
+        snprintf(path, HOST_PATH_SIZE, "%s/gossamer", data);
+    else
+        snprintf(path, HOST_PATH_SIZE, "%s/.local/share/gossamer", home);
 }
 
 /* --- printing */

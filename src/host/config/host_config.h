@@ -60,14 +60,13 @@ void host_config_clear(struct host_config *config, int id, const char *from);
  * noted with `place`. */
 void host_config_add(struct host_config *config, int id, const char *text,
                      const struct host_place *place);
-/* host_config_set sets a value from one line of text as flags and variables give it; lists are
- * separated by commas, or in YAML's brackets. */
-void host_config_set(struct host_config *config, int id, const char *text, const char *source);
 
 /* What is set. host_config_text returns "" when nothing is. */
 const char *host_config_text(const struct host_config *config, enum host_setting_id id);
 uint64_t host_config_number(const struct host_config *config, enum host_setting_id id);
 bool host_config_is_set(const struct host_config *config, enum host_setting_id id);
+/* host_config_directory writes the data directory into `path` (HOST_PATH_SIZE bytes). */
+void host_config_directory(const struct host_config *config, char *path);
 
 /* host_config_example prints every setting with its comment; host_config_dump the present values
  * and where each comes from. Both can be read back. */

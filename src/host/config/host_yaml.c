@@ -341,11 +341,48 @@ void host_yaml_text(struct host_config *config, struct slice bytes, const char *
     host_yaml_read(&yaml, bytes, 0, host_yaml_root);
 }
 
-void host_yaml_value(struct host_config *config, int id, const char *text, const char *source)
+static void host_yaml_value(struct host_config *config, int id, const char *text,
+                            const char *source)
 {
     struct host_yaml yaml = {.config = config, .source = source};
 
     host_yaml_read(&yaml, slice_text(text), id, host_yaml_setting);
+}
+
+/* Adds each text between commas. */
+static void host_config_split(struct host_config *config, int id, const char *text,
+                              const struct host_place *place)
+{
+    char *copy = strdup(text), *rest = copy, *item;
+
+    ensure(copy != NULL);
+    while ((item = strsep(&rest, ","))) {
+        item += strspn(item, " ");
+        item[strcspn(item, " ")] = 0;
+        if (item[0] != 0)
+            host_config_add(config, id, item, place);
+    }
+    free(copy);
+}
+
+void host_config_set(struct host_config *config, int id, const char *text, const char *source)
+{
+    struct host_place place = {.source = host_config_source(config, source)};
+    const struct host_setting *setting = host_setting((enum host_setting_id)id);
+    size_t size = strlen(text);
+    bool is_flow = size >= 2 && ((text[0] == '[' && text[size - 1] == ']') ||
+                                 (text[0] == '{' && text[size - 1] == '}'));
+
+    host_config_clear(config, id, place.source);
+    if (setting->flags & SETTING_INERT)
+        host_problem(&config->problems, HOST_WARNING, &place,
+                     "%s is obsolete and has no effect: %s", setting->key, setting->help);
+    if (is_flow || text[0] == '"' || text[0] == '\'')
+        host_yaml_value(config, id, text, place.source);
+    else if (host_value_is_list(setting->kind))
+        host_config_split(config, id, text, &place);
+    else
+        host_config_add(config, id, text, &place);
 }
 
 void host_yaml_file(struct host_config *config, const char *path)

@@ -10,7 +10,8 @@
 void host_yaml_file(struct host_config *config, const char *path);
 /* host_yaml_text is the same for its bytes, `source` being its name. */
 void host_yaml_text(struct host_config *config, struct slice bytes, const char *source);
-/* host_yaml_value adds to one setting what a text in flow style says. */
-void host_yaml_value(struct host_config *config, int id, const char *text, const char *source);
+/* host_config_set sets a value from one line of text as flags and variables give it; lists are
+ * separated by commas, or in YAML's brackets. */
+void host_config_set(struct host_config *config, int id, const char *text, const char *source);
 
 #endif

@@ -5,8 +5,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "os/host_clock.h"
 #include "host_demo.h"
+#include "os/host_clock.h"
 
 #define METRICS_SIZE (256u << 10)
 #define KEYS 100u /* that the traffic writes, again and again */

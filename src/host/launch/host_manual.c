@@ -5,6 +5,7 @@
 #include <time.h>
 
 #include "config/host_args.h"
+#include "host_manual.h"
 
 /* Text as text: no request of roff, no escape, and a dash that can be copied. */
 static void host_roff(FILE *out, const char *text)

@@ -23,10 +23,10 @@
 #include <unistd.h>
 
 #include "ensure.h"
-#include "storage/host_identity.h"
-#include "storage/host_keyring.h"
 #include "host_setup.h"
 #include "net/host_socket.h"
+#include "storage/host_identity.h"
+#include "storage/host_keyring.h"
 
 unsigned host_peers_size(const struct host_config *config)
 {
@@ -42,7 +42,7 @@ void host_peers_directory(const struct host_config *config, unsigned number, cha
 {
     char directory[HOST_PATH_SIZE], name[32];
 
-    host_setup_directory(config, directory);
+    host_config_directory(config, directory);
     snprintf(name, sizeof name, "peer-%u", number);
     if (!host_file_path(path, directory, name))
         path[0] = 0; /* too long: opening it says so */
@@ -53,7 +53,7 @@ int host_peers_check_data(const struct host_config *config, struct host_log *log
     bool is_several = host_config_number(config, SETTING_NODE_PEERS) != 1;
     char alone[HOST_PATH_SIZE], first[HOST_PATH_SIZE];
 
-    host_setup_directory(config, alone);
+    host_config_directory(config, alone);
     host_peers_directory(config, 1, first);
     if (host_directory_is_used(is_several ? first : alone) ||
         !host_directory_is_used(is_several ? alone : first))

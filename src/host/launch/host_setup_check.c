@@ -6,13 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "host_peers.h"
-#include "proxy/host_proxy.h"
-#include "os/host_secret.h"
 #include "checks/host_services.h"
+#include "host_peers.h"
 #include "host_setup.h"
+#include "host_setup_check.h"
 #include "net/host_socket.h"
 #include "net/host_tls.h"
+#include "os/host_secret.h"
 #include "os/host_user.h"
 
 #define CHECKED_MAX 64u /* addresses compared with each other; no reason but a bound */
@@ -111,7 +111,7 @@ static int host_check_data(struct host *trial)
     enum status status;
     bool is_awaited;
 
-    host_setup_directory(trial->config, path);
+    host_config_directory(trial->config, path);
     is_awaited = host_user_awaits_directory(path);
     if (host_config_number(trial->config, SETTING_NODE_PEERS) != 1)
         host_peers_directory(trial->config, 1, path);
@@ -151,7 +151,7 @@ int host_setup_check(struct host_config *config, struct host_log *log, bool is_s
     for (unsigned i = 0; i < count && exit == HOST_EXIT_OK; i++)
         exit = exits[i];
     host_tls_close(trial->tls);
-    host_proxy_certs_close(trial->certs);
+    host_tls_close(trial->certs);
     seal_keyring_wipe(&trial->keyring);
     free(trial->seeds);
     free(trial);

@@ -19,10 +19,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "os/host_clock.h"
-#include "os/host_notify.h"
 #include "host_peers.h"
 #include "host_setup.h"
+#include "host_setup_check.h"
+#include "os/host_clock.h"
+#include "os/host_notify.h"
 
 #define PAUSE_MIN_US INSTANT_MS(100)
 #define PAUSE_MAX_US INSTANT_S(30)

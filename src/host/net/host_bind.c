@@ -8,8 +8,8 @@
 #include "dns.h"
 #include "ensure.h"
 #include "hash.h"
-#include "host_setup.h"
 #include "host_socket.h"
+#include "os/host_file.h"
 
 #define SOCKET_DEFAULT "/run/gossamer/api.sock"
 #define PORT_TRIES 16 /* a free TCP port may be taken for UDP: another one is drawn */
@@ -297,7 +297,7 @@ static void host_bind_paths(struct host_sockets *sockets, const struct host_conf
     host_bind_path(sockets, admin_path);
     if (!host_config_number(config, SETTING_HTTP_SHARES_PORT))
         return;
-    host_setup_directory(config, directory);
+    host_config_directory(config, directory);
     if (host_file_path(path, directory, "api.sock"))
         host_bind_path(sockets, path);
 }

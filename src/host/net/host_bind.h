@@ -4,8 +4,8 @@
 #define GOSSAMER_HOST_BIND_H
 
 #include "config/host_config.h"
-#include "os/host_log.h"
 #include "message.h"
+#include "os/host_log.h"
 
 #define HOST_BIND_MAX 4u /* listeners of one kind; no reason but a bound */
 #define HOST_CLIENTS_MAX (4u * HOST_BIND_MAX + 2u) /* four protocols, and two implicit sockets */

@@ -11,11 +11,10 @@
 
 #include "hash.h"
 #include "host_bind.h"
-#include "os/host_clock.h"
-#include "proxy/host_proxy.h"
 #include "host_socket.h"
-#include "os/host_sys.h"
 #include "host_tls.h"
+#include "os/host_clock.h"
+#include "os/host_sys.h"
 
 #define LINGER_US INSTANT_S(1)        /* how long we read what a refused client is still sending */
 #define EXPIRE_STEP_US INSTANT_MS(1)  /* the same connection is not looked at more often */
@@ -344,7 +343,7 @@ static bool host_conn_is_h2(struct host_conn *conn)
         http->count++;
         host_h2_take(http->h2, &client, bytes);
     } else {
-        host_proxy_tls_delete(client.ssl);
+        host_tls_socket_delete(client.ssl);
     }
     host_conn_free(conn);
     return true;

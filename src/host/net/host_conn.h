@@ -3,11 +3,11 @@
 #ifndef GOSSAMER_HOST_CONN_H
 #define GOSSAMER_HOST_CONN_H
 
+#include "core/host_room.h"
 #include "heap.h"
 #include "host_admit.h"
 #include "host_bind.h"
 #include "host_h2.h"
-#include "core/host_room.h"
 #include "list.h"
 #include "pool.h"
 
@@ -120,5 +120,27 @@ void host_conn_expire(struct host_conn *conn);
 bool host_conn_uses_tls(const struct host *host, const struct host_http_listener *listener);
 /* host_conn_deadline returns when the connection next times out, including its TLS handshake. */
 instant host_conn_deadline(const struct host_conn *conn);
+
+/* --- host_http.c: clients */
+
+/* host_http_open takes over the listening sockets of clients. */
+struct host_http *host_http_open(struct host *host, const struct host_sockets *sockets);
+/* host_http_close cancels what is left. */
+void host_http_close(struct host_http *http);
+/* host_http_reply gives a result to the connection that asked; ignored when it is gone. */
+void host_http_reply(struct host_http *http, ticket number, const struct result *result);
+/* host_http_pump does what clients ask for; false when there was nothing. */
+bool host_http_pump(struct host_http *http);
+/* host_http_flush writes the answers, one call per connection. */
+void host_http_flush(struct host_http *http);
+/* host_http_clients is the edge's edge_clients; `context` is the host. */
+edge_clients host_http_clients;
+/* host_http_closed is its edge_closed. */
+edge_closed host_http_closed;
+/* host_http_expire ends what is too slow. host_http_deadline tells when that is next due. */
+void host_http_expire(struct host_http *http);
+instant host_http_deadline(const struct host_http *http);
+/* host_http_drain stops listening and closes idle connections; true when none is left. */
+bool host_http_drain(struct host_http *http);
 
 #endif

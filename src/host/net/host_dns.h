@@ -5,9 +5,9 @@
 #include <sys/socket.h>
 #include <sys/uio.h>
 
+#include "core/host_room.h"
 #include "dns.h"
 #include "host_bind.h"
-#include "core/host_room.h"
 #include "list.h"
 #include "prng.h"
 
@@ -51,5 +51,9 @@ void host_dns_accept(struct ev_loop *loop, ev_io *watcher, int events);
 void host_dns_look(struct ev_loop *loop, ev_timer *watcher, int events);
 /* host_dns_shed ends all connections. */
 void host_dns_shed(struct host_dns *dns);
+
+/* host_dns_open takes over the sockets of dns.listen, if there are any. False: no memory. */
+bool host_dns_open(struct host *host, const struct host_sockets *sockets);
+void host_dns_close(struct host_dns *dns);
 
 #endif

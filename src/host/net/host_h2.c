@@ -5,9 +5,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "os/host_files.h"
 #include "host_h2_impl.h"
-#include "proxy/host_proxy.h"
+#include "host_tls.h"
+#include "os/host_files.h"
 
 #define LOOK_S .25              /* between two looks at who waits */
 #define LINGER_US INSTANT_S(1)  /* a client that was told all may still send */
@@ -164,7 +164,7 @@ struct h2_conn *h2_conn_new(struct host_h2 *h2, const struct host_h2_client *cli
     struct h2_conn *conn = calloc(1, sizeof *conn);
 
     if (!conn) {
-        host_proxy_tls_delete(client->ssl);
+        host_tls_socket_delete(client->ssl);
         close(client->fd);
         return NULL;
     }

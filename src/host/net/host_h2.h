@@ -9,8 +9,8 @@
 #ifndef GOSSAMER_HOST_H2_H
 #define GOSSAMER_HOST_H2_H
 
-#include "host_origin.h"
 #include "core/host_room.h"
+#include "host_origin.h"
 
 #define HOST_H2_LANES_MAX 4096u /* of all clients of one kind */
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "host_h2_impl.h"
-#include "proxy/host_proxy.h"
+#include "host_tls.h"
 #include "os/host_sys.h"
 
 #define READS_MAX 4u          /* per event */
@@ -132,7 +132,7 @@ static ssize_t conn_read(struct h2_conn *conn, void *into, size_t size)
 {
     const struct host_h2_client *client = &conn->client;
 
-    return client->ssl ? host_proxy_tls_read(client->ssl, client->fd, into, size)
+    return client->ssl ? host_tls_socket_read(client->ssl, client->fd, into, size)
                        : host_sys_read(&conn->h2->host->metrics, client->fd, into, size);
 }
 
@@ -142,7 +142,7 @@ static bool conn_write(struct h2_conn *conn)
     const struct host_h2_client *client = &conn->client;
     const uint8_t *bytes = conn->out.data + conn->sent;
     size_t left = conn->out.size - conn->sent;
-    ssize_t size = client->ssl ? host_proxy_tls_write(client->ssl, client->fd, bytes, left)
+    ssize_t size = client->ssl ? host_tls_socket_write(client->ssl, client->fd, bytes, left)
                                : host_sys_write(&conn->h2->host->metrics, client->fd, bytes, left);
 
     if (size < 0)
@@ -187,7 +187,7 @@ static void conn_watch(struct h2_conn *conn)
  * end of the last answer. */
 static void conn_linger(struct h2_conn *conn)
 {
-    host_proxy_tls_end(conn->client.ssl);
+    host_tls_socket_end(conn->client.ssl);
     if (shutdown(conn->client.fd, SHUT_WR) != 0) {
         h2_conn_free(conn);
         return;
@@ -283,10 +283,10 @@ void h2_conn_on_event(struct ev_loop *loop, ev_io *watcher, int events)
         }
         if (!conn->is_lingering && !h2_conn_hear(conn, slice_of(room, (size_t)size)))
             return;
-        if (!host_proxy_tls_waits(conn->client.ssl))
+        if (!host_tls_socket_waits(conn->client.ssl))
             break;
     }
-    if (host_proxy_tls_waits(conn->client.ssl)) /* the loop would not tell */
+    if (host_tls_socket_waits(conn->client.ssl)) /* the loop would not tell */
         ev_feed_event(loop, watcher, EV_READ);
     if (events & EV_WRITE)
         h2_conn_soon(conn);
@@ -302,7 +302,7 @@ void h2_conn_free(struct h2_conn *conn)
     ev_io_stop(h2->host->loop, &conn->io);
     ev_timer_stop(h2->host->loop, &conn->next); /* forgets that it was fed */
     nghttp2_session_del(conn->session);
-    host_proxy_tls_delete(conn->client.ssl);
+    host_tls_socket_delete(conn->client.ssl);
     close(conn->client.fd);
     list_remove(&conn->in_conns);
     host_origin_remove(&conn->origin);

@@ -5,12 +5,12 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "os/host_clock.h"
 #include "host_conn.h"
-#include "os/host_files.h"
 #include "host_socket.h"
-#include "os/host_sys.h"
 #include "host_tls.h"
+#include "os/host_clock.h"
+#include "os/host_files.h"
+#include "os/host_sys.h"
 
 #define ACCEPTS_MAX 64u          /* per turn and listener */
 #define LAST_TURNS 64u           /* of them when it is closed: the kernel holds 1,024 clients */

@@ -8,14 +8,15 @@
 #include <unistd.h>
 
 #include "bytes.h"
+#include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
-#include "os/host_files.h"
-#include "core/host_room.h"
+#include "host_link.h"
 #include "host_socket.h"
-#include "os/host_sys.h"
 #include "list.h"
 #include "map.h"
+#include "os/host_files.h"
+#include "os/host_sys.h"
 
 #define UNSENT_MAX (64u << 20)   /* bytes a slow peer may owe us: a few large values */
 #define UNSENT_KEEP (64u << 10)  /* bytes of empty room kept */

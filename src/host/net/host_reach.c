@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "os/host_network.h"
 #include "host_socket.h"
+#include "os/host_network.h"
 
 bool host_may_reach(const struct host_config *config, const struct catalog *catalog,
                     const struct address *to)

@@ -1,10 +1,12 @@
-/* host_resolve.c: names of seeds become addresses. Literals are read at once; names are asked for
- * by a thread of their own, because getaddrinfo may wait for many seconds. A stop does not wait for
- * it: whoever lets go of the job last frees it. */
+/* host_resolve.c: each lookup has its own thread, because getaddrinfo may block for many seconds.
+ * The loop and the thread share a reference count, so a stop does not wait for the thread. */
+#include "host_resolve.h"
+
 #include <netdb.h>
 #include <netinet/in.h>
 #include <pthread.h>
 #include <stdatomic.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/eventfd.h>
@@ -13,24 +15,19 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "hash.h"
-#include "core/host_room.h"
 #include "host_socket.h"
 
 #define MESH_PORT 7440
-#define NAME_TEXT_SIZE 300 /* bytes of one seed, its zero included: a DNS name has 253 */
-
-struct host_resolve_job {
-    atomic_uint holders; /* the loop, and the thread while it runs */
-    int done;            /* event descriptor: read by the loop, written by the thread at its end */
-    char *names;
-    struct address addresses[SEEDS_MAX];
-    uint32_t count;
-};
 
 struct host_resolve {
-    struct host *host;
+    atomic_uint holders; /* the loop, and the thread while it runs */
+    int finished;        /* eventfd that is written when the addresses are complete */
+    struct ev_loop *loop;
     ev_io io;
-    struct host_resolve_job *job; /* shared with the thread while it runs; NULL: nothing to do */
+    struct host_resolve_query query;
+    struct address addresses[SEEDS_MAX];
+    uint32_t count;
+    char names[];
 };
 
 bool host_resolve_literal(struct slice text, struct address *address)
@@ -48,33 +45,19 @@ bool host_resolve_literal(struct slice text, struct address *address)
     return address_parse(slice_text(full), address);
 }
 
-static void host_job_add(struct host_resolve_job *job, const struct address *address)
+static void resolve_add(struct host_resolve *resolve, const struct address *address)
 {
-    for (uint32_t i = 0; i < job->count; i++)
-        if (address_equal(&job->addresses[i], address))
+    for (uint32_t i = 0; i < resolve->count; i++)
+        if (address_equal(&resolve->addresses[i], address))
             return;
-    if (job->count < SEEDS_MAX)
-        job->addresses[job->count++] = *address;
+    if (resolve->count < SEEDS_MAX)
+        resolve->addresses[resolve->count++] = *address;
 }
 
-/* Asks for "host" or "host:port". */
-static void host_job_lookup(struct host_resolve_job *job, const char *text)
+static void resolve_name(struct host_resolve *resolve, const char *name, uint16_t port)
 {
-    char name[NAME_TEXT_SIZE];
-    char *colon;
     struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM}, *found = NULL;
-    struct address port = {.family = 4, .port = MESH_PORT};
 
-    snprintf(name, sizeof name, "%s", text);
-    colon = strchr(name, ':');
-    if (colon) {
-        char probe[32];
-
-        snprintf(probe, sizeof probe, "0.0.0.0%.16s", colon);
-        if (!address_parse(slice_text(probe), &port))
-            return;
-        *colon = 0;
-    }
     if (getaddrinfo(name, NULL, &hints, &found) != 0)
         return;
     for (const struct addrinfo *at = found; at; at = at->ai_next) {
@@ -83,140 +66,132 @@ static void host_job_lookup(struct host_resolve_job *job, const char *text)
 
         memcpy(&storage, at->ai_addr, at->ai_addrlen);
         address = host_socket_from(&storage);
-        address.port = port.port;
+        address.port = port;
         if (address.family != 0)
-            host_job_add(job, &address);
+            resolve_add(resolve, &address);
     }
     freeaddrinfo(found);
 }
 
-/* Goes through the names. With `is_quick` only literals are read; false: a name is among them. */
-static bool host_job_run(struct host_resolve_job *job, bool is_quick)
+/* Looks up "host" or "host:port". */
+static void resolve_seed(struct host_resolve *resolve, char *text)
 {
-    char *copy = strdup(job->names), *rest = copy, *item;
+    char *colon = strchr(text, ':');
+    struct address port = {.family = 4, .port = MESH_PORT};
+
+    if (colon) {
+        char probe[32];
+
+        snprintf(probe, sizeof probe, "0.0.0.0%.16s", colon);
+        if (!address_parse(slice_text(probe), &port))
+            return;
+        *colon = 0;
+    }
+    resolve_name(resolve, text, port.port);
+}
+
+/* Resolves a list of seeds. Unless it may block, it skips names, and then returns false. */
+static bool resolve_seeds(struct host_resolve *resolve, bool may_block)
+{
+    char *copy = strdup(resolve->names), *rest = copy, *item;
     bool is_complete = true;
 
     ensure(copy != NULL);
-    job->count = 0;
+    resolve->count = 0;
     while ((item = strsep(&rest, ","))) {
         struct address address;
 
         if (item[0] == 0)
             continue;
         if (host_resolve_literal(slice_text(item), &address))
-            host_job_add(job, &address);
-        else if (is_quick)
-            is_complete = false;
+            resolve_add(resolve, &address);
+        else if (may_block)
+            resolve_seed(resolve, item);
         else
-            host_job_lookup(job, item);
+            is_complete = false;
     }
     free(copy);
     return is_complete;
 }
 
-static void host_job_drop(struct host_resolve_job *job)
+static void resolve_release(struct host_resolve *resolve)
 {
-    if (atomic_fetch_sub(&job->holders, 1) != 1)
+    if (atomic_fetch_sub(&resolve->holders, 1) != 1)
         return;
-    free(job->names);
-    close(job->done);
-    free(job);
+    close(resolve->finished);
+    free(resolve);
 }
 
-static void host_job_signal(struct host_resolve_job *job)
+static void *resolve_thread(void *context)
 {
-    uint64_t one = 1;
+    struct host_resolve *resolve = context;
 
-    (void)!write(job->done, &one, sizeof one); /* a counter at zero always takes a one */
-}
-
-static void *host_job_thread(void *context)
-{
-    struct host_resolve_job *job = context;
-
-    host_job_run(job, false);
-    host_job_signal(job);
-    host_job_drop(job);
+    if (resolve->query.is_seeds)
+        resolve_seeds(resolve, true);
+    else
+        resolve_name(resolve, resolve->names, 0);
+    (void)eventfd_write(resolve->finished, 1);
+    resolve_release(resolve);
     return NULL;
 }
 
-static void host_resolve_on_done(struct ev_loop *loop, ev_io *watcher, int events)
-{
-    struct host_resolve *resolve = watcher->data;
-    struct host_resolve_job *job = resolve->job;
-    struct event event = {.kind = EVENT_SEEDS};
-
-    (void)events;
-    ev_io_stop(loop, &resolve->io);
-    resolve->job = NULL;
-    event.seeds.addresses = job->addresses;
-    event.seeds.count = job->count;
-    host_step(resolve->host, &event);
-    host_job_drop(job);
-}
-
-static bool host_job_start(struct host_resolve_job *job)
+static bool resolve_spawn(struct host_resolve *resolve)
 {
     pthread_t thread;
-    pthread_attr_t attributes;
-    bool is_started;
 
-    if (pthread_attr_init(&attributes) != 0)
+    atomic_store(&resolve->holders, 2);
+    if (pthread_create(&thread, NULL, resolve_thread, resolve) != 0) {
+        atomic_store(&resolve->holders, 1);
         return false;
-    pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED);
-    is_started = pthread_create(&thread, &attributes, host_job_thread, job) == 0;
-    pthread_attr_destroy(&attributes);
-    return is_started;
+    }
+    pthread_detach(thread);
+    return true;
 }
 
-void host_resolve_names(struct host_resolve *resolve, struct slice names)
+static void resolve_on_finished(struct ev_loop *loop, ev_io *watcher, int events)
 {
-    struct host_resolve_job *job = calloc(1, sizeof *job);
+    struct host_resolve *resolve = watcher->data;
 
-    ensure(job && !resolve->job); /* the node asks again only when it was answered */
-    job->done = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
-    job->names = strndup((const char *)names.data, names.size);
-    ensure(job->names != NULL);
-    if (job->done < 0) { /* no descriptor is left: nothing is found now, and it asks again */
-        struct event event = {.kind = EVENT_SEEDS};
+    (void)events;
+    ev_io_stop(loop, watcher);
+    resolve->query.done(resolve->query.context, resolve->addresses, resolve->count);
+    resolve_release(resolve);
+}
 
-        free(job->names);
-        free(job);
-        host_step(resolve->host, &event);
-        return;
+struct host_resolve *host_resolve_start(struct ev_loop *loop,
+                                        const struct host_resolve_query *query)
+{
+    struct host_resolve *resolve = calloc(1, sizeof *resolve + query->names.size + 1);
+
+    if (!resolve)
+        return NULL;
+    resolve->finished = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+    if (resolve->finished < 0) {
+        free(resolve);
+        return NULL;
     }
-    resolve->job = job;
-    ev_io_init(&resolve->io, host_resolve_on_done, job->done, EV_READ);
+    atomic_init(&resolve->holders, 1);
+    resolve->loop = loop;
+    resolve->query = *query;
+    if (query->names.size > 0)
+        memcpy(resolve->names, query->names.data, query->names.size);
+    if (query->is_seeds) {
+        if (resolve_seeds(resolve, false) || !resolve_spawn(resolve))
+            (void)eventfd_write(resolve->finished, 1);
+    } else if (!resolve_spawn(resolve)) {
+        resolve_release(resolve);
+        return NULL;
+    }
+    ev_io_init(&resolve->io, resolve_on_finished, resolve->finished, EV_READ);
     resolve->io.data = resolve;
-    ev_io_start(resolve->host->loop, &resolve->io);
-    atomic_init(&job->holders, 1);
-    if (host_job_run(job, true)) {
-        host_job_signal(job);
-        return;
-    }
-    atomic_fetch_add(&job->holders, 1);
-    if (!host_job_start(job)) {
-        host_job_signal(job);
-        host_job_drop(job);
-    }
-}
-
-struct host_resolve *host_resolve_open(struct host *host)
-{
-    struct host_resolve *resolve = calloc(1, sizeof *resolve);
-
-    if (resolve)
-        resolve->host = host;
+    ev_io_start(loop, &resolve->io);
     return resolve;
 }
 
-void host_resolve_close(struct host_resolve *resolve)
+void host_resolve_cancel(struct host_resolve *resolve)
 {
     if (!resolve)
         return;
-    if (resolve->job) {
-        ev_io_stop(resolve->host->loop, &resolve->io);
-        host_job_drop(resolve->job);
-    }
-    free(resolve);
+    ev_io_stop(resolve->loop, &resolve->io);
+    resolve_release(resolve);
 }

@@ -3,14 +3,16 @@
  * written or not, changes nothing. */
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "hash.h"
-#include "os/host_secret.h"
 #include "host_tls_impl.h"
+#include "os/host_secret.h"
 
 #define KEY_FILE_MAX 16384u    /* bytes; an RSA key of 16 Kibit takes 12,700 */
 #define CLIENT_CHAIN_MAX 16384 /* bytes of certificates a client may send before it is known */
@@ -29,6 +31,28 @@ static int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned 
                                  offered_size) == OPENSSL_NPN_NEGOTIATED
                ? SSL_TLSEXT_ERR_OK
                : SSL_TLSEXT_ERR_ALERT_FATAL;
+}
+
+/* Switches to the first certificate that matches the client's server name (SNI). */
+static int tls_choose_certificate(SSL *ssl, int *alert, void *first)
+{
+    const char *name = SSL_get_servername(ssl, TLSEXT_NAMETYPE_host_name);
+
+    (void)alert;
+    for (const struct host_tls *tls = first; name && tls; tls = tls->next)
+        if (X509_check_host(SSL_CTX_get0_certificate(tls->context), name, 0, 0, NULL) == 1) {
+            (void)SSL_set_SSL_CTX(ssl, tls->context);
+            break;
+        }
+    return SSL_TLSEXT_ERR_OK;
+}
+
+static void tls_enable_sni(struct host_tls *tls)
+{
+    if (!tls->next)
+        return;
+    (void)SSL_CTX_set_tlsext_servername_callback(tls->context, tls_choose_certificate);
+    (void)SSL_CTX_set_tlsext_servername_arg(tls->context, tls);
 }
 
 /* A key under a password is refused: the library would ask at the terminal. */
@@ -164,6 +188,7 @@ enum status host_tls_reload(struct host_tls *tls, char *detail)
     }
     SSL_CTX_free(tls->context);
     tls->context = context;
+    tls_enable_sni(tls);
     return STATUS_OK;
 }
 
@@ -174,6 +199,19 @@ bool host_tls_has_changed(struct host_tls *tls)
 
     tls->seen = now;
     return is_settled && now != tls->read;
+}
+
+/* The key of "shop.crt" is "shop.key", or "privkey.pem" beside it, or in the same file. */
+static void tls_find_key(const char *cert, char key[HOST_PATH_SIZE])
+{
+    const char *slash = strrchr(cert, '/'), *dot = strrchr(cert, '.');
+    int stem = dot && (!slash || dot > slash) ? (int)(dot - cert) : (int)strlen(cert);
+
+    snprintf(key, HOST_PATH_SIZE, "%.*s.key", stem, cert);
+    if (access(key, F_OK) != 0)
+        snprintf(key, HOST_PATH_SIZE, "%.*sprivkey.pem", slash ? (int)(slash - cert) + 1 : 0, cert);
+    if (access(key, F_OK) != 0)
+        snprintf(key, HOST_PATH_SIZE, "%s", cert);
 }
 
 enum status host_tls_open(struct host_tls **made, const struct host_tls_paths *paths, char *detail)
@@ -187,7 +225,10 @@ enum status host_tls_open(struct host_tls **made, const struct host_tls_paths *p
         tls->out = host_tls_out_method();
     if (tls && tls->out) {
         snprintf(tls->cert, sizeof tls->cert, "%s", paths->cert);
-        snprintf(tls->key, sizeof tls->key, "%s", paths->key);
+        if (paths->key)
+            snprintf(tls->key, sizeof tls->key, "%s", paths->key);
+        else
+            tls_find_key(paths->cert, tls->key);
         snprintf(tls->client_ca, sizeof tls->client_ca, "%s", paths->client_ca);
         status = host_tls_reload(tls, detail);
     }
@@ -198,10 +239,29 @@ enum status host_tls_open(struct host_tls **made, const struct host_tls_paths *p
     return status;
 }
 
+enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *paths, char *detail)
+{
+    struct host_tls **last = first;
+    enum status status;
+
+    while (*last)
+        last = &(*last)->next;
+    status = host_tls_open(last, paths, detail);
+    if (status == STATUS_OK)
+        tls_enable_sni(*first);
+    return status;
+}
+
+struct host_tls *host_tls_next(const struct host_tls *tls)
+{
+    return tls->next;
+}
+
 void host_tls_close(struct host_tls *tls)
 {
     if (!tls)
         return;
+    host_tls_close(tls->next);
     SSL_CTX_free(tls->context);
     BIO_meth_free(tls->out);
     free(tls);

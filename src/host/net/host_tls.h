@@ -1,10 +1,15 @@
-/* host_tls.h: TLS for clients. Host moves the bytes, OpenSSL turns them over in memory, and the
- * edge sees what it would see on a plain connection:
+/* host_tls.h: the TLS server of all listeners: certificates, their renewal, and connections.
+ *
+ * A connection is in one of two modes. In memory mode the caller moves the bytes, so it can batch
+ * its reads and writes:
  *
  *   socket --read--> host_tls_receive --plain--> edge --output--> host_tls_send --sealed--> socket
- */
+ *
+ * In socket mode, which the proxy and HTTP/2 use, OpenSSL reads and writes the socket itself. */
 #ifndef GOSSAMER_HOST_TLS_H
 #define GOSSAMER_HOST_TLS_H
+
+#include <sys/types.h>
 
 #include "status.h"
 #include "types.h"
@@ -12,7 +17,8 @@
 /* Bytes read from a socket that host_tls_receive takes at once. */
 #define HOST_TLS_READ_MAX (64u << 10)
 
-/* Where the certificate is; "" for a client_ca means that clients need none. */
+/* The files of a certificate. With a NULL key, the key is looked for beside the certificate. With
+ * an empty client_ca, clients need no certificate. */
 struct host_tls_paths {
     const char *cert, *key, *client_ca; /* PEM */
 };
@@ -28,7 +34,13 @@ struct host_tls_conn; /* one connection */
  * PERMISSION; MISSING; BAD. */
 enum status host_tls_open(struct host_tls **tls, const struct host_tls_paths *paths,
                           char *detail) MUST_USE;
-/* host_tls_close; every connection must have been deleted before. */
+/* host_tls_add is host_tls_open for a list of certificates that starts at `*first` (NULL: empty).
+ * A client gets the first one that matches its server name (SNI), or else the first of all. */
+enum status host_tls_add(struct host_tls **first, const struct host_tls_paths *paths,
+                         char *detail) MUST_USE;
+/* host_tls_next returns the next certificate of a list, or NULL. */
+struct host_tls *host_tls_next(const struct host_tls *tls);
+/* host_tls_close frees a whole list; every connection must have been deleted before. */
 void host_tls_close(struct host_tls *tls);
 /* host_tls_reload reads the files again. Connections that are open keep what they have; after
  * anything but OK new ones are shown the old certificate still. Returns as host_tls_open. */
@@ -37,7 +49,7 @@ enum status host_tls_reload(struct host_tls *tls, char *detail) MUST_USE;
  * last call: whoever replaces a pair is done. */
 bool host_tls_has_changed(struct host_tls *tls);
 
-/* --- host_tls_conn.c */
+/* --- host_tls_conn.c: memory mode */
 
 /* host_tls_conn_new makes the server's side of a connection; NULL without memory. */
 struct host_tls_conn *host_tls_conn_new(struct host_tls *tls);
@@ -54,7 +66,7 @@ enum status host_tls_receive(struct host_tls_conn *conn, struct slice *bytes) MU
 /* host_tls_send seals the front of `plain` and returns how much; 0 while output waits. */
 size_t host_tls_send(struct host_tls_conn *conn, struct slice plain);
 /* host_tls_leave ends the use of memory: what is said from now on goes through the socket, as
- * host_proxy_tls_read and _write do it. The caller owns what is returned; NULL: it is not
+ * host_tls_socket_read and _write do it. The caller owns what is returned; NULL: it is not
  * possible. */
 struct ssl_st *host_tls_leave(struct host_tls_conn *conn, int fd);
 /* host_tls_end says that nothing more will be sent. */
@@ -62,5 +74,18 @@ void host_tls_end(struct host_tls_conn *conn);
 /* host_tls_output returns the bytes to be written; host_tls_sent drops the first `size` of them. */
 struct slice host_tls_output(const struct host_tls_conn *conn);
 void host_tls_sent(struct host_tls_conn *conn, size_t size);
+
+/* --- host_tls_conn.c: socket mode */
+
+/* host_tls_socket_new makes the server's side of a connection; NULL without memory. */
+struct ssl_st *host_tls_socket_new(const struct host_tls *tls, int fd);
+/* host_tls_socket_read and _write behave like recv and send. */
+ssize_t host_tls_socket_read(struct ssl_st *ssl, int fd, void *into, size_t size);
+ssize_t host_tls_socket_write(struct ssl_st *ssl, int fd, const void *bytes, size_t size);
+/* host_tls_socket_waits returns whether decrypted bytes are pending. They do not wake the loop. */
+bool host_tls_socket_waits(const struct ssl_st *ssl);
+/* host_tls_socket_end sends close_notify, and _delete frees the connection. Both accept NULL. */
+void host_tls_socket_end(struct ssl_st *ssl);
+void host_tls_socket_delete(struct ssl_st *ssl);
 
 #endif

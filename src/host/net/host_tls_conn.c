@@ -1,6 +1,7 @@
-/* host_tls_conn.c: one client's TLS, in memory. What was read is lent to OpenSSL where it lies;
- * what it seals is kept until the socket has taken it, and no more is sealed meanwhile, so a
- * client that reads slowly costs one piece. */
+/* host_tls_conn.c: TLS connections. In memory mode, OpenSSL reads the received bytes in place, and
+ * nothing more is encrypted until the socket has taken the previous output, so a slow reader costs
+ * one piece. In socket mode, OpenSSL does the I/O. */
+#include <errno.h>
 #include <openssl/err.h>
 #include <stdlib.h>
 #include <sys/socket.h>
@@ -134,6 +135,12 @@ size_t host_tls_send(struct host_tls_conn *conn, struct slice plain)
     return SSL_write_ex(conn->ssl, plain.data, size, &size) == 1 ? size : 0;
 }
 
+static bool tls_attach(SSL *ssl, int fd)
+{
+    SSL_set_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
+    return SSL_set_fd(ssl, fd) == 1;
+}
+
 SSL *host_tls_leave(struct host_tls_conn *conn, int fd)
 {
     SSL *ssl = conn->ssl;
@@ -141,18 +148,15 @@ SSL *host_tls_leave(struct host_tls_conn *conn, int fd)
     if (conn->output.size > 0 &&
         send(fd, conn->output.data, conn->output.size, MSG_NOSIGNAL) != (ssize_t)conn->output.size)
         return NULL; /* a handshake fits into any socket */
-    if (SSL_set_fd(ssl, fd) != 1)
+    if (!tls_attach(ssl, fd))
         return NULL;
-    SSL_set_mode(ssl, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER);
     conn->ssl = NULL;
     return ssl;
 }
 
 void host_tls_end(struct host_tls_conn *conn)
 {
-    ERR_clear_error();
-    if (SSL_is_init_finished(conn->ssl)) /* it is not after an error either */
-        (void)SSL_shutdown(conn->ssl);
+    host_tls_socket_end(conn->ssl);
 }
 
 struct slice host_tls_output(const struct host_tls_conn *conn)
@@ -165,4 +169,70 @@ void host_tls_sent(struct host_tls_conn *conn, size_t size)
     buffer_consume(&conn->output, size);
     if (conn->output.size == 0)
         buffer_clear(&conn->output, KEEP_MAX);
+}
+
+/* --- socket mode */
+
+SSL *host_tls_socket_new(const struct host_tls *tls, int fd)
+{
+    SSL *ssl = SSL_new(tls->context);
+
+    if (!ssl || !tls_attach(ssl, fd)) {
+        SSL_free(ssl);
+        return NULL;
+    }
+    SSL_set_accept_state(ssl);
+    return ssl;
+}
+
+/* Translates the result of SSL_read_ex or SSL_write_ex into that of recv or send. */
+static ssize_t tls_result(SSL *ssl, int fd, int done, size_t size)
+{
+    int error = done == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl, done);
+
+    if (error == SSL_ERROR_NONE)
+        return (ssize_t)size;
+    if (error == SSL_ERROR_ZERO_RETURN)
+        return 0;
+    if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_HTTP_REQUEST)
+        (void)send(fd, not_tls, sizeof not_tls - 1, MSG_NOSIGNAL);
+    errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? EAGAIN : EPROTO;
+    return -1;
+}
+
+ssize_t host_tls_socket_read(SSL *ssl, int fd, void *into, size_t size)
+{
+    size_t got = 0;
+    int done;
+
+    ERR_clear_error();
+    done = SSL_read_ex(ssl, into, size, &got);
+    return tls_result(ssl, fd, done, got);
+}
+
+ssize_t host_tls_socket_write(SSL *ssl, int fd, const void *bytes, size_t size)
+{
+    size_t sent = 0;
+    int done;
+
+    ERR_clear_error();
+    done = SSL_write_ex(ssl, bytes, size, &sent);
+    return tls_result(ssl, fd, done, sent);
+}
+
+bool host_tls_socket_waits(const SSL *ssl)
+{
+    return ssl && SSL_pending(ssl) > 0;
+}
+
+void host_tls_socket_end(SSL *ssl)
+{
+    ERR_clear_error();
+    if (ssl && SSL_is_init_finished(ssl)) /* false after a fatal error, too */
+        (void)SSL_shutdown(ssl);
+}
+
+void host_tls_socket_delete(SSL *ssl)
+{
+    SSL_free(ssl);
 }

@@ -4,10 +4,11 @@
 
 #include <openssl/ssl.h>
 
-#include "os/host_file.h"
 #include "host_tls.h"
+#include "os/host_file.h"
 
 struct host_tls {
+    struct host_tls *next; /* owned; the next certificate that SNI can select */
     char cert[HOST_PATH_SIZE], key[HOST_PATH_SIZE], client_ca[HOST_PATH_SIZE];
     SSL_CTX *context;    /* counted: connections keep the one they began with */
     uint64_t read, seen; /* what the files were when they were read, and at the last look */

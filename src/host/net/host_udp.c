@@ -10,6 +10,7 @@
 
 #include "core/host_room.h"
 #include "host_socket.h"
+#include "host_udp.h"
 #include "os/host_sys.h"
 
 #define BATCH 32u              /* datagrams per system call; more gain nothing measurable */

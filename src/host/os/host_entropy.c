@@ -1,6 +1,6 @@
 #include "host_entropy.h"
 
-#include "storage/host_identity.h"
+#include "host_secret.h"
 
 static void host_entropy_fill(void *context, void *into, size_t size)
 {

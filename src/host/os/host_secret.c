@@ -13,7 +13,6 @@
 #include "bytes.h"
 #include "ensure.h"
 #include "host_file_decode.h"
-#include "storage/host_identity.h"
 
 #define NAME_TEXT_SIZE 64 /* bytes of a user's name for people */
 
@@ -35,6 +34,14 @@ void host_random(void *into, size_t size)
 void host_wipe(void *bytes, size_t size)
 {
     explicit_bzero(bytes, size);
+}
+
+bool host_directory_is_used(const char *path)
+{
+    char file[HOST_PATH_SIZE];
+    struct stat info;
+
+    return host_file_path(file, path, HOST_IDENTITY_FILE) && lstat(file, &info) == 0;
 }
 
 /* Writes "name" or "uid 1000" for a sentence. */

@@ -5,6 +5,10 @@
 
 #include "host_file.h"
 
+#define HOST_IDENTITY_FILE "identity.key" /* in the data directory */
+
+/* host_directory_is_used tells whether a peer has its identity there. */
+bool host_directory_is_used(const char *path);
 /* host_random fills bytes from the kernel's generator; it cannot fail once the system is up. */
 void host_random(void *into, size_t size);
 /* host_wipe clears secrets in a way the compiler does not drop. */

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "net/host_socket.h"
 #include "os/host_entropy.h"
 #include "os/host_files.h"
 #include "os/host_network.h"
-#include "net/host_socket.h"
 #include "os/host_sys.h"
 
 #define ACCEPTS_MAX 16u            /* per turn and listener */

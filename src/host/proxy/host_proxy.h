@@ -8,9 +8,9 @@
 #ifndef GOSSAMER_HOST_PROXY_H
 #define GOSSAMER_HOST_PROXY_H
 
+#include "core/host_room.h"
 #include "net/host_bind.h"
 #include "net/host_h2.h"
-#include "core/host_room.h"
 #include "proxy.h"
 
 struct ssl_st; /* of OpenSSL */
@@ -179,7 +179,7 @@ struct host_proxy {
     struct host_proxy_rooms rooms;
     struct list names;
     unsigned name_count;
-    const struct host_proxy_certs *certs; /* NULL: no listener speaks TLS */
+    const struct host_tls *certs; /* NULL: no listener speaks TLS */
     struct host_proxy_listener {
         ev_io io;
         bool is_tls;
@@ -305,27 +305,6 @@ void host_proxy_log_begin(struct host_proxy_client *client, struct proxy_head *h
 void host_proxy_log_head(struct host_proxy_client *client, unsigned status, size_t size);
 void host_proxy_log_end(struct host_proxy_client *client);
 
-/* --- host_proxy_tls.c */
-
-struct host_proxy_certs;
-
-/* host_proxy_certs_open reads the files of proxy.certificates; NULL after telling what is wrong. */
-struct host_proxy_certs *host_proxy_certs_open(const struct host_config *config,
-                                               struct host_log *log);
-void host_proxy_certs_close(struct host_proxy_certs *certs);
-/* host_proxy_certs_look reads those files again that have changed. */
-void host_proxy_certs_look(struct host_proxy_certs *certs);
-/* host_proxy_tls_new makes the server's side of a connection at a socket; NULL without memory. */
-struct ssl_st *host_proxy_tls_new(const struct host_proxy_certs *certs, int fd);
-/* host_proxy_tls_read and _write are as recv and send. */
-ssize_t host_proxy_tls_read(struct ssl_st *ssl, int fd, void *into, size_t size);
-ssize_t host_proxy_tls_write(struct ssl_st *ssl, int fd, const void *bytes, size_t size);
-/* host_proxy_tls_waits tells whether bytes were read from the socket that nobody has asked for. */
-bool host_proxy_tls_waits(const struct ssl_st *ssl);
-/* host_proxy_tls_end says that all was said; both take NULL. */
-void host_proxy_tls_end(struct ssl_st *ssl);
-void host_proxy_tls_delete(struct ssl_st *ssl);
-
 /* --- host_proxy_name.c */
 
 #define HOST_PROXY_NAME_MAX 256 /* bytes of the name of a machine, with its zero */
@@ -360,5 +339,21 @@ void host_proxy_server_begins(struct host_proxy_server *server);
 void host_proxy_server_doubt(struct host_proxy_server *server);
 /* host_proxy_server_watch has the loop tell what the connection waits for. */
 void host_proxy_server_watch(struct host_proxy_server *server);
+
+/* --- host_proxy.c: clients of people's applications */
+
+/* host_proxy_open takes over the sockets of proxy.listen, if there are any. False: no memory. */
+bool host_proxy_open(struct host *host, const struct host_sockets *sockets);
+void host_proxy_close(struct host_proxy *proxy);
+/* host_proxy_spent hears what a client has asked for at all peers. */
+void host_proxy_spent(struct host *host, const struct spent *row);
+/* host_proxy_traffic is the edge's edge_traffic_at; `context` is the host. */
+edge_traffic_at host_proxy_traffic;
+/* host_proxy_tally is its edge_tally_at. */
+edge_tally_at host_proxy_tally;
+/* host_proxy_leave stops listening and lets clients go that ask for nothing; true when none is
+ * left.
+ */
+bool host_proxy_leave(struct host_proxy *proxy);
 
 #endif

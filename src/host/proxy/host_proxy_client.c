@@ -10,6 +10,7 @@
 
 #include "hash.h"
 #include "host_proxy.h"
+#include "net/host_tls.h"
 #include "os/host_sys.h"
 
 #define UNSENT_MAX (128 << 10) /* bytes the kernel holds for a client that does not read them */
@@ -286,7 +287,7 @@ static void client_close(struct host_proxy_client *client)
 {
     bool is_quiet = client->up.body.is_done && !client->up.unread;
 
-    host_proxy_tls_end(client->end.ssl);
+    host_tls_socket_end(client->end.ssl);
     if (is_quiet || client->is_ended || shutdown(client->io.fd, SHUT_WR) != 0) {
         host_proxy_client_free(client);
         return;
@@ -354,7 +355,7 @@ static void client_watch(struct host_proxy_client *client)
 {
     bool is_reading = client_reads(client);
 
-    if (is_reading && host_proxy_tls_waits(client->end.ssl))
+    if (is_reading && host_tls_socket_waits(client->end.ssl))
         ev_feed_event(client->proxy->host->loop, &client->io, EV_READ);
     host_proxy_watch(client->proxy, &client->io,
                      (is_reading ? EV_READ : 0) |
@@ -518,7 +519,7 @@ void host_proxy_client_free(struct host_proxy_client *client)
     host_proxy_pipe_close(&client->up);
     host_proxy_pipe_close(&client->down);
     ev_io_stop(proxy->host->loop, &client->io);
-    host_proxy_tls_delete(client->end.ssl);
+    host_tls_socket_delete(client->end.ssl);
     if (client->io.fd >= 0)
         close(client->io.fd);
     host_origin_remove(&client->origin);
@@ -565,7 +566,7 @@ struct host_proxy_client *host_proxy_client_new(struct host_proxy *proxy, int fd
     int on = 1, unsent = UNSENT_MAX;
 
     if (client && is_tls)
-        client->end.ssl = host_proxy_tls_new(proxy->certs, fd);
+        client->end.ssl = host_tls_socket_new(proxy->certs, fd);
     if (!client || (is_tls && !client->end.ssl)) {
         free(client);
         close(fd);

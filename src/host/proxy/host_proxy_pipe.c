@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include "host_proxy.h"
+#include "net/host_tls.h"
 #include "os/host_sys.h"
 
 #define FREE_MAX 64u   /* buffers that are kept for the next ones: 2 MiB */
@@ -73,13 +74,13 @@ void host_proxy_pipe_close(struct host_proxy_pipe *pipe)
 
 static ssize_t end_read(const struct host_proxy_end *from, void *into, size_t size)
 {
-    return from->ssl ? host_proxy_tls_read(from->ssl, from->fd, into, size)
+    return from->ssl ? host_tls_socket_read(from->ssl, from->fd, into, size)
                      : host_sys_read(from->metrics, from->fd, into, size);
 }
 
 static ssize_t end_write(const struct host_proxy_end *to, const void *bytes, size_t size)
 {
-    return to->ssl ? host_proxy_tls_write(to->ssl, to->fd, bytes, size)
+    return to->ssl ? host_tls_socket_write(to->ssl, to->fd, bytes, size)
                    : host_sys_write(to->metrics, to->fd, bytes, size);
 }
 

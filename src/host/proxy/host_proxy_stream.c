@@ -5,9 +5,9 @@
 #include <netinet/in.h>
 #include <unistd.h>
 
-#include "os/host_network.h"
 #include "host_proxy.h"
 #include "net/host_socket.h"
+#include "os/host_network.h"
 
 #define LOOK_S 1. /* between two looks at the table */
 

@@ -17,7 +17,6 @@
 #include "hash.h"
 
 #define LOCK_NAME "lock"
-#define KEY_NAME "identity.key"
 #define BOOT_NAME "boot"
 #define BOOT_CHECKED_SIZE 16u /* counter u64 | nonce u64, then the check u64 */
 #define BOOT_SIZE (BOOT_CHECKED_SIZE + 8u)
@@ -92,7 +91,7 @@ static enum status host_directory_make_key(struct host_directory *directory, cha
 
     host_random(seed, SEAL_SEED_SIZE);
     bytes_store_u64(seed + SEAL_SEED_SIZE, hash_sip64(host_seed_key, seed, SEAL_SEED_SIZE));
-    status = host_file_replace(directory->path, KEY_NAME, slice_of(seed, sizeof seed));
+    status = host_file_replace(directory->path, HOST_IDENTITY_FILE, slice_of(seed, sizeof seed));
     if (status == STATUS_OK)
         status = seal_identity_from_seed(&directory->identity, seed);
     host_wipe(seed, sizeof seed);
@@ -108,14 +107,6 @@ static bool host_directory_has(const struct host_directory *directory, const cha
     struct stat info;
 
     return host_file_path(path, directory->path, name) && lstat(path, &info) == 0;
-}
-
-bool host_directory_is_used(const char *path)
-{
-    char file[HOST_PATH_SIZE];
-    struct stat info;
-
-    return host_file_path(file, path, KEY_NAME) && lstat(file, &info) == 0;
 }
 
 static enum status host_directory_bad_key(const char *path, const char *how, char *detail)
@@ -136,7 +127,7 @@ static enum status host_directory_read_key(struct host_directory *directory, boo
     enum status status;
     size_t size;
 
-    if (!host_file_path(path, directory->path, KEY_NAME))
+    if (!host_file_path(path, directory->path, HOST_IDENTITY_FILE))
         return host_explain(STATUS_IO, directory->path, "cannot use", detail);
     status = host_secret_read(path, seed, sizeof seed, &size, detail);
     if (status == STATUS_MISSING) {

@@ -22,8 +22,6 @@ struct host_directory {
 
 /* host_directory_make makes a directory (0700) and those above it. OK, PERMISSION, NO_SPACE, IO. */
 enum status host_directory_make(const char *path, char *detail) MUST_USE;
-/* host_directory_is_used tells whether a peer has its identity there. */
-bool host_directory_is_used(const char *path);
 /* host_directory_check looks whether host_directory_open could do its work, and changes nothing.
  * Statuses as below, without BUSY. */
 enum status host_directory_check(const char *path, char *detail) MUST_USE;

@@ -3,8 +3,6 @@
  * of all files at each compaction, garbage or not, and so write 15 bytes for each that came into a
  * store of 2 GB (docs/internals/storage.md#large-values). Here it copies while there is much to
  * gain, and never so much at once that writes would have to wait for it. */
-#include "host_rocks_blobs.h"
-
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>

@@ -1,19 +1,31 @@
-/* host_rocks_impl.h: what the two halves of the engine share: host_rocks.c reads and writes,
- * host_rocks_open.c opens and closes. */
+/* host_rocks_impl.h: declarations that the files of the RocksDB engine share. */
 #ifndef GOSSAMER_HOST_ROCKS_IMPL_H
 #define GOSSAMER_HOST_ROCKS_IMPL_H
 
+#include <pthread.h>
+#include <rocksdb/c.h>
 #include <stdatomic.h>
 
 #include "host_mark.h"
 #include "host_rocks.h"
 #include "host_rocks_options.h"
-#include "host_rocks_reclaim.h"
 
 #define FAMILY_DEFAULT STORE_FAMILY_COUNT /* the library's own; it holds the seal row alone */
 #define FAMILIES (STORE_FAMILY_COUNT + 1)
 #define SEAL_KEY "seal"
 #define SEAL_SIZE 9u /* bytes: number of the batch u64 | STORE_FORMAT u8 */
+
+struct host_reclaim {
+    _Atomic uint64_t deleted;  /* bytes by which rows shrank since the last pass */
+    _Atomic uint64_t replaced; /* bytes of rows that were deleted or overwritten since then */
+    uint64_t saved;            /* commit thread: `deleted` as the store has it */
+    uint64_t sized_for;        /* reclaim thread: the free space that compactions are sized for */
+    atomic_bool is_stopped;
+    bool is_running;
+    pthread_t thread;
+    pthread_mutex_t lock; /* for `wake` */
+    pthread_cond_t wake;
+};
 
 struct host_rocks {
     uint32_t magic;
@@ -49,5 +61,48 @@ extern const char *const host_rocks_families[FAMILIES];
 enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, char *detail) MUST_USE;
 /* host_rocks_mark replaces the mark if its time has come, or in any case when `is_now`. */
 void host_rocks_mark(struct host_rocks *rocks, bool is_now);
+
+/* --- host_rocks_reclaim.c: the thread that returns the space of deleted rows to the file system */
+
+/* What the decision to start a pass depends on, in bytes. */
+struct host_reclaim_state {
+    uint64_t deleted, replaced; /* as above */
+    uint64_t size;              /* of the store's tables and blob files */
+    bool is_low;                /* the disk is full, or nearly so */
+};
+
+/* host_rocks_reclaim_is_due returns whether a pass would free enough to be worth its cost. */
+bool host_rocks_reclaim_is_due(const struct host_reclaim_state *state);
+/* host_rocks_reclaim_start reads the saved count of an open store and, unless options.min_free is
+ * 0, starts the thread. OK, MEMORY. */
+enum status host_rocks_reclaim_start(struct host_rocks *rocks) MUST_USE;
+/* host_rocks_reclaim_stop cancels a running pass and joins the thread, if there is one. */
+void host_rocks_reclaim_stop(struct host_rocks *rocks);
+/* host_rocks_reclaim_count counts what `rows` make obsolete, and adds the count to their batch so
+ * that it survives a restart. For the commit thread. */
+void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *rows,
+                              uint32_t count, rocksdb_writebatch_t *batch);
+/* host_rocks_reclaim_pass compacts the store and returns when that is done. It does nothing if the
+ * disk has no space for it. */
+void host_rocks_reclaim_pass(struct host_rocks *rocks);
+
+/* --- host_rocks_blobs.c: when RocksDB may copy large values to drop replaced ones */
+
+/* The blob files of a store, and the oldest of them that one compaction should copy. */
+struct host_blob_files {
+    uint64_t oldest, newest; /* file numbers; 0: there are no files */
+    uint64_t size;           /* bytes of the chosen files */
+    unsigned share;          /* the chosen files, as for host_rocks_blobs_allow */
+};
+
+/* host_rocks_blobs_share returns how many of 10,000 blob files, the oldest, a compaction copies
+ * when `garbage` of their `size` bytes is obsolete and `space` bytes may be used. 0: none. */
+unsigned host_rocks_blobs_share(uint64_t size, uint64_t garbage, uint64_t space);
+/* host_rocks_blobs_oldest chooses the oldest files that fit into `space` bytes, at least one. */
+struct host_blob_files host_rocks_blobs_oldest(const struct host_rocks *rocks, uint64_t space);
+/* host_rocks_blobs_allow has compactions copy that share from now on. */
+void host_rocks_blobs_allow(struct host_rocks *rocks, unsigned share);
+/* host_rocks_blobs_look allows the share that host_rocks_blobs_share gives for the store. */
+void host_rocks_blobs_look(struct host_rocks *rocks, uint64_t space);
 
 #endif

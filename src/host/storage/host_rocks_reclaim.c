@@ -4,17 +4,14 @@
  *
  * A compaction writes its output before it deletes its input. The thread therefore also scales all
  * compactions, RocksDB's own included, to the free space that is left. */
-#include "host_rocks_reclaim.h"
-
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
 #include <time.h>
 
 #include "bytes.h"
-#include "os/host_clock.h"
-#include "host_rocks_blobs.h"
 #include "host_rocks_impl.h"
+#include "os/host_clock.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define DELETED_KEY "deleted" /* beside the seal row; older versions ignore it */

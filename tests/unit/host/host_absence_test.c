@@ -3,6 +3,7 @@
 
 #include "host_absence.h"
 #include "scratch.h"
+#include "config/host_yaml.h"
 
 #define HOUR_MS UINT64_C(3600000)
 

@@ -9,6 +9,7 @@
 #include "test.h"
 #include "config/host_config.h"
 #include "scratch.h"
+#include "config/host_yaml.h"
 
 static char scratch[SCRATCH_SIZE], socket_path[SCRATCH_SIZE + 16];
 static int supervisor; /* what $NOTIFY_SOCKET reaches */

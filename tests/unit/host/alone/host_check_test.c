@@ -14,6 +14,7 @@
 #include "hash.h"
 #include "checks/host_check.h"
 #include "net/host_socket.h"
+#include "config/host_yaml.h"
 
 struct server {
     int listens;

@@ -11,6 +11,12 @@ static void keep(struct node *node, const struct event *event, struct effects *e
         memcpy(seeds, event->seeds.addresses, event->seeds.count * sizeof seeds[0]);
 }
 
+static void resolve(const char *names)
+{
+    effects_push(&world.effects, EFFECT_RESOLVE)->resolve.names = slice_text(names);
+    host_effects_perform(&world);
+}
+
 static void expect_literal(const char *text, const char *address)
 {
     char room[ADDRESS_TEXT_MAX];
@@ -38,7 +44,7 @@ TEST(test_literals)
 TEST_WITH(test_literals_need_no_thread, world_open, world_close)
 {
     world_node.answer = keep;
-    host_resolve_names(world.resolve, slice_text("1.2.3.4,1.2.3.4:7440,,[::1]:9"));
+    resolve("1.2.3.4,1.2.3.4:7440,,[::1]:9");
     world_turn_until(EVENT_SEEDS, 1);
     assert_int_equal(world_node.last[EVENT_SEEDS].seeds.count, 2); /* the same one once */
     assert_int_equal(seeds[1].port, 9);
@@ -47,12 +53,12 @@ TEST_WITH(test_literals_need_no_thread, world_open, world_close)
 TEST_WITH(test_names, world_open, world_close)
 {
     world_node.answer = keep;
-    host_resolve_names(world.resolve, slice_text("localhost:81,1.2.3.4,localhost:x"));
+    resolve("localhost:81,1.2.3.4,localhost:x");
     world_turn_until(EVENT_SEEDS, 1);
     assert_true(world_node.last[EVENT_SEEDS].seeds.count >= 2);
     assert_int_equal(seeds[0].port, 81);
     assert_true(host_socket_is_loopback(&seeds[0]));
-    host_resolve_names(world.resolve, slice_text("")); /* none is an answer too */
+    resolve(""); /* none is an answer too */
     world_turn_until(EVENT_SEEDS, 2);
     assert_int_equal(world_node.last[EVENT_SEEDS].seeds.count, 0);
 }
@@ -60,5 +66,5 @@ TEST_WITH(test_names, world_open, world_close)
 /* A stop does not wait for the thread. */
 TEST_WITH(test_abandoned, world_open, world_close)
 {
-    host_resolve_names(world.resolve, slice_text("localhost"));
+    resolve("localhost");
 }

@@ -43,6 +43,25 @@ TEST_WITH(test_token, world_open, world_close)
     fclose(world.log.out);
 }
 
+TEST_WITH(test_proxy_certificates, world_open, world_close)
+{
+    char files[2 * SCRATCH_SIZE + 32];
+
+    host_config_set(world_config, SETTING_PROXY_TLS_LISTEN, "127.0.0.1:0", "test");
+    assert_int_equal(host_setup_tls(&world), HOST_EXIT_CONFIG); /* no certificate */
+    cert_make(world_scratch, "a");
+    snprintf(files, sizeof files, "%s/a.crt,%s/b.crt", world_scratch, world_scratch);
+    host_config_set(world_config, SETTING_PROXY_CERTIFICATES, files, "test");
+    assert_int_equal(host_setup_tls(&world), HOST_EXIT_CONFIG); /* the second is missing */
+    host_tls_close(world.certs);
+    world.certs = NULL;
+    cert_make(world_scratch, "b");
+    assert_int_equal(host_setup_tls(&world), HOST_EXIT_OK);
+    assert_non_null(host_tls_next(world.certs));
+    host_tls_close(world.certs);
+    world.certs = NULL;
+}
+
 TEST_WITH(test_tls, world_open, world_close)
 {
     char path[SCRATCH_SIZE + 8];
@@ -147,9 +166,9 @@ TEST_WITH(test_directory, world_open, world_close)
     char path[HOST_PATH_SIZE];
 
     host_config_set(world_config, SETTING_STORAGE_DIR, "/some/where", "test");
-    host_setup_directory(world_config, path);
+    host_config_directory(world_config, path);
     assert_string_equal(path, "/some/where");
     host_config_clear(world_config, SETTING_STORAGE_DIR, NULL);
-    host_setup_directory(world_config, path);
+    host_config_directory(world_config, path);
     assert_int_equal(path[0], '/');
 }

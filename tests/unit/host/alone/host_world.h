@@ -16,6 +16,13 @@
 #include "host_setup.h"
 #include "net/host_socket.h"
 #include "scratch.h"
+#include "config/host_yaml.h"
+#include "net/host_conn.h"
+#include "net/host_link.h"
+#include "host_loop.h"
+#include "host_reload.h"
+#include "net/host_resolve.h"
+#include "net/host_udp.h"
 
 #define SEEN_MAX 256
 #define TURNS_MAX 2000 /* turns of the loop, each up to its timer, before a test gives up */
@@ -223,11 +230,11 @@ FIXTURE(world_open)
     assert_int_equal(host_bind(&sockets, world_config, &world.log), HOST_EXIT_OK);
     world_at = sockets;
     edge = host_setup_edge(&world, "");
+    edge.configure = host_reload;
     world.edge = edge_new(&edge);
     world.udp = host_udp_open(&world, sockets.udp, sockets.mesh_count);
     world.links = host_links_open(&world, sockets.tcp, sockets.mesh_count, 16);
     world.http = host_http_open(&world, &sockets);
-    world.resolve = host_resolve_open(&world);
     ev_check_start(world.loop, &world.check);
     ev_prepare_start(world.loop, &world.prepare);
     return 0;
@@ -237,7 +244,7 @@ FIXTURE(world_close)
 {
     world_node.answer = NULL;
     host_http_close(world.http);
-    host_resolve_close(world.resolve);
+    host_resolve_cancel(world.resolve);
     host_udp_close(world.udp);
     host_links_close(world.links);
     effects_reset(&world.effects);

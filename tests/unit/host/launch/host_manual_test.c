@@ -6,6 +6,7 @@
 #include "config/host_args.h"
 #include "config/host_config.h"
 #include "page.h"
+#include "launch/host_manual.h"
 
 /* As people type it. */
 static const char *spell_plain(uint64_t number)

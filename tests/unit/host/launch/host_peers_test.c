@@ -5,6 +5,7 @@
 #include "storage/host_identity.h"
 #include "launch/host_peers.h"
 #include "scratch.h"
+#include "config/host_yaml.h"
 
 static struct host_config *config;
 static char directory[SCRATCH_SIZE];

@@ -6,6 +6,8 @@
 #include "test.h"
 #include "host_setup.h"
 #include "scratch.h"
+#include "config/host_yaml.h"
+#include "launch/host_setup_check.h"
 
 static char scratch[SCRATCH_SIZE], data[SCRATCH_SIZE + 8], token[SCRATCH_SIZE + 8];
 

@@ -4,6 +4,7 @@
 #include "test.h"
 #include "config/host_args.h"
 #include "scratch.h"
+#include "config/host_sources.h"
 
 static char scratch[SCRATCH_SIZE];
 

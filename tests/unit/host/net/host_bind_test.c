@@ -1,6 +1,7 @@
 #include "test.h"
 #include "net/host_bind.h"
 #include "scratch.h"
+#include "config/host_yaml.h"
 
 static const char *cert = "", *redis = "", *dns = "", *domain = "consul", *redis_tls = "false";
 

@@ -1,6 +1,7 @@
 #include "test.h"
 
 #include "net/host_reach.h"
+#include "config/host_yaml.h"
 
 TEST(test_only_the_cluster_and_what_is_named)
 {

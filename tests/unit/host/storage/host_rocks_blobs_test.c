@@ -1,6 +1,5 @@
 #include "test.h"
 #include "bytes.h"
-#include "storage/host_rocks_blobs.h"
 #include "storage/host_rocks_impl.h"
 #include "scratch.h"
 

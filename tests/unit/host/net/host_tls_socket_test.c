@@ -1,4 +1,4 @@
-/* host_proxy_tls_test.c: a client of OpenSSL at the other end of a socket. */
+/* host_tls_socket_test.c: a client of OpenSSL at the other end of a socket. */
 #include <errno.h>
 #include <openssl/ssl.h>
 #include <openssl/x509.h>
@@ -7,33 +7,35 @@
 
 #include "test.h"
 #include "cert.h"
-#include "proxy/host_proxy.h"
+#include "os/host_file.h"
 #include "scratch.h"
+#include "net/host_tls.h"
 
 #define BIG (200u << 10)
 
 static char scratch[SCRATCH_SIZE];
-static struct host_config *config;
-static struct host_log told;
-static struct host_proxy_certs *certs;
+static struct host_tls *certs;
 static SSL_CTX *context;
 static SSL *client, *server;
 static int ends[2];
 
+static void add(const char *name)
+{
+    char path[SCRATCH_SIZE + 16], detail[HOST_DETAIL_SIZE];
+    const struct host_tls_paths paths = {path, NULL, ""};
+
+    cert_make(scratch, name);
+    (void)snprintf(path, sizeof path, "%s/%s.crt", scratch, name);
+    assert_int_equal(host_tls_add(&certs, &paths, detail), STATUS_OK);
+}
+
 /* Certificates for the names "one" and "two", in this order. */
 FIXTURE(setup)
 {
-    char files[2 * SCRATCH_SIZE + 32];
-
     scratch_make(scratch);
-    cert_make(scratch, "one");
-    cert_make(scratch, "two");
-    config = host_config_new();
-    host_log_init(&told, stderr, LEVEL_ERROR, HOST_LOG_LOGFMT);
-    (void)snprintf(files, sizeof files, "%s/one.crt,%s/two.crt", scratch, scratch);
-    host_config_set(config, SETTING_PROXY_CERTIFICATES, files, "test");
-    certs = host_proxy_certs_open(config, &told);
-    assert_non_null(certs);
+    certs = NULL;
+    add("one");
+    add("two");
     context = SSL_CTX_new(TLS_client_method());
     return 0;
 }
@@ -41,8 +43,7 @@ FIXTURE(setup)
 FIXTURE(teardown)
 {
     SSL_CTX_free(context);
-    host_proxy_certs_close(certs);
-    host_config_delete(config);
+    host_tls_close(certs);
     scratch_remove(scratch);
     return 0;
 }
@@ -52,13 +53,13 @@ static void meet(const char *name)
     uint8_t byte;
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-    server = host_proxy_tls_new(certs, ends[0]);
+    server = host_tls_socket_new(certs, ends[0]);
     client = SSL_new(context);
     assert_int_equal(SSL_set_fd(client, ends[1]), 1);
     if (name)
         assert_int_equal(SSL_set_tlsext_host_name(client, name), 1);
     while (SSL_connect(client) != 1) {
-        assert_int_equal(host_proxy_tls_read(server, ends[0], &byte, 1), -1);
+        assert_int_equal(host_tls_socket_read(server, ends[0], &byte, 1), -1);
         assert_int_equal(errno, EAGAIN);
     }
 }
@@ -66,7 +67,7 @@ static void meet(const char *name)
 static void part(void)
 {
     SSL_free(client);
-    host_proxy_tls_delete(server);
+    host_tls_socket_delete(server);
     close(ends[0]);
     close(ends[1]);
 }
@@ -102,7 +103,8 @@ TEST_ANEW(test_bytes_pass_both_ways)
         sent[i] = (uint8_t)(i * 7);
     meet("one");
     while (in < BIG) {
-        ssize_t size = out < BIG ? host_proxy_tls_write(server, ends[0], sent + out, BIG - out) : 0;
+        ssize_t size =
+            out < BIG ? host_tls_socket_write(server, ends[0], sent + out, BIG - out) : 0;
         int more = SSL_read(client, got + in, (int)(BIG - in));
 
         out += size > 0 ? (size_t)size : 0;
@@ -110,12 +112,12 @@ TEST_ANEW(test_bytes_pass_both_ways)
     }
     assert_memory_equal(sent, got, BIG);
     assert_int_equal(SSL_write(client, sent, 100), 100);
-    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 60), 60);
-    assert_true(host_proxy_tls_waits(server)); /* the socket has nothing more to tell */
-    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 60), 40);
-    assert_false(host_proxy_tls_waits(server));
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, 60), 60);
+    assert_true(host_tls_socket_waits(server)); /* the socket has nothing more to tell */
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, 60), 40);
+    assert_false(host_tls_socket_waits(server));
     (void)SSL_shutdown(client);
-    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 60), 0);
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, 60), 0);
     part();
     free(sent);
     free(got);
@@ -127,20 +129,20 @@ TEST_ANEW(test_who_speaks_no_tls_is_told)
     char got[512] = "";
 
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends), 0);
-    server = host_proxy_tls_new(certs, ends[0]);
+    server = host_tls_socket_new(certs, ends[0]);
     assert_int_equal(send(ends[1], text, sizeof text - 1, 0), sizeof text - 1);
-    assert_int_equal(host_proxy_tls_read(server, ends[0], got, 10), -1);
+    assert_int_equal(host_tls_socket_read(server, ends[0], got, 10), -1);
     assert_int_equal(errno, EPROTO);
     assert_true(recv(ends[1], got, sizeof got - 1, 0) > 0);
     assert_non_null(strstr(got, "use https://"));
-    host_proxy_tls_delete(server);
+    host_tls_socket_delete(server);
     close(ends[0]);
     close(ends[1]);
 }
 
 TEST_ANEW(test_a_new_certificate_is_shown)
 {
-    char old[SCRATCH_SIZE + 16], new[SCRATCH_SIZE + 16];
+    char old[SCRATCH_SIZE + 16], new[SCRATCH_SIZE + 16], detail[HOST_DETAIL_SIZE];
 
     cert_make(scratch, "six");
     for (unsigned i = 0; i < 2; i++) {
@@ -148,9 +150,11 @@ TEST_ANEW(test_a_new_certificate_is_shown)
         (void)snprintf(new, sizeof new, "%s/six.%s", scratch, i ? "crt" : "key");
         assert_int_equal(rename(new, old), 0);
     }
-    host_proxy_certs_look(certs); /* perhaps somebody still writes */
+    assert_false(host_tls_has_changed(certs)); /* perhaps somebody still writes */
     shown("three", "one");
-    host_proxy_certs_look(certs);
+    assert_true(host_tls_has_changed(certs));
+    assert_false(host_tls_has_changed(host_tls_next(certs)));
+    assert_int_equal(host_tls_reload(certs, detail), STATUS_OK);
     shown("three", "six");
     shown("two", "two");
 }
