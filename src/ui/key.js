@@ -208,7 +208,7 @@ const leftOver = (place, done) =>
 
 /* Fills `body` and `acts` with the current state of a key. It may return a function that frees the view's resources. */
 async function showKey(body, acts, { ns, key, place, name }, reopen) {
-  // Where too many peers are away for a list, the key itself may still be read.
+  // If too many peers are down for a listing, the key itself may still be readable.
   const found = await read(
     `/v1/kv/${encodeURIComponent(ns)}?${query({ prefix: key, limit: 1 })}`,
   ).then(
