@@ -239,16 +239,10 @@ bool edge_has_memory(const struct edge *edge);
 /* edge_hold counts memory that belongs to no connection, when it changes from `before` to `now`. */
 void edge_hold(struct edge *edge, size_t before, size_t now);
 
-/* The op of a script that has used up its time slice. Any result will do, but the driver should let
- * other work run, and set the wall clock, before it calls edge_conn_next for this client again. */
-#define EDGE_OP_PAUSE ((struct op){.kind = OP_SELF, .wait_ms = 1})
-/* edge_conn_may_pause returns whether the driver may also delay the commands of its script. */
+/* edge_conn_may_pause returns whether the driver may delay all commands of its script, as
+ * it does after an OP_PAUSE. */
 bool edge_conn_may_pause(const struct edge_conn *conn);
-/* edge_op_is_pause returns whether an op is that one. */
-static inline bool edge_op_is_pause(const struct op *op)
-{
-    return op->kind == OP_SELF && op->wait_ms > 0;
-}
+
 /* edge_conn_reply renders the answer of one slot given out by edge_conn_next; it reaches the output
  * once all earlier requests are answered. `result` is only read during the call. With is_more the
  * slot stays open for the results that follow. */

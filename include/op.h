@@ -1,9 +1,22 @@
-/* op.h: what a client asks and what it is told, in words that name no HTTP. The edge makes `op`
- * from bytes and bytes from `result`; the core knows only these two. Types, no functions. */
+/* op.h: requests and their results, independent of any protocol. A front end (src/edge) parses a
+ * request into a `struct op` and encodes the `struct result`; the node sees only these two.
+ *
+ * Both are tagged unions. `kind` selects one member of the union, the family of that kind, and
+ * only that member may be read or written. Code that handles every kind uses the common part.
+ *
+ *   entry peer   the peer that received the request from the client
+ *   owner        a replica of a key
+ *   row          the unit of storage: a key, or one element of a set or map (`key 0x00 path`)
+ *   sibling      one of several values that were written concurrently
+ *   strong key   a key of a linearizable namespace, which CASPaxos changes
+ *
+ * Peers exchange the numbers of `enum op_kind`, `enum value_type` and `enum update_kind`, so these
+ * must not change. The structs are never stored or sent. */
 #ifndef GOSSAMER_OP_H
 #define GOSSAMER_OP_H
 
 #include "bounds.h"
+#include "cluster_view.h"
 #include "listen.h"
 #include "mesh.h"
 #include "message.h"
@@ -12,102 +25,71 @@
 #include "trace.h"
 #include "types.h"
 
-/* Ties an answer to its question. Chosen by the driver, never 0. */
+/* A request id, which ties a result to its request. The driver chooses it; it is never 0. */
 typedef uint64_t ticket;
 
+/* Each comment ends with the family in `struct op` and the one in `struct result`, or a dash. */
 enum op_kind {
-    OP_GET = 1,    /* read one key; the result holds every sibling, the winner first */
-    OP_PUT = 2,    /* write one key */
-    OP_DELETE = 3, /* delete one key */
-    OP_LIST = 4,   /* keys of a namespace in byte order */
-    OP_LOOKUP = 5, /* who owns a key; with a verify also what each owner holds */
-    /* Answered by the peer itself: */
-    OP_SELF = 6,
-    OP_MEMBERS = 7,
-    OP_CLUSTER = 8,
-    OP_READY = 9,
-    OP_METRICS = 10,
-    OP_OVERLAY = 11, /* iterative FIND_NODE for a key or an id */
+    /* Keys: */
+    OP_GET = 1,         /* reads all siblings of a row (kv, -) */
+    OP_PUT = 2,         /* writes a value (kv, -) */
+    OP_DELETE = 3,      /* deletes a key; a large collection becomes a job (kv, jobs) */
+    OP_UPDATE = 19,     /* applies an `enum update_kind` (kv, -) */
+    OP_LOOKUP = 5,      /* names the owners of a key (kv, lookup) */
+    OP_COLLECTION = 20, /* reads a typed key; of a set or map, one page (collection, -) */
+    /* Many rows: */
+    OP_LIST = 4,     /* lists the keys of `ns` in byte order (list, list) */
+    OP_WATCH = 31,   /* reports changes in `ns` until it is cancelled (watch, watch) */
+    OP_ERASE = 32,   /* starts a job that deletes keys of `ns` (erase, jobs) */
+    OP_SCAN = 21,    /* reads the encoded rows of a partition or of `key` (scan, scan) */
+    OP_RESTORE = 22, /* merges archived rows at a write quorum (restore, restore) */
+    /* The settings of the namespace `ns`; "_default" names the defaults: */
+    OP_SPACE_GET = 15,    /* (-, spaces) */
+    OP_SPACE_PUT = 16,    /* replaces them; CONDITION_ABSENT: only if it has none (space, spaces) */
+    OP_SPACE_LIST = 17,   /* lists the namespaces that have their own (space, spaces) */
+    OP_SPACE_DELETE = 18, /* resets an empty namespace to the defaults (-, -) */
+    /* Channels and services: */
+    OP_PUBLISH = 41,   /* sends a message to the subscribers of a channel (publish, publish) */
+    OP_SUBSCRIBE = 42, /* adds or removes subscriptions (subscribe, channels) */
+    OP_CHANNELS = 43,  /* lists channels or counts their subscribers (channels, channels) */
+    OP_NOTIFY = 44,    /* selects this peer's keyspace notifications (notify, -) */
+    OP_SERVICE = 39,   /* changes the service catalog, or waits for a change (service, -) */
+    /* Views for operators: */
+    OP_SELF = 6,       /* (-, view) */
+    OP_MEMBERS = 7,    /* (feed, view) */
+    OP_CLUSTER = 8,    /* (-, view) */
+    OP_READY = 9,      /* (-, view) */
+    OP_METRICS = 10,   /* (-, view) */
+    OP_EVENTS = 34,    /* this peer's recent events (feed, events) */
+    OP_HOT = 35,       /* the keys that this peer's clients request most (-, found) */
+    OP_CONFLICTS = 36, /* this peer's keys that have siblings (-, found) */
+    OP_GOSSIP = 37,    /* the state of failure detection (-, gossip) */
+    OP_MESH = 40,      /* the mesh as all peers see it (mesh, mesh) */
+    OP_RING = 33,      /* each peer's share; of `ns`, if it has its own replicas (ring, ring) */
+    OP_OVERLAY = 11,   /* a Kademlia lookup of `key` or of an id (overlay, overlay) */
+    OP_PREVIEW = 27,   /* the data that a change of peers would move (preview, preview) */
     /* Administration: */
-    OP_BLOCK = 12,  /* drop mesh traffic with the named peers; replaces the list */
-    OP_LEAVE = 13,  /* hand data over, then stop */
-    OP_JOIN = 14,   /* seeds to try, as text in `key`, comma separated; or an invite */
-    OP_FORGET = 23, /* give up the dead peer whose id is `key`: 32 bytes */
-    OP_DRAIN = 24,  /* `is_on`: let others coordinate; else undo it */
-    /* long work of all peers, with how far it is; before that the peer `key` is told `job_order`,
-       and if `is_on` its JOB_DELETE ends */
-    OP_JOBS = 25,
-    OP_PREVIEW = 27, /* what would move if `limit` peers came and those in `key`, packed as n x
-                        (weight u16 | name size u8 | name), had other weights; 0: they went */
-    OP_KEYS = 28,    /* the cluster's keys: `key_step` with `key_id`; `is_on`: whoever is missing */
-    OP_INVITE = 29,  /* text that admits `limit` newcomers within `ttl_ms` */
-    /* API tokens. KEY_LIST; KEY_INSTALL: one named `key` with `scopes` for what begins with
-     * `prefix`, for `ttl_ms`; KEY_REMOVE: `token` is revoked. */
-    OP_TOKENS = 30,
-    OP_EVENTS = 34, /* what happened here lately; `is_watch`: and what happens from now on */
-    /* What this peer knows of its own work: */
-    OP_HOT = 35,       /* keys that its clients ask for most */
-    OP_CONFLICTS = 36, /* keys with several values, of those it owns */
-    OP_GOSSIP = 37,    /* how it watches the others */
-    OP_REJOIN = 38,    /* forget all members and join again */
-    /* Services (catalog.h): `service_step` with the instance `key` that is registered at the peer
-     * `prefix`, empty: wherever there is one. */
-    OP_SERVICE = 39,
-    /* The mesh as all peers see it; `is_on`: and what was sampled behind `cursor.stamp` */
-    OP_MESH = 40,
-    /* Channels (channel/node_publish.c): */
-    OP_PUBLISH = 41,   /* `body` for whoever listens to `key`, `listen` being CHANNEL or SHARD; the
-                          answer is `number`, of those that heard it. `shows` and `is_on`
-                          are for scripts (node_publish.c) */
-    OP_SUBSCRIBE = 42, /* the client `token` listens to the names in `body`, n x (size u32 | name);
-                          `is_on`: false: no more, no names: to none of `listen`. Its first one is
-                          never over: what is said comes as OP_PUBLISH under that ticket. One about
-                          keyspace events lists database numbers in `prefix`, separated by spaces;
-                          `ns` is that of database 0, and `limit` has the NOTIFY_* bits */
-    OP_CHANNELS = 43,  /* names of `listen` that fit `prefix`, empty: all; `shows`: how many listen
-                          to each of those in `body` */
-    OP_NOTIFY = 44, /* `limit` is what listeners of this peer hear of changes of keys: NOTIFY_* */
-    OP_RING = 33,   /* who owns how much, of `ns` if it has replicas of its own; `is_many`: and who
-                    owns each partition */
-    OP_ERASE = 32,  /* a job deletes the keys of `ns` that begin with `prefix` */
-    OP_WATCH = 31,  /* changes of keys of `ns` that begin with `prefix`, until it is cancelled */
-    OP_WEIGHT = 26, /* `weight` for the peer `key`: its name, or the first digits of its id */
-    /* Settings of namespaces; `ns` names one, "_default" the defaults: */
-    OP_SPACE_GET = 15,
-    OP_SPACE_PUT = 16,    /* replaces its settings by `space`; ABSENT: if it has none */
-    OP_SPACE_LIST = 17,   /* all that have settings of their own; `shows`: or keys */
-    OP_SPACE_DELETE = 18, /* back to the defaults; only while no key is in it */
-    /* CRDT types (docs/internals/types.md#one-merge-function): */
-    OP_COLLECTION = 20, /* what a typed key holds, of a set or map a page: elements with a path
-                           behind `after`, or behind the member or field `body`, that begins with
-                           `prefix`; `limit` of them */
-    OP_UPDATE = 19,     /* one change of a typed row: `key` is a row name, `type` says which change,
-                           `body` its argument as crdt.h tells */
-    /* Rows: */
-    OP_SCAN = 21,    /* rows of a partition, or of the collection `key`, with their objects */
-    OP_RESTORE = 22, /* merge packed rows (rows.h), each made durable at W of its owners */
+    OP_JOIN = 14,   /* (join, -) */
+    OP_REJOIN = 38, /* forgets all members and joins again (-, -) */
+    OP_LEAVE = 13,  /* hands the data over, then stops (-, -) */
+    OP_FORGET = 23, /* removes a dead peer (forget, -) */
+    OP_DRAIN = 24,  /* lets other peers coordinate (drain, -) */
+    OP_BLOCK = 12,  /* drops mesh traffic with some peers (block, -) */
+    OP_WEIGHT = 26, /* (weight, -) */
+    OP_JOBS = 25,   /* lists the jobs of all peers, after an optional order (jobs, jobs) */
+    OP_KEYS = 28,   /* one step of a rotation of the cluster keys (keys, keys) */
+    OP_INVITE = 29, /* creates an invite (invite, invite) */
+    OP_TOKENS = 30, /* lists, creates or revokes API tokens (tokens, tokens) */
+    /* A script has used up its time slice. Any result will do, but the driver should let other work
+     * run, and set the wall clock, before it takes this client's next request. (-, -) */
+    OP_PAUSE = 45,
 };
+#define OP_KINDS (OP_PAUSE + 1)
 
-/* Steps of a rotation of the cluster's keys (keys/node_keys_ask.c). */
-enum key_step { KEY_LIST, KEY_INSTALL, KEY_USE, KEY_REMOVE };
-
-enum service_step {
-    SERVICE_PUT, /* `body` is its registration; at the peer that is asked */
-    SERVICE_REMOVE,
-    SERVICE_DRAIN, /* `is_on`: it gets nothing new */
-    SERVICE_HOLD,  /* `is_on`: maintenance, with `meta` as the reason */
-    SERVICE_BEAT,  /* a heartbeat for the check `after`, empty: for all that wait for one: `limit`
-                      is its enum health, `meta` what it says */
-    SERVICE_LOAD,  /* it says that it is `limit` per cent busy */
-    SERVICE_ROUTE, /* the route `key` of the proxy, as `body` says; `is_on`: false takes it out */
-    SERVICE_WAIT,  /* answered when the service `key`, empty: any, has changed since the change
-                      `cursor.stamp` (catalog_changed), at the latest after `wait_ms` */
-};
-
-/* What a value is, numbered as enum crdt_kind: types of a client's view of a key. */
+/* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
-    TYPE_VALUE = 1,     /* bytes; OP_UPDATE of an element: it is added */
-    TYPE_TOMBSTONE = 2, /* OP_UPDATE of an element: it is removed */
+    TYPE_VALUE = 1, /* bytes */
+    TYPE_TOMBSTONE = 2,
     TYPE_SET = 3,
     TYPE_MAP = 4,
     TYPE_COUNTER = 5,
@@ -115,20 +97,33 @@ enum value_type {
     TYPE_REGISTER = 7,
     TYPE_MVREGISTER = 8,
     TYPE_HLL = 9,
-    TYPE_END = 10, /* OP_UPDATE: a typed key gets `ttl_ms` to live, 0: for ever */
-    /* OP_UPDATE: `body` is a request as table.h spells them, and the new value that is shown the
-       reply; OP_GET: the body is the table */
-    TYPE_TABLE = 11,
-    TYPE_REDIS = 12, /* OP_GET: the body is a value as redis.h tells */
-    TYPE_COUNT = 13,
-    /* OP_UPDATE, many, without a key: `body` changes several keys as one, and the new value that is
-       shown is the reply (txn.h); with `wait_ms` it changes nothing, and is answered when one of
-       the keys is not of the revision any more that it tests, or after so long. Between peers: a
-       key's part in it. */
-    TYPE_TXN = 13,
-    TYPE_EDIT = 14,  /* OP_UPDATE of a key with one order: `body` is steps as edit.h tells */
-    TYPE_ALL = 15,   /* OP_DELETE: everything, and what is in a collection is gone already */
-    TYPE_SAVED = 15, /* OP_UPDATE of a strong key: restores an archived value (node_restore.c) */
+    TYPE_END = 10,   /* the expiry of a typed key */
+    TYPE_TABLE = 11, /* encoded as in table.h */
+    TYPE_REDIS = 12, /* encoded as in redis.h */
+};
+#define TYPE_COUNT (TYPE_REDIS + 1)
+
+/* What an OP_UPDATE does. Up to UPDATE_TABLE, it has the number of the type that it writes; up to
+ * UPDATE_EXPIRY, crdt.h defines its argument (docs/internals/types.md#one-merge-function). */
+enum update_kind {
+    UPDATE_ADD = TYPE_VALUE,        /* adds an element */
+    UPDATE_REMOVE = TYPE_TOMBSTONE, /* removes an element */
+    UPDATE_SET = TYPE_SET,
+    UPDATE_MAP = TYPE_MAP,
+    UPDATE_COUNTER = TYPE_COUNTER,
+    UPDATE_FLAG = TYPE_FLAG,
+    UPDATE_REGISTER = TYPE_REGISTER,
+    UPDATE_MVREGISTER = TYPE_MVREGISTER,
+    UPDATE_HLL = TYPE_HLL,
+    UPDATE_EXPIRY = TYPE_END, /* sets the TTL of a typed key, or removes it */
+    /* The rest apply to strong keys. The value in the result is the reply to the argument. */
+    UPDATE_TABLE = TYPE_TABLE, /* a request of table.h */
+    /* With is_multi_row and no key: a transaction (txn.h). With wait_ms it changes nothing, and
+     * waits until a key has another revision than the one it tests. Between peers: one step of a
+     * transaction at one key. */
+    UPDATE_TXN = 13,
+    UPDATE_EDIT = 14,    /* steps of edit.h */
+    UPDATE_RESTORE = 15, /* writes an archived value (node_restore.c) */
 };
 
 enum consistency {
@@ -138,463 +133,570 @@ enum consistency {
     CONSISTENCY_ALL = 3
 };
 
-/* Conditions of a request; more than one bit may be set. `etags` belongs to MATCH and NONE_MATCH.
- */
+/* The preconditions of a request; several may be set. */
 #define CONDITION_MATCH 1u /* If-Match: "a", "b" */
-/* If-None-Match: "a". OP_DELETE without tags: unless it is a lock that somebody holds. */
+/* If-None-Match: "a". An OP_DELETE without entity tags: unless the key is a lock that is held. */
 #define CONDITION_NONE_MATCH 2u
 #define CONDITION_EXISTS 4u /* If-Match: * */
 #define CONDITION_ABSENT 8u /* If-None-Match: * */
 #define OP_ETAGS_MAX 8
 
-/* Where a watcher is (watch/node_watch.c): it was told all that owners took up to `stamp`, each by
- * its own clock, except for `missing` peers. */
+/* The position of a watcher (watch/node_watch.c). It has received every change that the owners
+ * accepted up to `stamp`, each by its own clock, except those of `missing` peers. */
 struct watch_cursor {
-    uint64_t stamp; /* 0: none */
+    uint64_t stamp; /* 0: no position */
     uint8_t missing;
-    uint64_t scope; /* stands for the keys and for who owned them */
+    uint64_t scope; /* a hash of the key range and of its placement */
 };
 
-/* Slices live as long as the event that carries the op; the core copies what it keeps. */
-struct op {
-    enum op_kind kind;
-    enum consistency consistency;
-    uint32_t timeout_ms; /* 0: the configured default */
-    uint8_t sloppy;      /* writes: enum sloppy_policy; DEFAULT: as the namespace says */
-    uint8_t condition;   /* CONDITION_* bits */
-    uint8_t etag_count;
-    bool is_verify; /* OP_LOOKUP: ask every owner */
-    uint8_t type;   /* OP_UPDATE: enum value_type; OP_DELETE: only values of this type, 0: all */
-    /* OP_DELETE: what is in a collection goes first. OP_UPDATE: `body` is n x (path length u16 |
-     * path | type u8 | argument length u32 | argument), changes of rows of `key`; from a client
-     * only. */
-    bool is_many;
-    bool is_on;     /* OP_DRAIN; OP_KEYS: forced; OP_FORGET: expelled; OP_SCAN: one row; txn.h */
-    bool is_forced; /* OP_FORGET: without a majority too; OP_SCAN: degraded partitions only */
-    bool is_watch;  /* OP_MEMBERS, OP_EVENTS: more follows the answer, until the ticket is cancelled
-                     */
-    uint8_t script; /* OP_UPDATE of many, TYPE_TXN: enum script_step */
-    uint16_t key_id;                /* OP_KEYS */
-    enum key_step key_step;         /* OP_KEYS, OP_TOKENS */
-    uint8_t job_order;              /* OP_JOBS: enum job_order */
-    enum service_step service_step; /* OP_SERVICE */
-    enum listen_kind listen;        /* OP_PUBLISH, OP_SUBSCRIBE, OP_CHANNELS */
-    uint8_t scopes;                 /* OP_TOKENS: TOKEN_* bits */
-    uint64_t token;                 /* OP_TOKENS: its id; OP_SUBSCRIBE: a number of the edge's */
-    uint16_t weight;                /* OP_WEIGHT: 1/256 */
-    bool shows; /* OP_UPDATE: the new value is wanted with the answer; OP_LIST, OP_WATCH: values
-                   are, up to WATCH_VALUE_MAX bytes each */
-    uint32_t wait_ms; /* OP_GET: how long to wait until there is news: a value that `condition` does
-                         not name, or any where there is none; 0: not at all. OP_WATCH: not 0: the
-                         answer is one, at the first change or after so long. OP_ERASE: not 0: the
-                         answer comes when all is deleted */
-    bool has_siblings; /* OP_GET: every sibling is shown, so the context covers them all */
-    bool is_fresh;     /* OP_GET: what an owner said to somebody else lately will not do */
-    bool is_brief;     /* neither context, etags nor route are wanted with the answer */
-    uint32_t limit;    /* OP_LIST: items wanted; 0: LIST_LIMIT_DEFAULT. OP_SCAN: rows, 0: as many
-                          as there may be in a page */
-    uint64_t ttl_ms;   /* OP_PUT: how long the value lives, at most TTL_MAX_MS; 0: for ever.
-                          OP_UPDATE: the key, whose type is one of a single row; 0: as before */
-    uint64_t ends_ms;  /* beside ttl_ms: the end, if the client named a time of day; 0: none */
-    /* OP_SCAN without a key: rows of this partition, all or those of `ns`. With one: rows named
-     * `key 0x00 ...`, the elements of a collection. */
-    uint32_t partition;
-    /* OP_RESTORE: not 0: what is there is superseded; one number per restore, drawn at random,
-     * makes the actors of what comes (node_replace.c). */
-    uint64_t replace;
-    /* OP_WATCH: changes behind it are wanted, stamp 0: from now on. OP_LIST: that of the first
-     * page, stamp 0: this is the first. */
-    struct watch_cursor cursor;
-    bool is_onward; /* OP_SCAN of a partition: go on with those behind it until the page is full */
-    uint64_t etags[OP_ETAGS_MAX];
-    struct slice ns, key;     /* OP_BLOCK: comma separated names or ids in `key` */
-    struct slice prefix;      /* OP_LIST */
-    struct slice after;       /* OP_LIST: exclusive start, empty from the beginning; OP_SCAN: a row
-                                 name, or `next` of the page before when a partition is scanned */
-    struct slice context;     /* causal context token as the client sent it; empty: blind */
-    struct slice idempotency; /* key of a write that is to take effect once; empty: none */
-    struct dot
-        once; /* names a change of a key with one order, by the peer that took it; stamp 0: none */
-    bool is_again; /* and another owner may have made it */
-    uint64_t over; /* nobody asks any more for changes that its peer named below this stamp */
-    /* Writes of a key with one order: the lock they are made under, as a hash of its name, and the
-     * holder's token. Refused (PRECONDITION) where a later one of this lock was seen. stamp 0: none
-     */
-    struct dot fence;
-    struct slice session;        /* session token as the client sent it, or "new"; empty: none */
-    struct slice meta;           /* OP_PUT: encoded metadata (meta fields below) */
-    struct slice body;           /* OP_PUT; OP_RESTORE: rows */
-    struct space_settings space; /* OP_SPACE_PUT */
-    uint8_t balance;             /* enum balance_policy: which owner is asked first */
-    uint64_t client;             /* hash of the client's address, the same at every peer */
-    struct hash16 trace;         /* id of the trace it belongs to; zero: none */
-};
-
-/* What a watcher is told (docs/reference/watching.md). */
-enum watch_event {
-    WATCH_OPEN,     /* the stream stands, nothing is promised yet */
-    WATCH_READY,    /* every change from here on is told */
-    WATCH_BEAT,     /* nothing happened, but `cursor` went on */
-    WATCH_PUT,      /* `key` has the value `values[0]` */
-    WATCH_CONFLICT, /* and more beside it */
-    WATCH_DELETE,   /* `key` has none: REASON_DELETED, REASON_EXPIRED */
-    WATCH_RESET,    /* changes may have been missed: REASON_OLD, _UNKNOWN, _OVERFLOW */
-};
-enum watch_reason {
-    REASON_DELETED,  /* somebody did it */
-    REASON_EXPIRED,  /* its time to live is over */
-    REASON_OLD,      /* what came after the cursor is not remembered any more */
-    REASON_UNKNOWN,  /* too few owners tell of all they took since */
-    REASON_OVERFLOW, /* the client was too slow */
-};
-
-/* Metadata of a value: fields (tag u8 | length u16 big-endian | bytes), tags ascending, USER may
- * repeat. The edge writes and reads them; the core only carries them. */
+/* The tags of a value's metadata, which is a sequence of (tag u8 | length u16 big-endian | bytes)
+ * in ascending order of tags. Only META_USER may repeat. The node does not interpret it. */
 enum meta_tag {
     META_CONTENT_TYPE = 1,
     META_CONTENT_ENCODING = 2,
     META_CACHE_CONTROL = 3,
-    META_USER = 4, /* "name: value" of one Gossamer-Meta-* field, name without the prefix */
+    META_USER = 4, /* "name: value" of one Gossamer-Meta-* field, without that prefix */
 };
 
-/* What is known of a write that did not succeed (docs/reference/clients.md#errors-and-retries). */
+/* --- requests */
+
+struct op_kv {
+    struct slice body;    /* the value to write, or the argument of the update */
+    struct slice meta;    /* the metadata of the value (enum meta_tag) */
+    struct slice context; /* the client's causal context; empty: a blind write */
+    uint64_t ttl_ms;      /* at most TTL_MAX_MS; 0: none is requested */
+    uint64_t expires_ms;  /* the expiry as a wall clock time, if it was given as one; otherwise 0 */
+    /* The hashed name of the lock under which a strong key is written, and the fencing token. The
+     * write fails with PRECONDITION if the key has seen a later token. Stamp 0: no lock. */
+    struct dot fence;
+    /* The id that the entry peer gives a write of a strong key, so that a retry is not applied
+     * twice. Stamp 0: none. */
+    struct dot once;
+    uint64_t over; /* the entry peer retries no write whose id is below this stamp */
+    struct {
+        uint64_t revision;
+        enum value_type type;
+        bool replaces; /* it also replaces a newer value */
+    } archived;        /* the value of an UPDATE_RESTORE */
+    struct {
+        uint8_t script;        /* enum script_step (txn.h) */
+        bool is_drop;          /* it only deletes keys, and writes no transaction record */
+        bool locks_reads;      /* SCRIPT_END: it locks its keys even if it only reads */
+        bool will_take;        /* with wait_ms: the client will consume what it waits for */
+    } txn;                     /* an UPDATE_TXN from a client */
+    enum update_kind update;   /* OP_UPDATE */
+    enum value_type only_type; /* OP_DELETE: deletes only values of this type; 0: all */
+    uint32_t item_index;       /* OP_GET for a listing with values: the key's index in the page */
+    /* The request may change several rows, so the entry peer divides it. An OP_DELETE removes the
+     * elements of a collection first. The body of an OP_UPDATE other than UPDATE_TXN is then
+     * n x (path length u16 | path | update_kind u8 | argument length u32 | argument). */
+    bool is_multi_row;
+    bool is_emptied;    /* OP_DELETE: the elements of a collection have been removed already */
+    bool is_again;      /* another owner may already have applied the write `once` */
+    bool returns_value; /* OP_UPDATE: the result holds the new value */
+    bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */
+    bool is_fresh;      /* OP_GET: it bypasses the cache of hot keys */
+    bool is_verify;     /* OP_LOOKUP: it asks each owner what it holds */
+};
+
+/* Paths are described in docs/internals/types.md#collections. */
+struct op_collection {
+    struct slice prefix;      /* only paths that begin with this */
+    struct slice after;       /* only paths after this one */
+    struct slice start_after; /* only what follows this member or field; it overrides `after` */
+    uint32_t limit;           /* elements; 0: the default */
+};
+
+struct op_list {
+    struct slice prefix;
+    struct slice after;         /* the exclusive start; empty: the first key */
+    struct watch_cursor cursor; /* from the result of the first page; stamp 0: this is the first */
+    uint32_t limit;             /* keys; 0: LIST_LIMIT_DEFAULT */
+    bool with_values;           /* those of at most WATCH_VALUE_MAX bytes */
+};
+
+struct op_watch {
+    struct slice prefix;
+    struct watch_cursor cursor; /* changes after it are reported; stamp 0: from now on */
+    bool with_values;           /* those of at most WATCH_VALUE_MAX bytes */
+};
+
+/* With a key, the job continues the OP_DELETE of one large collection. */
+struct op_erase {
+    struct slice prefix;
+    struct slice context;      /* of that OP_DELETE */
+    enum value_type only_type; /* of that OP_DELETE */
+};
+
+/* With a key, it reads the elements of that collection. Without one, it reads the rows of
+ * `partition`: those of `ns`, or all. */
+struct op_scan {
+    struct slice after; /* a row name; in a partition, `next` of the previous result */
+    uint32_t partition;
+    uint32_t limit;        /* rows; 0: a full page */
+    bool is_onward;        /* it continues with the next partitions until the page is full */
+    bool is_single_row;    /* it reads only the row `key` */
+    bool is_degraded_only; /* it reads only degraded partitions */
+};
+
+struct op_restore {
+    struct slice rows; /* encoded as in rows.h */
+    /* If not 0, the rows supersede the present ones. The client draws one random number for the
+     * whole restore, from which the actors of the rows are derived (node_replace.c). */
+    uint64_t replace_id;
+};
+
+/* A script publishes in two requests (channel/node_publish.c). */
+enum publish_mode {
+    PUBLISH_SEND,      /* sends the message, unless the peer is overloaded */
+    PUBLISH_CHECK,     /* before the commit: only checks for overload */
+    PUBLISH_COUNT,     /* before the commit: also counts the subscribers */
+    PUBLISH_COMMITTED, /* after the commit: sends the message, and is never refused */
+};
+
+struct op_publish {
+    struct slice channel, message;
+    enum listen_kind listen; /* LISTEN_CHANNEL or LISTEN_SHARD */
+    enum publish_mode mode;
+};
+
+/* A client's first subscription stays open: messages arrive under its request id, as results of
+ * the kind OP_PUBLISH. */
+struct op_subscribe {
+    struct slice names; /* n x (size u32 | name); empty, to unsubscribe: all of the kind `listen` */
+    /* The numbers of the databases whose keyspace events are wanted, separated by spaces. `ns` is
+     * then the namespace of database 0. */
+    struct slice databases;
+    uint64_t subscriber;  /* the front end's number for the client */
+    uint32_t notify_mask; /* with `databases`: NOTIFY_* bits */
+    enum listen_kind listen;
+    bool is_subscribe; /* false: it unsubscribes */
+};
+
+struct op_channels {
+    struct slice pattern; /* only the channels that match; empty: all */
+    struct slice names;   /* n x (size u32 | name) */
+    enum listen_kind listen;
+    bool is_count; /* it counts the subscribers of each of `names`, and ignores `pattern` */
+};
+
+enum service_step {
+    SERVICE_PUT, /* registers `record` at this peer */
+    SERVICE_REMOVE,
+    SERVICE_DRAIN, /* the instance gets no new requests */
+    SERVICE_HOLD,  /* maintenance, with a `reason` */
+    SERVICE_BEAT,  /* a heartbeat for `check`, with `health` and `output` */
+    SERVICE_LOAD,  /* reports `load_percent` */
+    SERVICE_ROUTE, /* stores `record` as the proxy route `id` */
+    SERVICE_WAIT,  /* waits until the service `name` has changed since `known_change` */
+};
+
+struct op_service {
+    struct slice id;     /* of the instance or route */
+    struct slice peer;   /* where the instance is registered; empty: at any peer */
+    struct slice record; /* encoded as in catalog.h */
+    struct slice check;  /* empty: every check that expects heartbeats */
+    struct slice name;   /* empty: any service */
+    struct slice reason, output;
+    uint64_t known_change; /* from catalog_changed */
+    enum service_step step;
+    uint32_t load_percent;
+    uint8_t health;  /* enum health (catalog.h) */
+    bool is_enabled; /* false ends a drain or a hold, and removes a route */
+};
+
+struct op_space {
+    struct space_settings settings; /* OP_SPACE_PUT */
+    bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
+};
+
+struct op_mesh {
+    uint64_t since;    /* a sample number */
+    bool with_history; /* it includes the samples after `since` */
+};
+
+struct op_preview {
+    struct slice weights; /* n x (weight u16 | name size u8 | name); weight 0: the peer leaves */
+    uint32_t added_peers;
+};
+
+struct op_forget {
+    struct slice id; /* NODE_ID_SIZE bytes */
+    bool expels;     /* the peer may not join again */
+    bool is_forced;  /* even without a majority */
+};
+
+struct op_weight {
+    struct slice peer; /* a name, or the first digits of an id */
+    uint16_t value;    /* in units of 1/256 */
+};
+
+struct op_jobs {
+    struct slice peer; /* receives the order and the cancellation; empty: no peer does */
+    enum job_order order;
+    bool cancels_deletion;
+};
+
+enum key_step { KEY_LIST, KEY_INSTALL, KEY_USE, KEY_REMOVE };
+
+struct op_keys {
+    enum key_step step;
+    uint16_t id;
+    bool is_forced; /* even if some members have not acknowledged the key ring */
+};
+
+struct op_invite {
+    uint64_t ttl_ms;
+    uint32_t uses; /* how many peers it admits */
+};
+
+enum token_step { TOKENS_LIST, TOKENS_CREATE, TOKENS_REVOKE };
+
+/* TOKENS_REVOKE uses `id`, and TOKENS_CREATE the other fields. */
+struct op_tokens {
+    struct slice name;
+    struct slice prefix; /* the token covers only the keys that begin with this */
+    uint64_t ttl_ms;     /* 0: it never expires */
+    uint64_t id;
+    enum token_step step;
+    uint8_t scopes; /* TOKEN_* bits */
+};
+
+/* A request. Its slices live as long as the event that carries it. The node copies those that it
+ * keeps, so a new slice needs an entry in the table of node_op_keep. */
+struct op {
+    enum op_kind kind;
+    enum consistency consistency;
+    uint32_t timeout_ms; /* 0: the configured default */
+    /* How long the result may be held back until there is a change to report; 0: not at all. An
+     * OP_GET waits for a value that meets `condition`, or for any value. An OP_WATCH then has one
+     * result only. */
+    uint32_t wait_ms;
+    uint8_t sloppy;    /* enum sloppy_policy */
+    uint8_t balance;   /* enum balance_policy: which owner is tried first */
+    uint8_t condition; /* CONDITION_* bits */
+    uint8_t etag_count;
+    bool is_brief;                /* the result needs no context, entity tags or route */
+    bool awaits_job;              /* if the request starts a job, the result waits for its end */
+    uint64_t etags[OP_ETAGS_MAX]; /* of CONDITION_MATCH or CONDITION_NONE_MATCH */
+    struct slice ns;              /* empty: the request concerns no single namespace */
+    struct slice key;             /* a row name; empty: the request concerns no single key */
+    struct slice session;         /* the client's session token, or "new"; empty: none */
+    struct slice idempotency;     /* the idempotency key; empty: none */
+    uint64_t client;              /* a hash of the client's address, the same at every peer */
+    struct hash16 trace;          /* the trace id; zero: none */
+    union {
+        struct op_kv kv;
+        struct op_collection collection;
+        struct op_list list;
+        struct op_watch watch;
+        struct op_erase erase;
+        struct op_scan scan;
+        struct op_restore restore;
+        struct op_space space;
+        struct op_publish publish;
+        struct op_subscribe subscribe;
+        struct op_channels channels;
+        struct op_service service;
+        struct op_mesh mesh;
+        struct op_preview preview;
+        struct op_forget forget;
+        struct op_weight weight;
+        struct op_jobs jobs;
+        struct op_keys keys;
+        struct op_invite invite;
+        struct op_tokens tokens;
+        struct {
+            uint32_t mask; /* NOTIFY_* bits */
+        } notify;
+        struct {
+            bool is_followed; /* changes follow as further results, until it is cancelled */
+        } feed;
+        struct {
+            bool with_partitions; /* the result names the owners of each partition */
+        } ring;
+        struct {
+            struct slice id; /* NODE_ID_SIZE bytes; empty: `key` is looked up */
+        } overlay;
+        struct {
+            struct slice seeds; /* addresses separated by commas, or an invite */
+        } join;
+        struct {
+            bool is_enabled;
+        } drain;
+        struct {
+            struct slice peers; /* names or ids separated by commas; they replace the list */
+        } block;
+    };
+};
+
+/* op_is_kv returns whether a request is of the family `kv`. */
+static inline bool op_is_kv(const struct op *op)
+{
+    return op->kind == OP_GET || op->kind == OP_PUT || op->kind == OP_DELETE ||
+           op->kind == OP_UPDATE || op->kind == OP_LOOKUP;
+}
+
+/* op_is_update returns whether a request is an OP_UPDATE of the given kind. */
+static inline bool op_is_update(const struct op *op, enum update_kind update)
+{
+    return op->kind == OP_UPDATE && op->kv.update == update;
+}
+
+/* op_key_prefix returns the prefix of all keys that a request concerns: its key, if it has one. */
+static inline struct slice op_key_prefix(const struct op *op)
+{
+    return op->key.size > 0       ? op->key
+           : op->kind == OP_LIST  ? op->list.prefix
+           : op->kind == OP_WATCH ? op->watch.prefix
+           : op->kind == OP_ERASE ? op->erase.prefix
+                                  : SLICE_NONE;
+}
+
+/* op_may_wait returns whether the result may be held back on purpose. */
+static inline bool op_may_wait(const struct op *op)
+{
+    return op->wait_ms > 0 || op->awaits_job;
+}
+
+/* --- results */
+
+/* What is known of a write that failed (docs/reference/clients.md#errors-and-retries). */
 enum outcome {
-    OUTCOME_NONE = 0,       /* not a write, or it succeeded */
-    OUTCOME_NOT_STORED = 1, /* certainly not applied, now or later */
-    OUTCOME_PARTIAL = 2,    /* at least one owner has it, it will spread */
+    OUTCOME_NONE = 0,       /* it succeeded, or was not a write */
+    OUTCOME_NOT_STORED = 1, /* it was not applied, and never will be */
+    OUTCOME_PARTIAL = 2,    /* at least one owner has it, so it will spread */
     OUTCOME_UNKNOWN = 3,    /* it may appear later or never */
 };
 
-/* Roles of a peer in one request, for Gossamer-Route. */
+/* The roles of a peer in one request, for Gossamer-Route. */
 #define ROLE_EDGE 1u
 #define ROLE_COORD 2u
 #define ROLE_REPLICA 4u
 #define ROLE_FAILED 8u
-#define ROLE_HINT 16u /* took a hint: some owner lacks the write */
+#define ROLE_HINT 16u /* it stored a hint, because an owner lacks the write */
 
 struct route_hop {
     struct label name;
     uint8_t roles;
-    uint32_t
-        took_us; /* from the question to the answer; the coordinator's: all it did. 0: unknown */
+    uint32_t took_us; /* its response time; for the coordinator, of all its work. 0: unknown */
 };
 
-struct result_value {
-    uint64_t etag;        /* hash of the dot: changes with every write of the value */
-    uint64_t modified_ms; /* wall clock time of the write */
-    uint64_t revision;    /* of a strong key; otherwise 0 */
-    uint64_t expires_ms;  /* wall clock at which it turns into a tombstone, 0: never */
-    bool is_tombstone;
-    uint8_t type;  /* enum value_type */
-    uint32_t size; /* bytes of the body, also when `body` is not carried (listings) */
-    struct slice meta, body;
-};
-
-struct result_item {
-    struct slice key;
-    uint32_t siblings;
-    struct result_value value; /* the winner, without body if no values were asked for */
-    struct slice ns, object;   /* OP_SCAN: and what its owners hold, merged and encoded */
-    bool is_apart;             /* OP_SCAN of a collection: they hold different states of it */
-};
-
-struct result_member {
-    struct node_id id;
-    struct label name, host, zone;
-    struct slice tags; /* as in a self_record */
-    enum member_rank rank;
-    uint8_t place_state; /* enum place_state, 0: not on the list */
-    uint64_t incarnation;
-    uint16_t weight;
-    struct address mesh;
-    uint16_t http_port;
-    uint32_t rtt_us, rtt_var_us; /* smoothed, 0 unknown */
-    uint64_t since_ms;           /* wall clock of the last change of state in this view */
-    bool is_self, is_blocked;
-    uint32_t hints;  /* rows it lacks, as the answering peer remembers */
-    uint64_t lag_ms; /* since when it lacks the oldest of them */
-};
-
-struct result_owner {
-    struct node_id id;
-    struct label name;
-    enum member_rank rank;
-    bool is_base, is_target;
-    enum status answer; /* is_verify: OK, MISSING, or why it did not answer */
-    uint64_t etag;      /* is_verify: of the winner, 0 when none */
-    uint32_t hints;     /* peers that remember that it lacks the key; is_verify: of all owners */
-};
-
-/* One step of an overlay lookup. */
-struct result_hop {
-    struct node_id id;
-    struct address address;
-    uint32_t rtt_us, contacts;
-    uint8_t prefix; /* bits shared with the target */
-    bool is_answered;
-};
-
-struct result_space {
-    struct slice name;
-    struct space_settings own;  /* what is set for it */
-    struct space_settings full; /* what holds: every bit is set */
-    uint64_t keys, bytes;       /* OP_SPACE_LIST that shows them: in it, each key once */
-    uint64_t used;              /* of its quota, in bytes, as last heard; 0 where it has none */
-};
-
-struct result_self {
-    struct node_id id;
-    struct label name, host, zone;
-    uint8_t cluster_id[CLUSTER_ID_SIZE];
-    uint8_t place_state;
-    uint16_t weight;
-    struct address mesh;
-    uint16_t http_port;
-    uint64_t incarnation, uptime_s, keys, bytes;
-    bool is_read_only, is_recovering, is_ready, is_draining;
-    uint32_t blocked;
-};
-
-/* What a peer that is dead for long still waits for before it is forgotten (node_forget.c). */
-enum forget_wait {
-    FORGET_NOBODY,     /* nobody is dead for so long */
-    FORGET_MAJORITY,   /* a majority of the list was not seen alive all the time */
-    FORGET_PACE,       /* one was forgotten lately, or the peer asked has just started */
-    FORGET_HOSTS,      /* fewer hosts than replicas would stay */
-    FORGET_OWNERS,     /* a partition would keep too few sound owners */
-    FORGET_ACKS,       /* a majority has not agreed yet */
-    FORGET_NEW_OWNERS, /* it is forgotten, others are taking over its share */
-};
-
-/* Long work of one peer. */
-enum job_kind {
-    JOB_JOIN,     /* a newcomer pulls its share */
-    JOB_LEAVE,    /* a leaver hands its share over */
-    JOB_WEIGH,    /* a peer changes its weight: what it gains */
-    JOB_INHERIT,  /* what a peer gains from one that is forgotten or wants to hold less */
-    JOB_REFILL,   /* a peer in recovery compares its copies with others */
-    JOB_HAND_OFF, /* rows it owns no more go to their owners */
-    JOB_DELETE,   /* it deletes many keys for a client; seen after its end until the next one */
-    JOB_KINDS
-};
-/* What a peer is told to do with its jobs (JOBS). */
-enum job_order {
-    JOB_NO_ORDER,
-    JOB_DELETION_PAUSES,
-    JOB_DELETION_RUNS,
-    JOB_MOVES_PAUSE,
-    JOB_MOVES_RUN
-};
-enum job_state {
-    JOB_RUNNING,
-    JOB_WAITING,
-    JOB_PAUSED,
-    JOB_DONE,
-    JOB_FAILED,
-    JOB_CANCELLED,
-    JOB_STATES
-};
-struct result_job {
-    enum job_kind kind;
-    enum job_state state;
-    struct node_id id;                /* of the peer that does it: the first 8 bytes, the rest 0 */
-    struct label name, of;            /* of that peer; of the one whose move this is part of */
-    uint64_t done, total;             /* bytes, of JOB_DELETE keys; total 0: nothing is known yet */
-    uint64_t rate;                    /* of them a second since it began */
-    uint32_t parts_done, parts_total; /* partitions */
-    uint32_t since_s;                 /* it has run for so long */
-    struct slice about;               /* JOB_DELETE: namespace/prefix */
-};
-
-/* A trace point that spoke, in words by trace_words. */
-struct result_event {
-    enum trace_code code;
-    uint32_t folded; /* how many of its kind came before it that are not shown */
-    uint64_t wall_ms, numbers[3];
-    const struct label *names; /* 3: of the peers among the numbers; NULL while it is remembered */
-};
-
-/* How a peer watches the others (swim.h). */
-struct result_gossip {
-    uint64_t incarnation, digest;
-    uint32_t health, health_max; /* 0: it has no doubt of itself */
-    uint64_t period_us;          /* one member is probed in it */
-    uint64_t suspicion_us;       /* a suspect has at least so long to object */
-    uint32_t members, live, suspects;
-    uint32_t news;   /* members of whom others are still being told */
-    uint32_t probes; /* that wait for an answer */
-    uint32_t seeds, seeds_silent;
-    /* since the start; messages and bytes are those of all traffic between peers */
-    uint64_t suspicions, refutations, messages_in, messages_out, bytes_in, bytes_out;
-};
-
-/* Enough for one summary sentence and its warnings. */
-struct result_cluster {
-    uint32_t alive, suspect, dead, left;
-    uint32_t joining, active, leaving, forgotten, weighing; /* on the placement list */
-    uint32_t returned; /* were given up, are alive, and hand over what they hold */
-    enum forget_wait forget_wait;
-    struct label forget_name; /* whom that is about */
-    /* Of those who are dead or forgotten and still on the list, the first: */
-    uint32_t away_count;
-    struct label away[CLUSTER_AWAY_MAX];
-    uint32_t full_count; /* peers whose disks take no new values, and the first of them */
-    struct label full[CLUSTER_AWAY_MAX];
-    uint8_t cell_bits; /* first bits that the ids of all these peers share; 0: there is one cell */
-    uint32_t partitions, partitions_moving, partitions_unavailable, partitions_under;
-    struct result_outage outage;    /* why partitions are unavailable, and in which namespaces */
-    uint64_t tombstones;            /* rows of this peer in which nothing is live */
-    struct label tombstones_absent; /* an owner they wait for, empty: none is away */
-    uint32_t partitions_uncounted;  /* since the store was opened: served, not compared yet */
-    uint32_t partitions_differing;  /* from a live peer's, when last compared */
-    uint32_t compared_s;            /* since the live peer compared longest ago was */
-    uint32_t partitions_diverged;   /* known not to be equal at all their owners */
-    uint32_t hints;                 /* rows some owner lacks, as this peer remembers */
-    uint64_t hints_dropped;         /* left to anti-entropy so far */
-    bool are_hints_lost;            /* of some, and no comparison has found all equal since */
-    struct label hints_for;         /* the owner that lacks most, empty: none does */
-    uint64_t unconfirmed_ms;        /* since when the oldest of them is lacking */
-    uint64_t siblings;              /* keys of the cell with more than one value */
-    struct result_copies copies;    /* OP_CLUSTER */
-    uint32_t replicas;
-    uint64_t layout;
-    bool is_founded, is_ready, is_recovering, is_read_only, is_draining;
-    bool has_strong;        /* there are namespaces with one order */
-    uint64_t lease_tables;  /* with leases whose time this peer counts */
-    uint64_t leases_ended;  /* by this peer, because nobody renewed them */
-    uint64_t lease_ended_s; /* since the last one did */
-    uint32_t blocked;
-    struct label clock_of;  /* whose wall clock is farthest from most others', empty: all agree */
-    int64_t clock_ahead_ms; /* by so much; below 0: it is behind */
-    uint32_t seeds, seeds_silent;
-    uint64_t key_id_seen; /* a cluster key id that peers used and we do not have, 0: none */
-    uint64_t key_id_ours;
-    struct address key_from; /* who used it */
-    uint64_t scrub_age_s,
-        scrub_rows; /* of this peer: since all rows were verified; rows verified */
-    uint64_t rows_corrupt, rows_repaired; /* found, replaced */
-    uint64_t rows_quarantined;            /* waiting for other owners */
-};
-
-/* A cell, as one of its peers sees it: all peers whose ids begin with the same bits. */
-struct result_cell {
-    uint64_t id8; /* of one of them */
-    uint8_t bits;
-    bool is_silent; /* nobody in there has answered; it may be several */
-    uint32_t alive, suspect, dead, left;
-    uint32_t missing; /* OP_KEYS: members that have not acknowledged the ring */
-};
-
-/* One element of a set or map. */
-struct result_element {
-    struct slice path; /* docs/internals/types.md#collections */
-    unsigned types;    /* what its row holds, as in a result */
-    bool is_true;
-    int64_t number;
-    uint32_t value_count; /* of registers */
-    const struct result_value *values;
-};
-
-/* What a member says of the ring of cluster keys. */
-enum key_ack { KEY_SILENT, KEY_BEHIND, KEY_ACKNOWLEDGED };
-struct result_key_member {
-    uint64_t id8;
-    struct label name;
-    enum key_ack ack;
-};
-
-/* An owner that did not answer, for the error's detail. */
+/* An owner that did not reply, for the detail of an error. */
 struct result_absent {
     struct label name;
     enum member_rank rank;
 };
 
-/* The answer. Slices and arrays live until effects_reset; an edge that must keep them copies. */
-struct result {
-    enum op_kind kind;
-    enum status status;
-    bool is_more; /* further results follow under this ticket, until it is cancelled */
-    enum outcome outcome;
-    bool is_created;               /* OP_PUT: nothing was there before */
-    bool is_copy;                  /* OP_GET: an owner said it within the last second */
-    uint8_t acks, required, total; /* owners that answered, that had to, that there are */
-    uint64_t etag;                 /* after a write */
-    uint64_t revision;    /* of a key with one order: rises with each change; 0: it has none */
-    uint64_t expires_ms;  /* OP_PUT: when the value will expire, 0: never */
-    struct slice context; /* token text; empty: none */
-    struct slice session; /* the next token, if the request had one */
-    uint8_t route_count;
-    struct route_hop *route; /* route_count of them */
-    uint32_t took_ms;
-    uint8_t absent_count;
-    const struct result_absent *absent; /* absent_count of them */
-
-    uint64_t quota, quota_used; /* STATUS_QUOTA: bytes the namespace may hold, and holds */
-
-    unsigned types; /* OP_GET, STATUS_TYPE: what the key holds, bit 1 << enum value_type each */
-    bool is_true;   /* of a flag */
-    bool is_beyond; /* the sum of a counter is beyond 64 bits */
-    int64_t number; /* of a counter: the sum; of an hll: the estimate */
-
-    uint32_t element_count; /* OP_COLLECTION */
-    const struct result_element *elements;
-    uint32_t value_count; /* OP_GET: siblings, the winner first; 0 with STATUS_OK never happens */
-    const struct result_value *values;
-    uint32_t item_count; /* OP_LIST, OP_SCAN: `key` is the row name, tombstones are among them */
-    const struct result_item *items;
-    bool is_truncated; /* OP_LIST: more items follow the last. OP_SCAN: more may follow `next` */
-    /* OP_SCAN, truncated: the page is complete up to this row key of `partition`; empty, of an
-     * onward one: up to the end of the partition before. */
-    struct slice next;
-    uint32_t partition_count; /* OP_SCAN: of the cluster; OP_RING: of the class */
-    uint32_t row_count;       /* OP_RESTORE: rows that are durable now */
-    uint32_t known_count; /* same: those left alone; `number` of them differ, `items` names them */
-    uint32_t member_count;
-    const struct result_member *members; /* OP_MEMBERS */
-    uint64_t digest;                     /* OP_MEMBERS, OP_CLUSTER: of all records */
-    uint32_t owner_count;
-    const struct result_owner *owners; /* OP_LOOKUP */
-    uint32_t partition;
-    uint64_t layout;
-    uint32_t space_count;
-    const struct result_space *spaces; /* OP_SPACE_*: names ascending */
-    bool is_counting;                  /* a peer has not counted all its rows yet */
-    uint32_t job_count;
-    const struct result_job *jobs; /* OP_JOBS, OP_ERASE */
-    uint32_t silent_count;         /* of those that were all asked: peers that did not answer */
-    uint32_t token_count;
-    const struct token *tokens;    /* OP_TOKENS: those not revoked, or the new one */
-    struct slice secret;           /* OP_TOKENS: its text, this once */
-    uint8_t key_count;             /* OP_KEYS: ids, the primary first */
-    uint16_t keys[4], key_changed; /* of the step: the key it was about */
-    struct slice invite;           /* OP_INVITE: secret; it ends at `expires_ms` */
-    uint32_t key_member_count;
-    const struct result_key_member *key_members;
-    uint32_t flow_count; /* OP_PREVIEW */
-    const struct result_flow *flows;
-    uint32_t moved, slots; /* OP_PREVIEW: copies of partitions that would move, of so many */
-    uint64_t moved_bytes;
-    const struct result_heard *heard; /* OP_PUBLISH, is_more */
-    uint32_t channel_count;           /* OP_SUBSCRIBE, OP_CHANNELS */
-    const struct result_channel *channels;
-    enum watch_event event; /* OP_WATCH */
-    enum watch_reason reason;
-    struct slice key;
-    struct watch_cursor cursor; /* OP_LIST: from before the first item was read; stamp 0: none */
-    uint32_t hop_count;
-    const struct result_hop *hops;  /* OP_OVERLAY */
-    const struct result_self *self; /* OP_SELF, OP_READY */
-    uint32_t event_count;
-    const struct result_event *events; /* OP_EVENTS: the oldest first */
-    uint32_t found_count;
-    const struct result_key *found;       /* OP_HOT: the hottest first; OP_CONFLICTS */
-    uint64_t found_total;                 /* OP_CONFLICTS: that there are, named or not */
-    const struct result_gossip *gossip;   /* OP_GOSSIP */
-    const struct result_ring *ring;       /* OP_RING */
-    const struct result_mesh *mesh;       /* OP_MESH */
-    const struct result_cluster *cluster; /* OP_CLUSTER, OP_READY, OP_METRICS */
-    uint32_t cell_count;                  /* OP_CLUSTER: 0 where there is one cell */
-    const struct result_cell *cells;
+struct result_value {
+    uint64_t etag;        /* a hash of the dot, which changes with every write */
+    uint64_t modified_ms; /* the wall clock time of the write */
+    uint64_t revision;    /* of a strong key; otherwise 0 */
+    uint64_t expires_ms;  /* the wall clock time at which it becomes a tombstone; 0: never */
+    bool is_tombstone;
+    uint8_t type;  /* enum value_type */
+    uint32_t size; /* of the body, even where a listing omits it */
+    struct slice meta, body;
 };
+
+/* One element of a set or map. The fields after `path` are those of `struct result`. */
+struct result_element {
+    struct slice path; /* docs/internals/types.md#collections */
+    unsigned types;
+    bool is_true;
+    int64_t number;
+    uint32_t value_count;
+    const struct result_value *values; /* of registers */
+};
+
+struct result_item {
+    struct slice key;
+    uint32_t siblings;
+    struct result_value value; /* the winner; without its body unless values were requested */
+    struct slice ns, object;   /* OP_SCAN: the namespace, and the merged and encoded row */
+    bool is_apart;             /* OP_SCAN of a collection: the owners hold different states */
+};
+
+struct result_scan {
+    const struct result_item *items; /* rows, including tombstones */
+    /* If truncated, the page is complete up to this row key of `partition`. In an onward scan it
+     * may be empty: the page is then complete up to the end of the previous partition. */
+    struct slice next;
+    uint32_t item_count;
+    uint32_t partition, partition_count;
+    bool is_truncated; /* more rows may follow */
+};
+
+struct result_list {
+    const struct result_item *items;
+    struct watch_cursor cursor; /* from before the first item was read; stamp 0: none */
+    uint32_t item_count;
+    bool is_truncated; /* more keys follow */
+};
+
+/* What a watcher receives (docs/reference/watching.md). */
+enum watch_event {
+    WATCH_OPEN,     /* the stream is established, but may still miss changes */
+    WATCH_READY,    /* every later change will be reported */
+    WATCH_BEAT,     /* nothing changed, but the cursor advanced */
+    WATCH_PUT,      /* the key has the value `values[0]` */
+    WATCH_CONFLICT, /* the key has that value and siblings */
+    WATCH_DELETE,   /* the key has no value: REASON_DELETED or REASON_EXPIRED */
+    WATCH_RESET,    /* changes may have been missed, for one of the other reasons */
+};
+enum watch_reason {
+    REASON_DELETED,
+    REASON_EXPIRED,
+    REASON_OLD,      /* the changes after the cursor are no longer remembered */
+    REASON_UNKNOWN,  /* too few owners can report all their changes after the cursor */
+    REASON_OVERFLOW, /* the client was too slow */
+};
+
+struct result_watch {
+    struct slice key;
+    struct watch_cursor cursor;
+    enum watch_event event;
+    enum watch_reason reason;
+};
+
+struct result_restore {
+    const struct result_item *items; /* names the first of the kept rows */
+    struct slice refused_key;        /* STATUS_ONE_ORDER: "namespace/key" */
+    uint32_t item_count;
+    uint32_t row_count;   /* the rows that are durable now */
+    uint32_t known_count; /* those of them that were left unchanged */
+    uint32_t kept_count;  /* those of the unchanged rows that differ from the archive */
+};
+
+struct result_space {
+    struct slice name;
+    struct space_settings own;  /* the settings of the namespace itself */
+    struct space_settings full; /* the effective settings, with every bit set */
+    uint64_t keys, bytes;       /* if sizes were requested; each key counts once */
+    uint64_t used;              /* bytes of its quota, as last reported; 0 without a quota */
+};
+
+/* Each kind sets the parts that it is about, and leaves the others NULL. */
+struct result_view {
+    const struct result_self *self;       /* OP_SELF, OP_READY */
+    const struct result_cluster *cluster; /* OP_CLUSTER, OP_READY, OP_METRICS */
+    const struct result_member *members;  /* OP_MEMBERS */
+    const struct result_cell *cells;      /* OP_CLUSTER, OP_MEMBERS; none if there is one cell */
+    uint64_t digest;                      /* of all member records */
+    uint32_t member_count, cell_count;
+};
+
+struct result_keys {
+    const struct result_key_member *members;
+    const struct result_cell *cells;
+    uint32_t member_count, cell_count;
+    uint16_t ids[4];  /* the primary key first */
+    uint16_t changed; /* the id of the key that the step changed */
+    uint8_t count;    /* of `ids` */
+};
+
+/* A result. Its slices and arrays live until effects_reset; a front end copies what it keeps. */
+struct result {
+    enum op_kind kind; /* that of the request; OP_GET wherever it holds a page of a collection */
+    enum status status;
+    enum outcome outcome;
+    bool is_more;    /* further results follow under this request id, until it is cancelled */
+    bool is_created; /* what the request names did not exist before */
+    uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */
+    uint8_t route_count, absent_count;
+    uint32_t took_ms;
+    uint32_t silent_count; /* the peers that did not reply to a request for all peers */
+    struct route_hop *route;
+    const struct result_absent *absent;
+    struct slice session;       /* the next session token, if the request had one */
+    uint64_t quota, quota_used; /* STATUS_QUOTA: the bytes that the namespace may hold, and holds */
+
+    /* The state of the key that was read, written or watched; zero if there is no such key. */
+    struct slice context; /* the causal context, as text */
+    uint64_t etag;
+    uint64_t revision;                 /* of a strong key; it rises with each change */
+    uint64_t expires_ms;               /* of the value that was written; 0: it never expires */
+    int64_t number;                    /* the sum of a counter, or the estimate of a HyperLogLog */
+    const struct result_value *values; /* the siblings, the winner first */
+    const struct result_element *elements;
+    uint32_t value_count, element_count;
+    unsigned types;         /* the types that it holds: a bit 1 << enum value_type for each */
+    bool is_true;           /* the value of a flag */
+    bool is_beyond;         /* the sum of a counter does not fit in 64 bits */
+    bool is_copy;           /* it comes from the cache of hot keys, and is at most a second old */
+    bool has_more_elements; /* another page of the collection follows */
+
+    union {
+        struct result_view view;
+        struct result_list list;
+        struct result_watch watch;
+        struct result_scan scan;
+        struct result_restore restore;
+        struct result_keys keys;
+        const struct result_gossip *gossip;
+        const struct result_mesh *mesh;
+        struct {
+            const struct result_owner *owners;
+            uint64_t layout;
+            uint32_t owner_count, partition;
+        } lookup;
+        struct {
+            const struct result_space *items; /* in ascending order of names */
+            uint32_t count;
+            bool is_counting; /* a peer has not counted all its rows yet */
+        } spaces;
+        struct {
+            const struct result_heard *heard; /* with is_more: a message for a subscriber */
+            int64_t receivers;                /* for the publisher: the number of subscribers */
+        } publish;
+        struct {
+            const struct result_channel *items;
+            uint32_t count;
+            uint32_t subscriptions; /* OP_SUBSCRIBE: how many the client has now */
+        } channels;
+        struct {
+            const struct result_event *items; /* the oldest first */
+            uint32_t count;
+        } events;
+        struct {
+            const struct result_key *items; /* OP_HOT: the hottest first */
+            uint64_t total;                 /* OP_CONFLICTS: including those not in `items` */
+            uint32_t count;
+        } found;
+        struct {
+            const struct result_ring *shares;
+            uint64_t layout;
+            uint32_t partition_count;
+        } ring;
+        struct {
+            const struct result_hop *hops;
+            uint32_t hop_count;
+        } overlay;
+        struct {
+            const struct result_flow *flows;
+            uint64_t moved_bytes, layout;
+            uint32_t flow_count;
+            uint32_t moved, slots; /* the copies of partitions that would move, and all copies */
+        } preview;
+        struct {
+            const struct result_job *items;
+            uint32_t count;
+        } jobs;
+        struct {
+            struct slice secret;
+            uint64_t expires_ms;
+        } invite;
+        struct {
+            const struct token *items; /* those that are not revoked, or the new one */
+            struct slice secret;       /* of the new token; it is shown only this once */
+            uint32_t count;
+        } tokens;
+    };
+};
+
+/* An initializer that names no family clears the first one, which must therefore cover all. */
+_Static_assert(offsetof(struct op, kv) + sizeof(struct op_kv) == sizeof(struct op), "kv");
+_Static_assert(offsetof(struct result, view) + sizeof(struct result_view) == sizeof(struct result),
+               "view");
 
 #endif

@@ -5,7 +5,7 @@
  *   request   n x part
  *   reply     then u8 | n x answer        highest bit: an earlier try was made, without answers
  *
- * With op.is_on and no op.wait_ms, every part must delete its key. That is a deletion without a
+ * With op.kv.txn.is_drop, every part must delete its key. That is a deletion without a
  * record (node_txn_drop.c). It fails with CONFLICT if another client may have seen a part of it.
  *
  * Pure functions; slices point into the bytes they were read from. */
@@ -20,7 +20,7 @@
 /* What is asked of a key. If all tests of all parts hold each key does `then`, else `other`. */
 struct txn_part {
     struct slice ns, key;
-    uint8_t type; /* enum value_type: TYPE_EDIT, a string; TYPE_TABLE */
+    uint8_t type; /* enum update_kind: UPDATE_EDIT or UPDATE_TABLE */
     /* EDIT: steps as edit.h tells, the tests first. TABLE: a request as table.h tells, whose tests
      * and both lists of acts are this key's; `other` is empty. */
     struct slice then, other;
@@ -56,7 +56,7 @@ struct slice txn_record_space(uint8_t replicas);
 /* txn_record_replicas is the inverse; it returns 0 for every other namespace. */
 uint8_t txn_record_replicas(struct slice ns);
 
-/* --- scripts over several keys, at the peer of their client (op.script). They are told what its
+/* --- scripts over several keys, at the peer of their client (op.kv.txn). They are told what its
  * drafts of the keys say, and when they are over all that was read has to hold still. */
 enum script_step {
     SCRIPT_NONE,
@@ -68,8 +68,7 @@ enum script_step {
        unless they have to wait for something. */
     SCRIPT_FIRST,
     /* All steps of all parts are made, or none of them where a draft has changed. The answer of a
-       key is its revision at the owners u64, or nothing: nobody knows yet. `is_on`: lock the
-       keys even if the script only reads. */
+       key is its revision at the owners u64, or nothing: nobody knows yet. */
     SCRIPT_END,
 };
 

@@ -145,7 +145,7 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
     if (conn->edge->traces.left && --conn->edge->traces.left == 0)
         edge_trace_draw(conn->edge, slot);
     conn->op.trace = slot->trace;
-    slot->is_patient = slot->is_stream || conn->op.wait_ms;
+    slot->is_patient = slot->is_stream || op_may_wait(&conn->op);
     slot->kind = conn->op.kind;
     slot->state = SLOT_OPEN;
     slot->asked = conn->now;

@@ -36,7 +36,8 @@ static void order_ask(struct host_order *order)
     op->kind = OP_SPACE_PUT;
     op->condition = CONDITION_ABSENT;
     op->ns = order->ns;
-    op->space = (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+    op->space.settings =
+        (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
     host_step(order->host, &event);
 }
 

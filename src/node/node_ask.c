@@ -1,107 +1,60 @@
-/* node_ask.c: what clients and operators ask, and which way it goes.
+/* node_ask.c: dispatches requests. Each kind has one row in `ask_kinds` and one handler, which is
+ * of one of three sorts:
  *
- *   request -+-> this peer knows the answer --------------------> node_query
- *            +-> it is not open, or has nothing to wait for ----> node_request_plain
- *            +-> somebody wants to hear of changes -------------> node_watch_begin
- *            +-> it is about channels --------------------------> node_publish, node_listen
- *            '-> others have a part in it, or the disk: a task -> as its kind begins (ask_kinds) */
+ *   answer   fills in the result from this peer's own state, in any phase
+ *   begin    starts a task, because other peers or the disk take part; the node must be open
+ *   serve    replies by itself, or chooses between the two other ways */
 #include "node_room.h"
 #include "watch/node_watch.h"
 #include "channel/node_channel.h"
 #include "keys/node_keys.h"
+#include "move/node_move.h"
 #include "request/node_request.h"
 #include "service/node_service.h"
 #include "strong/node_strong.h"
 
-/* One row goes to its coordinator; many are worked on as a group. */
-static void ask_rows(struct node *node, struct node_task *task)
-{
-    const struct op *op = &task->op;
+typedef void ask_begin(struct node *node, struct node_task *task);
 
-    if (op->kind == OP_DELETE && node_space_is_strong(node, op->ns, op->key))
-        task->op.is_many = false; /* there are no collections */
-    if (op->is_many) {
-        if (op->type == TYPE_TXN && op->script != 0)
-            node_script_begin(node, task);
-        else if (op->type == TYPE_TXN)
-            node_txn_begin(node, task);
-        else
-            node_group_begin(node, task);
-        return;
-    }
-    if ((op->kind == OP_GET || node_op_is_write(op)) && node_space_is_strong(node, op->ns, op->key))
-        node_txn_allow(node, task, 0);
-    node_task_hash(node, task);
-    node_idempotency_name(node, task);
-    node_task_begin(node, task);
+static bool ask_is_open(const struct node *node)
+{
+    return node->phase == NODE_OPEN && node->is_founded;
 }
 
-static void ask_list(struct node *node, struct node_task *task)
+/* Replies with STATUS_OK, and returns the result for the caller to complete. */
+static struct result *ask_reply(struct node *node, const struct op *op, ticket asker)
 {
-    if (task->op.shows)
-        node_group_begin(node, task);
-    else
-        node_task_begin(node, task);
-}
-
-/* By kind of operation: whether others have a part in it, or the disk, and how its task begins.
- * What is not here this peer answers from what it knows. */
-static const struct ask_kind {
-    bool is_shared; /* always; without it only if ask_is_shared says so */
-    void (*begin)(struct node *node, struct node_task *task); /* NULL: it never is a task */
-} ask_kinds[] = {[OP_GET] = {true, ask_rows},
-                 [OP_PUT] = {true, ask_rows},
-                 [OP_DELETE] = {true, ask_rows},
-                 [OP_UPDATE] = {true, ask_rows},
-                 [OP_LOOKUP] = {true, ask_rows},
-                 [OP_SCAN] = {true, ask_rows},
-                 [OP_RESTORE] = {true, ask_rows},
-                 [OP_LIST] = {true, ask_list},
-                 [OP_COLLECTION] = {true, node_group_begin},
-                 [OP_WATCH] = {true, NULL},
-                 [OP_OVERLAY] = {true, node_overlay_begin},
-                 [OP_LEAVE] = {true, NULL},
-                 [OP_JOBS] = {true, node_jobs_begin},
-                 [OP_WEIGHT] = {true, node_weight_begin},
-                 [OP_KEYS] = {true, node_keys_begin},
-                 [OP_TOKENS] = {true, node_tokens_begin},
-                 [OP_SERVICE] = {true, node_services_begin},
-                 [OP_CLUSTER] = {false, node_census_begin},
-                 [OP_MESH] = {true, node_mesh_begin},
-                 [OP_PUBLISH] = {true, NULL},
-                 [OP_SUBSCRIBE] = {true, NULL},
-                 [OP_NOTIFY] = {true, NULL},
-                 [OP_CHANNELS] = {true, node_mesh_begin},
-                 [OP_SPACE_LIST] = {false, node_mesh_begin},
-                 [OP_SPACE_PUT] = {false, node_space_change},
-                 [OP_SPACE_DELETE] = {false, node_space_change}};
-
-static bool ask_is_shared(const struct node *node, const struct op *op)
-{
-    return (op->kind < sizeof(ask_kinds) / sizeof(ask_kinds[0]) && ask_kinds[op->kind].is_shared) ||
-           node_space_asks_all(node, op) || node_census_is_wide(node, op) ||
-           node_mesh_asks_all(node, op);
-}
-
-/* Tells whether a request is answered at once although its kind is not. */
-static bool ask_is_plain(struct node *node, const struct op *op)
-{
-    return node->phase != NODE_OPEN || !node->is_founded || op->kind == OP_LEAVE ||
-           (op->kind == OP_LOOKUP && !op->is_verify &&
-            node_key_is_in_cell(node, node_key_prefix(node, op->ns, op->key)));
+    return node_reply_client(node, op, asker, &(struct node_outcome){.status = STATUS_OK});
 }
 
 static void ask_refuse(struct node *node, const struct op *op, ticket asker, enum status status)
 {
-    struct node_outcome outcome = {.status = status, .outcome = OUTCOME_NOT_STORED};
+    struct node_outcome outcome = {.status = status};
 
+    if (status != STATUS_NOT_READY || node_op_is_write(op))
+        outcome.outcome = OUTCOME_NOT_STORED;
     (void)node_reply_client(node, op, asker, &outcome);
 }
 
-static void ask_task(struct node *node, const struct op *op, ticket asker)
+/* Refuses the request, and returns false, unless the node is open and the session token valid. */
+static bool ask_admit(struct node *node, const struct op *op, ticket asker)
 {
-    struct node_task *task = node_task_new(node, TASK_CLIENT);
+    if (ask_is_open(node) && node_session_is_good(node, op))
+        return true;
+    ask_refuse(node, op, asker, ask_is_open(node) ? STATUS_SESSION : STATUS_NOT_READY);
+    return false;
+}
 
+static void ask_task(struct node *node, const struct op *op, ticket asker, ask_begin *begin)
+{
+    struct node_task *task;
+
+    if (!ask_admit(node, op, asker))
+        return;
+    node_hot_seen(node, op);
+    if (node_local_get(node, op, asker) || node_local_write(node, op, asker))
+        return;
+    ensure(node_update_is_sound(op));
+    task = node_task_new(node, TASK_CLIENT);
     if (!task || !node_task_keep(task, op)) {
         if (task)
             node_task_end(node, task);
@@ -109,40 +62,185 @@ static void ask_task(struct node *node, const struct op *op, ticket asker)
         return;
     }
     task->ticket = asker;
-    node->asked += op->kind <= OP_LOOKUP || op->kind == OP_UPDATE;
+    node->asked += op_is_kv(op) || op->kind == OP_LIST;
     node_task_timed(node, task, op->timeout_ms);
-    ensure(ask_kinds[op->kind].begin);
-    ask_kinds[op->kind].begin(node, task);
+    begin(node, task);
 }
+
+/* --- the start of a task */
+
+static void ask_row(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+
+    if ((op->kind == OP_GET || node_op_is_write(op)) && node_space_is_strong(node, op->ns, op->key))
+        node_txn_allow(node, task, 0);
+    node_task_hash(node, task);
+    node_idempotency_name(node, task);
+    node_task_begin(node, task);
+}
+
+/* One row goes to its coordinator. Several rows become a group of tasks, or a transaction. */
+static void ask_write(struct node *node, struct node_task *task)
+{
+    struct op *op = &task->op;
+
+    if (op->kind == OP_DELETE && node_space_is_strong(node, op->ns, op->key))
+        op->kv.is_multi_row = false; /* there are no collections */
+    if (!op->kv.is_multi_row)
+        ask_row(node, task);
+    else if (op->kv.update != UPDATE_TXN)
+        node_group_begin(node, task);
+    else if (op->kv.txn.script != 0)
+        node_script_begin(node, task);
+    else
+        node_txn_begin(node, task);
+}
+
+static void ask_list(struct node *node, struct node_task *task)
+{
+    if (task->op.list.with_values)
+        node_group_begin(node, task);
+    else
+        node_task_begin(node, task);
+}
+
+/* --- kinds that need a task only sometimes, or never */
+
+static void ask_get(struct node *node, const struct op *op, ticket asker)
+{
+    if (op->wait_ms == 0)
+        ask_task(node, op, asker, ask_row);
+    else if (ask_admit(node, op, asker))
+        node_watch_begin(node, op, asker);
+}
+
+static void ask_lookup(struct node *node, const struct op *op, ticket asker)
+{
+    if (ask_is_open(node) && !op->kv.is_verify &&
+        node_key_is_in_cell(node, node_key_prefix(node, op->ns, op->key)))
+        node_query_owners(node, op, ask_reply(node, op, asker));
+    else
+        ask_task(node, op, asker, ask_row);
+}
+
+static void ask_erase(struct node *node, const struct op *op, ticket asker)
+{
+    if (op->awaits_job)
+        node_erase_waited(node, op, asker);
+    else
+        node_erase_begin(node, op, ask_reply(node, op, asker));
+}
+
+static void ask_space(struct node *node, const struct op *op, ticket asker)
+{
+    if (node_space_asks_all(node, op))
+        ask_task(node, op, asker, node_space_change);
+    else if (node_mesh_asks_all(node, op))
+        ask_task(node, op, asker, node_mesh_begin);
+    else
+        node_space_query(node, op, ask_reply(node, op, asker));
+}
+
+static void ask_service(struct node *node, const struct op *op, ticket asker)
+{
+    if (op->service.step == SERVICE_WAIT)
+        node_service_wait(node, op, asker);
+    else
+        ask_task(node, op, asker, node_services_begin);
+}
+
+static void ask_cluster(struct node *node, const struct op *op, ticket asker)
+{
+    if (node_census_is_wide(node, op))
+        ask_task(node, op, asker, node_census_begin);
+    else
+        node_query_status(node, op, ask_reply(node, op, asker));
+}
+
+static void ask_feed(struct node *node, const struct op *op, ticket asker)
+{
+    node_watchers_query(node, op, asker, ask_reply(node, op, asker));
+}
+
+static void ask_leave(struct node *node, const struct op *op, ticket asker)
+{
+    struct node_outcome outcome = {.status =
+                                       ask_is_open(node) ? node_leave(node) : STATUS_NOT_READY};
+
+    (void)node_reply_client(node, op, asker, &outcome); /* its job shows the progress */
+}
+
+static void ask_pause(struct node *node, const struct op *op, ticket asker)
+{
+    (void)ask_reply(node, op, asker);
+}
+
+static const struct ask_kind {
+    void (*answer)(struct node *node, const struct op *op, struct result *result);
+    ask_begin *begin;
+    void (*serve)(struct node *node, const struct op *op, ticket asker);
+    bool needs_open; /* `serve` runs only after ask_admit */
+} ask_kinds[OP_KINDS] = {
+    [OP_GET] = {.serve = ask_get},
+    [OP_PUT] = {.begin = ask_write},
+    [OP_DELETE] = {.begin = ask_write},
+    [OP_UPDATE] = {.begin = ask_write},
+    [OP_LOOKUP] = {.serve = ask_lookup},
+    [OP_COLLECTION] = {.begin = node_group_begin},
+    [OP_LIST] = {.begin = ask_list},
+    [OP_WATCH] = {.serve = node_watch_begin, .needs_open = true},
+    [OP_ERASE] = {.serve = ask_erase},
+    [OP_SCAN] = {.begin = ask_row},
+    [OP_RESTORE] = {.begin = ask_row},
+    [OP_SPACE_GET] = {.answer = node_space_query},
+    [OP_SPACE_PUT] = {.serve = ask_space},
+    [OP_SPACE_LIST] = {.serve = ask_space},
+    [OP_SPACE_DELETE] = {.begin = node_space_change},
+    [OP_PUBLISH] = {.serve = node_publish, .needs_open = true},
+    [OP_SUBSCRIBE] = {.serve = node_listen, .needs_open = true},
+    [OP_CHANNELS] = {.begin = node_mesh_begin},
+    [OP_NOTIFY] = {.serve = node_notes_set, .needs_open = true},
+    [OP_SERVICE] = {.serve = ask_service},
+    [OP_SELF] = {.answer = node_query_self},
+    [OP_MEMBERS] = {.serve = ask_feed},
+    [OP_CLUSTER] = {.serve = ask_cluster},
+    [OP_READY] = {.answer = node_query_ready},
+    [OP_METRICS] = {.answer = node_query_status},
+    [OP_EVENTS] = {.serve = ask_feed},
+    [OP_HOT] = {.answer = node_view_work},
+    [OP_CONFLICTS] = {.answer = node_view_work},
+    [OP_GOSSIP] = {.answer = node_view_work},
+    [OP_MESH] = {.begin = node_mesh_begin},
+    [OP_RING] = {.answer = node_ring},
+    [OP_OVERLAY] = {.begin = node_overlay_begin},
+    [OP_PREVIEW] = {.answer = node_preview},
+    [OP_JOIN] = {.answer = node_query_change},
+    [OP_REJOIN] = {.answer = node_query_change},
+    [OP_LEAVE] = {.serve = ask_leave},
+    [OP_FORGET] = {.answer = node_query_change},
+    [OP_DRAIN] = {.answer = node_query_change},
+    [OP_BLOCK] = {.answer = node_query_change},
+    [OP_WEIGHT] = {.begin = node_weight_begin},
+    [OP_JOBS] = {.begin = node_jobs_begin},
+    [OP_KEYS] = {.begin = node_keys_begin},
+    [OP_INVITE] = {.answer = node_invite_make},
+    [OP_TOKENS] = {.begin = node_tokens_begin},
+    [OP_PAUSE] = {.serve = ask_pause},
+};
 
 void node_request(struct node *node, const struct event *event)
 {
     const struct op *op = &event->request.op;
     ticket asker = event->request.ticket;
+    const struct ask_kind *kind;
 
-    if (op->kind == OP_ERASE && op->wait_ms > 0) {
-        node_erase_waited(node, op, asker);
-    } else if (op->kind == OP_SERVICE && op->service_step == SERVICE_WAIT) {
-        node_service_wait(node, op, asker);
-    } else if (!ask_is_shared(node, op)) {
-        node_query(node, op, asker);
-    } else if (ask_is_plain(node, op)) {
-        node_request_plain(node, op, asker);
-    } else if (!node_session_is_good(node, op)) {
-        ask_refuse(node, op, asker, STATUS_SESSION);
-    } else if (op->kind == OP_WATCH || (op->kind == OP_GET && op->wait_ms)) {
-        node_watch_begin(node, op, asker);
-    } else if (op->kind == OP_PUBLISH) {
-        node_publish(node, op, asker);
-    } else if (op->kind == OP_SUBSCRIBE) {
-        node_listen(node, op, asker);
-    } else if (op->kind == OP_NOTIFY) {
-        node_notes_set(node, op, asker);
-    } else {
-        node_hot_seen(node, op);
-        if (node_local_get(node, op, asker) || node_local_write(node, op, asker))
-            return;
-        ensure(node_update_is_sound(op));
-        ask_task(node, op, asker);
-    }
+    ensure(op->kind > 0 && op->kind < OP_KINDS);
+    kind = &ask_kinds[op->kind];
+    if (kind->answer)
+        kind->answer(node, op, ask_reply(node, op, asker));
+    else if (kind->begin)
+        ask_task(node, op, asker, kind->begin);
+    else if (!kind->needs_open || ask_admit(node, op, asker))
+        kind->serve(node, op, asker);
 }

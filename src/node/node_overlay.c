@@ -76,8 +76,8 @@ static struct node_id overlay_target(struct node *node, const struct op *op)
     struct hash16 hash = hash_key(node->founding.hash_seed, op->ns, op->key);
     struct node_id id = {{0}};
 
-    if (op->ns.size == 0 && op->key.size == NODE_ID_SIZE) {
-        memcpy(id.bytes, op->key.data, NODE_ID_SIZE); /* an id was asked for, not a key */
+    if (op->overlay.id.size == NODE_ID_SIZE) {
+        memcpy(id.bytes, op->overlay.id.data, NODE_ID_SIZE); /* an id was asked for, not a key */
         return id;
     }
     return id_from_prefix(hash_key_prefix(&hash));
@@ -140,8 +140,8 @@ void node_overlay_done(struct node *node, const struct kad_output *done)
     struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
     struct slice hops = effects_copy(node->fx, blob_slice(task->object));
 
-    result->hops = (const struct result_hop *)(const void *)hops.data;
-    result->hop_count = (uint32_t)(hops.size / sizeof(struct result_hop));
+    result->overlay.hops = (const struct result_hop *)(const void *)hops.data;
+    result->overlay.hop_count = (uint32_t)(hops.size / sizeof(struct result_hop));
     node_task_end(node, task);
 }
 

@@ -69,7 +69,7 @@ void node_ring(struct node *node, const struct op *op, struct result *result)
     ring->first = place_class_first(node->place, node_class(node, op->ns));
     count = place_class_count(node->place, node_class(node, op->ns));
     shares = ring_shares(node, &ring->share_count);
-    if (op->is_many)
+    if (op->ring.with_partitions)
         parts = effects_alloc(node->fx, count * sizeof(*parts));
     for (uint32_t i = 0; i < count && ring->share_count > 0; i++) {
         struct place_owners owners;
@@ -86,7 +86,7 @@ void node_ring(struct node *node, const struct op *op, struct result *result)
     ring->moving = counts.moving;
     ring->shares = shares;
     ring->parts = parts;
-    result->ring = ring;
-    result->partition_count = count;
-    result->layout = place_layout(node->place);
+    result->ring.shares = ring;
+    result->ring.partition_count = count;
+    result->ring.layout = place_layout(node->place);
 }

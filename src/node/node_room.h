@@ -73,8 +73,10 @@ void node_overlay_meet(struct node *node, const struct contact *contact);
 bool node_overlay_is_watched(void *context, const struct node_id *id);
 
 /* node_query.c */
-void node_query(struct node *node, const struct op *op, ticket asker);
-void node_request_plain(struct node *node, const struct op *op, ticket asker);
+void node_query_self(struct node *node, const struct op *op, struct result *result);
+void node_query_status(struct node *node, const struct op *op, struct result *result);
+void node_query_ready(struct node *node, const struct op *op, struct result *result);
+void node_query_change(struct node *node, const struct op *op, struct result *result);
 
 /* node_rejoin.c */
 enum status node_rejoin(struct node *node);

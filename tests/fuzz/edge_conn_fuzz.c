@@ -11,25 +11,30 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
 static void fuzz_answer(struct edge_conn *conn, const struct op *op, uint32_t slot)
 {
-    struct result_value value = {.etag = 9, .body = op->key, .meta = op->meta};
+    const struct op_kv kv = op_is_kv(op) ? op->kv : (struct op_kv){0};
+    struct result_value value = {.etag = 9, .body = op->key, .meta = kv.meta};
     struct result_item item = {.key = op->key, .siblings = 1};
     static const struct result_self self;
     static const struct result_cluster cluster;
     struct result result = {.kind = op->kind,
-                            .self = &self,
-                            .cluster = &cluster,
                             .acks = 1,
                             .required = 2,
                             .total = 3,
-                            .context = op->context,
+                            .context = kv.context,
                             .value_count = 1,
-                            .values = &value,
-                            .item_count = 1,
-                            .items = &item,
-                            .is_truncated = op->limit % 2};
+                            .values = &value};
+
+    if (op->kind == OP_LIST)
+        result.list = (struct result_list){
+            .items = &item, .item_count = 1, .is_truncated = op->list.limit % 2};
+    else if (op->kind == OP_SCAN)
+        result.scan = (struct result_scan){.items = &item, .item_count = 1};
+    else if (op->kind == OP_SELF || op->kind == OP_CLUSTER || op->kind == OP_READY ||
+             op->kind == OP_METRICS)
+        result.view = (struct result_view){.self = &self, .cluster = &cluster};
 
     ensure(op->ns.size <= NS_SIZE_MAX && op->key.size <= CONTROL_SIZE_MAX);
-    ensure(op->meta.size <= META_SIZE_MAX && op->context.size <= CONTEXT_SIZE_MAX);
+    ensure(kv.meta.size <= META_SIZE_MAX && kv.context.size <= CONTEXT_SIZE_MAX);
     result.status = op->key.size % 5 == 4 ? (enum status)(op->key.size % 37) : STATUS_OK;
     edge_conn_reply(conn, slot, 0, &result);
 }

@@ -13,9 +13,10 @@ static void fuzz_answer(struct edge_conn *conn, const struct op *op, uint32_t sl
 {
     static const enum status statuses[] = {STATUS_OK,           STATUS_OK,       STATUS_MISSING,
                                            STATUS_PRECONDITION, STATUS_DEADLINE, STATUS_TYPE};
-    unsigned salt = (unsigned)(op->key.size + op->body.size + op->kind + op->etag_count);
+    const struct op_kv kv = op_is_kv(op) ? op->kv : (struct op_kv){0};
+    unsigned salt = (unsigned)(op->key.size + kv.body.size + op->kind + op->etag_count);
     unsigned type = op->kind == OP_COLLECTION ? TYPE_SET + salt % 2 : 1 + salt % (TYPE_COUNT - 1);
-    struct result_value value = {.etag = 9, .body = op->key, .meta = op->meta, .type = TYPE_VALUE};
+    struct result_value value = {.etag = 9, .body = op->key, .meta = kv.meta, .type = TYPE_VALUE};
     const struct result_element elements[] = {
         {.path = slice_of("\003a", 2), .types = 1u << TYPE_VALUE},
         {.path = slice_of("\004f\0\007", 4),
@@ -32,14 +33,19 @@ static void fuzz_answer(struct edge_conn *conn, const struct op *op, uint32_t sl
                             .number = -(int64_t)salt,
                             .value_count = 1,
                             .values = &value,
-                            .item_count = 1,
-                            .items = &item,
                             .element_count = 2,
                             .elements = elements,
-                            .is_truncated = op->after.size == 0 && salt % 3 == 0};
+                            .has_more_elements = op->kind == OP_COLLECTION &&
+                                                 op->collection.after.size == 0 && salt % 3 == 0};
+
+    if (op->kind == OP_LIST)
+        result.list =
+            (struct result_list){.items = &item,
+                                 .item_count = 1,
+                                 .is_truncated = op->list.after.size == 0 && salt % 3 == 0};
 
     ensure(op->ns.size >= 1 && op->ns.size <= NS_SIZE_MAX && op->key.size <= ROW_NAME_SIZE_MAX);
-    ensure(op->kind != OP_UPDATE || op->type != TYPE_COUNTER || op->body.size == 8);
+    ensure(op->kind != OP_UPDATE || kv.update != UPDATE_COUNTER || kv.body.size == 8);
     edge_conn_reply(conn, slot, 0, &result);
 }
 

@@ -174,6 +174,47 @@ static void read_line(struct corpus_case *c, char *line)
     }
 }
 
+/* Fills the part of a result that depends on its kind. */
+static void run_fill_family(struct result *result, const struct result_item items[2])
+{
+    static const struct result_self self;
+    static const struct result_cluster cluster;
+    static const struct result_space space = {
+        .name = {.data = (const uint8_t *)"app", .size = 3},
+        .own = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW},
+        .full = {SPACE_ALL, 3, 2, CONFLICT_LWW, 0, BALANCE_HCL, SLOPPY_NO, 1000},
+        .used = 990};
+    static const struct result_job job = {.kind = JOB_DELETE,
+                                          .name = {6, "peer-1"},
+                                          .done = 7,
+                                          .about = {.data = (const uint8_t *)"app/b<", .size = 6}};
+    static const struct result_share share = {.name = {6, "peer-1"}, .partitions = 1};
+    static const struct result_part part = {.count = 1};
+    static const struct result_ring ring = {
+        .partitions = 1, .share_count = 1, .shares = &share, .parts = &part};
+    enum op_kind kind = result->kind;
+
+    if (kind == OP_LIST) {
+        result->list = (struct result_list){.items = items, .item_count = 2, .is_truncated = true};
+    } else if (kind == OP_SCAN) {
+        result->scan = (struct result_scan){
+            .items = items, .item_count = 2, .is_truncated = true, .partition_count = 16};
+    } else if (kind == OP_RESTORE) {
+        result->restore = (struct result_restore){.items = items, .item_count = 2};
+    } else if (kind == OP_RING) {
+        result->ring.shares = &ring;
+        result->ring.partition_count = 1;
+    } else if (kind == OP_JOBS || kind == OP_ERASE) {
+        result->jobs.items = &job;
+        result->jobs.count = 1;
+    } else if (kind == OP_SPACE_GET || kind == OP_SPACE_PUT || kind == OP_SPACE_LIST) {
+        result->spaces.items = &space;
+        result->spaces.count = 1;
+    } else if (kind == OP_SELF || kind == OP_CLUSTER || kind == OP_READY || kind == OP_METRICS) {
+        result->view = (struct result_view){.self = &self, .cluster = &cluster};
+    }
+}
+
 /* --- the stub core */
 
 static void run_answer(struct corpus_run *run, unsigned index)
@@ -201,30 +242,7 @@ static void run_answer(struct corpus_run *run, unsigned index)
                             .is_created = true,
                             .expires_ms = run->ops[index].expires_ms};
 
-    const struct result_self self = {0};
-    const struct result_cluster cluster = {0};
-    const struct result_space space = {
-        .name = slice_text("app"),
-        .own = {.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW},
-        .full = {SPACE_ALL, 3, 2, CONFLICT_LWW, 0, BALANCE_HCL, SLOPPY_NO, 1000},
-        .used = 990};
-
-    const struct result_job job = {
-        .kind = JOB_DELETE, .name = {6, "peer-1"}, .done = 7, .about = slice_text("app/b<")};
-
-    const struct result_share share = {.name = {6, "peer-1"}, .partitions = 1};
-    const struct result_part part = {.count = 1};
-    const struct result_ring ring = {
-        .partitions = 1, .share_count = 1, .shares = &share, .parts = &part};
-
-    result.ring = &ring;
-    result.jobs = &job;
-    result.job_count =
-        result.kind != OP_PUT && result.kind != OP_DELETE && result.kind != OP_UPDATE;
-    result.spaces = &space;
-    result.space_count = 1;
-    result.self = &self;
-    result.cluster = &cluster;
+    run_fill_family(&result, items);
     values[0].expires_ms = result.expires_ms;
     values[0].body = slice_of(run->ops[index].body.data, run->ops[index].body.size);
     if (run->ops[index].session == STATUS_OK)
@@ -233,16 +251,13 @@ static void run_answer(struct corpus_run *run, unsigned index)
         result.status = run->ops[index].session;
     if (result.kind == OP_PUT && run->ops[index].is_full)
         result.status = STATUS_QUOTA;
-    result.quota = space.full.quota;
-    result.quota_used = space.used;
+    result.quota = 1000;
+    result.quota_used = 990;
     if (result.kind == OP_GET && run->ops[index].is_missing)
         result.status = STATUS_MISSING;
     result.values = values;
     result.value_count = 2;
-    result.items = items;
-    result.item_count = 2;
-    result.is_truncated = true;
-    result.partition_count = result.kind == OP_RING ? 1 : 16;
+    result.has_more_elements = true;
     edge_conn_reply(run->conn, run->ops[index].slot, 0, &result);
     buffer_close(&run->ops[index].body);
 }
@@ -256,7 +271,7 @@ static void run_execute(struct corpus_run *run, const struct op *op, uint32_t sl
     run->ops[index].kind = op->kind;
     run->ops[index].is_missing = slice_has_prefix(op->key, slice_text("missing"));
     run->ops[index].is_full = slice_equal(op->ns, slice_text("full"));
-    run->ops[index].expires_ms = op->ttl_ms ? CORPUS_WALL_MS + op->ttl_ms : 0;
+    run->ops[index].expires_ms = op_is_kv(op) && op->kv.ttl_ms ? CORPUS_WALL_MS + op->kv.ttl_ms : 0;
     if (slice_equal(op->key, slice_text("mortal")))
         run->ops[index].expires_ms = CORPUS_WALL_MS + 86400000;
     run->ops[index].session = op->session.size == 0 ? STATUS_MISSING : STATUS_OK;
@@ -267,7 +282,7 @@ static void run_execute(struct corpus_run *run, const struct op *op, uint32_t sl
     buffer_init(&run->ops[index].body, VALUE_SIZE_MAX);
     if (op->kind == OP_PUT) {
         buffer_clear(&run->last, 0);
-        ensure(buffer_append(&run->last, op->body.data, op->body.size));
+        ensure(buffer_append(&run->last, op->kv.body.data, op->kv.body.size));
     } else if (slice_equal(op->key, slice_text("last"))) {
         ensure(buffer_append(&run->ops[index].body, run->last.data, run->last.size));
     } else {

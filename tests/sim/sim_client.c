@@ -78,7 +78,7 @@ static void client_register_op(struct sim *sim, struct sim_client *client, struc
     client->is_floor_delete = reg->is_acked_delete && client->floor > 0;
     client->is_read =
         reg->is_busy || reg->sequence + 1 >= sizeof(reg->kinds) || prng_chance(&sim->rng, 1, 2);
-    op->has_siblings = true;
+    op->kv.has_siblings = true;
     if (client->is_read) {
         op->kind = OP_GET;
         return;
@@ -94,9 +94,9 @@ static void client_register_op(struct sim *sim, struct sim_client *client, struc
         reg->context_size = 0;
     reg->blinds[client->sequence] = reg->context_size == 0;
     op->kind = client->is_delete ? OP_DELETE : OP_PUT;
-    op->context = slice_of(reg->context, reg->context_size);
+    op->kv.context = slice_of(reg->context, reg->context_size);
     if (!client->is_delete)
-        op->body = client_register_value(client->sequence, value);
+        op->kv.body = client_register_value(client->sequence, value);
 }
 
 void sim_client_act(struct sim *sim, uint32_t index)
@@ -121,7 +121,7 @@ void sim_client_act(struct sim *sim, uint32_t index)
         sim->once[client->key].state = WRITE_OPEN;
         op->kind = OP_PUT;
         op->key = sim_once_key(client->key, key);
-        op->body = sim_once_value(client->key, value);
+        op->kv.body = sim_once_value(client->key, value);
     } else {
         client->key = (uint32_t)prng_below(&sim->rng, sim->plan.registers);
         op->key = sim_register_key(client->key, key);

@@ -164,7 +164,7 @@ void sim_day_look(struct sim *sim)
     day->asked_at = sim->now;
     day->asker = peer->index;
     look.request.op.kind = OP_OVERLAY;
-    look.request.op.key = slice_of(day->target.bytes, NODE_ID_SIZE);
+    look.request.op.overlay.id = slice_of(day->target.bytes, NODE_ID_SIZE);
     look.request.op.timeout_ms = 20000;
     sim_step(sim, peer, &look);
 }
@@ -177,9 +177,9 @@ void sim_day_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
     if (!day || day->ticket != asked)
         return;
     day->ticket = 0;
-    if (sim->now > day->asked_at + LOOKUP_US || result->hop_count > sim->node_count)
+    if (sim->now > day->asked_at + LOOKUP_US || result->overlay.hop_count > sim->node_count)
         sim_fail(sim, "K6: a lookup took %.1f s and %u peers",
-                 (double)(sim->now - day->asked_at) / 1e6, result->hop_count);
+                 (double)(sim->now - day->asked_at) / 1e6, result->overlay.hop_count);
     for (uint32_t i = 0; i < sim->node_count; i++) {
         unsigned nearer = 0;
 
@@ -190,9 +190,9 @@ void sim_day_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
         if (i == peer->index || !sim->nodes[i].node || nearer >= KAD_K)
             continue;
         day->wanted++;
-        for (uint32_t h = 0; h < result->hop_count; h++)
-            day->found += result->hops[h].is_answered &&
-                          id_equal(&result->hops[h].id, &sim->nodes[i].identity.id);
+        for (uint32_t h = 0; h < result->overlay.hop_count; h++)
+            day->found += result->overlay.hops[h].is_answered &&
+                          id_equal(&result->overlay.hops[h].id, &sim->nodes[i].identity.id);
     }
 }
 

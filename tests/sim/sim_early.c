@@ -91,7 +91,7 @@ static void early_ask(struct sim *sim, struct early_client *client, struct sim_n
 static void early_set(struct sim *sim, struct early_client *client, struct sim_node *peer)
 {
     struct op op = {.kind = OP_SPACE_PUT,
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     if (sim->early->count == SPACES)
         return;
@@ -104,7 +104,7 @@ static void early_write(struct sim *sim, struct early_client *client, struct sim
 {
     static const uint8_t one[8] = {0, 0, 0, 0, 0, 0, 0, 1};
     struct sim_early *early = sim->early;
-    struct op op = {.kind = OP_PUT, .body = slice_text("early"), .timeout_ms = 1000};
+    struct op op = {.kind = OP_PUT, .kv.body = slice_text("early"), .timeout_ms = 1000};
     uint32_t space = early->count - 1, key = (uint32_t)prng_below(&early->rng, KEYS);
 
     if (key > 0 && early->keys[space][key].is_begun)
@@ -114,8 +114,8 @@ static void early_write(struct sim *sim, struct early_client *client, struct sim
     early->keys[space][key].state = WRITE_OPEN;
     if (key == 0) {
         op.kind = OP_UPDATE;
-        op.type = CRDT_COUNTER;
-        op.body = slice_of(one, sizeof(one));
+        op.kv.update = UPDATE_COUNTER;
+        op.kv.body = slice_of(one, sizeof(one));
     }
     early_ask(sim, client, peer, &op);
 }

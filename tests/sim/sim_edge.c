@@ -57,9 +57,10 @@ static void front_make_strong(struct sim *sim, const char *ns)
 {
     struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
 
-    event.request.op = (struct op){.kind = OP_SPACE_PUT,
-                                   .ns = slice_text(ns),
-                                   .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    event.request.op =
+        (struct op){.kind = OP_SPACE_PUT,
+                    .ns = slice_text(ns),
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     sim_step(sim, &sim->nodes[0], &event);
 }
 

@@ -53,7 +53,8 @@ static bool guests_forget(struct sim *sim, uint32_t residents)
         if (sim->nodes[i].node || sim->nodes[i].boot == 0 || !guests_know(sim, residents, i))
             continue;
         is_open = true;
-        told.request.op = (struct op){.kind = OP_FORGET, .key = slice_of(id->bytes, NODE_ID_SIZE)};
+        told.request.op =
+            (struct op){.kind = OP_FORGET, .forget.id = slice_of(id->bytes, NODE_ID_SIZE)};
         if (node_member_rank(sim->nodes[0].node, id) == RANK_DEAD)
             sim_step(sim, &sim->nodes[0], &told);
     }

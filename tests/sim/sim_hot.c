@@ -98,7 +98,7 @@ void sim_hot_act(struct sim *sim, uint32_t index)
     op->kind = OP_GET;
     if (index == READERS) {
         op->kind = OP_PUT;
-        op->body = slice_of(value, (size_t)snprintf(value, sizeof(value), "%u", ++hot->written));
+        op->kv.body = slice_of(value, (size_t)snprintf(value, sizeof(value), "%u", ++hot->written));
     } else if (prng_chance(&hot->rng, 9, 10)) {
         op->consistency = CONSISTENCY_ONE;
         client->is_one = true;

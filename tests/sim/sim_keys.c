@@ -53,15 +53,15 @@ static void keys_choose(struct sim_keys *keys, const struct sim_node *peer, stru
     unsigned count = node_key_ids(peer->node, ids);
 
     op->kind = OP_KEYS;
-    op->key_step = (enum key_step)prng_between(&keys->rng, KEY_INSTALL, KEY_REMOVE);
-    if (count == SEAL_KEYS_MAX && op->key_step == KEY_INSTALL)
-        op->key_step = KEY_REMOVE;
+    op->keys.step = (enum key_step)prng_between(&keys->rng, KEY_INSTALL, KEY_REMOVE);
+    if (count == SEAL_KEYS_MAX && op->keys.step == KEY_INSTALL)
+        op->keys.step = KEY_REMOVE;
     if (count == 1)
-        op->key_step = KEY_INSTALL;
-    if (op->key_step != KEY_INSTALL)
-        op->key_id = ids[prng_between(&keys->rng, 1, count - 1)];
-    op->is_on = op->key_step == KEY_USE && prng_chance(&keys->rng, 1, 4);
-    keys->step = op->key_step;
+        op->keys.step = KEY_INSTALL;
+    if (op->keys.step != KEY_INSTALL)
+        op->keys.id = ids[prng_between(&keys->rng, 1, count - 1)];
+    op->keys.is_forced = op->keys.step == KEY_USE && prng_chance(&keys->rng, 1, 4);
+    keys->step = op->keys.step;
 }
 
 void sim_keys_act(struct sim *sim)
@@ -84,10 +84,10 @@ void sim_keys_act(struct sim *sim)
 
 static bool keys_are_complete(const struct result *result)
 {
-    for (uint32_t i = 0; i < result->key_member_count; i++)
-        if (result->key_members[i].ack != KEY_ACKNOWLEDGED)
+    for (uint32_t i = 0; i < result->keys.member_count; i++)
+        if (result->keys.members[i].ack != KEY_ACKNOWLEDGED)
             return false;
-    return result->status == STATUS_OK && result->key_member_count > 0;
+    return result->status == STATUS_OK && result->keys.member_count > 0;
 }
 
 void sim_keys_reply(struct sim *sim, const struct sim_node *peer, ticket asked,

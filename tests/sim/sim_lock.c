@@ -102,9 +102,9 @@ static void lock_ask(struct sim *sim, struct lock_client *client, struct sim_nod
                       .timeout_ms = SIM_WRITE_US / 1000u};
     if (client->asks != ASKS_EVENTS) {
         op->kind = OP_UPDATE;
-        op->type = TYPE_TABLE;
-        op->shows = true;
-        op->body = lock_request(client, room, sizeof(room));
+        op->kv.update = UPDATE_TABLE;
+        op->kv.returns_value = true;
+        op->kv.body = lock_request(client, room, sizeof(room));
     }
     client->ticket = request.request.ticket;
     client->node = peer->index;

@@ -143,14 +143,14 @@ void sim_mass_act(struct sim *sim, uint32_t index)
     if (prng_chance(&mass->rng, 1, 6) && mass_choose(mass, actor, &batch)) {
         actor->step = MASS_READ;
         op->kind = OP_GET;
-        op->has_siblings = true;
+        op->kv.has_siblings = true;
         op->key = slice_of(
             key, 2 + mass_member(key + 2, batch * BATCH + (uint32_t)prng_below(&mass->rng, BATCH)));
     } else {
         op->kind = OP_UPDATE;
-        op->is_many = true;
-        op->type = actor->step == MASS_REMOVE ? TYPE_TOMBSTONE : TYPE_VALUE;
-        op->body = mass_list(actor, list, sizeof(list));
+        op->kv.is_multi_row = true;
+        op->kv.update = actor->step == MASS_REMOVE ? UPDATE_REMOVE : UPDATE_ADD;
+        op->kv.body = mass_list(actor, list, sizeof(list));
     }
     request.request.ticket = actor->ticket;
     sim_step(sim, peer, &request);

@@ -43,11 +43,11 @@ static void move_weigh(struct sim *sim)
     asked = &sim->nodes[prng_below(&sim->weights, sim->node_count)];
     peer = &sim->nodes[prng_below(&sim->weights, sim->node_count)];
     weigh.request.op.kind = OP_WEIGHT;
-    weigh.request.op.weight = weights[prng_below(&sim->weights, 7)];
-    if (!asked->node || (peer->index == 0 && weigh.request.op.weight == 0))
+    weigh.request.op.weight.value = weights[prng_below(&sim->weights, 7)];
+    if (!asked->node || (peer->index == 0 && weigh.request.op.weight.value == 0))
         return;
     (void)snprintf(name, sizeof(name), "peer-%u", peer->index);
-    weigh.request.op.key = slice_text(name);
+    weigh.request.op.weight.peer = slice_text(name);
     weigh.request.ticket = ++sim->tickets;
     sim_step(sim, asked, &weigh);
 }

@@ -74,19 +74,19 @@ static void pages_script(const struct pages_client *client, struct op *op, struc
 {
     uint8_t room[2 * ITEM_SIZE];
     struct writer steps = writer_over(room, sizeof(room));
-    struct txn_part part = {.ns = op->ns, .key = op->key, .type = TYPE_EDIT};
+    struct txn_part part = {.ns = op->ns, .key = op->key, .type = UPDATE_EDIT};
 
     if (client->script == SCRIPT_END)
         edit_put(&steps,
                  &(struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)client->turn});
-    write_slice(&steps, op->body);
+    write_slice(&steps, op->kv.body);
     part.then = writer_done(&steps);
     txn_part_put(out, &part);
-    op->type = TYPE_TXN;
-    op->is_many = op->is_brief = true;
-    op->script = (uint8_t)client->script;
+    op->kv.update = UPDATE_TXN;
+    op->kv.is_multi_row = op->is_brief = true;
+    op->kv.txn.script = (uint8_t)client->script;
     op->key = SLICE_NONE;
-    op->body = writer_done(out);
+    op->kv.body = writer_done(out);
 }
 
 static void pages_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
@@ -111,11 +111,11 @@ static void pages_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
     ensure(redis_step_put(&steps, EDIT_CALL, false, args, count));
     request.request.op =
         (struct op){.kind = OP_UPDATE,
-                    .type = TYPE_EDIT,
-                    .shows = true,
+                    .kv.update = UPDATE_EDIT,
+                    .kv.returns_value = true,
                     .ns = slice_text(SIM_STRONG_SPACE),
                     .key = slice_text("long"),
-                    .body = slice_of(steps.data, steps.size),
+                    .kv.body = slice_of(steps.data, steps.size),
                     .timeout_ms = (client->is_last ? LAST_S : 1) * SIM_WRITE_US / 1000u};
     if (client->script != SCRIPT_NONE)
         pages_script(client, &request.request.op, &out);

@@ -142,7 +142,7 @@ static void quota_ask(struct quota_client *client, uint32_t index, struct op *op
     op->key = quota_name(index, client->key, room);
     op->kind = client->is_delete ? OP_DELETE : OP_PUT;
     if (!client->is_delete)
-        op->body = slice_of(body, client->size);
+        op->kv.body = slice_of(body, client->size);
 }
 
 void sim_quota_act(struct sim *sim, uint32_t index)
@@ -166,7 +166,8 @@ void sim_quota_act(struct sim *sim, uint32_t index)
     if (quota->set_at == 0) {
         request.request.op.kind = OP_SPACE_PUT;
         request.request.op.ns = slice_text("full");
-        request.request.op.space = (struct space_settings){.set = SPACE_QUOTA, .quota = QUOTA};
+        request.request.op.space.settings =
+            (struct space_settings){.set = SPACE_QUOTA, .quota = QUOTA};
     } else if (quota_choose(sim, client)) {
         quota_ask(client, index, &request.request.op, room);
     } else {
@@ -211,8 +212,8 @@ static void quota_answered(struct sim *sim, struct quota_client *client,
 void sim_quota_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                      const struct result *result)
 {
-    if (sim->quota && sim->quota->is_asking && result->space_count > 0)
-        sim->quota->used = result->spaces[0].used;
+    if (sim->quota && sim->quota->is_asking && result->spaces.count > 0)
+        sim->quota->used = result->spaces.items[0].used;
     for (uint32_t i = 0; sim->quota && i < CLIENTS; i++)
         if (sim->quota->clients[i].ticket == asked && sim->quota->clients[i].node == peer->index)
             quota_answered(sim, &sim->quota->clients[i], result);

@@ -199,11 +199,11 @@ static void act_weigh(struct sim *sim)
 {
     static const uint16_t weights[] = {64, 128, 256, 512, 1024};
     struct sim_node *asked = sim_awake_peer(sim, &sim->replace->rng);
-    struct op op = {.kind = OP_WEIGHT, .weight = weights[prng_below(&sim->replace->rng, 5)]};
+    struct op op = {.kind = OP_WEIGHT, .weight.value = weights[prng_below(&sim->replace->rng, 5)]};
     char name[16];
 
     (void)snprintf(name, sizeof(name), "peer-%u", replace_peer(sim)->index);
-    op.key = slice_text(name);
+    op.weight.peer = slice_text(name);
     if (asked)
         replace_tell(sim, asked, &op);
 }
@@ -225,8 +225,8 @@ static void act_forget(struct sim *sim)
         replace_say(sim, i, "is to be forgotten");
         replace_tell(sim, asked,
                      &(struct op){.kind = OP_FORGET,
-                                  .is_forced = true,
-                                  .key = slice_of(id->bytes, NODE_ID_SIZE)});
+                                  .forget.is_forced = true,
+                                  .forget.id = slice_of(id->bytes, NODE_ID_SIZE)});
         if (!are_all)
             return;
     }

@@ -176,8 +176,9 @@ static void replica_set(struct sim *sim, struct replica_actor *actor, struct op 
     actor->job = REPLICA_SET;
     op->kind = OP_SPACE_PUT;
     op->ns = replica_space(is_flip ? FLIP : all->set);
-    op->space.set = SPACE_REPLICAS;
-    op->space.replicas = is_flip ? numbers[prng_below(&all->rng, 6)] : space_numbers[all->set];
+    op->space.settings.set = SPACE_REPLICAS;
+    op->space.settings.replicas =
+        is_flip ? numbers[prng_below(&all->rng, 6)] : space_numbers[all->set];
 }
 
 static void replica_write(struct sim *sim, struct replica_actor *actor)
@@ -246,9 +247,9 @@ void sim_replicas_act(struct sim *sim, uint32_t index)
         op->ns = replica_space(key->space);
         op->key = replica_name(all, key, room);
         if (actor->job == REPLICA_WRITE)
-            op->body = op->key;
+            op->kv.body = op->key;
         if (actor->job == REPLICA_DELETE)
-            op->context = slice_of(key->context, key->context_size);
+            op->kv.context = slice_of(key->context, key->context_size);
     }
     sim_step(sim, peer, &request);
 }

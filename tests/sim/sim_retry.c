@@ -95,15 +95,16 @@ static void retry_send(struct sim *sim, uint32_t index, struct retry_try *slot)
         slice_of(once, (size_t)snprintf(once, sizeof(once), "c%u-%u", index, client->number));
     if (client->is_counter) {
         op->kind = OP_UPDATE;
-        op->type = TYPE_COUNTER;
+        op->kv.update = UPDATE_COUNTER;
         op->key = slice_of(name, (size_t)snprintf(name, sizeof(name), "counter/%u", client->key));
         bytes_store_u64(delta, client->delta);
-        op->body = slice_of(delta, sizeof(delta));
+        op->kv.body = slice_of(delta, sizeof(delta));
     } else {
         op->kind = OP_PUT;
         op->key =
             slice_of(name, (size_t)snprintf(name, sizeof(name), "retry/%u/%u", index, client->key));
-        op->body = slice_of(value, (size_t)snprintf(value, sizeof(value), "n%u", client->number));
+        op->kv.body =
+            slice_of(value, (size_t)snprintf(value, sizeof(value), "n%u", client->number));
     }
     request.request.ticket = slot->ticket;
     sim_step(sim, peer, &request);

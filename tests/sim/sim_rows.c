@@ -63,9 +63,9 @@ static void rows_ask(struct sim *sim, struct sim_node *peer)
         rows->acked[k] = sim->once[k].state == WRITE_ACKED;
     request.request.ticket = rows->ticket;
     request.request.op = (struct op){.kind = OP_SCAN,
-                                     .partition = rows->partition,
-                                     .limit = rows->limit,
-                                     .after = slice_of(rows->after, rows->after_size),
+                                     .scan.partition = rows->partition,
+                                     .scan.limit = rows->limit,
+                                     .scan.after = slice_of(rows->after, rows->after_size),
                                      .timeout_ms = 1000};
     sim_step(sim, peer, &request);
 }
@@ -86,12 +86,13 @@ void sim_rows_act(struct sim *sim)
 static bool rows_find(const struct sim_node *peer, const struct result *result,
                       struct slice row_key, struct crdt_object *object)
 {
-    for (uint32_t i = 0; i < result->item_count; i++) {
+    for (uint32_t i = 0; i < result->scan.item_count; i++) {
         uint8_t room[STORE_KEY_SIZE_MAX];
 
-        if (slice_equal(node_row_key(peer->node, result->items[i].ns, result->items[i].key, room),
-                        row_key))
-            return crdt_object_decode(result->items[i].object, object) == STATUS_OK;
+        if (slice_equal(
+                node_row_key(peer->node, result->scan.items[i].ns, result->scan.items[i].key, room),
+                row_key))
+            return crdt_object_decode(result->scan.items[i].object, object) == STATUS_OK;
     }
     return false;
 }
@@ -113,7 +114,7 @@ static void rows_check_page(struct sim *sim, const struct sim_node *peer,
         if (!rows->acked[k] ||
             node_partition_of(peer->node, slice_text("sim"), key) != rows->partition ||
             slice_compare(row_key, after) <= 0 ||
-            (result->is_truncated && slice_compare(row_key, result->next) > 0))
+            (result->scan.is_truncated && slice_compare(row_key, result->scan.next) > 0))
             continue;
         if (rows_find(peer, result, row_key, &object))
             for (uint16_t v = 0; v < object.value_count; v++)
@@ -129,11 +130,11 @@ static void rows_next(struct sim *sim, const struct result *result)
 {
     struct sim_rows *rows = sim->rows;
 
-    rows->is_last = !result->is_truncated;
-    rows->after_size = result->is_truncated ? result->next.size : 0;
+    rows->is_last = !result->scan.is_truncated;
+    rows->after_size = result->scan.is_truncated ? result->scan.next.size : 0;
     ensure(rows->after_size <= sizeof(rows->after));
     if (rows->after_size > 0)
-        memcpy(rows->after, result->next.data, rows->after_size);
+        memcpy(rows->after, result->scan.next.data, rows->after_size);
     else if (!rows->is_final)
         rows->partition = (rows->partition + 1) % (1u << sim->plan.partition_bits);
 }
@@ -157,13 +158,13 @@ static void rows_check_final(struct sim *sim, const struct sim_node *peer,
     static struct crdt_object merged, held;
     struct sim_rows *rows = sim->rows;
 
-    for (uint32_t i = 0; i < result->item_count; i++) {
+    for (uint32_t i = 0; i < result->scan.item_count; i++) {
         uint8_t room[STORE_KEY_SIZE_MAX];
         struct slice row_key =
-            node_row_key(peer->node, result->items[i].ns, result->items[i].key, room);
+            node_row_key(peer->node, result->scan.items[i].ns, result->scan.items[i].key, room);
 
         rows->rows++;
-        if (crdt_object_decode(result->items[i].object, &merged) != STATUS_OK)
+        if (crdt_object_decode(result->scan.items[i].object, &merged) != STATUS_OK)
             sim_fail(sim, "R2: a page holds what is no object");
         else if (!sim_disk_get(rows->owner, row_key, &held) ||
                  !rows_are_equal(row_key, &merged, &held))

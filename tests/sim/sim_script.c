@@ -69,7 +69,7 @@ static void script_put_part(struct writer *out, const struct script_client *clie
                            slice_text(part == 0   ? "-7"
                                       : part == 1 ? "7"
                                                   : "1")};
-    struct txn_part own = {.ns = slice_text(SIM_STRONG_SPACE), .type = TYPE_EDIT};
+    struct txn_part own = {.ns = slice_text(SIM_STRONG_SPACE), .type = UPDATE_EDIT};
 
     if (part < 2)
         (void)snprintf(key, sizeof(key), "account-%u", client->accounts[part]);
@@ -104,16 +104,16 @@ static void script_ask(struct sim *sim, uint32_t index)
     ensure(!out.is_full);
     request.request.op =
         (struct op){.kind = OP_UPDATE,
-                    .type = TYPE_TXN,
-                    .is_many = true,
-                    .shows = true,
+                    .kv.update = UPDATE_TXN,
+                    .kv.is_multi_row = true,
+                    .kv.returns_value = true,
                     .is_brief = true,
-                    .script = client->step == 0       ? SCRIPT_FIRST
-                              : client->step == PARTS ? SCRIPT_END
-                                                      : SCRIPT_ASK,
+                    .kv.txn.script = client->step == 0       ? SCRIPT_FIRST
+                                     : client->step == PARTS ? SCRIPT_END
+                                                             : SCRIPT_ASK,
                     .ns = slice_text(SIM_STRONG_SPACE),
                     .timeout_ms = (client->is_last ? LAST_S : 1) * SIM_WRITE_US / 1000u,
-                    .body = writer_done(&out)};
+                    .kv.body = writer_done(&out)};
     client->ticket = request.request.ticket;
     sim_step(sim, peer, &request);
 }

@@ -140,13 +140,13 @@ void sim_services_act(struct sim *sim, uint32_t index)
         (app->is_in && !app->is_unsure && !prng_chance(&services->rng, 1, 12)) ||
         (!sim->plan.is_calm && app->told_at > 0 && sim->now < app->told_at + APART_US))
         return;
-    *op = (struct op){.kind = OP_SERVICE, .timeout_ms = 1500, .key = app_id(index, id)};
+    *op = (struct op){.kind = OP_SERVICE, .timeout_ms = 1500, .service.id = app_id(index, id)};
     app->is_drained = app->is_in && !app->is_unsure && prng_chance(&services->drains, 1, 2);
-    op->service_step = app->is_drained ? SERVICE_DRAIN : app->is_in ? SERVICE_REMOVE : SERVICE_PUT;
+    op->service.step = app->is_drained ? SERVICE_DRAIN : app->is_in ? SERVICE_REMOVE : SERVICE_PUT;
     if (!app->is_in)
-        op->body = app_record(index, record, sizeof(record));
+        op->service.record = app_record(index, record, sizeof(record));
     if (app->is_drained) {
-        op->is_on = true;
+        op->service.is_enabled = true;
         op->wait_ms = 2000;
     } else {
         app->is_in = !app->is_in;

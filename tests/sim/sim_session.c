@@ -123,21 +123,21 @@ static void session_op(struct sim_sessions *all, uint32_t index, struct op *op, 
         op->consistency = CONSISTENCY_QUORUM;
     client->is_read = !is_mine || key->sequence + 1 >= NUMBERS_MAX || prng_chance(&all->rng, 1, 2);
     op->kind = OP_GET;
-    op->has_siblings = true;
+    op->kv.has_siblings = true;
     if (client->is_read)
         return;
     client->number = ++key->sequence;
     key->kinds[client->number] = WRITE_OPEN;
     key->pasts[client->number] = client->views[client->key].past;
     op->kind = OP_PUT;
-    op->body = slice_of(value, (size_t)snprintf(value, 32, "s%u", client->number));
+    op->kv.body = slice_of(value, (size_t)snprintf(value, 32, "s%u", client->number));
     if (is_shared)
         return;
-    op->context = slice_of(key->context, key->context_size);
+    op->kv.context = slice_of(key->context, key->context_size);
     if (key->context_size > 0 && prng_chance(&all->rng, 1, 6)) {
         key->deletes[client->number] = true;
         op->kind = OP_DELETE;
-        op->body = SLICE_NONE;
+        op->kv.body = SLICE_NONE;
     }
 }
 

@@ -92,12 +92,12 @@ static struct slice space_text(char room[32], const char *prefix, uint32_t numbe
 static void space_draw_token(const struct tokens *tokens, struct op *op)
 {
     op->kind = OP_TOKENS;
-    op->key_step = KEY_INSTALL;
-    op->scopes = TOKEN_READ;
+    op->tokens.step = TOKENS_CREATE;
+    op->tokens.scopes = TOKEN_READ;
     for (uint32_t i = 0; i < tokens_count(tokens); i++) {
         if (!tokens_at(tokens, i)->is_revoked) {
-            op->key_step = KEY_REMOVE;
-            op->token = token_id(tokens_at(tokens, i));
+            op->tokens.step = TOKENS_REVOKE;
+            op->tokens.id = token_id(tokens_at(tokens, i));
         }
     }
 }
@@ -105,7 +105,7 @@ static void space_draw_token(const struct tokens *tokens, struct op *op)
 /* Any settings but those of "lww". */
 static void space_draw(struct sim_space *space, struct op *op, char room[32])
 {
-    struct space_settings *own = &op->space;
+    struct space_settings *own = &op->space.settings;
 
     op->ns = space_text(room, "set", (uint32_t)prng_below(&space->rng, NAMES));
     op->kind = OP_SPACE_PUT;
@@ -157,29 +157,30 @@ static void space_ask(struct sim *sim, struct space_actor *actor, struct op *op,
     op->timeout_ms = 1500;
     if (actor->job == JOB_SETTLE) {
         op->kind = OP_SPACE_PUT;
-        op->space = (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW};
+        op->space.settings =
+            (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_LWW};
     } else if (actor->job == JOB_SET) {
         space_draw(space, op, room[0]);
-        if (op->space.set == 0)
+        if (op->space.settings.set == 0)
             space_draw_token(node_tokens(sim->nodes[actor->node].node), op);
     } else if (actor->job == JOB_STOCK) {
         actor->number = space->stocked;
         op->key = space_text(room[0], "w/", actor->number);
-        op->body = slice_text("stays");
+        op->kv.body = slice_text("stays");
     } else if (actor->job == JOB_PAGE) {
         op->kind = OP_LIST;
-        op->prefix = slice_text("w/");
-        op->after = slice_text(actor->after);
-        op->limit = actor->limit;
+        op->list.prefix = slice_text("w/");
+        op->list.after = slice_text(actor->after);
+        op->list.limit = actor->limit;
     } else {
         op->key = space_text(room[0], "k/", (uint32_t)prng_below(&space->rng, BLIND_KEYS));
-        op->has_siblings = true;
+        op->kv.has_siblings = true;
         if (actor->job == JOB_WRITE)
-            op->body = space_text(room[1], "v", (uint32_t)(sim->tickets % 1000000));
+            op->kv.body = space_text(room[1], "v", (uint32_t)(sim->tickets % 1000000));
         if (actor->job == JOB_WRITE && prng_chance(&space->rng, 1, 6))
             op->kind = OP_DELETE;
         if (op->kind == OP_DELETE)
-            op->body = SLICE_NONE;
+            op->kv.body = SLICE_NONE;
         op->consistency = prng_chance(&space->rng, 1, 2) ? CONSISTENCY_ONE : CONSISTENCY_QUORUM;
     }
 }
@@ -222,20 +223,20 @@ static void space_page(struct sim *sim, struct space_actor *actor, const struct 
 {
     if (result->status != STATUS_OK)
         return;
-    for (uint32_t i = 0; i < result->item_count; i++) {
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
         char room[32];
 
         if (actor->next >= WALK_KEYS ||
-            !slice_equal(result->items[i].key, space_text(room, "w/", actor->next))) {
+            !slice_equal(result->list.items[i].key, space_text(room, "w/", actor->next))) {
             sim_fail(sim, "N3: a walk at peer-%u found %.*s where w/%02u had to come", actor->node,
-                     (int)result->items[i].key.size, (const char *)result->items[i].key.data,
-                     actor->next);
+                     (int)result->list.items[i].key.size,
+                     (const char *)result->list.items[i].key.data, actor->next);
             return;
         }
         actor->next++;
         (void)snprintf(actor->after, sizeof(actor->after), "%s", room);
     }
-    if (result->is_truncated)
+    if (result->list.is_truncated)
         return;
     if (actor->next != WALK_KEYS)
         sim_fail(sim, "N3: a walk ended at peer-%u before w/%02u", actor->node, actor->next);
@@ -277,8 +278,8 @@ static void space_answered(struct sim *sim, struct space_actor *actor, const str
 void sim_space_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                      const struct result *result)
 {
-    if (sim->space && sim->space->is_asking && result->space_count > 0)
-        sim->space->is_lww = result->spaces[0].full.conflict == CONFLICT_LWW;
+    if (sim->space && sim->space->is_asking && result->spaces.count > 0)
+        sim->space->is_lww = result->spaces.items[0].full.conflict == CONFLICT_LWW;
     for (uint32_t i = 0; sim->space && i < ACTORS; i++) {
         struct space_actor *actor = &sim->space->actors[i];
 

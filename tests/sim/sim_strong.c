@@ -116,7 +116,7 @@ static void strong_set(struct sim *sim, struct sim_node *peer)
 {
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text(SIM_STRONG_SPACE),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     sim->strong->clients[0].key = KEYS_MANY;
     strong_ask(sim, &sim->strong->clients[0], peer, &op);
@@ -162,7 +162,7 @@ static void strong_change(struct sim *sim, struct strong_client *client, uint32_
         (struct strong_change){.key = client->key, .is_delete = prng_chance(&strong->rng, 1, 6)};
     op->kind = change->is_delete ? OP_DELETE : OP_PUT;
     if (!change->is_delete)
-        op->body = slice_of(text, (size_t)snprintf(text, 16, "%u", client->change));
+        op->kv.body = slice_of(text, (size_t)snprintf(text, 16, "%u", client->change));
     if (index < CLIENTS && key->etag[index] && prng_chance(&strong->rng, 2, 3)) {
         op->condition = CONDITION_MATCH;
         op->etags[op->etag_count++] = key->etag[index];

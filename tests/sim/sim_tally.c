@@ -139,12 +139,14 @@ void sim_tally_act(struct sim *sim, uint32_t index)
         slice_of(name, (size_t)snprintf(name, sizeof(name), "t/%u/%u", actor->tally, actor->round));
     op->timeout_ms = TIMEOUT_MS;
     op->kind = actor->deed == DEED_READ ? OP_GET : OP_UPDATE;
-    op->type = actor->deed == DEED_END ? TYPE_END : actor->deed == DEED_COUNT ? TYPE_COUNTER : 0;
+    op->kv.update = actor->deed == DEED_END     ? UPDATE_EXPIRY
+                    : actor->deed == DEED_COUNT ? UPDATE_COUNTER
+                                                : 0;
     if (actor->deed == DEED_COUNT) {
-        op->body = slice_of(one, sizeof(one));
+        op->kv.body = slice_of(one, sizeof(one));
         tally->begun = instant_min(tally->begun, sim->now);
     } else if (actor->deed == DEED_END) {
-        op->ttl_ms = tally->ttl_ms = prng_between(&all->rng, 6000, 9000);
+        op->kv.ttl_ms = tally->ttl_ms = prng_between(&all->rng, 6000, 9000);
         tally->set = sim->now;
     }
     request.request.ticket = actor->ticket;

@@ -116,10 +116,10 @@ static void ttl_write(struct sim *sim, struct ttl_actor *actor, struct op *op, c
     if (!write->is_delete && prng_chance(&sim->ttl->rng, 3, 4))
         write->ttl_ms = (uint32_t)prng_between(&sim->ttl->rng, 1000, 9000);
     op->kind = write->is_delete ? OP_DELETE : OP_PUT;
-    op->ttl_ms = write->ttl_ms;
-    op->context = slice_of(key->context, key->context_size);
+    op->kv.ttl_ms = write->ttl_ms;
+    op->kv.context = slice_of(key->context, key->context_size);
     if (!write->is_delete)
-        op->body = slice_of(value, (size_t)snprintf(value, 32, "m%u", actor->number));
+        op->kv.body = slice_of(value, (size_t)snprintf(value, 32, "m%u", actor->number));
 }
 
 void sim_ttl_act(struct sim *sim, uint32_t index)
@@ -149,14 +149,14 @@ void sim_ttl_act(struct sim *sim, uint32_t index)
     op->key = slice_of(name, (size_t)snprintf(name, sizeof(name), "m/%u", actor->key));
     op->timeout_ms = TIMEOUT_MS;
     op->kind = OP_GET;
-    op->has_siblings = true;
+    op->kv.has_siblings = true;
     if (!actor->is_read)
         ttl_write(sim, actor, op, value);
     actor->is_list = actor->is_read && prng_chance(&ttl->rng, 1, 3);
     if (actor->is_list) {
         op->kind = OP_LIST;
         op->key = SLICE_NONE;
-        op->limit = (uint32_t)prng_between(&ttl->rng, 1, MORTALS_MAX);
+        op->list = (struct op_list){.limit = (uint32_t)prng_between(&ttl->rng, 1, MORTALS_MAX)};
     }
     request.request.ticket = actor->ticket;
     sim_step(sim, peer, &request);
@@ -242,19 +242,19 @@ static void ttl_check_list(struct sim *sim, const struct ttl_actor *actor,
     char name[32];
     struct slice own = slice_of(name, (size_t)snprintf(name, sizeof(name), "m/%u", actor->key));
 
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        if (!slice_equal(result->items[i].key, own))
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
+        if (!slice_equal(result->list.items[i].key, own))
             continue;
         for (number = key->sequence; number > 0; number--)
-            if (key->writes[number].etag == result->items[i].value.etag)
+            if (key->writes[number].etag == result->list.items[i].value.etag)
                 break;
         if (number == 0)
             return; /* one that nobody has heard of yet */
         ttl_check_shown(sim, actor, number, key->writes[number].etag);
     }
-    if (number > 0 || !result->is_truncated ||
-        (result->item_count > 0 &&
-         slice_compare(result->items[result->item_count - 1].key, own) > 0))
+    if (number > 0 || !result->list.is_truncated ||
+        (result->list.item_count > 0 &&
+         slice_compare(result->list.items[result->list.item_count - 1].key, own) > 0))
         ttl_check_floor(sim, actor, number);
 }
 

@@ -77,7 +77,7 @@ static void txn_part(struct writer *out, const char *key, const struct edit_step
     uint8_t rooms[2][128];
     struct writer steps[2] = {writer_over(rooms[0], 128), writer_over(rooms[1], 128)};
     struct txn_part part = {
-        .ns = slice_text(SIM_STRONG_SPACE), .key = slice_text(key), .type = TYPE_EDIT};
+        .ns = slice_text(SIM_STRONG_SPACE), .key = slice_text(key), .type = UPDATE_EDIT};
 
     for (; then->kind; then++)
         edit_put(&steps[0], then);
@@ -148,9 +148,9 @@ static void txn_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
     char key[16];
 
     *op = (struct op){.kind = OP_UPDATE,
-                      .type = TYPE_TXN,
-                      .is_many = true,
-                      .shows = true,
+                      .kv.update = UPDATE_TXN,
+                      .kv.is_multi_row = true,
+                      .kv.returns_value = true,
                       .ns = slice_text(SIM_STRONG_SPACE),
                       .timeout_ms = (client->is_last ? LAST_S : 1) * SIM_WRITE_US / 1000u};
     if (index < MOVERS)
@@ -167,12 +167,12 @@ static void txn_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
         (void)snprintf(key, sizeof(key), "%s-%u", client->is_second ? "again" : "count",
                        client->about);
         op->kind = OP_GET;
-        op->type = 0;
-        op->is_many = false;
+        op->kv.update = 0;
+        op->kv.is_multi_row = false;
         op->key = slice_text(key);
     }
     ensure(!out.is_full);
-    op->body = writer_done(&out);
+    op->kv.body = writer_done(&out);
     client->ticket = request.request.ticket;
     client->node = peer->index;
     client->boot = peer->boot;
@@ -315,13 +315,13 @@ static void bell_ask(struct sim *sim, uint32_t number, struct sim_node *peer)
 
     txn_part(&out, "bell", known, NULL);
     request.request.op = (struct op){.kind = number ? OP_UPDATE : OP_PUT,
-                                     .type = number ? TYPE_TXN : 0,
-                                     .is_many = number,
-                                     .shows = number,
+                                     .kv.update = number ? UPDATE_TXN : 0,
+                                     .kv.is_multi_row = number,
+                                     .kv.returns_value = number,
                                      .wait_ms = number ? WAIT_MS : 0,
                                      .ns = slice_text(SIM_STRONG_SPACE),
                                      .key = slice_text(number ? "" : "bell"),
-                                     .body = number ? writer_done(&out) : slice_text("rings"),
+                                     .kv.body = number ? writer_done(&out) : slice_text("rings"),
                                      .timeout_ms = 3 * WAIT_MS};
     sim->txn->bell[number] = request.request.ticket;
     sim_step(sim, peer, &request);

@@ -123,9 +123,9 @@ static void types_count(struct sim *sim, struct types_actor *actor, struct op *o
     actor->change[0] = types_note(target, &change);
     actor->many = 1;
     op->kind = OP_UPDATE;
-    op->type = TYPE_COUNTER;
+    op->kv.update = UPDATE_COUNTER;
     bytes_store_u64(arg, (uint64_t)change.delta);
-    op->body = slice_of(arg, 8);
+    op->kv.body = slice_of(arg, 8);
 }
 
 /* Several members of a set in one request. */
@@ -145,8 +145,8 @@ static void types_list(const struct types_actor *actor, struct op *op, uint8_t *
     }
     ensure(!out.is_full);
     op->key = slice_of(prefix.data, key);
-    op->is_many = true;
-    op->body = writer_done(&out);
+    op->kv.is_multi_row = true;
+    op->kv.body = writer_done(&out);
 }
 
 static void types_member(struct sim *sim, struct types_actor *actor, struct op *op, uint8_t *room)
@@ -176,7 +176,7 @@ static void types_member(struct sim *sim, struct types_actor *actor, struct op *
         actor->change[i] = types_note(target, &change);
     }
     op->kind = OP_UPDATE;
-    op->type = change.is_remove ? TYPE_TOMBSTONE : TYPE_VALUE;
+    op->kv.update = change.is_remove ? UPDATE_REMOVE : UPDATE_ADD;
     if (actor->many > 1)
         types_list(actor, op, room, change.is_remove);
 }
@@ -202,7 +202,7 @@ void sim_types_act(struct sim *sim, uint32_t index)
     op->ns = slice_text("typed");
     op->timeout_ms = 1000;
     op->kind = OP_GET;
-    op->has_siblings = true;
+    op->kv.has_siblings = true;
     if (actor->is_set)
         types_member(sim, actor, op, room);
     else

@@ -279,7 +279,7 @@ static void upkeep_start(struct sim *sim)
 {
     struct upkeep *upkeep = sim->state = calloc(1, sizeof(*upkeep));
     struct sim_plan plan;
-    struct op op = {.kind = OP_SPACE_PUT, .space = {.set = SPACE_CONFLICT}};
+    struct op op = {.kind = OP_SPACE_PUT, .space.settings = {.set = SPACE_CONFLICT}};
 
     ensure(upkeep);
     prng_init(&upkeep->rng, sim->seed ^ 0xda76ull);
@@ -287,12 +287,12 @@ static void upkeep_start(struct sim *sim)
     upkeep->think_us = THINK_US;
     upkeep->held = KEYS_SPARE;
     if (upkeep->replicas != plan.replicas) {
-        op.space.set |= SPACE_REPLICAS;
-        op.space.replicas = upkeep->replicas;
+        op.space.settings.set |= SPACE_REPLICAS;
+        op.space.settings.replicas = upkeep->replicas;
     }
     for (uint32_t i = 0; i < 2; i++) {
         op.ns = slice_text(i ? UPKEEP_STRONG : UPKEEP_PLAIN);
-        op.space.conflict = i ? CONFLICT_STRONG : CONFLICT_SIBLINGS;
+        op.space.settings.conflict = i ? CONFLICT_STRONG : CONFLICT_SIBLINGS;
         if (upkeep_call(&sim->nodes[0], &op, NULL, NULL) != STATUS_OK)
             sim_fail(sim, "LIVE: a namespace cannot be created without faults");
     }

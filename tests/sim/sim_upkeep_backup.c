@@ -34,18 +34,18 @@ static void backup_take_page(void *context, const struct result *result)
     static struct crdt_object object;
     struct backup *backup = context;
 
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        const struct result_item *item = &result->items[i];
+    for (uint32_t i = 0; i < result->scan.item_count; i++) {
+        const struct result_item *item = &result->scan.items[i];
 
         ensure(crdt_object_decode(item->object, &object) == STATUS_OK);
         if (!redis_page_of_row(item->key) || crdt_object_live_count(&object) > 0)
             backup_append(&backup->rows, &(struct row){item->ns, item->key, item->object});
     }
-    backup->is_complete = !result->is_truncated;
-    backup->partition = result->partition;
-    backup->after_size = result->is_truncated ? result->next.size : 0;
+    backup->is_complete = !result->scan.is_truncated;
+    backup->partition = result->scan.partition;
+    backup->after_size = result->scan.is_truncated ? result->scan.next.size : 0;
     if (backup->after_size > 0)
-        memcpy(backup->after, result->next.data, backup->after_size);
+        memcpy(backup->after, result->scan.next.data, backup->after_size);
 }
 
 /* Sends a request until it succeeds. False: it never did. */
@@ -67,10 +67,10 @@ static bool backup_read(struct sim *sim, struct backup *backup)
 {
     while (!backup->is_complete) {
         struct op op = {.kind = OP_SCAN,
-                        .is_onward = true,
-                        .limit = BATCH_ROWS,
-                        .partition = backup->partition,
-                        .after = slice_of(backup->after, backup->after_size)};
+                        .scan.is_onward = true,
+                        .scan.limit = BATCH_ROWS,
+                        .scan.partition = backup->partition,
+                        .scan.after = slice_of(backup->after, backup->after_size)};
 
         if (!backup_call(sim, &op, backup_take_page, backup))
             return false;
@@ -152,7 +152,8 @@ static bool backup_restore(struct sim *sim, const struct backup *backup, bool ar
                 backup_append(&batch, &row);
         if (batch.size > 0)
             is_good = backup_call(
-                sim, &(struct op){.kind = OP_RESTORE, .body = slice_of(batch.data, batch.size)},
+                sim,
+                &(struct op){.kind = OP_RESTORE, .restore.rows = slice_of(batch.data, batch.size)},
                 NULL, NULL);
     }
     buffer_close(&batch);

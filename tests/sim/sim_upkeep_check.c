@@ -132,7 +132,7 @@ void upkeep_require(struct sim *sim, enum upkeep_action action, uint32_t keys)
 
 static void check_take_cluster(void *context, const struct result *result)
 {
-    *(struct result_cluster *)context = *result->cluster;
+    *(struct result_cluster *)context = *result->view.cluster;
 }
 
 static struct result_cluster check_report(struct sim_node *peer)

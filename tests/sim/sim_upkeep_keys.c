@@ -71,13 +71,13 @@ static void keys_list_op(struct upkeep *upkeep, const struct upkeep_key *client,
     struct slice args[2 + LIST_FIRST] = {slice_text("rpush"), slice_text("list")};
     const struct upkeep_write *last = &client->writes[client->acked];
     bool is_new =
-        last->is_delete || (last->expires_ms && !op->ttl_ms) || prng_chance(&upkeep->rng, 1, 16);
+        last->is_delete || (last->expires_ms && !op->kv.ttl_ms) || prng_chance(&upkeep->rng, 1, 16);
     uint32_t count = is_new ? LIST_FIRST : (uint32_t)prng_between(&upkeep->rng, 1, 2);
     char ttl[24];
 
-    (void)snprintf(ttl, sizeof(ttl), "%llu", (unsigned long long)op->ttl_ms);
+    (void)snprintf(ttl, sizeof(ttl), "%llu", (unsigned long long)op->kv.ttl_ms);
     for (uint32_t i = 0; i < count; i++)
-        args[2 + i] = op->body;
+        args[2 + i] = op->kv.body;
     if (op->kind == OP_GET) {
         keys_command(steps, "lrange", "0", "-1");
     } else if (op->kind == OP_DELETE) {
@@ -85,14 +85,15 @@ static void keys_list_op(struct upkeep *upkeep, const struct upkeep_key *client,
     } else {
         ensure(redis_step_put(steps, EDIT_CALL, false, args, 2 + count));
         keys_command(steps, "ltrim", LIST_RANGE, "-1");
-        keys_command(steps, op->ttl_ms ? "pexpire" : "persist", op->ttl_ms ? ttl : NULL, NULL);
+        keys_command(steps, op->kv.ttl_ms ? "pexpire" : "persist", op->kv.ttl_ms ? ttl : NULL,
+                     NULL);
     }
     *op = (struct op){.kind = OP_UPDATE,
-                      .type = TYPE_EDIT,
-                      .shows = true,
+                      .kv.update = UPDATE_EDIT,
+                      .kv.returns_value = true,
                       .ns = op->ns,
                       .key = op->key,
-                      .body = slice_of(steps->data, steps->size)};
+                      .kv.body = slice_of(steps->data, steps->size)};
 }
 
 /* Turns the request for a value into a transaction that does the same to both keys of a pair. */
@@ -105,19 +106,19 @@ static void keys_pair_op(uint32_t key, struct op *op, struct writer *out)
                                                : EDIT_DELETE;
     char name[16];
 
-    edit_put(&steps, &(struct edit_step){.kind = kind, .text = op->body});
+    edit_put(&steps, &(struct edit_step){.kind = kind, .text = op->kv.body});
     for (uint32_t part = 0; part < 2; part++)
         txn_part_put(out, &(struct txn_part){.ns = op->ns,
                                              .key = upkeep_key_name(key, part, name),
-                                             .type = TYPE_EDIT,
+                                             .type = UPDATE_EDIT,
                                              .then = writer_done(&steps)});
     ensure(!out->is_full);
     *op = (struct op){.kind = OP_UPDATE,
-                      .type = TYPE_TXN,
-                      .is_many = true,
-                      .shows = true,
+                      .kv.update = UPDATE_TXN,
+                      .kv.is_multi_row = true,
+                      .kv.returns_value = true,
                       .ns = op->ns,
-                      .body = writer_done(out)};
+                      .kv.body = writer_done(out)};
 }
 
 /* Adds a write or a delete to the history of the key and fills in the request for it. */
@@ -131,16 +132,16 @@ static void keys_write_op(struct sim *sim, uint32_t key, struct op *op, char tex
     ensure(++client->count < UPKEEP_WRITES_MAX);
     op->kind = is_delete ? OP_DELETE : OP_PUT;
     if (!is_delete)
-        op->body = keys_value(key, client->count, text);
+        op->kv.body = keys_value(key, client->count, text);
     if (!is_delete && client->action == ACTION_EXPIRE)
-        op->ttl_ms = 1000;
+        op->kv.ttl_ms = 1000;
     else if (!is_delete && key_is(key, KEYS_MORTAL))
-        op->ttl_ms = prng_chance(&upkeep->rng, 1, 2) ? 1000 : 3 * UPKEEP_HOUR_MS;
+        op->kv.ttl_ms = prng_chance(&upkeep->rng, 1, 2) ? 1000 : 3 * UPKEEP_HOUR_MS;
     client->writes[client->count] =
         (struct upkeep_write){.state = WRITE_OPEN,
                               .is_delete = is_delete,
                               .begun = sim->now,
-                              .expires_ms = op->ttl_ms ? keys_time_ms(sim) + op->ttl_ms : 0};
+                              .expires_ms = op->kv.ttl_ms ? keys_time_ms(sim) + op->kv.ttl_ms : 0};
 }
 
 static void keys_send(struct sim *sim, uint32_t key, enum upkeep_action action,
@@ -162,7 +163,7 @@ static void keys_send(struct sim *sim, uint32_t key, enum upkeep_action action,
                       .consistency = upkeep->is_thorough && key_is(key, KEYS_PLAIN)
                                          ? CONSISTENCY_ALL
                                          : CONSISTENCY_QUORUM,
-                      .has_siblings = action == ACTION_READ,
+                      .kv.has_siblings = action == ACTION_READ,
                       .ns = upkeep_key_ns(key),
                       .key = upkeep_key_name(key, 0, name)};
     if (action != ACTION_READ)

@@ -84,10 +84,10 @@ static void watch_ask(struct sim *sim, struct watch_read *read, enum op_kind kin
     op->ns = slice_text("seen");
     op->key = slice_of(name, (size_t)snprintf(name, sizeof(name), "k%u", key));
     op->timeout_ms = TIMEOUT_MS;
-    op->has_siblings = kind == OP_GET;
+    op->kv.has_siblings = kind == OP_GET;
     if (kind == OP_PUT)
-        op->body = slice_of(value, (size_t)snprintf(value, sizeof(value), "%llu",
-                                                    (unsigned long long)read->ticket));
+        op->kv.body = slice_of(value, (size_t)snprintf(value, sizeof(value), "%llu",
+                                                       (unsigned long long)read->ticket));
     request.request.ticket = read->ticket;
     sim_step(sim, peer, &request);
 }
@@ -142,7 +142,7 @@ static void watch_begin(struct sim *sim, struct watch_actor *actor)
     request.request.ticket = actor->ticket;
     request.request.op = (struct op){.kind = OP_WATCH, .ns = slice_text("seen")};
     if (actor->is_resumed)
-        request.request.op.cursor = actor->cursor;
+        request.request.op.watch.cursor = actor->cursor;
     sim_step(sim, peer, &request);
 }
 
@@ -200,16 +200,17 @@ static void watch_event(struct sim *sim, struct watch_actor *actor, const struct
         actor->ticket = 0;
         return;
     }
-    if (result->cursor.stamp)
-        actor->cursor = result->cursor;
-    if (result->event == WATCH_RESET || (result->event == WATCH_READY && !actor->is_resumed))
+    if (result->watch.cursor.stamp)
+        actor->cursor = result->watch.cursor;
+    if (result->watch.event == WATCH_RESET ||
+        (result->watch.event == WATCH_READY && !actor->is_resumed))
         watch_list(actor);
-    sim->watch->resets += result->event == WATCH_RESET;
-    actor->is_live |= result->event == WATCH_READY;
-    if (result->key.size) {
-        uint32_t key = watch_key(result->key);
+    sim->watch->resets += result->watch.event == WATCH_RESET;
+    actor->is_live |= result->watch.event == WATCH_READY;
+    if (result->watch.key.size) {
+        uint32_t key = watch_key(result->watch.key);
 
-        actor->believed[key] = result->event == WATCH_DELETE ? 0 : result->values[0].etag;
+        actor->believed[key] = result->watch.event == WATCH_DELETE ? 0 : result->values[0].etag;
         actor->is_heard[key] = true;
     }
 }
@@ -219,12 +220,12 @@ static void watch_listed(struct watch_actor *actor, const struct result *result)
 {
     actor->is_listing = false;
     actor->read.ticket = 0;
-    if (result->status != STATUS_OK || result->is_truncated || !result->cursor.stamp)
+    if (result->status != STATUS_OK || result->list.is_truncated || !result->list.cursor.stamp)
         return;
-    actor->cursor = result->cursor;
+    actor->cursor = result->list.cursor;
     memset(actor->believed, 0, sizeof(actor->believed));
-    for (uint32_t i = 0; i < result->item_count; i++)
-        actor->believed[watch_key(result->items[i].key)] = result->items[i].value.etag;
+    for (uint32_t i = 0; i < result->list.item_count; i++)
+        actor->believed[watch_key(result->list.items[i].key)] = result->list.items[i].value.etag;
     actor->listed = KEYS;
 }
 

@@ -24,10 +24,10 @@ void edge_same_key(struct slice idempotency, char *key);
 void edge_metrics_put(struct edge_out *out, const struct edge_config *config);
 
 /* --- edge_watch.c */
-/* edge_put_cursor appends a place among changes in base64url; edge_cursor_read takes it into the
- * op, false when it is none. */
+/* edge_put_cursor appends a watch cursor in base64url. edge_cursor_read decodes one, and returns
+ * false if it is invalid. */
 void edge_put_cursor(struct edge_out *out, const struct watch_cursor *cursor);
-bool edge_cursor_read(struct edge_call *call, struct slice code);
+bool edge_cursor_read(struct edge_call *call, struct slice code, struct watch_cursor *cursor);
 
 /* --- documents that several routes answer with */
 /* edge_cells_json lists the cells of a result (edge_summary.c). */

@@ -33,8 +33,8 @@ static bool edge_backup_after(struct edge_call *call)
                             &bytes))
         return false;
     in = reader_over(bytes);
-    call->op->partition = read_u32(&in);
-    call->op->after = read_slice(&in, reader_left(&in));
+    call->op->scan.partition = read_u32(&in);
+    call->op->scan.after = read_slice(&in, reader_left(&in));
     return !in.is_bad;
 }
 
@@ -43,13 +43,13 @@ static bool edge_backup_partition(struct edge_call *call)
 {
     struct slice text;
 
-    call->op->is_onward = !edge_query_get(call, "partition", &text);
-    for (size_t i = 0; !call->op->is_onward && i < text.size; i++) {
+    call->op->scan.is_onward = !edge_query_get(call, "partition", &text);
+    for (size_t i = 0; !call->op->scan.is_onward && i < text.size; i++) {
         if (text.data[i] < '0' || text.data[i] > '9' || i >= 6)
             return false;
-        call->op->partition = call->op->partition * 10 + (uint32_t)(text.data[i] - '0');
+        call->op->scan.partition = call->op->scan.partition * 10 + (uint32_t)(text.data[i] - '0');
     }
-    return call->op->is_onward || text.size > 0;
+    return call->op->scan.is_onward || text.size > 0;
 }
 
 /* One row alone, by its name: a key, and perhaps a path behind a zero byte. */
@@ -61,9 +61,10 @@ static bool edge_backup_row(struct edge_call *call)
     if (!edge_query_get(call, "row", &op->key))
         return true;
     key = op->key.size > 0 ? strnlen((const char *)op->key.data, op->key.size) : 0;
-    op->is_on = op->is_onward && op->after.size == 0 && op->ns.size > 0;
-    op->is_onward = false;
-    return op->is_on && key > 0 && key <= KEY_SIZE_MAX && op->key.size <= ROW_NAME_SIZE_MAX;
+    op->scan.is_single_row = op->scan.is_onward && op->scan.after.size == 0 && op->ns.size > 0;
+    op->scan.is_onward = false;
+    return op->scan.is_single_row && key > 0 && key <= KEY_SIZE_MAX &&
+           op->key.size <= ROW_NAME_SIZE_MAX;
 }
 
 enum edge_verdict edge_backup_page(struct edge_call *call)
@@ -85,8 +86,8 @@ enum edge_verdict edge_backup_page(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "the parameter `row` must name a row in the namespace given by `ns`");
-    call->op->is_forced = degraded == 1;
-    if (call->op->is_forced && !call->op->is_onward)
+    call->op->scan.is_degraded_only = degraded == 1;
+    if (call->op->scan.is_degraded_only && !call->op->scan.is_onward)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "`degraded` cannot be combined with `partition` or `row`");
     call->op->kind = call->slot->kind = OP_SCAN;
@@ -98,8 +99,8 @@ static void edge_backup_cursor(struct edge_answer *answer, const struct result *
     uint8_t room[4 + 8 + NS_SIZE_MAX + 1 + ROW_NAME_SIZE_MAX];
     struct writer cursor = writer_over(room, sizeof room);
 
-    write_u32(&cursor, result->partition);
-    write_slice(&cursor, result->next);
+    write_u32(&cursor, result->scan.partition);
+    write_slice(&cursor, result->scan.next);
     EDGE_PUT(&answer->out, "Gossamer-Next: " CURSOR);
     edge_put_base64(&answer->out, writer_done(&cursor));
     EDGE_PUT(&answer->out, "\r\n");
@@ -119,24 +120,25 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     edge_answer_head(answer, 200);
     edge_answer_route(answer, NULL);
     EDGE_PUT(out, "Content-Type: " ROWS_TYPE "\r\nGossamer-Rows: ");
-    edge_put_number(out, result->item_count);
+    edge_put_number(out, result->scan.item_count);
     EDGE_PUT(out, "\r\nGossamer-Partitions: ");
-    edge_put_number(out, result->is_truncated ? result->partition : result->partition_count);
+    edge_put_number(out, result->scan.is_truncated ? result->scan.partition
+                                                   : result->scan.partition_count);
     EDGE_PUT(out, "/");
-    edge_put_number(out, result->partition_count);
+    edge_put_number(out, result->scan.partition_count);
     EDGE_PUT(out, "\r\n");
     edge_answer_no_store(answer);
-    if (result->is_truncated)
+    if (result->scan.is_truncated)
         edge_backup_cursor(answer, result);
-    for (uint32_t i = 0; i < result->item_count; i++)
-        size += ROWS_OVERHEAD + result->items[i].ns.size + result->items[i].key.size +
-                result->items[i].object.size;
+    for (uint32_t i = 0; i < result->scan.item_count; i++)
+        size += ROWS_OVERHEAD + result->scan.items[i].ns.size + result->scan.items[i].key.size +
+                result->scan.items[i].object.size;
     room = malloc(size + 1);
     rows = writer_over(room, room ? size : 0);
-    for (uint32_t i = 0; room && i < result->item_count; i++)
-        row_write(&rows, &(struct row){.ns = result->items[i].ns,
-                                       .name = result->items[i].key,
-                                       .object = result->items[i].object});
+    for (uint32_t i = 0; room && i < result->scan.item_count; i++)
+        row_write(&rows, &(struct row){.ns = result->scan.items[i].ns,
+                                       .name = result->scan.items[i].key,
+                                       .object = result->scan.items[i].object});
     if (room && !rows.is_full)
         edge_answer_body(answer, writer_done(&rows));
     else
@@ -161,7 +163,7 @@ static bool edge_restore_replace(struct edge_call *call)
             return false;
         number = number << 4 | (uint64_t)(c <= '9' ? c - '0' : c - 'a' + 10);
     }
-    call->op->replace = number;
+    call->op->restore.replace_id = number;
     return text.size == 16 && number != 0;
 }
 
@@ -187,7 +189,7 @@ enum edge_verdict edge_restore_body(struct edge_call *call, struct slice body)
     if (status != STATUS_END)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the body is not in the packed row format");
-    call->op->body = body;
+    call->op->restore.rows = body;
     return VERDICT_OP;
 }
 
@@ -197,7 +199,7 @@ static void edge_restore_refuse(struct edge_answer *answer, const struct result 
     char name[160];
     struct edge_fault fault;
 
-    edge_text_copy(name, sizeof name, result->key);
+    edge_text_copy(name, sizeof name, result->restore.refused_key);
     edge_fault_set(&fault, PROBLEM_ONE_ORDER,
                    "the namespace is strong now, but was not when this key was backed up: ", name,
                    NULL);
@@ -223,11 +225,11 @@ static json_t *edge_restore_kept(const struct result *result)
 {
     json_t *keys = json_array();
 
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        struct slice name = result->items[i].key;
+    for (uint32_t i = 0; i < result->restore.item_count; i++) {
+        struct slice name = result->restore.items[i].key;
         json_t *key = json_object();
 
-        edge_json_put(key, "namespace", edge_json_text(result->items[i].ns));
+        edge_json_put(key, "namespace", edge_json_text(result->restore.items[i].ns));
         edge_json_key(key, slice_of(name.data, strnlen((const char *)name.data, name.size)));
         (void)json_array_append_new(keys, key);
     }
@@ -238,7 +240,7 @@ void edge_restore_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body;
 
-    if (result->status == STATUS_ONE_ORDER && result->key.size > 0) {
+    if (result->status == STATUS_ONE_ORDER && result->restore.refused_key.size > 0) {
         edge_restore_refuse(answer, result);
         return;
     }
@@ -251,9 +253,9 @@ void edge_restore_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     body = json_object();
-    edge_json_put(body, "rows", json_integer(result->row_count));
-    edge_json_put(body, "unchanged", json_integer(result->known_count));
-    edge_json_put(body, "kept", json_integer(result->number));
+    edge_json_put(body, "rows", json_integer(result->restore.row_count));
+    edge_json_put(body, "unchanged", json_integer(result->restore.known_count));
+    edge_json_put(body, "kept", json_integer(result->restore.kept_count));
     edge_json_put(body, "kept_keys", edge_restore_kept(result));
     edge_json_reply(answer, 200, result, body);
 }

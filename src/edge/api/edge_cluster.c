@@ -38,7 +38,7 @@ enum edge_verdict edge_cluster_rejoin(struct edge_call *call)
 
 enum edge_verdict edge_cluster_drain(struct edge_call *call)
 {
-    call->op->is_on = true;
+    call->op->drain.is_enabled = true;
     return edge_cluster_op(call, OP_DRAIN);
 }
 
@@ -95,7 +95,7 @@ enum edge_verdict edge_cluster_members(struct edge_call *call)
     (void)edge_query_get(call, "zone", &call->slot->key);
     edge_cluster_tags(call);
     call->slot->is_http10 = call->head->is_http10;
-    call->slot->is_stream = call->op->is_watch = edge_stream_is_asked(call);
+    call->slot->is_stream = call->op->feed.is_followed = edge_stream_is_asked(call);
     return edge_cluster_op(call, OP_MEMBERS);
 }
 
@@ -140,19 +140,19 @@ enum edge_verdict edge_cluster_ring(struct edge_call *call)
 
     if (verify == -2 || !edge_cluster_target(call) || !edge_cluster_timeout(call))
         return VERDICT_FAULT;
-    call->op->is_verify = verify == 1;
+    call->op->kv.is_verify = verify == 1;
     call->slot->is_verbose = verify == 1;
     return edge_cluster_op(call, OP_LOOKUP);
 }
 
 /* 64 hex digits are an id: 32 bytes in op.key, and no namespace. */
-static bool edge_cluster_id(struct edge_call *call, struct slice text)
+static bool edge_cluster_id(struct edge_call *call, struct slice text, struct slice *parsed)
 {
     uint8_t id[NODE_ID_SIZE];
 
     if (text.size != EDGE_ID_TEXT || !edge_hex_read(text, id))
         return false;
-    call->op->key = edge_call_copy(call, slice_of(id, sizeof id));
+    *parsed = edge_call_copy(call, slice_of(id, sizeof id));
     return true;
 }
 
@@ -163,7 +163,7 @@ enum edge_verdict edge_cluster_forget(struct edge_call *call)
     int revoke, force;
 
     if (!edge_query_get(call, "confirm", &confirm) || !slice_equal(confirm, call->parts[0]) ||
-        !edge_cluster_id(call, confirm))
+        !edge_cluster_id(call, confirm, &call->op->forget.id))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "the path must contain the peer id as 64 hex digits, and the "
                                "parameter `confirm` must repeat that id");
@@ -171,8 +171,8 @@ enum edge_verdict edge_cluster_forget(struct edge_call *call)
     force = edge_query_choice(call, "force", "true false");
     if (revoke == -2 || force == -2)
         return VERDICT_FAULT;
-    call->op->is_on = revoke == 0;
-    call->op->is_forced = force == 0;
+    call->op->forget.expels = revoke == 0;
+    call->op->forget.is_forced = force == 0;
     return edge_cluster_op(call, OP_FORGET);
 }
 
@@ -184,7 +184,7 @@ enum edge_verdict edge_cluster_overlay(struct edge_call *call)
         return VERDICT_FAULT;
     if (!edge_query_get(call, "id", &id))
         return edge_cluster_target(call) ? edge_cluster_op(call, OP_OVERLAY) : VERDICT_FAULT;
-    if (call->param_count > 1 || !edge_cluster_id(call, id))
+    if (call->param_count > 1 || !edge_cluster_id(call, id, &call->op->overlay.id))
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "`id` must be 64 hex digits, and cannot be combined with `ns` or `key`");
@@ -224,7 +224,7 @@ static bool edge_list_add(struct buffer *list, const json_t *item)
 
 /* {"name":["a","b"]} and nothing else becomes "a,b" in op.key, kept in the slot's echo buffer. */
 static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice body,
-                                           const char *name, size_t count_min)
+                                           const char *name, size_t count_min, struct slice *joined)
 {
     json_t *json = edge_json_read(call, body);
     const json_t *items = json_object_get(json, name);
@@ -253,7 +253,7 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
     if (!is_good)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "\"", name,
                                "\" must be a list of at most 64 names or addresses");
-    call->op->key = slice_of(list->data, list->size);
+    *joined = slice_of(list->data, list->size);
     return VERDICT_OP;
 }
 
@@ -270,7 +270,7 @@ static bool edge_cluster_invite(struct edge_call *call, struct slice body)
 
     json_decref(json);
     if (is_invite)
-        call->op->key = slice_of(text->data, text->size);
+        call->op->join.seeds = slice_of(text->data, text->size);
     return is_invite;
 }
 
@@ -278,10 +278,10 @@ enum edge_verdict edge_cluster_join_body(struct edge_call *call, struct slice bo
 {
     if (edge_cluster_invite(call, body))
         return VERDICT_OP;
-    return edge_cluster_list(call, body, "seeds", 1);
+    return edge_cluster_list(call, body, "seeds", 1, &call->op->join.seeds);
 }
 
 enum edge_verdict edge_cluster_block_body(struct edge_call *call, struct slice body)
 {
-    return edge_cluster_list(call, body, "peers", 0);
+    return edge_cluster_list(call, body, "peers", 0, &call->op->block.peers);
 }

@@ -53,7 +53,7 @@ static const char *edge_self_state(const struct result_self *self)
 
 void edge_self_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct result_self *self = result->self;
+    const struct result_self *self = result->view.self;
     json_t *body, *part;
 
     if (edge_reply_is_refused(answer, result))
@@ -175,14 +175,14 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
     if (edge_reply_is_refused(answer, result))
         return;
     if (answer->slot->is_begun) {
-        edge_stream_event(answer, "member", NULL, edge_member_json(result->members));
+        edge_stream_event(answer, "member", NULL, edge_member_json(result->view.members));
         return;
     }
     body = json_object();
     members = json_array();
     totals = json_object();
-    for (uint32_t i = 0; i < result->member_count; i++) {
-        const struct result_member *member = &result->members[i];
+    for (uint32_t i = 0; i < result->view.member_count; i++) {
+        const struct result_member *member = &result->view.members[i];
 
         if ((unsigned)member->rank <= RANK_LEFT)
             counts[member->rank]++;
@@ -193,8 +193,8 @@ void edge_members_reply(struct edge_answer *answer, const struct result *result)
         edge_json_put(totals, edge_rank_name((enum member_rank)i), json_integer(counts[i]));
     edge_json_put(body, "members", members);
     edge_json_put(body, "counts", totals);
-    edge_json_put(body, "digest", edge_json_u64(result->digest));
-    if (result->cell_count > 0) { /* there are others, and who is in them only they know */
+    edge_json_put(body, "digest", edge_json_u64(result->view.digest));
+    if (result->view.cell_count > 0) { /* there are others, and who is in them only they know */
         json_t *cells = edge_cells_json(result);
 
         edge_json_put(body, "cell", json_incref(json_array_get(cells, 0)));
@@ -217,8 +217,8 @@ void edge_rtt_reply(struct edge_answer *answer, const struct result *result)
     body = json_object();
     peers = json_array();
     edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
-    for (uint32_t i = 0; i < result->member_count; i++) {
-        const struct result_member *member = &result->members[i];
+    for (uint32_t i = 0; i < result->view.member_count; i++) {
+        const struct result_member *member = &result->view.members[i];
         json_t *object;
 
         if (member->is_self || member->rank > RANK_SUSPECT)
@@ -257,8 +257,8 @@ static void edge_member_ambiguous(struct edge_answer *answer, const struct resul
     struct edge_out out;
 
     edge_out_begin(&out, &text, 0);
-    for (uint32_t i = 0; i < result->member_count; i++) {
-        const struct result_member *member = &result->members[i];
+    for (uint32_t i = 0; i < result->view.member_count; i++) {
+        const struct result_member *member = &result->view.members[i];
 
         if (!edge_member_fits(member, answer->slot->filter) ||
             edge_out_size(&out) + member->name.size + 12 > text.max)
@@ -282,10 +282,10 @@ void edge_member_reply(struct edge_answer *answer, const struct result *result)
 
     if (edge_reply_is_refused(answer, result))
         return;
-    for (uint32_t i = 0; i < result->member_count; i++) {
-        if (!edge_member_fits(&result->members[i], answer->slot->filter))
+    for (uint32_t i = 0; i < result->view.member_count; i++) {
+        if (!edge_member_fits(&result->view.members[i], answer->slot->filter))
             continue;
-        found = &result->members[i];
+        found = &result->view.members[i];
         count++;
     }
     if (count == 1) {
@@ -329,17 +329,17 @@ void edge_ring_reply(struct edge_answer *answer, const struct result *result)
         return;
     body = json_object();
     owners = json_array();
-    for (uint32_t i = 0; i < result->owner_count; i++) {
-        const struct result_owner *owner = &result->owners[i];
+    for (uint32_t i = 0; i < result->lookup.owner_count; i++) {
+        const struct result_owner *owner = &result->lookup.owners[i];
 
-        is_agreed = is_agreed && owner->etag == result->owners[0].etag &&
+        is_agreed = is_agreed && owner->etag == result->lookup.owners[0].etag &&
                     (owner->answer == STATUS_OK || owner->answer == STATUS_MISSING);
         (void)json_array_append_new(owners, edge_owner_json(owner, i, is_verify));
     }
     edge_json_put(body, "ns", edge_json_text(answer->slot->ns));
     edge_json_key(body, answer->slot->key);
-    edge_json_put(body, "partition", json_integer(result->partition));
-    edge_json_put(body, "ring_version", edge_json_u64(result->layout));
+    edge_json_put(body, "partition", json_integer(result->lookup.partition));
+    edge_json_put(body, "ring_version", edge_json_u64(result->lookup.layout));
     edge_json_put(body, "owners", owners);
     if (is_verify)
         edge_json_put(body, "agree", json_boolean(is_agreed));
@@ -362,8 +362,8 @@ void edge_overlay_reply(struct edge_answer *answer, const struct result *result)
         return;
     body = json_object();
     steps = json_array();
-    for (uint32_t i = 0; i < result->hop_count; i++) {
-        const struct result_hop *hop = &result->hops[i];
+    for (uint32_t i = 0; i < result->overlay.hop_count; i++) {
+        const struct result_hop *hop = &result->overlay.hops[i];
         json_t *step = json_object();
 
         edge_json_put(step, "id", edge_json_hex(hop->id.bytes, NODE_ID_SIZE));

@@ -9,17 +9,17 @@ static bool crdt_ttl(struct edge_call *call)
 
     if (!edge_query_get(call, "ttl", &text))
         return true;
-    call->op->type = TYPE_END;
+    call->op->kv.update = UPDATE_EXPIRY;
     call->slot->wanted_type = TYPE_END;
-    return slice_equal(text, slice_text("none")) || edge_query_ttl(call, &call->op->ttl_ms);
+    return slice_equal(text, slice_text("none")) || edge_query_ttl(call, &call->op->kv.ttl_ms);
 }
 
 /* Tells whether a change can go with the time that was asked for. */
 static bool crdt_may_end(struct edge_call *call, bool is_collection)
 {
-    if (call->op->type != TYPE_END)
+    if (call->op->kv.update != UPDATE_EXPIRY)
         return true;
-    if (call->op->ttl_ms == 0)
+    if (call->op->kv.ttl_ms == 0)
         (void)edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "`ttl=none` cannot be combined with an update of the value: send two requests");
@@ -49,19 +49,19 @@ static enum edge_verdict crdt_op(struct edge_changes *changes)
     type = read_u8(&in);
     if (!crdt_may_end(call, path.size || type == TYPE_SET || type == TYPE_MAP))
         return VERDICT_FAULT;
-    op->type = type;
-    op->body = read_slice(&in, read_u32(&in));
-    call->slot->wanted_type = path.size ? path.data[0] : op->type;
-    if (changes->count != 1 || (path.size && op->shows)) {
-        op->is_many = true;
-        op->body = slice_of(list->data, list->size);
+    op->kv.update = type;
+    op->kv.body = read_slice(&in, read_u32(&in));
+    call->slot->wanted_type = path.size ? path.data[0] : op->kv.update;
+    if (changes->count != 1 || (path.size && op->kv.returns_value)) {
+        op->kv.is_multi_row = true;
+        op->kv.body = slice_of(list->data, list->size);
         return VERDICT_OP;
     }
     if (path.size == 0)
         return VERDICT_OP;
-    if (op->type == TYPE_TOMBSTONE && path.data[path.size - 1] == 0) {
-        op->is_many = true; /* a field: whatever rows there are of it */
-        op->body = slice_of(list->data, list->size);
+    if (op->kv.update == UPDATE_REMOVE && path.data[path.size - 1] == 0) {
+        op->kv.is_multi_row = true; /* a field: whatever rows there are of it */
+        op->kv.body = slice_of(list->data, list->size);
         return VERDICT_OP;
     }
     write_slice(&out, op->key);
@@ -73,7 +73,7 @@ static enum edge_verdict crdt_op(struct edge_changes *changes)
     in = reader_over(slice_of(list->data, start)); /* the buffer may have moved */
     (void)read_slice(&in, read_u16(&in));
     (void)read_u8(&in);
-    op->body = read_slice(&in, read_u32(&in));
+    op->kv.body = read_slice(&in, read_u32(&in));
     return VERDICT_OP;
 }
 
@@ -89,7 +89,7 @@ enum edge_verdict edge_crdt_post(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "If-Match and If-None-Match apply only to /v1/kv; CRDT updates need no condition");
-    call->op->shows = call->slot->is_echo = choice == 0;
+    call->op->kv.returns_value = call->slot->is_echo = choice == 0;
     return edge_crdt_short(&changes) && edge_fence_parse(call) ? VERDICT_OP : VERDICT_FAULT;
 }
 
@@ -107,7 +107,7 @@ static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
         changes.count = 1;
         return crdt_op(&changes);
     }
-    if (body.size == 0 && call->op->type == TYPE_END)
+    if (body.size == 0 && call->op->kv.update == UPDATE_EXPIRY)
         return VERDICT_OP;
     json = edge_json_read(call, body);
     if (!json)
@@ -133,8 +133,8 @@ static bool crdt_cursor(struct edge_call *call)
 
     if (has_next && (next.size <= 3 || memcmp(next.data, "n2.", 3) != 0 ||
                      !edge_base64_decode(&call->slot->text, slice_of(next.data + 3, next.size - 3),
-                                         &call->op->after) ||
-                     call->op->after.size > PATH_SIZE_MAX))
+                                         &call->op->collection.after) ||
+                     call->op->collection.after.size > PATH_SIZE_MAX))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "the parameter `next` must be the cursor from the previous page");
     else if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
@@ -144,7 +144,7 @@ static bool crdt_cursor(struct edge_call *call)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "`next` and `start_after` cannot be combined");
     else {
-        call->op->body = has_start ? start : SLICE_NONE;
+        call->op->collection.start_after = has_start ? start : SLICE_NONE;
         return true;
     }
     return false;
@@ -183,9 +183,10 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
     bool has_field = edge_query_get(call, "field", &field);
 
     edge_kv_kind(call, has_member ? OP_GET : OP_COLLECTION);
-    call->op->limit = call->slot->limit = 1000;
+    call->op->collection.limit = call->slot->limit = 1000;
     if (!edge_kv_target(call) ||
-        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &call->op->limit) || !crdt_cursor(call))
+        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &call->op->collection.limit) ||
+        !crdt_cursor(call))
         return VERDICT_FAULT;
     call->op->condition = 0; /* what is read has no entity tag */
     if (has_member && (has_field || call->param_count > 1))
@@ -198,12 +199,13 @@ enum edge_verdict edge_crdt_get(struct edge_call *call)
                     "with the parameter `member`, only `consistency` and `timeout` are allowed");
     if (has_member && !crdt_place(call, TYPE_SET, member, &call->op->key))
         return VERDICT_FAULT;
-    if (has_field && !crdt_place(call, TYPE_MAP, field, &call->op->prefix))
+    if (has_field && !crdt_place(call, TYPE_MAP, field, &call->op->collection.prefix))
         return VERDICT_FAULT;
     call->slot->form = has_member ? FORM_ONE : has_field ? FORM_ALL : FORM_PLAIN;
     call->slot->filter = has_field ? field : SLICE_NONE;
-    call->slot->limit = call->op->limit;
-    call->op->has_siblings = true;
+    call->slot->limit = call->op->collection.limit;
+    if (has_member)
+        call->op->kv = (struct op_kv){.has_siblings = true};
     call->slot->wanted_type = TYPE_COUNT; /* any but bytes */
     return VERDICT_OP;
 }
@@ -215,18 +217,19 @@ enum edge_verdict edge_crdt_delete(struct edge_call *call)
     edge_kv_kind(call, OP_DELETE);
     if (!edge_kv_target(call) || !edge_kv_context(call))
         return VERDICT_FAULT;
-    call->op->is_many = true; /* what is in a set or map goes first */
+    call->op->kv.is_multi_row = true; /* what is in a set or map goes first */
     if (!edge_query_get(call, "type", &name)) {
         edge_spare_locks(call->op);
         return VERDICT_OP;
     }
     if (edge_type_find(name) == TYPE_COUNT)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "unknown type name");
-    if (call->op->context.size)
+    if (call->op->kv.context.size)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "the parameter `type` cannot be combined with a causal context (Gossamer-Context)");
-    call->op->type = (uint8_t)edge_type_find(name);
-    call->op->is_many = call->op->type == TYPE_SET || call->op->type == TYPE_MAP;
+    call->op->kv.only_type = (uint8_t)edge_type_find(name);
+    call->op->kv.is_multi_row =
+        call->op->kv.only_type == TYPE_SET || call->op->kv.only_type == TYPE_MAP;
     return VERDICT_OP;
 }

@@ -14,7 +14,7 @@ struct edge_place {
 };
 
 /* The changes of one request as they are gathered: n x (path length u16 | path | type u8 |
- * argument length u32 | argument), what OP_UPDATE takes with `is_many`. */
+ * argument length u32 | argument), what OP_UPDATE takes with is_multi_row. */
 struct edge_changes {
     struct edge_call *call;
     struct buffer *list;

@@ -333,9 +333,6 @@ static bool body_typed(struct edge_changes *changes, unsigned type, const json_t
     case TYPE_END:
     case TYPE_TABLE:
     case TYPE_REDIS:
-    case TYPE_TXN:
-    case TYPE_EDIT:
-    case TYPE_ALL:
         break;
     }
     return body_fault(changes, "unknown type name",

@@ -115,7 +115,7 @@ static json_t *crdt_next(const struct result *result)
     struct edge_out out;
     json_t *json = NULL;
 
-    if (!result->is_truncated || !result->element_count)
+    if (!result->has_more_elements || !result->element_count)
         return json_null();
     buffer_init(&text, PATH_SIZE_MAX * 2);
     edge_out_begin(&out, &text, 64);
@@ -148,9 +148,6 @@ static json_t *crdt_value(const struct result *result, unsigned type)
     case TYPE_END:
     case TYPE_TABLE:
     case TYPE_REDIS:
-    case TYPE_TXN:
-    case TYPE_EDIT:
-    case TYPE_ALL:
         break;
     }
     return json_null();

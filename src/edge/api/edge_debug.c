@@ -39,8 +39,8 @@ void edge_debug_keys_reply(struct edge_answer *answer, const struct result *resu
     }
     body = debug_body(answer);
     keys = json_array();
-    for (uint32_t i = 0; i < result->found_count; i++) {
-        const struct result_key *found = &result->found[i];
+    for (uint32_t i = 0; i < result->found.count; i++) {
+        const struct result_key *found = &result->found.items[i];
         json_t *key = json_object();
 
         edge_json_put(key, "ns", edge_json_text(found->ns));
@@ -52,7 +52,7 @@ void edge_debug_keys_reply(struct edge_answer *answer, const struct result *resu
         (void)json_array_append_new(keys, key);
     }
     if (!is_hot)
-        edge_json_put(body, "total", edge_json_number(result->found_total));
+        edge_json_put(body, "total", edge_json_number(result->found.total));
     edge_json_put(body, "keys", keys);
     edge_json_reply(answer, 200, result, body);
 }

@@ -85,7 +85,7 @@ enum edge_verdict edge_events(struct edge_call *call)
         return VERDICT_FAULT;
     edge_kv_kind(call, OP_EVENTS);
     call->slot->is_http10 = call->head->is_http10;
-    call->slot->is_stream = call->op->is_watch = edge_stream_is_asked(call);
+    call->slot->is_stream = call->op->feed.is_followed = edge_stream_is_asked(call);
     return VERDICT_OP;
 }
 
@@ -133,17 +133,17 @@ void edge_events_reply(struct edge_answer *answer, const struct result *result)
     if (result->is_more) {
         if (!answer->slot->is_begun)
             edge_stream_begin(answer, result);
-        for (uint32_t i = 0; i < result->event_count; i++)
-            if (event_is_wanted(answer, &result->events[i]))
-                edge_stream_event(answer, event_name(result->events[i].code, name), NULL,
-                                  event_json(&result->events[i]));
+        for (uint32_t i = 0; i < result->events.count; i++)
+            if (event_is_wanted(answer, &result->events.items[i]))
+                edge_stream_event(answer, event_name(result->events.items[i].code, name), NULL,
+                                  event_json(&result->events.items[i]));
         return;
     }
     body = json_object();
     events = json_array();
-    for (uint32_t i = 0; i < result->event_count; i++)
-        if (event_is_wanted(answer, &result->events[i]))
-            (void)json_array_append_new(events, event_json(&result->events[i]));
+    for (uint32_t i = 0; i < result->events.count; i++)
+        if (event_is_wanted(answer, &result->events.items[i]))
+            (void)json_array_append_new(events, event_json(&result->events.items[i]));
     edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
     edge_json_put(body, "events", events);
     edge_json_reply(answer, 200, result, body);

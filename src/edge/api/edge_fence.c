@@ -43,12 +43,12 @@ static bool fence_split(struct edge_call *call, struct slice text, struct fence 
     while (slash < colon && text.data[slash] != '/')
         slash++;
     if (slash == 0 || slash + 2 >= colon ||
-        !lock_token_read(slice_of(text.data + colon, text.size - colon), &call->op->fence.stamp))
+        !lock_token_read(slice_of(text.data + colon, text.size - colon), &call->op->kv.fence.stamp))
         return false;
     fence->lock = slice_of(text.data, colon - 1); /* decoded into the slot's text already */
     fence->ns = slice_of(text.data, slash);
     fence->name = slice_of(text.data + slash + 1, colon - slash - 2);
-    call->op->fence.actor = fence_hash(fence->lock);
+    call->op->kv.fence.actor = fence_hash(fence->lock);
     return true;
 }
 
@@ -94,10 +94,10 @@ static bool fence_again(struct edge_slot *slot, const struct result *result)
     slot->again = NULL;
     slot->kind = slot->write->kind;
     if (status == STATUS_OK)
-        place = lock_list_find(&list, slot->write->fence.stamp);
+        place = lock_list_find(&list, slot->write->kv.fence.stamp);
     if (place && place - list.places < list.holders) {
         /* Of several holders the first came before all others: who is older than that is late. */
-        slot->write->fence.stamp = list.places[0].token;
+        slot->write->kv.fence.stamp = list.places[0].token;
         return true;
     }
     fence->is_lost = status == STATUS_OK || status == STATUS_TYPE;
@@ -116,8 +116,8 @@ enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdi
     if (!fence || verdict != VERDICT_OP)
         return verdict;
     if (op->kind == OP_PUT) /* the input moves on; what others send is in there already */
-        op->body = slice_of(slot->echo.data, slot->echo.size);
-    fence->has_condition = op->condition || op->context.size;
+        op->kv.body = slice_of(slot->echo.data, slot->echo.size);
+    fence->has_condition = op->condition || op->kv.context.size;
     if (!edge_slot_again(slot, op))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
     *op = (struct op){.timeout_ms = op->timeout_ms, .ns = fence->ns, .key = fence->name};

@@ -34,7 +34,7 @@ static enum job_kind job_named(struct edge_call *call)
 
         if (id.size <= name.size || !slice_has_prefix(id, name) || id.data[name.size] != '-')
             continue;
-        call->op->key = slice_of(id.data + name.size + 1, id.size - name.size - 1);
+        call->op->jobs.peer = slice_of(id.data + name.size + 1, id.size - name.size - 1);
         return (enum job_kind)kind;
     }
     return JOB_KINDS;
@@ -48,7 +48,7 @@ enum edge_verdict edge_job_cancel(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_CONFLICT,
             "only a bulk deletion can be cancelled: the other jobs maintain the replicas");
-    call->op->is_on = true;
+    call->op->jobs.cancels_deletion = true;
     return verdict;
 }
 
@@ -64,7 +64,7 @@ enum edge_verdict edge_job_change(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_CONFLICT,
             "a transfer cannot be paused at the sending peer: pause it at the receivers");
-    call->op->job_order = kind == JOB_DELETE ? JOB_DELETION_RUNS : JOB_MOVES_RUN;
+    call->op->jobs.order = kind == JOB_DELETE ? JOB_DELETION_RUNS : JOB_MOVES_RUN;
     return verdict;
 }
 
@@ -85,8 +85,8 @@ enum edge_verdict edge_job_change_body(struct edge_call *call, struct slice body
             call, PROBLEM_BAD_REQUEST,
             "the body must be {\"state\":\"paused\"} or {\"state\":\"running\"}");
     if (is_paused)
-        call->op->job_order =
-            call->op->job_order == JOB_DELETION_RUNS ? JOB_DELETION_PAUSES : JOB_MOVES_PAUSE;
+        call->op->jobs.order =
+            call->op->jobs.order == JOB_DELETION_RUNS ? JOB_DELETION_PAUSES : JOB_MOVES_PAUSE;
     return VERDICT_OP;
 }
 
@@ -143,8 +143,8 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     jobs = json_array();
-    for (uint32_t i = 0; i < result->job_count; i++) {
-        json_t *job = job_json(&result->jobs[i]);
+    for (uint32_t i = 0; i < result->jobs.count; i++) {
+        json_t *job = job_json(&result->jobs.items[i]);
 
         if (!wanted.size ||
             slice_equal(wanted, slice_text(json_string_value(json_object_get(job, "id")))))
@@ -185,16 +185,16 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
                         "shows its progress",
                         NULL);
         edge_answer_fault(answer, &fault, result);
-    } else if (result->status != STATUS_OK || result->job_count == 0) {
+    } else if (result->status != STATUS_OK || result->jobs.count == 0) {
         edge_answer_refuse(answer, result);
     } else {
         edge_answer_head(answer, 202);
         edge_answer_route(answer, result);
         EDGE_PUT(&answer->out, "Location: /v1/jobs/");
-        edge_put_slice(&answer->out, slice_text(job_id(&result->jobs[0], id)));
+        edge_put_slice(&answer->out, slice_text(job_id(&result->jobs.items[0], id)));
         EDGE_PUT(&answer->out, "\r\n");
         edge_answer_no_store(answer);
-        edge_answer_json(answer, job_json(&result->jobs[0]));
+        edge_answer_json(answer, job_json(&result->jobs.items[0]));
     }
 }
 
@@ -203,7 +203,7 @@ void edge_erase_reply(struct edge_answer *answer, const struct result *result)
 enum edge_verdict edge_weight(struct edge_call *call)
 {
     call->op->kind = call->slot->kind = OP_WEIGHT;
-    call->op->key = edge_call_copy(call, call->parts[0]);
+    call->op->weight.peer = edge_call_copy(call, call->parts[0]);
     return VERDICT_OP;
 }
 
@@ -234,7 +234,7 @@ enum edge_verdict edge_weight_body(struct edge_call *call, struct slice body)
     const json_t *value = json_object_get(json, "weight");
     char *text = json_is_number(value) ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
     bool is_good = text && json_object_size(json) == 1 &&
-                   edge_weight_parse(slice_text(text), &call->op->weight);
+                   edge_weight_parse(slice_text(text), &call->op->weight.value);
 
     free(text);
     if (!json)

@@ -13,7 +13,7 @@ static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
     int force = 0;
 
     edge_kv_kind(call, OP_KEYS);
-    call->op->key_step = step;
+    call->op->keys.step = step;
     if (step == KEY_LIST || step == KEY_INSTALL)
         return VERDICT_OP;
     force = edge_query_choice(call, "force", "false true");
@@ -28,8 +28,8 @@ static enum edge_verdict keys_step(struct edge_call *call, enum key_step step)
                                    "by `GET /v1/cluster/keys`");
         id = id << 4 | (unsigned)(digit - digits);
     }
-    call->op->key_id = (uint16_t)id;
-    call->op->is_on = force == 1;
+    call->op->keys.id = (uint16_t)id;
+    call->op->keys.is_forced = force == 1;
     return VERDICT_OP;
 }
 
@@ -72,10 +72,10 @@ static uint32_t keys_missing(const struct result *result)
 {
     uint32_t missing = 0;
 
-    for (uint32_t i = 0; i < result->key_member_count; i++)
-        missing += result->key_members[i].ack != KEY_ACKNOWLEDGED;
-    for (uint32_t i = 0; i < result->cell_count; i++)
-        missing += result->cells[i].missing + result->cells[i].is_silent;
+    for (uint32_t i = 0; i < result->keys.member_count; i++)
+        missing += result->keys.members[i].ack != KEY_ACKNOWLEDGED;
+    for (uint32_t i = 0; i < result->keys.cell_count; i++)
+        missing += result->keys.cells[i].missing + result->keys.cells[i].is_silent;
     return missing;
 }
 
@@ -86,8 +86,8 @@ static void keys_refuse(struct edge_answer *answer, const struct result *result)
     struct edge_fault fault;
     size_t size = 0;
 
-    for (uint32_t i = 0; i < result->key_member_count && named < NAMED_MAX; i++) {
-        const struct result_key_member *member = &result->key_members[i];
+    for (uint32_t i = 0; i < result->keys.member_count && named < NAMED_MAX; i++) {
+        const struct result_key_member *member = &result->keys.members[i];
 
         if (member->ack != KEY_ACKNOWLEDGED)
             size +=
@@ -125,7 +125,7 @@ void edge_keys_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body, *keys, *members;
 
-    if (result->status != STATUS_OK && result->key_member_count == 0) {
+    if (result->status != STATUS_OK && result->keys.member_count == 0) {
         edge_answer_refuse(answer, result);
         return;
     }
@@ -134,27 +134,27 @@ void edge_keys_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     body = json_object(), keys = json_array(), members = json_array();
-    for (unsigned i = 0; i < result->key_count; i++) {
+    for (unsigned i = 0; i < result->keys.count; i++) {
         json_t *key = json_object();
 
-        edge_json_put(key, "id", key_id_json(result->keys[i]));
+        edge_json_put(key, "id", key_id_json(result->keys.ids[i]));
         edge_json_put(key, "primary", json_boolean(i == 0));
         (void)json_array_append_new(keys, key);
     }
-    for (uint32_t i = 0; i < result->key_member_count; i++) {
+    for (uint32_t i = 0; i < result->keys.member_count; i++) {
         json_t *member = json_object();
 
-        edge_json_put(member, "name", edge_json_label(&result->key_members[i].name));
-        edge_json_put(member, "id", edge_json_u64(result->key_members[i].id8));
-        edge_json_put(member, "state", json_string(ack_name(result->key_members[i].ack)));
+        edge_json_put(member, "name", edge_json_label(&result->keys.members[i].name));
+        edge_json_put(member, "id", edge_json_u64(result->keys.members[i].id8));
+        edge_json_put(member, "state", json_string(ack_name(result->keys.members[i].ack)));
         (void)json_array_append_new(members, member);
     }
     edge_json_put(body, "keys", keys);
     edge_json_put(body, "members", members);
     edge_json_put(body, "cells", edge_cells_json(result));
     edge_json_put(body, "complete", json_boolean(keys_missing(result) == 0));
-    if (result->key_changed)
-        edge_json_put(body, "changed", key_id_json(result->key_changed));
+    if (result->keys.changed)
+        edge_json_put(body, "changed", key_id_json(result->keys.changed));
     edge_json_reply(answer, 200, result, body);
 }
 
@@ -163,8 +163,8 @@ void edge_keys_reply(struct edge_answer *answer, const struct result *result)
 enum edge_verdict edge_invite(struct edge_call *call)
 {
     edge_kv_kind(call, OP_INVITE);
-    call->op->ttl_ms = 3600000;
-    call->op->limit = 1;
+    call->op->invite.ttl_ms = 3600000;
+    call->op->invite.uses = 1;
     return VERDICT_OP;
 }
 
@@ -181,9 +181,10 @@ enum edge_verdict edge_invite_body(struct edge_call *call, struct slice body)
     if (!json)
         return VERDICT_FAULT;
     if (is_good && ttl)
-        is_good = text && edge_duration_ms(slice_text(text), &call->op->ttl_ms) &&
-                  call->op->ttl_ms >= TTL_MIN_MS && call->op->ttl_ms <= INVITE_TTL_MAX_MS;
-    call->op->limit = (uint32_t)count;
+        is_good = text && edge_duration_ms(slice_text(text), &call->op->invite.ttl_ms) &&
+                  call->op->invite.ttl_ms >= TTL_MIN_MS &&
+                  call->op->invite.ttl_ms <= INVITE_TTL_MAX_MS;
+    call->op->invite.uses = (uint32_t)count;
     json_decref(json);
     if (is_good)
         return VERDICT_OP;
@@ -201,7 +202,7 @@ void edge_invite_reply(struct edge_answer *answer, const struct result *result)
         return;
     }
     body = json_object();
-    edge_json_put(body, "token", edge_json_text(result->invite));
-    edge_json_put(body, "expires", edge_json_time(result->expires_ms));
+    edge_json_put(body, "token", edge_json_text(result->invite.secret));
+    edge_json_put(body, "expires", edge_json_time(result->invite.expires_ms));
     edge_json_reply(answer, 201, result, body);
 }

@@ -48,7 +48,7 @@ bool edge_kv_context(struct edge_call *call)
                               "Gossamer-Context is longer than 2048 bytes");
         return false;
     }
-    call->op->context = edge_call_copy(call, context);
+    call->op->kv.context = edge_call_copy(call, context);
     return true;
 }
 
@@ -60,7 +60,7 @@ static bool edge_kv_form(struct edge_call *call)
     if (form == -2)
         return false;
     call->slot->form = form == 0 ? FORM_ALL : FORM_PLAIN;
-    call->op->has_siblings = form == 0;
+    call->op->kv.has_siblings = form == 0;
     if (!edge_query_get(call, "sibling", &value))
         return true;
     if (value.size == 13 && value.data[0] == '"' && value.data[12] == '"')
@@ -101,7 +101,7 @@ enum edge_verdict edge_kv_get(struct edge_call *call)
         return VERDICT_FAULT;
     edge_since_parse(call);
     call->slot->tags = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_NONE_MATCH]);
-    call->op->is_fresh = edge_kv_is_fresh(call->head->fields[EDGE_FIELD_CACHE_CONTROL]);
+    call->op->kv.is_fresh = edge_kv_is_fresh(call->head->fields[EDGE_FIELD_CACHE_CONTROL]);
     call->slot->is_stream = call->op->wait_ms > 0; /* nothing is read behind it meanwhile */
     if (call->head->method == EDGE_GET) {          /* HEAD tells of the whole value */
         call->slot->range = edge_call_copy(call, call->head->fields[EDGE_FIELD_RANGE]);
@@ -121,9 +121,9 @@ static bool edge_kv_return(struct edge_call *call)
 /* What a body is stored with: how long, and its fields. */
 static bool edge_kv_meta(struct edge_call *call)
 {
-    if (!edge_query_ttl(call, &call->op->ttl_ms) || !edge_meta_encode(call, &call->slot->meta))
+    if (!edge_query_ttl(call, &call->op->kv.ttl_ms) || !edge_meta_encode(call, &call->slot->meta))
         return false;
-    call->op->meta = call->slot->meta;
+    call->op->kv.meta = call->slot->meta;
     return true;
 }
 
@@ -172,7 +172,7 @@ enum edge_verdict edge_kv_post(struct edge_call *call)
 
 enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body)
 {
-    call->op->body = body;
+    call->op->kv.body = body;
     call->slot->body_size = body.size;
     if ((call->slot->is_echo || call->slot->unmodified || call->slot->asked_for) &&
         !buffer_append(&call->slot->echo, body.data, body.size))
@@ -190,19 +190,20 @@ static bool edge_kv_next(struct edge_call *call, struct slice next)
 
     if (next.size <= 3 || memcmp(next.data + 1, "1.", 2) != 0 || !memchr("np", next.data[0], 2))
         return false;
-    call->op->cursor.stamp = 1; /* from so long ago that nobody can tell */
-    if (dot && !edge_cursor_read(call, slice_of(dot + 1, next.size - end - 1)))
+    call->op->list.cursor.stamp = 1; /* from so long ago that nobody can tell */
+    if (dot &&
+        !edge_cursor_read(call, slice_of(dot + 1, next.size - end - 1), &call->op->list.cursor))
         return false;
     /* Last, because edge_kv_cursor appends to it. */
     return edge_base64_decode(&call->slot->text, slice_of(next.data + 3, end - 3),
-                              &call->op->after);
+                              &call->op->list.after);
 }
 
 /* The last key that may begin with op->after takes its place. */
 static bool edge_kv_behind(struct edge_call *call)
 {
     uint8_t *room = buffer_reserve(&call->slot->echo, KEY_SIZE_MAX);
-    struct slice prefix = call->op->after;
+    struct slice prefix = call->op->list.after;
 
     if (!room) {
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
@@ -210,7 +211,7 @@ static bool edge_kv_behind(struct edge_call *call)
     }
     memset(room, 0xff, KEY_SIZE_MAX);
     memcpy(room, prefix.data, prefix.size);
-    call->op->after = slice_of(room, KEY_SIZE_MAX);
+    call->op->list.after = slice_of(room, KEY_SIZE_MAX);
     return true;
 }
 
@@ -225,15 +226,15 @@ static bool edge_kv_cursor(struct edge_call *call)
     if (has_start && start_after.size > 0 && !edge_call_key(call, &start_after))
         return false;
     if (has_start)
-        call->op->after = start_after;
+        call->op->list.after = start_after;
     if (has_next && has_start)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "`next` and `start_after` cannot be combined");
-    else if (!is_good ||
-             (call->op->after.size > 0 && memchr(call->op->after.data, 0, call->op->after.size)))
+    else if (!is_good || (call->op->list.after.size > 0 &&
+                          memchr(call->op->list.after.data, 0, call->op->list.after.size)))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "`next` or `start_after` is not a valid listing position");
-    else if (call->op->after.size > KEY_SIZE_MAX)
+    else if (call->op->list.after.size > KEY_SIZE_MAX)
         (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
     else
         return !is_prefix || edge_kv_behind(call);
@@ -247,22 +248,22 @@ enum edge_verdict edge_kv_list(struct edge_call *call)
     int values = edge_query_choice(call, "values", "true false");
 
     edge_kv_kind(call, OP_LIST);
-    op->limit = LIST_LIMIT_DEFAULT;
+    op->list.limit = LIST_LIMIT_DEFAULT;
     if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call) ||
-        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &op->limit) || !edge_kv_cursor(call))
+        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &op->list.limit) || !edge_kv_cursor(call))
         return VERDICT_FAULT;
-    if (edge_query_get(call, "prefix", &op->prefix) && op->prefix.size &&
-        !edge_call_key(call, &op->prefix))
+    if (edge_query_get(call, "prefix", &op->list.prefix) && op->list.prefix.size &&
+        !edge_call_key(call, &op->list.prefix))
         return VERDICT_FAULT;
     if (edge_query_get(call, "delimiter", &slot->filter) &&
         !edge_key_check(call->fault, slot->filter))
         return VERDICT_FAULT;
-    slot->has_values = op->shows = values == 0;
-    slot->limit = op->limit;
+    slot->has_values = op->list.with_values = values == 0;
+    slot->limit = op->list.limit;
     slot->is_lines = edge_accepts(call, "application/x-ndjson");
-    if (slot->filter.size && op->limit < LIST_LIMIT_DEFAULT)
-        op->limit = LIST_LIMIT_DEFAULT; /* most are folded */
-    slot->prefix = op->prefix;
+    if (slot->filter.size && op->list.limit < LIST_LIMIT_DEFAULT)
+        op->list.limit = LIST_LIMIT_DEFAULT; /* most are folded */
+    slot->prefix = op->list.prefix;
     op->ns = slot->ns;
     return VERDICT_OP;
 }
@@ -277,8 +278,8 @@ enum edge_verdict edge_kv_erase(struct edge_call *call)
     if (!edge_path_ns(call, call->parts[0], &call->slot->ns) || !edge_kv_common(call))
         return VERDICT_FAULT;
     op->ns = call->slot->ns;
-    if (edge_query_get(call, "prefix", &op->prefix) && op->prefix.size &&
-        !edge_call_key(call, &op->prefix))
+    if (edge_query_get(call, "prefix", &op->erase.prefix) && op->erase.prefix.size &&
+        !edge_call_key(call, &op->erase.prefix))
         return VERDICT_FAULT;
     if (edge_query_get(call, "confirm", &confirm) && slice_equal(confirm, op->ns))
         return VERDICT_OP;

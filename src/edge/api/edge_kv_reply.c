@@ -387,7 +387,7 @@ void edge_kv_reply_write(struct edge_answer *answer, const struct result *result
         edge_answer_refuse(answer, result);
         return;
     }
-    if (result->job_count > 0) { /* more than a request has time for */
+    if (result->jobs.count > 0) { /* more than a request has time for */
         edge_erase_reply(answer, result);
         return;
     }

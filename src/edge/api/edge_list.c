@@ -74,8 +74,8 @@ static void list_put_prefix(struct list_page *page, struct slice prefix)
 static void list_fill(struct list_page *page, const struct edge_slot *slot,
                       const struct result *result)
 {
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        struct slice key = result->items[i].key, prefix = list_fold(slot, key);
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
+        struct slice key = result->list.items[i].key, prefix = list_fold(slot, key);
 
         if (prefix.size && page->is_prefix && slice_equal(prefix, page->last))
             continue;
@@ -90,9 +90,9 @@ static void list_fill(struct list_page *page, const struct edge_slot *slot,
             list_put_prefix(page, prefix);
         else
             (void)json_array_append_new(page->items,
-                                        edge_list_item(&result->items[i], slot->has_values));
+                                        edge_list_item(&result->list.items[i], slot->has_values));
     }
-    page->is_truncated = result->is_truncated && page->count > 0;
+    page->is_truncated = result->list.is_truncated && page->count > 0;
 }
 
 /* </v1/kv/app?prefix=img/&limit=2&next=n1...>; rel="next" */
@@ -171,7 +171,7 @@ static void edge_list_lines(struct edge_answer *answer, json_t *body)
 
 void edge_list_reply(struct edge_answer *answer, const struct result *result)
 {
-    struct list_page page = {.cursor = result->cursor};
+    struct list_page page = {.cursor = result->list.cursor};
     json_t *body;
 
     if (result->status != STATUS_OK) {

@@ -31,11 +31,11 @@ static void ask_all(struct table_ask *ask)
 
 static void ask_end(struct table_ask *ask, struct op *op)
 {
-    op->body = table_ask_end(ask);
+    op->kv.body = table_ask_end(ask);
     ensure(!ask->out.is_full);
     op->kind = OP_UPDATE;
-    op->type = TYPE_TABLE;
-    op->shows = true;
+    op->kv.update = UPDATE_TABLE;
+    op->kv.returns_value = true;
     op->condition = op->etag_count = 0;
     op->wait_ms = 0;
 }
@@ -129,11 +129,11 @@ void lock_look(struct lock_claim *claim, struct op *op)
 void lock_read(struct op *op)
 {
     op->kind = OP_GET;
-    op->type = 0;
-    op->shows = false;
-    op->is_fresh = true;
+    op->kv.update = 0;
+    op->kv.returns_value = false;
+    op->kv.is_fresh = true;
     op->consistency = CONSISTENCY_QUORUM;
-    op->body = SLICE_NONE;
+    op->kv.body = SLICE_NONE;
 }
 
 /* --- answers */

@@ -22,8 +22,8 @@ enum edge_verdict edge_mesh(struct edge_call *call)
 
     edge_kv_kind(call, OP_MESH);
     call->slot->is_verbose = edge_auth_is_admin(call); /* whoever may see all keys hears names */
-    call->op->is_on = edge_query_get(call, "since", &since);
-    if (call->op->is_on && !mesh_number(since, &call->op->cursor.stamp))
+    call->op->mesh.with_history = edge_query_get(call, "since", &since);
+    if (call->op->mesh.with_history && !mesh_number(since, &call->op->mesh.since))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`since` must be a sample number or 0");
     return VERDICT_OP;
 }

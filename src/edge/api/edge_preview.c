@@ -60,8 +60,8 @@ enum edge_verdict edge_preview(struct edge_call *call)
             call, PROBLEM_BAD_REQUEST,
             "specify the change to preview with `add=N`, `remove=PEER,..` or `weight=PEER:N,..`");
     call->op->kind = call->slot->kind = OP_PREVIEW;
-    call->op->limit = add;
-    call->op->key = slice_of(call->slot->echo.data, call->slot->echo.size);
+    call->op->preview.added_peers = add;
+    call->op->preview.weights = slice_of(call->slot->echo.data, call->slot->echo.size);
     return VERDICT_OP;
 }
 
@@ -82,8 +82,8 @@ void edge_preview_reply(struct edge_answer *answer, const struct result *result)
     }
     body = json_object();
     moves = json_array();
-    for (uint32_t i = 0; i < result->flow_count; i++) {
-        const struct result_flow *flow = &result->flows[i];
+    for (uint32_t i = 0; i < result->preview.flow_count; i++) {
+        const struct result_flow *flow = &result->preview.flows[i];
         json_t *move = json_object();
 
         edge_json_put(move, "from", flow->from.size ? edge_json_label(&flow->from) : json_null());
@@ -92,13 +92,14 @@ void edge_preview_reply(struct edge_answer *answer, const struct result *result)
         edge_json_put(move, "bytes", json_integer((json_int_t)flow->bytes));
         (void)json_array_append_new(moves, move);
     }
-    edge_json_put(body, "ring_version", edge_json_u64(result->layout));
-    edge_json_put(body, "partitions", json_integer(result->moved));
-    edge_json_put(body, "of", json_integer(result->slots));
-    edge_json_put(
-        body, "share",
-        edge_json_thousandths(result->slots ? 1000ull * result->moved / result->slots : 0));
-    edge_json_put(body, "bytes", json_integer((json_int_t)result->moved_bytes));
+    edge_json_put(body, "ring_version", edge_json_u64(result->preview.layout));
+    edge_json_put(body, "partitions", json_integer(result->preview.moved));
+    edge_json_put(body, "of", json_integer(result->preview.slots));
+    edge_json_put(body, "share",
+                  edge_json_thousandths(result->preview.slots ? 1000ull * result->preview.moved /
+                                                                    result->preview.slots
+                                                              : 0));
+    edge_json_put(body, "bytes", json_integer((json_int_t)result->preview.moved_bytes));
     edge_json_put(body, "moves", moves);
     edge_json_reply(answer, 200, result, body);
 }

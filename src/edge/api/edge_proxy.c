@@ -27,9 +27,9 @@ static enum edge_verdict proxy_change(struct edge_call *call, bool is_on)
         if (id.size > SERVICE_ID_MAX || id.data[i] <= ' ' || id.data[i] >= 0x7f)
             return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                    "a route id must be 1 to 128 visible ASCII characters");
-    call->slot->key = call->op->key = edge_call_copy(call, id);
-    call->op->service_step = SERVICE_ROUTE;
-    call->op->is_on = is_on;
+    call->slot->key = call->op->service.id = edge_call_copy(call, id);
+    call->op->service.step = SERVICE_ROUTE;
+    call->op->service.is_enabled = is_on;
     return VERDICT_OP;
 }
 
@@ -211,8 +211,8 @@ static const struct catalog_instance *proxy_other(const struct edge_call *call,
         const struct catalog_instance *instance = catalog_route(catalog, i);
         struct route known = route_read(&instance->service);
 
-        if (!slice_equal(instance->id, call->op->key) && slice_equal(known.host, route->host) &&
-            proxy_is_same_path(known.path, route->path))
+        if (!slice_equal(instance->id, call->op->service.id) &&
+            slice_equal(known.host, route->host) && proxy_is_same_path(known.path, route->path))
             return instance;
     }
     return NULL;
@@ -257,7 +257,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
                                "\" has this host and path: change or remove that route");
     if (out.is_full || !buffer_append(echo, out.data, out.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    call->op->body = slice_of(echo->data, echo->size);
+    call->op->service.record = slice_of(echo->data, echo->size);
     return VERDICT_OP;
 }
 

@@ -272,7 +272,7 @@ static enum edge_verdict redis_compile(struct edge_call *call, const json_t *lis
             (i < json_array_size(expect) && !redis_expect(call, json_array_get(expect, i), steps)))
             return VERDICT_FAULT;
     }
-    call->op->body = slice_of(steps->data + from, steps->size - from);
+    call->op->kv.body = slice_of(steps->data + from, steps->size - from);
     return VERDICT_OP;
 }
 
@@ -291,7 +291,7 @@ static enum edge_verdict redis_query(struct edge_call *call)
     else
         verdict = redis_compile(call, list, NULL);
     json_decref(list);
-    if (verdict == VERDICT_OP && !redis_steps_only_read(call->op->body))
+    if (verdict == VERDICT_OP && !redis_steps_only_read(call->op->kv.body))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "GET runs only commands that read; use POST for the others");
     return verdict;
@@ -310,8 +310,8 @@ enum edge_verdict edge_redis(struct edge_call *call)
                                "`If-None-Match: *`, and only in a POST");
     call->slot->is_echo = call->op->condition != 0;
     call->op->condition = 0; /* it becomes a step */
-    call->op->type = TYPE_EDIT;
-    call->op->shows = true;
+    call->op->kv.update = UPDATE_EDIT;
+    call->op->kv.returns_value = true;
     return is_post ? VERDICT_OP : redis_query(call);
 }
 

@@ -11,7 +11,8 @@ enum edge_verdict edge_ring(struct edge_call *call)
     edge_kv_kind(call, OP_RING);
     if (edge_query_get(call, "ns", &ns) && !edge_path_ns(call, ns, &call->op->ns))
         return VERDICT_FAULT;
-    call->slot->is_lines = call->op->is_many = edge_accepts(call, "application/x-ndjson");
+    call->slot->is_lines = call->op->ring.with_partitions =
+        edge_accepts(call, "application/x-ndjson");
     return VERDICT_OP;
 }
 
@@ -103,7 +104,7 @@ static void ring_lines(struct edge_answer *answer, const struct result_ring *rin
 
 void edge_ring_all_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct result_ring *ring = result->ring;
+    const struct result_ring *ring = result->ring.shares;
     json_t *body;
 
     if (result->status != STATUS_OK) {
@@ -114,11 +115,11 @@ void edge_ring_all_reply(struct edge_answer *answer, const struct result *result
         edge_answer_head(answer, 200);
         edge_answer_route(answer, result);
         edge_answer_no_store(answer);
-        ring_lines(answer, ring, result->partition_count);
+        ring_lines(answer, ring, result->ring.partition_count);
         return;
     }
     body = json_object();
-    edge_json_put(body, "ring_version", edge_json_u64(result->layout));
+    edge_json_put(body, "ring_version", edge_json_u64(result->ring.layout));
     edge_json_put(body, "partitions", json_integer(ring->partitions));
     edge_json_put(body, "moving", json_integer(ring->moving));
     edge_json_put(body, "under_replicated", json_integer(ring->under));

@@ -74,7 +74,7 @@ static bool service_parts(struct edge_call *call)
     }
     slot->filter = edge_call_copy(call, call->parts[0]);
     slot->key = edge_call_copy(call, call->parts[1]);
-    call->op->key = slot->key;
+    call->op->service.id = slot->key;
     for (size_t i = 0; i < slot->key.size; i++)
         if (slot->key.size > SERVICE_ID_MAX || slot->key.data[i] <= ' ' ||
             slot->key.data[i] >= 0x7f) {
@@ -101,9 +101,9 @@ enum edge_verdict edge_service_list(struct edge_call *call)
                                "`since` must be the \"changed\" number from an earlier response");
     if (call->op->wait_ms == 0)
         return VERDICT_LOCAL;
-    call->op->service_step = SERVICE_WAIT;
-    call->op->key = call->slot->filter;
-    call->op->cursor.stamp = (uint64_t)known;
+    call->op->service.step = SERVICE_WAIT;
+    call->op->service.name = call->slot->filter;
+    call->op->service.known_change = (uint64_t)known;
     call->slot->is_stream = true; /* nothing is read behind it meanwhile */
     return VERDICT_OP;
 }
@@ -118,13 +118,13 @@ enum edge_verdict edge_service_put(struct edge_call *call)
         const struct catalog_instance *other = catalog_at(catalog, i);
         char name[SERVICE_NAME_MAX + 1];
 
-        if (slice_equal(other->id, call->op->key) && service_is_here(call->edge, other) &&
+        if (slice_equal(other->id, call->op->service.id) && service_is_here(call->edge, other) &&
             service_name_compare(other->service.name, call->slot->filter) != 0)
             return edge_call_fault(
                 call, PROBLEM_CONFLICT, "this peer already has an instance of \"",
                 edge_text_copy(name, sizeof name, other->service.name), "\" with this id");
     }
-    call->op->service_step = SERVICE_PUT;
+    call->op->service.step = SERVICE_PUT;
     return VERDICT_OP;
 }
 
@@ -140,7 +140,7 @@ enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
         return VERDICT_FAULT;
     if (!buffer_append(echo, said.record, said.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    call->op->body = slice_of(echo->data, echo->size);
+    call->op->service.record = slice_of(echo->data, echo->size);
     return VERDICT_OP;
 }
 
@@ -154,7 +154,7 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
     if (!service_parts(call))
         return VERDICT_FAULT;
     (void)edge_query_get(call, "peer", &peer);
-    instance = service_find(call->edge, call->slot->filter, call->op->key, peer, &count);
+    instance = service_find(call->edge, call->slot->filter, call->op->service.id, peer, &count);
     if (!instance) {
         (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "there is no such instance");
         edge_fault_hint(call->fault, "`GET /v1/services` lists all instances", NULL);
@@ -168,8 +168,8 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
     }
     call->slot->wanted = instance->home;
     edge_call_home(call, instance->home);
-    call->op->service_step = step;
-    call->op->is_on = is_on;
+    call->op->service.step = step;
+    call->op->service.is_enabled = is_on;
     return VERDICT_OP;
 }
 
@@ -192,8 +192,9 @@ enum edge_verdict edge_service_hold(struct edge_call *call)
     bool is_on = call->head->method == EDGE_POST;
 
     if (is_on)
-        (void)edge_query_get(call, "reason", &call->op->meta);
-    if (call->op->meta.size > SERVICE_REASON_MAX || !edge_is_utf8(call->op->meta))
+        (void)edge_query_get(call, "reason", &call->op->service.reason);
+    if (call->op->service.reason.size > SERVICE_REASON_MAX ||
+        !edge_is_utf8(call->op->service.reason))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "`reason` must be a string of at most 255 bytes");
     return service_change(call, SERVICE_HOLD, is_on);
@@ -205,11 +206,11 @@ enum edge_verdict edge_service_beat(struct edge_call *call)
 
     if (state == -2)
         return VERDICT_FAULT;
-    (void)edge_query_get(call, "check", &call->op->after);
-    (void)edge_query_get(call, "output", &call->op->meta);
-    if (!edge_is_utf8(call->op->meta))
+    (void)edge_query_get(call, "check", &call->op->service.check);
+    (void)edge_query_get(call, "output", &call->op->service.output);
+    if (!edge_is_utf8(call->op->service.output))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`output` must be a string");
-    call->op->limit = state < 0 ? HEALTH_PASSING : (uint32_t)state;
+    call->op->service.health = state < 0 ? HEALTH_PASSING : (uint8_t)state;
     return service_change(call, SERVICE_BEAT, true);
 }
 
@@ -231,13 +232,13 @@ enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice bo
         health++;
     is_good = is_good && health <= HEALTH_PASSING;
     if (is_good && state)
-        call->op->limit = health;
+        call->op->service.health = (uint8_t)health;
     is_good = is_good && (!output || buffer_append(echo, output, strlen(output))) &&
               (!check || buffer_append(echo, check, strlen(check)));
     if (is_good && output)
-        call->op->meta = slice_of(echo->data, strlen(output));
+        call->op->service.output = slice_of(echo->data, strlen(output));
     if (is_good && check)
-        call->op->after = slice_of(echo->data + echo->size - strlen(check), strlen(check));
+        call->op->service.check = slice_of(echo->data + echo->size - strlen(check), strlen(check));
     json_decref(json);
     if (is_good)
         return VERDICT_OP;
@@ -255,7 +256,7 @@ enum edge_verdict edge_service_load(struct edge_call *call)
 
     if (edge_query_get(call, "load", &text) && !edge_number_parse(text, &load))
         load = -1;
-    call->op->limit = load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
+    call->op->service.load_percent = load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
     return service_change(call, SERVICE_LOAD, true);
 }
 
@@ -267,8 +268,9 @@ enum edge_verdict edge_service_load_body(struct edge_call *call, struct slice bo
 
     json_decref(json);
     if (is_good)
-        call->op->limit = load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
-    if ((is_good || body.size == 0) && call->op->limit != LOAD_UNKNOWN)
+        call->op->service.load_percent =
+            load < 0 || load > LOAD_MAX ? LOAD_UNKNOWN : (uint32_t)load;
+    if ((is_good || body.size == 0) && call->op->service.load_percent != LOAD_UNKNOWN)
         return VERDICT_OP;
     return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                            "the body must be like {\"load\":75}, where the load is an integer "

@@ -28,7 +28,7 @@ enum edge_verdict edge_space_list(struct edge_call *call)
 {
     int sizes = edge_query_choice(call, "sizes", "false true");
 
-    call->op->shows = call->slot->is_verbose = sizes == 1;
+    call->op->space.with_sizes = call->slot->is_verbose = sizes == 1;
     return sizes == -2 ? VERDICT_FAULT : space_op(call, OP_SPACE_LIST);
 }
 
@@ -158,10 +158,10 @@ static bool space_field(struct edge_call *call, const char *name, const json_t *
     }
     if (json_is_null(value))
         return true;
-    wanted = space_set(&call->op->space, name, value);
-    if (call->op->space.quota && slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
+    wanted = space_set(&call->op->space.settings, name, value);
+    if (call->op->space.settings.quota && slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
         wanted = "set for one namespace at a time, not for _default";
-    if (call->op->space.conflict == CONFLICT_STRONG &&
+    if (call->op->space.settings.conflict == CONFLICT_STRONG &&
         slice_equal(call->slot->ns, slice_text(SPACE_DEFAULT)))
         wanted = "set to \"strong\" for one namespace at a time, not for _default";
     if (wanted)
@@ -176,7 +176,7 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
     bool is_good = json != NULL;
     const char *name;
 
-    call->op->space = (struct space_settings){0};
+    call->op->space.settings = (struct space_settings){0};
     json_object_foreach(json, name, value)
     {
         is_good = is_good && space_field(call, name, value);
@@ -276,11 +276,11 @@ void edge_space_reply(struct edge_answer *answer, const struct result *result)
 {
     json_t *body;
 
-    if (result->status != STATUS_OK || result->space_count == 0) {
+    if (result->status != STATUS_OK || result->spaces.count == 0) {
         space_refuse(answer, result);
         return;
     }
-    body = space_json(&result->spaces[0]);
+    body = space_json(&result->spaces.items[0]);
     edge_json_reply(answer, result->is_created && result->kind == OP_SPACE_PUT ? 201 : 200, result,
                     body);
 }
@@ -307,11 +307,11 @@ void edge_space_list_reply(struct edge_answer *answer, const struct result *resu
     }
     body = json_object();
     rows = json_array();
-    for (uint32_t i = 0; i < result->space_count; i++)
-        (void)json_array_append_new(rows, space_sized(&result->spaces[i], is_sized));
+    for (uint32_t i = 0; i < result->spaces.count; i++)
+        (void)json_array_append_new(rows, space_sized(&result->spaces.items[i], is_sized));
     edge_json_put(body, "namespaces", rows);
     if (is_sized) {
-        edge_json_put(body, "counting", json_boolean(result->is_counting));
+        edge_json_put(body, "counting", json_boolean(result->spaces.is_counting));
         edge_json_put(body, "peers_silent", json_integer(result->silent_count));
     }
     edge_json_reply(answer, 200, result, body);

@@ -259,10 +259,12 @@ static json_t *edge_summary_key(const struct result_cluster *c)
 /* Each cell goes by the first bits that the ids of its peers share, as text. */
 json_t *edge_cells_json(const struct result *result)
 {
+    bool is_keys = result->kind == OP_KEYS;
+    uint32_t count = is_keys ? result->keys.cell_count : result->view.cell_count;
     json_t *cells = json_array();
 
-    for (uint32_t i = 0; i < result->cell_count; i++) {
-        const struct result_cell *cell = &result->cells[i];
+    for (uint32_t i = 0; i < count; i++) {
+        const struct result_cell *cell = is_keys ? &result->keys.cells[i] : &result->view.cells[i];
         char bits[CELL_DEPTH_MAX + 1];
         json_t *object = json_object();
         unsigned at = 0;
@@ -271,7 +273,7 @@ json_t *edge_cells_json(const struct result *result)
             bits[at] = cell->id8 >> (63 - at) & 1 ? '1' : '0';
         edge_json_put(object, "bits", json_stringn(bits, at));
         edge_json_put(object, "answered", json_boolean(!cell->is_silent));
-        if (!cell->is_silent && result->kind == OP_KEYS) {
+        if (!cell->is_silent && is_keys) {
             edge_json_put(object, "missing", json_integer(cell->missing));
         } else if (!cell->is_silent) {
             edge_json_put(object, "alive", json_integer(cell->alive));
@@ -367,7 +369,7 @@ static json_t *edge_summary_leases(const struct result_cluster *c)
 
 void edge_summary_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct result_cluster *c = result->cluster;
+    const struct result_cluster *c = result->view.cluster;
     json_t *body, *partitions;
 
     if (result->status != STATUS_OK) {
@@ -403,7 +405,7 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "tombstones", edge_summary_tombstones(c));
     edge_json_put(body, "leases", edge_summary_leases(c));
     edge_json_put(body, "ring_version", edge_json_u64(c->layout));
-    edge_json_put(body, "digest", edge_json_u64(result->digest));
+    edge_json_put(body, "digest", edge_json_u64(result->view.digest));
     edge_json_put(body, "seeds", json_integer(c->seeds));
     edge_json_put(body, "seeds_silent", json_integer(c->seeds_silent));
     edge_json_put(body, "key", edge_summary_key(c));
@@ -462,7 +464,7 @@ static void edge_ready_refuse(struct edge_answer *answer, const struct result *r
     if (edge_problem_row(fault.problem)->status != 503)
         fault.problem = PROBLEM_NOT_READY;
     if (failed)
-        edge_fault_set(&fault, result->cluster->is_draining ? PROBLEM_DRAINING : fault.problem,
+        edge_fault_set(&fault, result->view.cluster->is_draining ? PROBLEM_DRAINING : fault.problem,
                        failed->bad, NULL);
     edge_answer_fault(answer, &fault, NULL);
 }
@@ -475,7 +477,7 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
     struct edge_out out;
     bool is_ready;
 
-    edge_ready_look(result->cluster, checks);
+    edge_ready_look(result->view.cluster, checks);
     failed = edge_ready_fails(answer->slot, checks);
     is_ready = result->status == STATUS_OK || (answer->slot->filter.size > 0 && !failed);
     if (!is_ready && !answer->slot->is_verbose) {
@@ -491,9 +493,9 @@ void edge_ready_reply(struct edge_answer *answer, const struct result *result)
         edge_put_text(&out, checks[i].is_good ? checks[i].good : checks[i].bad);
         EDGE_PUT(&out, "\n");
     }
-    edge_put_text(&out, !is_ready                       ? "not ready\n"
-                        : result->cluster->seeds_silent ? "ok degraded\n"
-                                                        : "ok\n");
+    edge_put_text(&out, !is_ready                            ? "not ready\n"
+                        : result->view.cluster->seeds_silent ? "ok degraded\n"
+                                                             : "ok\n");
     if (edge_out_end(&out, 0))
         edge_answer_text(answer, is_ready ? 200 : 503, "text/plain; charset=utf-8",
                          slice_of(text.data, text.size));

@@ -145,8 +145,8 @@ static bool watch_check(struct edge_slot *slot)
 
     watch->is_checked = true;
     op.kind = OP_UPDATE;
-    op.type = TYPE_TABLE;
-    op.body = slice_of(NOTHING, sizeof NOTHING);
+    op.kv.update = UPDATE_TABLE;
+    op.kv.body = slice_of(NOTHING, sizeof NOTHING);
     return edge_slot_again(slot, &op);
 }
 

@@ -6,21 +6,21 @@
 static const char *const scope_names[] = {"read", "write", "metrics",
                                           "admin"}; /* bits of TOKEN_* */
 
-static enum edge_verdict tokens_step(struct edge_call *call, enum key_step step)
+static enum edge_verdict tokens_step(struct edge_call *call, enum token_step step)
 {
     edge_kv_kind(call, OP_TOKENS);
-    call->op->key_step = step;
+    call->op->tokens.step = step;
     return VERDICT_OP;
 }
 
 enum edge_verdict edge_tokens_list(struct edge_call *call)
 {
-    return tokens_step(call, KEY_LIST);
+    return tokens_step(call, TOKENS_LIST);
 }
 
 enum edge_verdict edge_tokens_add(struct edge_call *call)
 {
-    return tokens_step(call, KEY_INSTALL);
+    return tokens_step(call, TOKENS_CREATE);
 }
 
 /* Whether nobody could make or revoke tokens any more without this one, while others are still
@@ -59,9 +59,9 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
             return edge_call_fault(
                 call, PROBLEM_BAD_REQUEST,
                 "a token id must be 16 hex digits, as shown by `GET /v1/tokens`");
-        call->op->token = call->op->token << 4 | (uint64_t)(digit - digits);
+        call->op->tokens.id = call->op->tokens.id << 4 | (uint64_t)(digit - digits);
     }
-    if (tokens_is_last_admin(call, call->op->token)) {
+    if (tokens_is_last_admin(call, call->op->tokens.id)) {
         edge_fault_set(call->fault, PROBLEM_CONFLICT,
                        "this is the last token with the scope admin, which is needed to create and "
                        "revoke tokens",
@@ -72,7 +72,7 @@ enum edge_verdict edge_tokens_revoke(struct edge_call *call)
                         NULL);
         return VERDICT_FAULT;
     }
-    return tokens_step(call, KEY_REMOVE);
+    return tokens_step(call, TOKENS_REVOKE);
 }
 
 /* --- the body of a POST */
@@ -114,17 +114,18 @@ static const char *tokens_field(struct edge_call *call, const char *name, const 
     const char *text = json_string_value(value);
 
     if (strcmp(name, "name") == 0)
-        return tokens_text(call, value, TOKEN_NAME_MAX, &op->key) ? NULL : "1 to 64 bytes";
+        return tokens_text(call, value, TOKEN_NAME_MAX, &op->tokens.name) ? NULL : "1 to 64 bytes";
     if (strcmp(name, "prefix") == 0)
-        return tokens_text(call, value, TOKEN_PREFIX_MAX, &op->prefix)
+        return tokens_text(call, value, TOKEN_PREFIX_MAX, &op->tokens.prefix)
                    ? NULL
                    : "a namespace or namespace/prefix of at most 192 bytes";
     if (strcmp(name, "scopes") == 0)
-        return tokens_scopes(value, &op->scopes) ? NULL
-                                                 : "a list of read, write, metrics and admin";
+        return tokens_scopes(value, &op->tokens.scopes)
+                   ? NULL
+                   : "a list of read, write, metrics and admin";
     if (strcmp(name, "ttl") == 0)
-        return text && edge_duration_ms(slice_text(text), &op->ttl_ms) &&
-                       op->ttl_ms >= TTL_MIN_MS && op->ttl_ms <= TTL_MAX_MS
+        return text && edge_duration_ms(slice_text(text), &op->tokens.ttl_ms) &&
+                       op->tokens.ttl_ms >= TTL_MIN_MS && op->tokens.ttl_ms <= TTL_MAX_MS
                    ? NULL
                    : "a duration from 1s to 3650d";
     return "removed; the valid fields are name, scopes, prefix, ttl";
@@ -135,7 +136,7 @@ static bool tokens_lock_out(const struct edge_call *call)
 {
     const struct edge_config *config = &call->edge->config;
 
-    return !(call->op->scopes & TOKEN_ADMIN) && !edge_auth_has_admin(config) &&
+    return !(call->op->tokens.scopes & TOKEN_ADMIN) && !edge_auth_has_admin(config) &&
            !(config->tokens && tokens_are_asked(config->tokens));
 }
 
@@ -158,9 +159,9 @@ enum edge_verdict edge_tokens_body(struct edge_call *call, struct slice body)
     if (wrong)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "the field \"", field, "\" must be ",
                                wrong);
-    if (call->op->key.size == 0 || call->op->scopes == 0)
+    if (call->op->tokens.name.size == 0 || call->op->tokens.scopes == 0)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "a token needs a name and scopes");
-    if (call->op->prefix.size > 0 && call->op->scopes & ~(TOKEN_READ | TOKEN_WRITE))
+    if (call->op->tokens.prefix.size > 0 && call->op->tokens.scopes & ~(TOKEN_READ | TOKEN_WRITE))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "a token with a prefix may have only the scopes `read` and `write`");
     if (tokens_lock_out(call))
@@ -206,23 +207,23 @@ void edge_tokens_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_fault(answer, &fault, result);
         return;
     }
-    if (!result->tokens) { /* revoked */
+    if (!result->tokens.items) { /* revoked */
         edge_answer_head(answer, 204);
         edge_answer_route(answer, result);
         edge_answer_no_store(answer);
         edge_answer_empty(answer);
         return;
     }
-    if (result->secret.size > 0) {
-        body = token_json(&result->tokens[0]);
-        edge_json_put(body, "token", edge_json_text(result->secret));
+    if (result->tokens.secret.size > 0) {
+        body = token_json(&result->tokens.items[0]);
+        edge_json_put(body, "token", edge_json_text(result->tokens.secret));
         edge_json_reply(answer, 201, result, body);
         return;
     }
     body = json_object();
     rows = json_array();
-    for (uint32_t i = 0; i < result->token_count; i++)
-        (void)json_array_append_new(rows, token_json(&result->tokens[i]));
+    for (uint32_t i = 0; i < result->tokens.count; i++)
+        (void)json_array_append_new(rows, token_json(&result->tokens.items[i]));
     edge_json_put(body, "tokens", rows);
     edge_json_reply(answer, 200, result, body);
 }

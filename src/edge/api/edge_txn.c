@@ -295,8 +295,8 @@ bool edge_txn_compile(struct edge_call *call, const json_t *document, struct wri
 enum edge_verdict edge_txn(struct edge_call *call)
 {
     edge_kv_kind(call, OP_UPDATE);
-    call->op->type = TYPE_TABLE;
-    call->op->shows = true;
+    call->op->kv.update = UPDATE_TABLE;
+    call->op->kv.returns_value = true;
     return edge_kv_target(call) ? VERDICT_OP : VERDICT_FAULT;
 }
 
@@ -313,6 +313,6 @@ enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body)
     out = writer_over(call->slot->asked_for, call->slot->asked_for ? size : 0);
     is_good = edge_txn_compile(call, document, &out);
     json_decref(document);
-    call->op->body = writer_done(&out);
+    call->op->kv.body = writer_done(&out);
     return is_good ? VERDICT_OP : VERDICT_FAULT;
 }

@@ -218,7 +218,7 @@ static bool keys_part(struct edge_call *call, const json_t *document, struct wri
     size_t from = work->size;
     bool is_good;
 
-    *part = (struct txn_part){.ns = call->op->ns, .key = slice_text(id + 1), .type = TYPE_EDIT};
+    *part = (struct txn_part){.ns = call->op->ns, .key = slice_text(id + 1), .type = UPDATE_EDIT};
     (void)json_object_del(whole, "at");
     (void)json_object_del(whole, "id");
     if (id[0] == 't') {
@@ -267,8 +267,8 @@ enum edge_verdict edge_txn_keys(struct edge_call *call)
     struct edge_slot *slot = call->slot;
 
     call->op->kind = slot->kind = OP_UPDATE;
-    call->op->type = TYPE_TXN;
-    call->op->is_many = call->op->shows = true;
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = call->op->kv.returns_value = true;
     if (!edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call))
         return VERDICT_FAULT;
     call->op->ns = slot->ns;
@@ -293,7 +293,7 @@ enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
     json_decref(documents);
     json_decref(whole);
     if (is_good)
-        call->op->body = writer_done(&order->out);
+        call->op->kv.body = writer_done(&order->out);
     return is_good ? VERDICT_OP : VERDICT_FAULT;
 }
 

@@ -11,9 +11,8 @@
 
 #define CURSOR_SIZE 17 /* stamp 8, missing 1, scope 8 */
 
-bool edge_cursor_read(struct edge_call *call, struct slice code)
+bool edge_cursor_read(struct edge_call *call, struct slice code, struct watch_cursor *cursor)
 {
-    struct watch_cursor *cursor = &call->op->cursor;
     struct slice bytes;
     struct reader in;
 
@@ -47,7 +46,7 @@ static bool edge_watch_cursor(struct edge_call *call)
     else if (!edge_query_get(call, "since", &text))
         return true;
     if (!slice_has_prefix(text, slice_text("w1.")) ||
-        !edge_cursor_read(call, slice_of(text.data + 3, text.size - 3))) {
+        !edge_cursor_read(call, slice_of(text.data + 3, text.size - 3), &call->op->watch.cursor)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "`since` or Last-Event-ID is not the id of an event");
         return false;
@@ -82,11 +81,11 @@ enum edge_verdict edge_watch(struct edge_call *call)
     if (values == -2 || !edge_path_ns(call, call->parts[0], &slot->ns) ||
         !edge_watch_latest(call) || !edge_watch_cursor(call))
         return VERDICT_FAULT;
-    if (edge_query_get(call, "prefix", &op->prefix) && op->prefix.size &&
-        !edge_call_key(call, &op->prefix))
+    if (edge_query_get(call, "prefix", &op->watch.prefix) && op->watch.prefix.size &&
+        !edge_call_key(call, &op->watch.prefix))
         return VERDICT_FAULT;
     op->ns = slot->ns;
-    slot->has_values = op->shows = values == 0;
+    slot->has_values = op->watch.with_values = values == 0;
     slot->is_http10 = call->head->is_http10;
     slot->is_stream = true;
     slot->is_lines = edge_accepts(call, "application/x-ndjson");
@@ -117,7 +116,7 @@ static json_t *edge_watch_reason(const struct result *result)
                                         [REASON_UNKNOWN] = "cursor-unknown",
                                         [REASON_OVERFLOW] = "overflow"};
 
-    return json_string(names[result->reason]);
+    return json_string(names[result->watch.reason]);
 }
 
 /* A key that has a value. */
@@ -153,25 +152,26 @@ void edge_watch_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_refuse(answer, result);
         return;
     }
-    if (result->event == WATCH_OPEN) {
+    if (result->watch.event == WATCH_OPEN) {
         edge_stream_begin(answer, result);
         if (!answer->slot->is_lines)
             edge_stream_chunk(answer, slice_text("retry: 1000\n\n"));
         return;
     }
-    if (result->event == WATCH_BEAT && !answer->slot->is_lines) {
-        edge_stream_id(answer, edge_watch_id(&result->cursor));
+    if (result->watch.event == WATCH_BEAT && !answer->slot->is_lines) {
+        edge_stream_id(answer, edge_watch_id(&result->watch.cursor));
         return;
     }
     data = json_object();
-    if (result->event == WATCH_READY)
+    if (result->watch.event == WATCH_READY)
         edge_json_put(data, "peer", edge_json_label(&answer->edge->config.name));
-    if (result->key.size)
-        edge_json_key(data, result->key);
-    if (result->event == WATCH_DELETE || result->event == WATCH_RESET)
+    if (result->watch.key.size)
+        edge_json_key(data, result->watch.key);
+    if (result->watch.event == WATCH_DELETE || result->watch.event == WATCH_RESET)
         edge_json_put(data, "reason", edge_watch_reason(result));
-    if (result->event == WATCH_PUT || result->event == WATCH_CONFLICT)
+    if (result->watch.event == WATCH_PUT || result->watch.event == WATCH_CONFLICT)
         edge_watch_value(answer, result, data);
-    edge_stream_event(answer, names[result->event],
-                      result->cursor.stamp ? edge_watch_id(&result->cursor) : NULL, data);
+    edge_stream_event(answer, names[result->watch.event],
+                      result->watch.cursor.stamp ? edge_watch_id(&result->watch.cursor) : NULL,
+                      data);
 }

@@ -9,7 +9,7 @@ static enum edge_verdict change_begin(struct edge_call *call, enum service_step 
 
     if (!ask)
         return VERDICT_FAULT;
-    *call->op = (struct op){.kind = OP_SERVICE, .service_step = step, .key = ask->name};
+    *call->op = (struct op){.kind = OP_SERVICE, .service.step = step, .service.id = ask->name};
     call->slot->kind = OP_SERVICE;
     return VERDICT_OP;
 }
@@ -28,10 +28,10 @@ enum edge_verdict consul_maintenance(struct edge_call *call)
         return verdict;
     if (!ask->has_enable)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Missing value for enable");
-    call->op->is_on = ask->is_enabled;
-    call->op->meta = ask->reason;
-    if (call->op->meta.size > SERVICE_REASON_MAX)
-        call->op->meta.size = SERVICE_REASON_MAX;
+    call->op->service.is_enabled = ask->is_enabled;
+    call->op->service.reason = ask->reason;
+    if (call->op->service.reason.size > SERVICE_REASON_MAX)
+        call->op->service.reason.size = SERVICE_REASON_MAX;
     return VERDICT_OP;
 }
 
@@ -82,7 +82,8 @@ static enum edge_verdict beat_lost(struct edge_call *call)
 
 static void beat_note(struct op *op, struct slice note)
 {
-    op->meta = slice_of(note.data, note.size < SERVICE_OUTPUT_MAX ? note.size : SERVICE_OUTPUT_MAX);
+    op->service.output =
+        slice_of(note.data, note.size < SERVICE_OUTPUT_MAX ? note.size : SERVICE_OUTPUT_MAX);
 }
 
 /* /v1/agent/check/{step}/{id} */
@@ -108,13 +109,13 @@ enum edge_verdict consul_beat(struct edge_call *call)
     call->parts[0] = call->parts[1];
     if (change_begin(call, SERVICE_BEAT) != VERDICT_OP)
         return VERDICT_FAULT;
-    found = beat_find(&call->edge->config, call->op->key);
+    found = beat_find(&call->edge->config, call->op->service.id);
     if (!found)
         return beat_lost(call);
-    call->op->after = call->op->key;
-    call->op->key = edge_call_copy(call, found->id);
+    call->op->service.check = call->op->service.id;
+    call->op->service.id = edge_call_copy(call, found->id);
     edge_call_home(call, found->home);
-    call->op->limit = steps[i].health;
+    call->op->service.health = steps[i].health;
     call->slot->wanted = i == 3; /* the body says it */
     beat_note(call->op, consul_ask_of(call->slot)->note);
     return VERDICT_OP;
@@ -143,11 +144,11 @@ enum edge_verdict consul_beat_body(struct edge_call *call, struct slice body)
         if (!is_good)
             (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                   "Status must be passing, warning or critical");
-        call->op->limit = health;
+        call->op->service.health = (uint8_t)health;
         beat_note(call->op, output);
-        is_good =
-            is_good && buffer_append(&call->slot->echo, call->op->meta.data, call->op->meta.size);
-        call->op->meta = slice_of(call->slot->echo.data, call->slot->echo.size);
+        is_good = is_good && buffer_append(&call->slot->echo, call->op->service.output.data,
+                                           call->op->service.output.size);
+        call->op->service.output = slice_of(call->slot->echo.data, call->slot->echo.size);
     }
     json_decref(json);
     return is_good ? VERDICT_OP : VERDICT_FAULT;

@@ -104,7 +104,7 @@ enum edge_verdict consul_kv_get(struct edge_call *call)
     call->slot->is_stream = ask->index > 0; /* nothing is read behind it meanwhile */
     if (ask->is_keys || ask->is_recursive)
         return consul_list(call, ask->keys.read.key);
-    ask->keys.read.is_fresh = true;
+    ask->keys.read.kv.is_fresh = true;
     ask->keys.read.consistency = ask->is_stale ? CONSISTENCY_ONE : CONSISTENCY_DEFAULT;
     *call->op = ask->keys.read;
     call->slot->again = ask->index > 0 ? kv_read_again : NULL;
@@ -191,7 +191,7 @@ static bool kv_write_again(struct edge_slot *slot, const struct result *result)
         return false;
     op.condition = CONDITION_MATCH;
     op.etags[op.etag_count++] = value->etag;
-    op.body = slice_of(slot->echo.data, slot->echo.size);
+    op.kv.body = slice_of(slot->echo.data, slot->echo.size);
     return consul_kv_again(slot, &op);
 }
 
@@ -203,7 +203,7 @@ static enum edge_verdict kv_write(struct edge_call *call, const struct consul_as
         call->op->condition = CONDITION_ABSENT;
     } else if (ask->has_cas) {
         call->op->kind = OP_GET;
-        call->op->is_fresh = true;
+        call->op->kv.is_fresh = true;
         call->slot->again = kv_write_again;
     } else if (call->op->kind == OP_DELETE) {
         edge_spare_locks(call->op);
@@ -225,7 +225,7 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
 
 enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
 {
-    call->op->body = body;
+    call->op->kv.body = body;
     if (call->slot->again && !buffer_append(&call->slot->echo, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return VERDICT_OP;
@@ -242,9 +242,9 @@ enum edge_verdict consul_kv_delete(struct edge_call *call)
     if (ask->has_cas)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Conflicting flags: recurse and cas");
     *call->op = (struct op){.kind = OP_ERASE,
-                            .wait_ms = 1, /* its end is what counts */
+                            .awaits_job = true, /* its end is what counts */
                             .ns = ask->keys.read.ns,
-                            .prefix = ask->keys.read.key};
+                            .erase.prefix = ask->keys.read.key};
     call->slot->kind = OP_ERASE;
     return VERDICT_OP;
 }

@@ -11,10 +11,10 @@
 static void list_page(struct consul_ask *ask, struct op *op)
 {
     *op = ask->keys.read;
-    op->after = slice_of(ask->keys.last, ask->keys.last_size);
-    op->cursor = ask->keys.cursor;
-    if (op->after.size > 0 && op->cursor.stamp == 0)
-        op->cursor.stamp = 1; /* it is not the first one */
+    op->list.after = slice_of(ask->keys.last, ask->keys.last_size);
+    op->list.cursor = ask->keys.cursor;
+    if (op->list.after.size > 0 && op->list.cursor.stamp == 0)
+        op->list.cursor.stamp = 1; /* it is not the first one */
 }
 
 static void list_anew(struct edge_slot *slot, struct consul_ask *ask)
@@ -29,8 +29,8 @@ static void list_anew(struct edge_slot *slot, struct consul_ask *ask)
 /* Returns the entry of a prefix. A new one replaces the least recently used. */
 static struct edge_listing *list_entry_of(struct edge *edge, const struct op *read)
 {
-    uint64_t name = hash_xxh64(hash_xxh64(0, read->ns.data, read->ns.size), read->prefix.data,
-                               read->prefix.size);
+    uint64_t name = hash_xxh64(hash_xxh64(0, read->ns.data, read->ns.size), read->list.prefix.data,
+                               read->list.prefix.size);
     struct edge_listing *oldest = edge->listings;
 
     for (size_t i = 0; i < EDGE_LISTINGS_MAX; i++) {
@@ -67,7 +67,7 @@ static uint64_t list_index(const struct consul_ask *ask)
 /* With ?keys&separator= what goes on behind a separator is told once, up to it. */
 static struct slice list_fold(const struct consul_ask *ask, struct slice key)
 {
-    size_t start = ask->keys.read.prefix.size, size = ask->separator.size;
+    size_t start = ask->keys.read.list.prefix.size, size = ask->separator.size;
     const uint8_t *hit = size > 0 && key.size > start
                              ? memmem(key.data + start, key.size - start, ask->separator.data, size)
                              : NULL;
@@ -107,8 +107,8 @@ static void list_take(struct edge_slot *slot, struct consul_ask *ask,
 /* Takes in a page. */
 static void list_gather(struct edge_slot *slot, struct consul_ask *ask, const struct result *result)
 {
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        const struct result_item *item = &result->items[i];
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
+        const struct result_item *item = &result->list.items[i];
 
         if (item->value.type == TYPE_VALUE)
             list_take(slot, ask, item);
@@ -116,7 +116,7 @@ static void list_gather(struct edge_slot *slot, struct consul_ask *ask, const st
         memcpy(ask->keys.last, item->key.data, ask->keys.last_size);
     }
     if (ask->keys.cursor.stamp == 0)
-        ask->keys.cursor = result->cursor;
+        ask->keys.cursor = result->list.cursor;
 }
 
 static bool list_again(struct edge_slot *slot, const struct result *result)
@@ -132,7 +132,7 @@ static bool list_again(struct edge_slot *slot, const struct result *result)
         return consul_kv_again(slot, &ask->keys.read);
     }
     list_gather(slot, ask, result);
-    if (result->is_truncated && result->item_count > 0 && !ask->keys.is_full) {
+    if (result->list.is_truncated && result->list.item_count > 0 && !ask->keys.is_full) {
         list_page(ask, &op);
         return consul_kv_again(slot, &op);
     }
@@ -141,9 +141,9 @@ static bool list_again(struct edge_slot *slot, const struct result *result)
     ask->keys.turn = TURN_WAIT;
     op = (struct op){.kind = OP_WATCH,
                      .wait_ms = ask->wait_ms,
-                     .cursor = ask->keys.cursor,
+                     .watch.cursor = ask->keys.cursor,
                      .ns = ask->keys.read.ns,
-                     .prefix = ask->keys.read.prefix};
+                     .watch.prefix = ask->keys.read.watch.prefix};
     return consul_kv_again(slot, &op);
 }
 
@@ -152,10 +152,10 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
     struct consul_ask *ask = consul_ask_of(call->slot);
 
     ask->keys.read = (struct op){.kind = OP_LIST,
-                                 .limit = LIST_LIMIT_DEFAULT,
-                                 .shows = !ask->is_keys,
+                                 .list.limit = LIST_LIMIT_DEFAULT,
+                                 .list.with_values = !ask->is_keys,
                                  .ns = ask->keys.read.ns,
-                                 .prefix = prefix};
+                                 .list.prefix = prefix};
     ask->keys.edge = call->edge;
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;

@@ -160,9 +160,9 @@ enum edge_verdict consul_wait(struct edge_call *call, bool is_of_one, const char
     if (!ask || !consul_filter_check(call->fault, ask->filter, fields))
         return VERDICT_FAULT;
     *call->op = (struct op){.kind = OP_SERVICE,
-                            .service_step = SERVICE_WAIT,
-                            .key = is_of_one ? ask->name : SLICE_NONE,
-                            .cursor.stamp = ask->index};
+                            .service.step = SERVICE_WAIT,
+                            .service.name = is_of_one ? ask->name : SLICE_NONE,
+                            .service.known_change = ask->index};
     call->slot->kind = OP_SERVICE;
     if (ask->index == 0)
         return VERDICT_OP;

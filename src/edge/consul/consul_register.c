@@ -16,7 +16,7 @@ enum edge_verdict consul_register(struct edge_call *call)
 {
     if (!consul_ask_read(call))
         return VERDICT_FAULT;
-    *call->op = (struct op){.kind = OP_SERVICE, .service_step = SERVICE_PUT};
+    *call->op = (struct op){.kind = OP_SERVICE, .service.step = SERVICE_PUT};
     call->slot->kind = OP_SERVICE;
     return VERDICT_OP;
 }
@@ -236,8 +236,8 @@ static bool register_write(struct edge_call *call, const json_t *json, struct li
     service_write(&service, out);
     if (out->is_full || out->size - size > SERVICE_RECORD_MAX)
         return register_fail(call, "the registration", " has more than 16384 bytes");
-    call->op->key = slice_of(out->data, size);
-    call->op->body = slice_of(out->data + size, out->size - size);
+    call->op->service.id = slice_of(out->data, size);
+    call->op->service.record = slice_of(out->data + size, out->size - size);
     return true;
 }
 

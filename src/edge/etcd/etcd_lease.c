@@ -34,10 +34,10 @@ static bool grant_next(struct edge_slot *slot, const struct result *result)
         return false;
     ask->next = NULL;
     ask->op.kind = OP_UPDATE;
-    ask->op.type = TYPE_TABLE;
-    ask->op.body = slice_of(slot->echo.data, slot->echo.size);
-    ask->op.shows = true;
-    ask->op.is_fresh = false;
+    ask->op.kv.update = UPDATE_TABLE;
+    ask->op.kv.body = slice_of(slot->echo.data, slot->echo.size);
+    ask->op.kv.returns_value = true;
+    ask->op.kv.is_fresh = false;
     return edge_slot_again(slot, &ask->op);
 }
 
@@ -159,7 +159,7 @@ static bool remaining_next(struct edge_slot *slot, const struct result *result)
     ask->next = NULL;
     ask->op = (struct op){.kind = OP_GET,
                           .timeout_ms = ask->op.timeout_ms,
-                          .is_fresh = true,
+                          .kv.is_fresh = true,
                           .ns = ask->op.ns,
                           .key = ask->op.key};
     return edge_slot_again(slot, &ask->op);

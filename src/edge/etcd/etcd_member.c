@@ -65,11 +65,11 @@ void etcd_members_reply(struct edge_answer *answer, const struct result *result)
     const struct result_member *self = NULL;
     json_t *body = etcd_document(answer->edge, 0), *members = json_array();
 
-    for (uint32_t i = 0; i < result->member_count; i++)
-        if (result->members[i].is_self)
-            self = &result->members[i];
-    for (uint32_t i = 0; i < result->member_count; i++) {
-        const struct result_member *member = &result->members[i];
+    for (uint32_t i = 0; i < result->view.member_count; i++)
+        if (result->view.members[i].is_self)
+            self = &result->view.members[i];
+    for (uint32_t i = 0; i < result->view.member_count; i++) {
+        const struct result_member *member = &result->view.members[i];
         json_t *shown, *url, *urls;
 
         if (member->rank != RANK_ALIVE && member != self)

@@ -70,9 +70,9 @@ static struct op turn_mark(const struct edge *edge, uint8_t *room, size_t size)
     table_ask_else(&ask);
     act.verb = TABLE_GET;
     table_ask_act(&ask, &act);
-    op.type = TYPE_TABLE;
-    op.body = table_ask_end(&ask);
-    op.shows = true;
+    op.kv.update = UPDATE_TABLE;
+    op.kv.body = table_ask_end(&ask);
+    op.kv.returns_value = true;
     return op;
 }
 
@@ -101,10 +101,10 @@ static bool turn_mark_again(struct edge_slot *slot, struct etcd_ask *ask)
 
     /* The body has to live until the op is given out: behind what the client wants. */
     ask->turn = TURN_MARK;
-    if (!buffer_append(&slot->echo, op.body.data, op.body.size))
+    if (!buffer_append(&slot->echo, op.kv.body.data, op.kv.body.size))
         return false;
-    op.body = slice_of(slot->echo.data + slot->echo.size - op.body.size, op.body.size);
-    slot->echo.size -= op.body.size;
+    op.kv.body = slice_of(slot->echo.data + slot->echo.size - op.kv.body.size, op.kv.body.size);
+    slot->echo.size -= op.kv.body.size;
     return edge_slot_again(slot, &op);
 }
 
@@ -112,10 +112,10 @@ static bool turn_strong(struct edge_slot *slot, struct etcd_ask *ask, const stru
 {
     struct op op = turn_op(ask->edge, OP_SPACE_PUT);
 
-    if (result->space_count > 0)
-        op.space = result->spaces[0].own;
-    op.space.set |= SPACE_CONFLICT;
-    op.space.conflict = CONFLICT_STRONG;
+    if (result->spaces.count > 0)
+        op.space.settings = result->spaces.items[0].own;
+    op.space.settings.set |= SPACE_CONFLICT;
+    op.space.settings.conflict = CONFLICT_STRONG;
     ask->turn = TURN_STRONG;
     return edge_slot_again(slot, &op);
 }
@@ -175,7 +175,7 @@ enum edge_verdict etcd_ask_read(struct edge_call *call)
     struct etcd_ask *ask = etcd_ask_of(call->slot);
 
     ask->op = turn_op(call->edge, OP_GET);
-    ask->op.is_fresh = true;
+    ask->op.kv.is_fresh = true;
     return turn_begin(call);
 }
 
@@ -192,9 +192,9 @@ enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_ask *ask)
         !buffer_append(&call->slot->echo, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     asked->op = turn_op(call->edge, OP_UPDATE);
-    asked->op.type = TYPE_TABLE;
-    asked->op.body = slice_of(call->slot->echo.data, call->slot->echo.size);
-    asked->op.shows = true;
+    asked->op.kv.update = UPDATE_TABLE;
+    asked->op.kv.body = slice_of(call->slot->echo.data, call->slot->echo.size);
+    asked->op.kv.returns_value = true;
     return turn_begin(call);
 }
 

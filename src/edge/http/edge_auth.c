@@ -249,10 +249,7 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
     const struct op *op = call->op;
 
     if (verdict == VERDICT_FAULT || !call->token || call->slot->is_batch || /* each op is asked */
-        token_covers(call->token, op->ns,
-                     op->kind == OP_LIST || op->kind == OP_WATCH || op->kind == OP_ERASE
-                         ? op->prefix
-                         : op->key))
+        token_covers(call->token, op->ns, op_key_prefix(op)))
         return verdict;
     return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to certain keys, and ",
                            op->ns.size > 0 ? "does not allow access to these keys"

@@ -115,11 +115,11 @@ void edge_budget_reply(struct edge_conn *conn, uint32_t slot, const struct resul
 
     for (uint32_t i = 0; result->values && i < result->value_count; i++)
         size += result->values[i].body.size;
-    for (uint32_t i = 0; result->items && i < result->item_count; i++)
-        size += result->items[i].key.size + result->items[i].value.body.size;
+    for (uint32_t i = 0; result->kind == OP_LIST && i < result->list.item_count; i++)
+        size += result->list.items[i].key.size + result->list.items[i].value.body.size;
     if (size <= BUDGET_SMALL || result->is_more || !budget_only_read(conn, slot, result)) {
         conn->protocol->reply(conn, slot, result);
-        if (result->kind == OP_SELF && conn->held > 0)
+        if (result->kind == OP_PAUSE && conn->held > 0)
             edge_budget_update(conn); /* a paused script that was refused leaves space for others */
         return;
     }

@@ -84,6 +84,7 @@ bool edge_condition_parse(struct edge_call *call)
 
 void edge_spare_locks(struct op *op)
 {
-    if (op->condition == 0 && op->context.size == 0 && op->type == 0 && op->fence.stamp == 0)
+    if (op->condition == 0 && op->kv.context.size == 0 && op->kv.only_type == 0 &&
+        op->kv.fence.stamp == 0)
         op->condition = CONDITION_NONE_MATCH;
 }

@@ -61,7 +61,7 @@ static bool edge_json_is_deep(struct slice body)
 static json_t *json_parse(struct edge_call *call, struct slice body)
 {
     /* Only Redis commands are read with their length; elsewhere a NUL would cut a string short. */
-    size_t nul = call->op && call->op->type == TYPE_EDIT ? JSON_ALLOW_NUL : 0;
+    size_t nul = call->op && op_is_update(call->op, UPDATE_EDIT) ? JSON_ALLOW_NUL : 0;
     json_error_t error;
     char line[EDGE_NUMBER_TEXT], column[EDGE_NUMBER_TEXT];
     json_t *json;

@@ -23,7 +23,7 @@ void edge_call_home(struct edge_call *call, uint64_t id8)
 
     bytes_store_u64(id, id8);
     field_put_hex(id, sizeof id, home);
-    call->op->prefix = edge_call_copy(call, slice_of(home, sizeof home));
+    call->op->service.peer = edge_call_copy(call, slice_of(home, sizeof home));
 }
 
 static bool edge_is_ns_char(uint8_t c)

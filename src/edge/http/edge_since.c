@@ -53,11 +53,11 @@ bool edge_since_ask(struct edge_slot *slot, struct op *op)
     if (!slot->write)
         return false;
     *slot->write = *op;
-    slot->write->body = slice_of(slot->echo.data, slot->echo.size);
+    slot->write->kv.body = slice_of(slot->echo.data, slot->echo.size);
     *op = (struct op){.kind = OP_GET,
                       .consistency = op->consistency,
                       .timeout_ms = op->timeout_ms,
-                      .is_fresh = true,
+                      .kv.is_fresh = true,
                       .ns = op->ns,
                       .key = op->key,
                       .session = op->session,

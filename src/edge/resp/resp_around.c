@@ -11,9 +11,9 @@ RESP_BUILD(resp_any_build)
     size_t size = call->slot->resp.size;
 
     call->op->kind = OP_LIST;
-    call->op->limit = LIST_LIMIT_MAX;
+    call->op->list.limit = LIST_LIMIT_MAX;
     if (call->slot->resp.step > 0)
-        call->op->after = slice_of(text->data + size, text->size - size);
+        call->op->list.after = slice_of(text->data + size, text->size - size);
     return RESP_OP;
 }
 
@@ -21,15 +21,15 @@ static bool any_keep(struct resp_call *call, const struct result *result)
 {
     struct edge_resp_work *work = &call->slot->resp;
     struct buffer *text = &call->slot->text;
-    struct slice last = result->items[result->item_count - 1].key;
+    struct slice last = result->list.items[result->list.item_count - 1].key;
     uint64_t at;
 
-    work->number += result->item_count;
+    work->number += result->list.item_count;
     at = prng_below(&call->conn->edge->prng, (uint64_t)work->number);
     text->max = VALUE_SIZE_MAX;
-    text->size = at < result->item_count ? 0 : work->size;
-    if (at < result->item_count &&
-        !buffer_append(text, result->items[at].key.data, result->items[at].key.size))
+    text->size = at < result->list.item_count ? 0 : work->size;
+    if (at < result->list.item_count &&
+        !buffer_append(text, result->list.items[at].key.data, result->list.items[at].key.size))
         return false;
     work->size = text->size;
     return buffer_append(text, last.data, last.size);
@@ -41,9 +41,9 @@ RESP_RENDER(resp_any)
 
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    if (result->item_count > 0 && !any_keep(call, result))
+    if (result->list.item_count > 0 && !any_keep(call, result))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    if (result->item_count > 0 && result->is_truncated)
+    if (result->list.item_count > 0 && result->list.is_truncated)
         return RESP_OP;
     if (call->slot->resp.number == 0)
         resp_put_null(call->out, call->resp);
@@ -70,10 +70,10 @@ RESP_BUILD(resp_memory_build)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
     if (resp_is_ordered(call))
         return resp_edit(call);
-    if (!resp_key_name(call, call->args[2], &call->op->prefix))
+    if (!resp_key_name(call, call->args[2], &call->op->list.prefix))
         return RESP_FAULT;
     call->op->kind = OP_LIST;
-    call->op->limit = 1;
+    call->op->list.limit = 1;
     return RESP_OP;
 }
 
@@ -88,9 +88,9 @@ RESP_RENDER(resp_memory)
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     resp_args(call);
-    if (result->item_count > 0 && resp_key_name(call, call->args[2], &name) &&
-        slice_equal(result->items[0].key, name))
-        resp_put_number(call->out, (int64_t)(name.size + result->items[0].value.size));
+    if (result->list.item_count > 0 && resp_key_name(call, call->args[2], &name) &&
+        slice_equal(result->list.items[0].key, name))
+        resp_put_number(call->out, (int64_t)(name.size + result->list.items[0].value.size));
     else
         resp_put_null(call->out, call->resp);
     return RESP_DONE;
@@ -115,9 +115,9 @@ RESP_RENDER(resp_replicas)
 {
     if (result->status == STATUS_MISSING && call->slot->resp.step == 0)
         return RESP_OP;
-    if (result->status != STATUS_OK || result->space_count == 0)
+    if (result->status != STATUS_OK || result->spaces.count == 0)
         return resp_refused(call, result);
-    resp_put_number(call->out, result->spaces[0].full.replicas / 2);
+    resp_put_number(call->out, result->spaces.items[0].full.replicas / 2);
     return RESP_DONE;
 }
 

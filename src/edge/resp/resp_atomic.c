@@ -183,7 +183,7 @@ RESP_BUILD(resp_atomic_ask)
         if (!resp_group_add(call, args, 1u + command->width))
             return RESP_FAULT;
     }
-    call->op->is_on = call->resp->atomic.is_drop;
+    call->op->kv.txn.is_drop = call->resp->atomic.is_drop;
     return resp_group_ask(call);
 }
 

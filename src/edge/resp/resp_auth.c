@@ -152,16 +152,16 @@ bool resp_reaches(struct resp_call *call)
         return true; /* what its rights come from names no keys */
     if (resp_scopes(call->conn, &token) == 0 && strcmp(call->command->name, "reset") != 0)
         return resp_may_also(call, SCOPE_READ); /* the token ended while the command waited */
-    if (edge_op_is_pause(op))
+    if (op->kind == OP_PAUSE)
         return true;
     if (auth_is_channel(op) && token && token->prefix_size > 0) {
         (void)resp_fault(call, PROBLEM_FORBIDDEN,
                          "this token is limited to a key prefix, and cannot use channels");
         return false;
     }
-    if (!token || (op->type == TYPE_TXN && op->is_many
-                       ? auth_covers(token, op->body)
-                       : token_covers(token, op->ns, op->kind == OP_LIST ? op->prefix : op->key)))
+    if (!token || (op_is_update(op, UPDATE_TXN) && op->kv.is_multi_row
+                       ? auth_covers(token, op->kv.body)
+                       : token_covers(token, op->ns, op_key_prefix(op))))
         return true;
     (void)resp_fault(call, PROBLEM_FORBIDDEN, "this token does not allow access to these keys");
     return false;

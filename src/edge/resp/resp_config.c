@@ -60,7 +60,7 @@ RESP_BUILD(resp_config_build)
     edge->notify = wish.notify;
     edge->slow_us = wish.slow_us;
     edge->slow_max = (uint32_t)wish.slow_max;
-    *call->op = (struct op){.kind = OP_NOTIFY, .is_brief = true, .limit = wish.notify};
+    *call->op = (struct op){.kind = OP_NOTIFY, .is_brief = true, .notify.mask = wish.notify};
     return RESP_OP;
 }
 

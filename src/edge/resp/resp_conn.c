@@ -149,12 +149,13 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
  * concurrently unless they touch the same. */
 static void resp_lock(struct edge_resp_work *work, const struct op *op, bool is_write)
 {
-    const uint8_t *end = op->key.size ? memchr(op->key.data, 0, op->key.size) : NULL;
-    size_t size = end ? (size_t)(end - op->key.data) : op->key.size;
+    struct slice name = op->kind == OP_PUBLISH ? op->publish.channel : op->key;
+    const uint8_t *end = name.size ? memchr(name.data, 0, name.size) : NULL;
+    size_t size = end ? (size_t)(end - name.data) : name.size;
 
     work->is_write = is_write;
-    work->key = size ? hash_xxh64(0, op->key.data, size) : EVERY_KEY;
-    work->element = end ? hash_xxh64(0, end, op->key.size - size) : EVERY_ELEMENT;
+    work->key = size ? hash_xxh64(0, name.data, size) : EVERY_KEY;
+    work->element = end ? hash_xxh64(0, end, name.size - size) : EVERY_ELEMENT;
 }
 
 static bool resp_overlaps(const struct edge_resp_work *a, const struct edge_resp_work *b)

@@ -35,9 +35,9 @@ const char *resp_edit_name(const struct resp_command *command)
 void resp_edit_ask(struct resp_call *call, struct slice steps)
 {
     call->op->kind = OP_UPDATE;
-    call->op->type = TYPE_EDIT;
-    call->op->shows = true;
-    call->op->body = steps;
+    call->op->kv.update = UPDATE_EDIT;
+    call->op->kv.returns_value = true;
+    call->op->kv.body = steps;
 }
 
 RESP_BUILD(resp_edit)

@@ -63,12 +63,14 @@ static void flush_page_ask(struct resp_call *call)
     const struct edge_resp_work *work = &call->slot->resp;
 
     call->op->kind = work->size < call->slot->text.size ? OP_DELETE : OP_LIST;
-    call->op->wait_ms = call->op->kind != OP_LIST;
-    call->op->limit = FLUSH_PAGE;
-    if (call->op->kind == OP_DELETE)
+    call->op->awaits_job = call->op->kind != OP_LIST;
+    if (call->op->kind == OP_DELETE) {
         call->op->key = flush_name(call, work->size);
-    else if (call->slot->text.size > 0)
-        call->op->after = flush_name(call, work->last);
+        return;
+    }
+    call->op->list.limit = FLUSH_PAGE;
+    if (call->slot->text.size > 0)
+        call->op->list.after = flush_name(call, work->last);
 }
 
 static enum resp_verdict flush_page_hear(struct resp_call *call, const struct result *result)
@@ -82,9 +84,9 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
     } else {
         text->max = VALUE_SIZE_MAX;
         text->size = work->size = 0;
-        work->number = result->is_truncated && result->item_count > 0;
-        for (uint32_t i = 0; i < result->item_count; i++) {
-            struct slice key = result->items[i].key;
+        work->number = result->list.is_truncated && result->list.item_count > 0;
+        for (uint32_t i = 0; i < result->list.item_count; i++) {
+            struct slice key = result->list.items[i].key;
             uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
             if (!buffer_append(text, size, 2) || !buffer_append(text, key.data, key.size))
@@ -104,18 +106,19 @@ static bool flush_group(struct resp_call *call, struct resp_flush *flush,
     uint64_t bytes = 0;
     bool is_good;
 
-    for (uint32_t i = 0; i < result->item_count; i++)
-        bytes += result->items[i].value.size;
+    for (uint32_t i = 0; i < result->list.item_count; i++)
+        bytes += result->list.items[i].value.size;
     flush->is_drop = bytes > RESP_DELETE_TXN_BYTES;
-    is_good = !result->is_truncated && edge_is_strong(call->conn->edge, ns) &&
-              resp_group_open(call, ns, result->item_count);
-    for (uint32_t i = 0; is_good && i < result->item_count; i++) {
+    is_good = !result->list.is_truncated && edge_is_strong(call->conn->edge, ns) &&
+              resp_group_open(call, ns, result->list.item_count);
+    for (uint32_t i = 0; is_good && i < result->list.item_count; i++) {
         uint8_t buffer[KEY_SIZE_MAX];
-        const struct slice args[] = {slice_text("del"), keyname_key(result->items[i].key, buffer)};
+        const struct slice args[] = {slice_text("del"),
+                                     keyname_key(result->list.items[i].key, buffer)};
         struct slice name;
 
-        is_good = resp_key_name(call, args[1], &name) && slice_equal(name, result->items[i].key) &&
-                  resp_group_add(call, args, 2);
+        is_good = resp_key_name(call, args[1], &name) &&
+                  slice_equal(name, result->list.items[i].key) && resp_group_add(call, args, 2);
     }
     return is_good;
 }
@@ -146,7 +149,7 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         return resp_refused(call, result);
     if (flush->phase == FLUSH_PAGES)
         return flush_page_hear(call, result);
-    if (flush->phase == FLUSH_ERASE || (result->item_count == 0 && !result->is_truncated))
+    if (flush->phase == FLUSH_ERASE || (result->list.item_count == 0 && !result->list.is_truncated))
         return RESP_DONE;
     flush->phase = flush_group(call, flush, result) ? FLUSH_TXN : FLUSH_ERASE;
     return RESP_OP;
@@ -168,13 +171,15 @@ RESP_BUILD(resp_flush)
     call->op->ns = slice_text(flush->ns);
     if (flush->phase == FLUSH_TXN && resp_group_ask(call) != RESP_OP)
         flush->phase = FLUSH_ERASE; /* the names pass 8 MiB */
-    call->op->is_on = flush->phase == FLUSH_TXN && flush->is_drop;
-    if (flush->phase == FLUSH_LIST) {
+    if (flush->phase == FLUSH_TXN) {
+        call->op->kv.txn.is_drop = flush->is_drop;
+    } else if (flush->phase == FLUSH_LIST) {
         call->op->kind = OP_LIST;
-        call->op->limit = edge_is_strong(call->conn->edge, call->op->ns) ? TXN_PARTS_MAX : 1;
+        call->op->list.limit = edge_is_strong(call->conn->edge, call->op->ns) ? TXN_PARTS_MAX : 1;
     } else if (flush->phase == FLUSH_ERASE) {
         call->op->kind = OP_ERASE;
-        call->op->wait_ms = 1;
+        call->op->erase = (struct op_erase){0};
+        call->op->awaits_job = true;
     } else if (flush->phase == FLUSH_PAGES) {
         flush_page_ask(call);
     }

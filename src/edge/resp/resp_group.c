@@ -130,7 +130,7 @@ static bool group_put_part(const struct resp_call *call, uint32_t first, struct 
 {
     const struct resp_group *group = call->resp->group;
     struct txn_part part = {
-        .ns = group->ns, .key = blob_slice(group->entries[first].key), .type = TYPE_EDIT};
+        .ns = group->ns, .key = blob_slice(group->entries[first].key), .type = UPDATE_EDIT};
     uint8_t *at = NULL;
     struct buffer steps;
 
@@ -168,15 +168,15 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
         return resp_fault(call, PROBLEM_TOO_LARGE, "'", call->command->name,
                           "' is atomic and therefore limited to 8 MiB: split the command");
     call->op->kind = OP_UPDATE;
-    call->op->shows = true;
+    call->op->kv.returns_value = true;
     call->op->ns = group->ns;
-    call->op->body = slice_of(text->data, text->size);
+    call->op->kv.body = slice_of(text->data, text->size);
     if (group->keys == 1) {
-        call->op->type = TYPE_EDIT;
+        call->op->kv.update = UPDATE_EDIT;
         call->op->key = blob_slice(group->entries[0].key);
     } else {
-        call->op->type = TYPE_TXN;
-        call->op->is_many = true;
+        call->op->kv.update = UPDATE_TXN;
+        call->op->kv.is_multi_row = true;
     }
     return RESP_OP;
 }

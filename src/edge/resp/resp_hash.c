@@ -17,8 +17,8 @@ static enum resp_verdict hash_row(struct resp_call *call, struct slice field)
 RESP_BUILD(resp_field_set)
 {
     call->op->kind = OP_UPDATE;
-    call->op->type = FIELD_TEXT;
-    call->op->body = call->part[1];
+    call->op->kv.update = (enum update_kind)FIELD_TEXT;
+    call->op->kv.body = call->part[1];
     return resp_element(call, TYPE_MAP, call->part[0], FIELD_TEXT) ? RESP_OP : RESP_FAULT;
 }
 
@@ -77,9 +77,9 @@ RESP_BUILD(resp_field_make)
 
     if (child == FIELD_TEXT) {
         call->op->kind = OP_UPDATE;
-        call->op->type = FIELD_TEXT;
+        call->op->kv.update = (enum update_kind)FIELD_TEXT;
         call->op->condition = CONDITION_ABSENT;
-        call->op->body = call->args[3];
+        call->op->kv.body = call->args[3];
     }
     return resp_element(call, TYPE_MAP, call->args[2], child) ? RESP_OP : RESP_FAULT;
 }
@@ -122,7 +122,7 @@ RESP_RENDER(resp_field_sum)
 RESP_BUILD(resp_field_del)
 {
     call->op->kind = OP_UPDATE;
-    call->op->type = TYPE_TOMBSTONE;
+    call->op->kv.update = UPDATE_REMOVE;
     return hash_row(call, call->part[0]);
 }
 

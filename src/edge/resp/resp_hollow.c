@@ -12,7 +12,7 @@
 
 bool resp_is_hollow(const struct result *page)
 {
-    return (page->types & RESP_COLLECTIONS) && page->element_count == 0 && !page->is_truncated;
+    return (page->types & RESP_COLLECTIONS) && page->element_count == 0 && !page->has_more_elements;
 }
 
 /* Tells whether a result is about the head of a collection whose elements matter to the command. */
@@ -44,7 +44,7 @@ static void hollow_show(const struct resp_call *call, bool is_full, struct resul
 bool resp_hollow_hears(struct resp_call *call, const struct result **result, struct result *shown)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    bool is_full = (*result)->element_count > 0 || (*result)->is_truncated;
+    bool is_full = (*result)->element_count > 0 || (*result)->has_more_elements;
 
     switch ((enum resp_hollow)work->hollow) {
     case HOLLOW_UNSEEN:
@@ -80,9 +80,10 @@ RESP_BUILD(resp_hollow_build)
     bool is_asked = call->slot->resp.hollow == HOLLOW_ASKED;
 
     op->kind = is_asked ? OP_COLLECTION : OP_DELETE;
-    op->limit = is_asked;
-    if (!is_asked) /* nothing of another type: others may have been faster */
-        op->type = (uint8_t)__builtin_ctz(call->slot->resp.types & RESP_COLLECTIONS);
+    if (is_asked)
+        op->collection.limit = 1;
+    else /* nothing of another type: others may have been faster */
+        op->kv.only_type = (uint8_t)__builtin_ctz(call->slot->resp.types & RESP_COLLECTIONS);
     return resp_key(call, call->command->first == 1 ? call->part[0] : call->args[1]) ? RESP_OP
                                                                                      : RESP_FAULT;
 }

@@ -22,7 +22,7 @@ RESP_BUILD(resp_info_build)
     if (!info_has(call, "keyspace"))
         return RESP_DONE;
     call->op->kind = OP_SPACE_LIST;
-    call->op->shows = true;
+    call->op->space.with_sizes = true;
     return RESP_OP;
 }
 
@@ -114,15 +114,15 @@ static void info_keyspace(struct edge_out *out, const struct edge_config *config
                           const struct result *result)
 {
     EDGE_PUT(out, "# Keyspace\r\n");
-    for (uint32_t i = 0; i < result->space_count; i++) {
-        struct slice database = info_database(config, result->spaces[i].name);
+    for (uint32_t i = 0; i < result->spaces.count; i++) {
+        struct slice database = info_database(config, result->spaces.items[i].name);
 
-        if (database.size == 0 || result->spaces[i].keys == 0)
+        if (database.size == 0 || result->spaces.items[i].keys == 0)
             continue;
         EDGE_PUT(out, "db");
         edge_put(out, database.data, database.size);
         EDGE_PUT(out, ":keys=");
-        edge_put_number(out, result->spaces[i].keys);
+        edge_put_number(out, result->spaces.items[i].keys);
         EDGE_PUT(out, ",expires=0,avg_ttl=0\r\n");
     }
 }

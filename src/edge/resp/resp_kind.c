@@ -22,7 +22,7 @@ bool resp_kind_add(struct resp_call *call, struct slice name)
     uint8_t key[KEY_SIZE_MAX];
     const struct slice args[] = {slice_text("type"), keyname_key(name, key)};
     struct txn_part part = {
-        .ns = slice_of(call->resp->ns, call->resp->ns_size), .key = name, .type = TYPE_EDIT};
+        .ns = slice_of(call->resp->ns, call->resp->ns_size), .key = name, .type = UPDATE_EDIT};
     struct buffer steps;
     uint8_t *room = NULL;
 
@@ -52,8 +52,8 @@ static struct slice kind_questions(const struct resp_call *call)
 enum resp_verdict resp_kind_ask(struct resp_call *call)
 {
     resp_edit_ask(call, kind_questions(call));
-    call->op->type = TYPE_TXN;
-    call->op->is_many = true;
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = true;
     return RESP_OP;
 }
 

@@ -203,7 +203,7 @@ RESP_BUILD(resp_set)
     else if ((options.has & OPTION_NX) || form == FORM_SETNX)
         call->op->condition = CONDITION_ABSENT;
     call->op->kind = OP_PUT;
-    call->op->body = call->args[is_setex ? 3 : 2];
+    call->op->kv.body = call->args[is_setex ? 3 : 2];
     return RESP_OP;
 }
 
@@ -226,7 +226,7 @@ RESP_RENDER(resp_stored)
 RESP_BUILD(resp_put)
 {
     call->op->kind = OP_PUT;
-    call->op->body = call->part[1];
+    call->op->kv.body = call->part[1];
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
 
@@ -238,7 +238,7 @@ RESP_RENDER(resp_done)
 RESP_BUILD(resp_del)
 {
     call->op->kind = OP_DELETE;
-    call->op->wait_ms = 1; /* a large set may outlive the request: its end is what counts */
+    call->op->awaits_job = true; /* a large set may outlive the request: its end is what counts */
     edge_spare_locks(call->op);
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
@@ -249,6 +249,6 @@ RESP_RENDER(resp_gone)
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     /* A large set or map that took longer than a request was a job. */
-    call->slot->resp.number += result->job_count > 0 || (result->total > 0 && !result->is_created);
+    call->slot->resp.number += result->jobs.count > 0 || (result->total > 0 && !result->is_created);
     return RESP_DONE;
 }

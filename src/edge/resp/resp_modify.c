@@ -119,19 +119,19 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
         resp_end_put(call, plan.at_ms, plan.unit);
     if (plan.is_typed && is_put) {
         op->kind = OP_UPDATE;
-        op->type = TYPE_END;
+        op->kv.update = UPDATE_EXPIRY;
         return;
     }
     if (plan.is_typed && rule->kind == MODIFY_END)
-        return;              /* whatever was counted meanwhile: it is over */
-    op->has_siblings = true; /* what is written replaces all of them */
+        return;                 /* whatever was counted meanwhile: it is over */
+    op->kv.has_siblings = true; /* what is written replaces all of them */
     op->condition = plan.is_there ? CONDITION_MATCH : CONDITION_ABSENT;
     op->etags[0] = plan.etag;
     op->etag_count = plan.is_there;
-    op->context = plan.context;
+    op->kv.context = plan.context;
     if (is_put) {
-        op->meta = rule->kind == MODIFY_STORE ? SLICE_NONE : plan.meta;
-        op->body = rule->kind == MODIFY_STORE ? call->args[2] : plan.body;
+        op->kv.meta = rule->kind == MODIFY_STORE ? SLICE_NONE : plan.meta;
+        op->kv.body = rule->kind == MODIFY_STORE ? call->args[2] : plan.body;
     }
 }
 
@@ -144,7 +144,7 @@ RESP_BUILD(resp_modify)
         return RESP_FAULT;
     call->op->is_brief = false;
     if (call->slot->resp.step % 2 == 0)
-        call->op->has_siblings = true;
+        call->op->kv.has_siblings = true;
     else
         modify_write(call, rule);
     return RESP_OP;

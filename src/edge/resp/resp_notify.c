@@ -96,15 +96,15 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
         return true;
     if (databases.size == 0)
         databases = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15");
-    list->size = call->op->prefix.size;
+    list->size = call->op->subscribe.databases.size;
     list->max = VALUE_SIZE_MAX;
     if ((list->size > 0 && !buffer_append(list, " ", 1)) ||
         !buffer_append(list, databases.data, databases.size)) {
         (void)resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return false;
     }
-    call->op->limit = call->conn->edge->notify;
+    call->op->subscribe.notify_mask = call->conn->edge->notify;
     call->op->ns = slice_text(call->conn->edge->config.resp_ns);
-    call->op->prefix = slice_of(list->data, list->size);
+    call->op->subscribe.databases = slice_of(list->data, list->size);
     return true;
 }

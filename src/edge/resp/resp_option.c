@@ -89,8 +89,8 @@ void resp_end_put(const struct resp_call *call, int64_t at_ms, unsigned unit)
 {
     int64_t wall_ms = (int64_t)call->conn->edge->wall_ms;
 
-    call->op->ttl_ms = at_ms > wall_ms ? (uint64_t)(at_ms - wall_ms) : 1;
-    call->op->ends_ms = unit & (OPTION_EX | OPTION_PX) ? 0 : (uint64_t)at_ms;
+    call->op->kv.ttl_ms = at_ms > wall_ms ? (uint64_t)(at_ms - wall_ms) : 1;
+    call->op->kv.expires_ms = unit & (OPTION_EX | OPTION_PX) ? 0 : (uint64_t)at_ms;
 }
 
 bool resp_end_read(struct resp_call *call, const struct resp_options *options, int64_t *at_ms)

@@ -11,9 +11,9 @@ RESP_BUILD(resp_page)
         return RESP_FAULT;
     slot->text.max = EDGE_REPLY_MAX;
     call->op->kind = OP_COLLECTION;
-    call->op->limit = LIST_LIMIT_MAX;
+    call->op->collection.limit = LIST_LIMIT_MAX;
     if (slot->resp.step > 0)
-        call->op->after =
+        call->op->collection.after =
             slice_of(slot->text.data + slot->resp.size, slot->text.size - slot->resp.size);
     return RESP_OP;
 }
@@ -50,7 +50,7 @@ static enum resp_verdict page_take(struct resp_call *call, const struct result *
     if (!edge_out_end(&out, 0))
         return resp_too_large(call);
     work->size = text->size;
-    if (!result->is_truncated || result->element_count == 0)
+    if (!result->has_more_elements || result->element_count == 0)
         return RESP_DONE;
     if (!buffer_append(text, result->elements[result->element_count - 1].path.data,
                        result->elements[result->element_count - 1].path.size))

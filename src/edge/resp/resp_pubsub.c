@@ -42,9 +42,9 @@ RESP_BUILD(resp_publish)
         return RESP_FAULT;
     *call->op = (struct op){.kind = OP_PUBLISH,
                             .is_brief = true,
-                            .listen = is_shard ? LISTEN_SHARD : LISTEN_CHANNEL,
-                            .key = call->args[1],
-                            .body = call->args[2]};
+                            .publish.listen = is_shard ? LISTEN_SHARD : LISTEN_CHANNEL,
+                            .publish.channel = call->args[1],
+                            .publish.message = call->args[2]};
     return RESP_OP;
 }
 
@@ -52,7 +52,7 @@ RESP_RENDER(resp_published)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    resp_put_number(call->out, result->number);
+    resp_put_number(call->out, result->publish.receivers);
     return RESP_DONE;
 }
 
@@ -96,10 +96,10 @@ RESP_BUILD(resp_subscribe)
         return RESP_FAULT;
     *call->op = (struct op){.kind = OP_SUBSCRIBE,
                             .is_brief = true,
-                            .is_on = is_on,
-                            .listen = kind,
-                            .token = call->resp->number,
-                            .body = names};
+                            .subscribe.is_subscribe = is_on,
+                            .subscribe.listen = kind,
+                            .subscribe.subscriber = call->resp->number,
+                            .subscribe.names = names};
     for (uint32_t i = 1; is_on && i < call->count; i++)
         if (kind != LISTEN_SHARD && !resp_notify_ask(call, call->args[i], kind == LISTEN_PATTERN))
             return RESP_FAULT;
@@ -138,7 +138,7 @@ RESP_RENDER(resp_subscribed)
 {
     struct resp *resp = call->resp;
     bool is_shard = pubsub_kind(call->command) == LISTEN_SHARD;
-    uint32_t total = result ? (uint32_t)result->number : 0;
+    uint32_t total = result ? (uint32_t)result->channels.subscriptions : 0;
 
     if (!result) {
         pubsub_put_none(call);
@@ -149,13 +149,13 @@ RESP_RENDER(resp_subscribed)
         call->conn->is_listener = true;
         call->conn->edge->listeners++;
     }
-    for (uint32_t i = 0; i < result->channel_count; i++)
-        pubsub_put_one(call, &result->channels[i].name, result->channels[i].count);
-    if (result->channel_count == 0 && result->status == STATUS_OK)
+    for (uint32_t i = 0; i < result->channels.count; i++)
+        pubsub_put_one(call, &result->channels.items[i].name, result->channels.items[i].count);
+    if (result->channels.count == 0 && result->status == STATUS_OK)
         pubsub_put_one(call, NULL, total);
     if (result->status == STATUS_OK)
         return RESP_DONE;
-    if (result->channel_count == 0)
+    if (result->channels.count == 0)
         return resp_refused(call, result);
     EDGE_PUT(call->out, "-OVERLOADED this peer has reached its subscription limit\r\n");
     return RESP_DONE;
@@ -164,7 +164,7 @@ RESP_RENDER(resp_subscribed)
 bool resp_message(struct edge_conn *conn, const struct result *result)
 {
     static const char *const words[] = {"message", "pmessage", "smessage"};
-    const struct result_heard *heard = result->heard;
+    const struct result_heard *heard = result->kind == OP_PUBLISH ? result->publish.heard : NULL;
     struct edge_out out;
 
     if (!heard)
@@ -230,12 +230,13 @@ RESP_BUILD(resp_pubsub_build)
         return resp_fault(call, PROBLEM_TOO_LARGE, "too many channel names in one command");
     *call->op = (struct op){.kind = OP_CHANNELS,
                             .is_brief = true,
-                            .listen = word->kind,
-                            .shows = word->is_counted,
-                            .body = names};
+                            .channels.listen = word->kind,
+                            .channels.is_count = word->is_counted,
+                            .channels.names = names};
     if (!word->is_counted && call->count == 3)
-        call->op->prefix = call->args[2];
-    return call->op->prefix.size <= KEY_SIZE_MAX || pubsub_name(call, call->args[2], LISTEN_PATTERN)
+        call->op->channels.pattern = call->args[2];
+    return call->op->channels.pattern.size <= KEY_SIZE_MAX ||
+                   pubsub_name(call, call->args[2], LISTEN_PATTERN)
                ? RESP_OP
                : RESP_FAULT;
 }
@@ -254,14 +255,14 @@ RESP_RENDER(resp_pubsub)
     resp_args(call);
     word = pubsub_word(call);
     if (word->kind == LISTEN_PATTERN) {
-        resp_put_number(call->out, result->channel_count);
+        resp_put_number(call->out, result->channels.count);
         return RESP_DONE;
     }
-    resp_put_count(call->out, result->channel_count * (word->is_counted ? 2u : 1u));
-    for (uint32_t i = 0; i < result->channel_count; i++) {
-        resp_put_bulk(call->out, result->channels[i].name);
+    resp_put_count(call->out, result->channels.count * (word->is_counted ? 2u : 1u));
+    for (uint32_t i = 0; i < result->channels.count; i++) {
+        resp_put_bulk(call->out, result->channels.items[i].name);
         if (word->is_counted)
-            resp_put_number(call->out, result->channels[i].count);
+            resp_put_number(call->out, result->channels.items[i].count);
     }
     return RESP_DONE;
 }
@@ -274,8 +275,8 @@ RESP_BUILD(resp_reset_build)
         return RESP_DONE;
     *call->op = (struct op){.kind = OP_SUBSCRIBE,
                             .is_brief = true,
-                            .listen = LISTEN_KINDS,
-                            .token = call->resp->number};
+                            .subscribe.listen = LISTEN_KINDS,
+                            .subscribe.subscriber = call->resp->number};
     return RESP_OP;
 }
 

@@ -351,7 +351,7 @@ static bool queue_put(struct buffer *text, const struct queue_key *key)
 {
     struct txn_part part = {.ns = queue_ns(key),
                             .key = queue_name(key),
-                            .type = TYPE_EDIT,
+                            .type = UPDATE_EDIT,
                             .then = slice_of(key->steps.data, key->steps.size)};
     uint8_t *room = buffer_reserve(text, txn_part_size(&part));
     struct writer out = writer_over(room, room ? txn_part_size(&part) : 0);
@@ -383,8 +383,8 @@ bool resp_queue_ask(struct resp_call *call)
         return true;
     }
     resp_edit_ask(call, slice_of(text->data, text->size));
-    call->op->type = TYPE_TXN;
-    call->op->is_many = true;
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = true;
     return true;
 }
 

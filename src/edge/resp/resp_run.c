@@ -284,8 +284,8 @@ static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
     call->op->key = run->key_count == 1 ? blob_slice(run->keys[0].name) : SLICE_NONE;
     resp_edit_ask(call, slice_of(text->data, text->size));
-    call->op->type = run->key_count == 1 ? TYPE_EDIT : TYPE_TXN;
-    call->op->is_many = run->key_count > 1;
+    call->op->kv.update = run->key_count == 1 ? UPDATE_EDIT : UPDATE_TXN;
+    call->op->kv.is_multi_row = run->key_count > 1;
     return RESP_OP;
 }
 
@@ -335,7 +335,7 @@ static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;
     if (run->asked == RUN_PAUSE) {
-        *call->op = EDGE_OP_PAUSE;
+        *call->op = (struct op){.kind = OP_PAUSE};
         return RESP_OP;
     }
     if (run->asked == RUN_WAIT)

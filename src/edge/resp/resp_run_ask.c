@@ -42,7 +42,7 @@ static bool run_put_part(const struct resp_call *call, struct slice name, struct
 {
     struct txn_part part = {.ns = slice_of(call->resp->ns, call->resp->ns_size),
                             .key = name,
-                            .type = TYPE_EDIT,
+                            .type = UPDATE_EDIT,
                             .then = steps};
     uint8_t *room = buffer_reserve(text, txn_part_size(&part));
     struct writer out = writer_over(room, room ? txn_part_size(&part) : 0);
@@ -98,11 +98,11 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
 static void run_ask_many(struct resp_call *call, enum script_step step)
 {
     call->op->kind = OP_UPDATE;
-    call->op->type = TYPE_TXN;
-    call->op->shows = true;
-    call->op->body = slice_of(call->slot->text.data, call->slot->text.size);
-    call->op->is_many = true;
-    call->op->script = (uint8_t)step;
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.returns_value = true;
+    call->op->kv.body = slice_of(call->slot->text.data, call->slot->text.size);
+    call->op->kv.is_multi_row = true;
+    call->op->kv.txn.script = (uint8_t)step;
 }
 
 /* Keys that will be asked for after the one that is. */
@@ -199,6 +199,6 @@ enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *r
     run_ask_many(call, SCRIPT_END);
     /* Writers would starve a script that only reads, so it takes the locks too. A blocking command
      * does not: it needs the revisions that only a validation without locks reports. */
-    call->op->is_on = run->losses >= URGENT_LOSSES && run->until == 0;
+    call->op->kv.txn.locks_reads = run->losses >= URGENT_LOSSES && run->until == 0;
     return RESP_OP;
 }

@@ -46,12 +46,12 @@ enum resp_verdict resp_run_defer(const struct resp_call *call, struct resp_run *
 
 static void publish_ask(const struct resp_call *call, const struct slice args[3])
 {
-    *call->op =
-        (struct op){.kind = OP_PUBLISH,
-                    .is_brief = true,
-                    .listen = resp_is_word(args[0], "spublish") ? LISTEN_SHARD : LISTEN_CHANNEL,
-                    .key = args[1],
-                    .body = args[2]};
+    *call->op = (struct op){.kind = OP_PUBLISH,
+                            .is_brief = true,
+                            .publish.listen =
+                                resp_is_word(args[0], "spublish") ? LISTEN_SHARD : LISTEN_CHANNEL,
+                            .publish.channel = args[1],
+                            .publish.message = args[2]};
 }
 
 enum resp_verdict resp_run_count(struct resp_call *call, const struct resp_run *run)
@@ -59,9 +59,9 @@ enum resp_verdict resp_run_count(struct resp_call *call, const struct resp_run *
     uint32_t count;
 
     publish_ask(call, script_call(run->stack[run->depth - 1], &count));
-    call->op->shows = true;
-    call->op->is_on = !script_call_is_ignored(run->stack[run->depth - 1]);
-    call->op->body = SLICE_NONE;
+    call->op->publish.mode =
+        script_call_is_ignored(run->stack[run->depth - 1]) ? PUBLISH_CHECK : PUBLISH_COUNT;
+    call->op->publish.message = SLICE_NONE;
     return RESP_OP;
 }
 
@@ -71,7 +71,7 @@ struct slice resp_run_counted(struct resp_run *run, const struct result *result)
 
     run->here.size = 0;
     edge_out_begin(&out, &run->here, REPLY_ROOM);
-    resp_put_number(&out, result->number);
+    resp_put_number(&out, result->publish.receivers);
     return edge_out_end(&out, 0) ? slice_of(run->here.data, run->here.size)
                                  : slice_text("-ERR not enough memory for this script\r\n");
 }
@@ -91,7 +91,7 @@ enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
     run->said_size = in.at;
     run->asked = RUN_SAY;
     publish_ask(call, args);
-    call->op->is_on = run->count_at == IN_SCRIPT;
+    call->op->publish.mode = run->count_at == IN_SCRIPT ? PUBLISH_COMMITTED : PUBLISH_SEND;
     return RESP_OP;
 }
 
@@ -105,7 +105,7 @@ void resp_run_published(struct resp_run *run, const struct result *result)
         return;
     at = reply.size - (run->fed - run->count_at);
     if (result->status == STATUS_OK)
-        (void)snprintf(text, sizeof text, ":%lld\r\n", (long long)result->number);
+        (void)snprintf(text, sizeof text, ":%lld\r\n", (long long)result->publish.receivers);
     if (buffer_append(&run->reply, reply.data + run->counted, at - run->counted) &&
         buffer_append(&run->reply, text, strlen(text)))
         run->counted = at + strlen(PROVISIONAL);

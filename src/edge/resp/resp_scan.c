@@ -142,10 +142,10 @@ static enum resp_verdict scan_build(struct resp_call *call, const struct scan_wi
 {
     struct slice prefix = scan_prefix(wish->match);
 
-    if (prefix.size && !resp_key_name(call, prefix, &call->op->prefix))
+    if (prefix.size && !resp_key_name(call, prefix, &call->op->list.prefix))
         return RESP_FAULT;
     call->op->kind = OP_LIST;
-    call->op->limit = limit;
+    call->op->list.limit = limit;
     return RESP_OP;
 }
 
@@ -163,7 +163,7 @@ RESP_BUILD(resp_scan)
         return RESP_FAULT;
     cursor = scan_recall(call->conn->edge, number);
     if (cursor)
-        call->op->after = slice_of(cursor->key.data, cursor->key.size);
+        call->op->list.after = slice_of(cursor->key.data, cursor->key.size);
     else if (number != 0)
         return resp_fault(
             call, PROBLEM_BAD_REQUEST,
@@ -184,21 +184,21 @@ static bool scan_take(struct resp_call *call, const struct scan_wish *wish,
     glob_read(&pattern, wish->match);
     text->max = EDGE_REPLY_MAX;
     edge_out_begin(&out, text, 256);
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        if (!scan_wants(wish, &pattern, &result->items[i]))
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
+        if (!scan_wants(wish, &pattern, &result->list.items[i]))
             continue;
-        scan_put(&out, result->items[i].key);
+        scan_put(&out, result->list.items[i].key);
         work->last++;
     }
     is_good = edge_out_end(&out, 0);
     work->size = text->size;
-    for (uint32_t i = 0; i < result->item_count && is_good; i++)
-        if (resp_kind_is_vague(wish->type, &result->items[i]) &&
-            scan_fits(&pattern, result->items[i].key))
-            is_good = resp_kind_add(call, result->items[i].key);
+    for (uint32_t i = 0; i < result->list.item_count && is_good; i++)
+        if (resp_kind_is_vague(wish->type, &result->list.items[i]) &&
+            scan_fits(&pattern, result->list.items[i].key))
+            is_good = resp_kind_add(call, result->list.items[i].key);
     scan_spend(call);
-    if (is_good && result->is_truncated && result->item_count > 0) {
-        struct slice last = result->items[result->item_count - 1].key;
+    if (is_good && result->list.is_truncated && result->list.item_count > 0) {
+        struct slice last = result->list.items[result->list.item_count - 1].key;
 
         work->number = (int64_t)scan_remember(call, last);
         is_good = work->number != 0;
@@ -249,7 +249,7 @@ static struct slice scan_after(const struct resp_call *call)
 
 static enum resp_verdict scan_onward(struct resp_call *call, const struct result *result)
 {
-    struct slice last = result->items[result->item_count - 1].key;
+    struct slice last = result->list.items[result->list.item_count - 1].key;
 
     call->slot->resp.size = call->slot->text.size;
     if (!buffer_append(&call->slot->text, last.data, last.size))
@@ -264,7 +264,7 @@ RESP_BUILD(resp_keys_build)
     if (!scan_read(call, &wish))
         return RESP_FAULT;
     call->slot->text.max = EDGE_REPLY_MAX + KEY_SIZE_MAX;
-    call->op->after = scan_after(call);
+    call->op->list.after = scan_after(call);
     return scan_build(call, &wish, LIST_LIMIT_MAX);
 }
 
@@ -285,15 +285,15 @@ RESP_RENDER(resp_keys)
     glob_read(&pattern, wish.match);
     text->size = work->size;
     edge_out_begin(&out, text, 256);
-    for (uint32_t i = 0; i < result->item_count; i++) {
-        if (!scan_wants(&wish, &pattern, &result->items[i]))
+    for (uint32_t i = 0; i < result->list.item_count; i++) {
+        if (!scan_wants(&wish, &pattern, &result->list.items[i]))
             continue;
-        scan_put(&out, result->items[i].key);
+        scan_put(&out, result->list.items[i].key);
         work->number++;
     }
     if (!edge_out_end(&out, 0) || text->size > EDGE_REPLY_MAX)
         return resp_too_large(call);
-    if (result->is_truncated && result->item_count > 0) {
+    if (result->list.is_truncated && result->list.item_count > 0) {
         if ((work->step + 1) * LIST_LIMIT_MAX >= KEYS_MAX)
             return resp_fault(call, PROBLEM_TOO_LARGE,
                               "KEYS would examine more than 100000 keys: use SCAN, or a pattern "
@@ -310,8 +310,8 @@ RESP_RENDER(resp_keys)
 RESP_BUILD(resp_size_build)
 {
     call->op->kind = OP_LIST;
-    call->op->limit = LIST_LIMIT_MAX;
-    call->op->after = scan_after(call);
+    call->op->list.limit = LIST_LIMIT_MAX;
+    call->op->list.after = scan_after(call);
     return RESP_OP;
 }
 
@@ -319,9 +319,9 @@ RESP_RENDER(resp_size)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    call->slot->resp.number += result->item_count;
+    call->slot->resp.number += result->list.item_count;
     call->slot->text.size = 0;
-    if (result->is_truncated && result->item_count > 0)
+    if (result->list.is_truncated && result->list.item_count > 0)
         return scan_onward(call, result);
     resp_put_number(call->out, call->slot->resp.number);
     return RESP_DONE;

@@ -115,16 +115,16 @@ static struct slice sentinel_run_id(const struct node_id *id, char text[RUN_ID_S
 
 static const struct result_member *sentinel_self(const struct result *result)
 {
-    for (uint32_t i = 0; i < result->member_count; i++)
-        if (result->members[i].is_self)
-            return &result->members[i];
+    for (uint32_t i = 0; i < result->view.member_count; i++)
+        if (result->view.members[i].is_self)
+            return &result->view.members[i];
     return NULL;
 }
 
 /* Tells whether a member is another peer that serves Redis clients, and where. */
 static bool sentinel_is_other(const struct result *result, uint32_t index, struct address *at)
 {
-    const struct result_member *member = &result->members[index];
+    const struct result_member *member = &result->view.members[index];
     struct slice scheme;
 
     return !member->is_self && member->rank == RANK_ALIVE &&
@@ -137,7 +137,7 @@ static uint32_t sentinel_count(const struct result *result)
     struct address at;
     uint32_t count = 0;
 
-    for (uint32_t i = 0; result && i < result->member_count; i++)
+    for (uint32_t i = 0; result && i < result->view.member_count; i++)
         count += sentinel_is_other(result, i, &at);
     return count;
 }
@@ -197,9 +197,9 @@ static void sentinel_put_others(struct resp_call *call, const struct result *res
 
     sentinel_split(&master, &call->resp->here);
     resp_put_count(call->out, sentinel_count(result));
-    for (uint32_t i = 0; result && i < result->member_count; i++) {
+    for (uint32_t i = 0; result && i < result->view.member_count; i++) {
         char run_id[RUN_ID_SIZE];
-        struct slice id = sentinel_run_id(&result->members[i].id, run_id);
+        struct slice id = sentinel_run_id(&result->view.members[i].id, run_id);
 
         if (!sentinel_is_other(result, i, &address))
             continue;
@@ -231,9 +231,9 @@ static void sentinel_quorum(struct resp_call *call, const struct result *result)
 {
     uint32_t alive = 0, known = 0;
 
-    for (uint32_t i = 0; result && i < result->member_count; i++) {
-        alive += result->members[i].rank == RANK_ALIVE;
-        known += result->members[i].rank != RANK_LEFT;
+    for (uint32_t i = 0; result && i < result->view.member_count; i++) {
+        alive += result->view.members[i].rank == RANK_ALIVE;
+        known += result->view.members[i].rank != RANK_LEFT;
     }
     if (2 * alive > known || !result)
         EDGE_PUT(call->out, "+OK ");

@@ -325,13 +325,14 @@ enum resp_verdict resp_track_ask(struct resp_call *call, struct slice ns, bool i
     text->size = 0;
     if (!buffer_append(text, size, sizeof size) || !buffer_append(text, ns.data, ns.size))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    *call->op = (struct op){.kind = OP_SUBSCRIBE,
-                            .is_brief = true,
-                            .is_on = is_on,
-                            .listen = LISTEN_KEYS,
-                            .token = call->resp->number,
-                            .ns = slice_of(text->data + sizeof size, ns.size),
-                            .body = is_on ? slice_of(text->data, text->size) : SLICE_NONE};
+    *call->op =
+        (struct op){.kind = OP_SUBSCRIBE,
+                    .is_brief = true,
+                    .subscribe.is_subscribe = is_on,
+                    .subscribe.listen = LISTEN_KEYS,
+                    .subscribe.subscriber = call->resp->number,
+                    .ns = slice_of(text->data + sizeof size, ns.size),
+                    .subscribe.names = is_on ? slice_of(text->data, text->size) : SLICE_NONE};
     return RESP_OP;
 }
 

@@ -19,9 +19,9 @@ bool resp_amount(struct resp_call *call, int64_t number, bool is_down)
     }
     bytes_store_u64(amount, (uint64_t)(is_down ? -number : number));
     op->kind = OP_UPDATE;
-    op->type = TYPE_COUNTER;
-    op->shows = true;
-    return resp_text(call, slice_of(amount, sizeof amount), &op->body);
+    op->kv.update = UPDATE_COUNTER;
+    op->kv.returns_value = true;
+    return resp_text(call, slice_of(amount, sizeof amount), &op->kv.body);
 }
 
 RESP_BUILD(resp_add)
@@ -67,8 +67,8 @@ RESP_BUILD(resp_hll_add)
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     }
     call->op->kind = OP_UPDATE;
-    call->op->type = TYPE_HLL;
-    call->op->body = slice_of(text->data, text->size);
+    call->op->kv.update = UPDATE_HLL;
+    call->op->kv.body = slice_of(text->data, text->size);
     return RESP_OP;
 }
 
@@ -138,7 +138,7 @@ bool resp_element(struct resp_call *call, enum value_type collection, struct sli
 static enum resp_verdict type_member(struct resp_call *call, enum value_type change)
 {
     call->op->kind = OP_UPDATE;
-    call->op->type = (uint8_t)change;
+    call->op->kv.update = (uint8_t)change;
     return resp_element(call, TYPE_SET, call->part[0], 0) ? RESP_OP : RESP_FAULT;
 }
 

@@ -49,9 +49,9 @@ enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *r
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(call, slice_of(text->data, text->size));
-    call->op->type = TYPE_TXN;
-    call->op->is_many = true;
-    call->op->is_on = takes;
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = true;
+    call->op->kv.txn.will_take = takes;
     call->op->wait_ms =
         left < INSTANT_MS(RUN_WAIT_MS) ? (uint32_t)(left / INSTANT_MS(1)) + 1 : RUN_WAIT_MS;
     call->op->timeout_ms = 3 * RUN_WAIT_MS;
@@ -84,8 +84,8 @@ enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(call, slice_of(call->slot->text.data, call->slot->text.size));
-    call->op->type = TYPE_TXN;
-    call->op->is_many = true;
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = true;
     call->op->wait_ms = (uint32_t)prng_below(&call->conn->edge->prng, most) + 1;
     call->op->wait_ms = call->op->wait_ms < RUN_WAIT_MS ? call->op->wait_ms : RUN_WAIT_MS;
     call->op->timeout_ms = 3 * RUN_WAIT_MS;

@@ -372,12 +372,12 @@ static void services_ask(struct host_services *services, enum service_step step,
 
     event.request.ticket = TICKET_OURS | (uint64_t)(services->turn & 0x7fffffff) << 32 | index;
     op->kind = OP_SERVICE;
-    op->service_step = step;
-    op->key = id;
+    op->service.step = step;
+    op->service.id = id;
     if (step == SERVICE_PUT)
-        op->body = blob_slice(services->told[index].record);
+        op->service.record = blob_slice(services->told[index].record);
     else
-        op->prefix = slice_of(services->host->log.peer.text, services->host->log.peer.size);
+        op->service.peer = slice_of(services->host->log.peer.text, services->host->log.peer.size);
     host_step(services->host, &event);
 }
 

@@ -28,6 +28,11 @@
 
 /* --- tickets */
 
+static bool conn_is_scripted(const struct op *op)
+{
+    return op->kind == OP_PAUSE || (op->kind == OP_UPDATE && op->kv.txn.script);
+}
+
 static struct host_request *host_request_new(struct host_conn *conn, uint32_t slot,
                                              const struct op *op)
 {
@@ -38,7 +43,9 @@ static struct host_request *host_request_new(struct host_conn *conn, uint32_t sl
         return NULL;
     if (host_admit_counts(op)) {
         request->begun = http->host->now;
-        request->size = op->body.size;
+        request->size = op_is_kv(op)             ? op->kv.body.size
+                        : op->kind == OP_RESTORE ? op->restore.rows.size
+                                                 : 0;
         host_admit_begin(&http->admit, request->size);
     }
     request->ticket =
@@ -267,7 +274,7 @@ static void host_conn_pace(struct host_conn *conn, const struct op *op)
         conn->slice_iteration = iteration;
         conn->slice_began = now;
     }
-    if (!edge_op_is_pause(op) &&
+    if (op->kind != OP_PAUSE &&
         (now - conn->slice_began < SCRIPT_SLICE_US || !edge_conn_may_pause(conn->edge)))
         return;
     conn->is_paused = true;
@@ -283,7 +290,7 @@ bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *even
         struct host_request *request = NULL;
 
         conn->waiter.size = 0;
-        if (event->request.op.script || edge_op_is_pause(&event->request.op))
+        if (conn_is_scripted(&event->request.op))
             host_conn_pace(conn, &event->request.op);
         if (!is_refusing || !host_admit_counts(&event->request.op))
             request = host_request_new(conn, slot, &event->request.op);

@@ -232,14 +232,14 @@ static void listen_end_all(struct node *node, struct node_listener *listener, en
                     listener->counts[LISTEN_SHARD] + listener->counts[LISTEN_KEYS];
     struct result_channel *rows = effects_alloc(node->fx, (most + 1) * sizeof(*rows));
 
-    result->channels = rows;
+    result->channels.items = rows;
     list_for_each_safe (&listener->taps, at) {
         struct node_tap *tap = list_entry(at, struct node_tap, in_listener);
         enum listen_kind its = tap->channel->kind;
 
         if (kind != LISTEN_KINDS && its != kind)
             continue;
-        rows[result->channel_count++] =
+        rows[result->channels.count++] =
             listen_row(node, listen_name(tap->channel), listen_total(listener, its) - 1);
         listen_end(node->channels, tap);
     }
@@ -249,24 +249,25 @@ static void listen_end_all(struct node *node, struct node_listener *listener, en
 static enum status listen_each(struct node *node, struct node_listener *listener,
                                const struct op *op, struct result *result)
 {
-    struct reader in = reader_over(op->body), ahead = in;
+    struct reader in = reader_over(op->subscribe.names), ahead = in;
     struct result_channel *rows;
     uint32_t count = 0;
 
     for (; reader_left(&ahead) > 0; count++)
         (void)read_slice(&ahead, read_u32(&ahead));
-    result->channels = rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
+    result->channels.items = rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
     while (reader_left(&in) > 0) {
         struct slice name = read_slice(&in, read_u32(&in));
-        struct node_channel *channel = map_get(&node->channels->names[op->listen], name);
+        struct node_channel *channel = map_get(&node->channels->names[op->subscribe.listen], name);
         struct node_tap *tap = channel && listener ? listen_find(listener, channel) : NULL;
 
-        if (op->is_on && !listen_begin(node->channels, listener, op->listen, name))
+        if (op->subscribe.is_subscribe &&
+            !listen_begin(node->channels, listener, op->subscribe.listen, name))
             return STATUS_OVERLOAD;
-        if (!op->is_on && tap)
+        if (!op->subscribe.is_subscribe && tap)
             listen_end(node->channels, tap);
-        rows[result->channel_count++] =
-            listen_row(node, name, listener ? listen_total(listener, op->listen) : 0);
+        rows[result->channels.count++] =
+            listen_row(node, name, listener ? listen_total(listener, op->subscribe.listen) : 0);
     }
     return STATUS_OK;
 }
@@ -274,34 +275,36 @@ static enum status listen_each(struct node *node, struct node_listener *listener
 /* Starts the watch that a subscription to changes of keys needs. False: that is not possible. */
 static bool listen_watch_keys(struct node *node, const struct op *op)
 {
-    if (op->listen == LISTEN_KEYS)
+    if (op->subscribe.listen == LISTEN_KEYS)
         return node_notes_keys(node, op->ns);
     if (op->ns.size == 0)
         return true;
-    node->channels->notify = op->limit;
-    return node_notes_want(node, op->ns, op->prefix);
+    node->channels->notify = op->subscribe.notify_mask;
+    return node_notes_want(node, op->ns, op->subscribe.databases);
 }
 
 void node_listen(struct node *node, const struct op *op, ticket asker)
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
-    struct node_listener *listener = map_get(&node->channels->by_client, listen_key(&op->token));
+    struct node_listener *listener =
+        map_get(&node->channels->by_client, listen_key(&op->subscribe.subscriber));
     struct result *result = node_reply_client(node, op, asker, &outcome);
 
-    ensure(op->listen < LISTEN_KINDS || (!op->is_on && op->body.size == 0));
-    if (!listener && op->is_on) {
-        listener = listener_new(node->channels, op->token, asker);
+    ensure(op->subscribe.listen < LISTEN_KINDS ||
+           (!op->subscribe.is_subscribe && op->subscribe.names.size == 0));
+    if (!listener && op->subscribe.is_subscribe) {
+        listener = listener_new(node->channels, op->subscribe.subscriber, asker);
         result->is_more = listener != NULL;
     }
-    if (op->is_on && (!listener || !listen_watch_keys(node, op)))
+    if (op->subscribe.is_subscribe && (!listener || !listen_watch_keys(node, op)))
         result->status = STATUS_OVERLOAD;
-    else if (op->body.size > 0)
+    else if (op->subscribe.names.size > 0)
         result->status = listen_each(node, listener, op, result);
     else if (listener)
-        listen_end_all(node, listener, op->listen, result);
+        listen_end_all(node, listener, op->subscribe.listen, result);
     if (listener)
-        result->number = listen_total(listener, op->listen);
-    if (!op->is_on)
+        result->channels.subscriptions = listen_total(listener, op->subscribe.listen);
+    if (!op->subscribe.is_subscribe)
         node_notes_rest(node);
 }
 
@@ -327,8 +330,8 @@ static uint32_t listen_hear(struct node *node, struct node_channel *channel,
     heard->kind = channel->kind;
     if (channel->kind == LISTEN_PATTERN)
         heard->pattern = effects_copy(node->fx, listen_name(channel));
-    *result =
-        (struct result){.kind = OP_PUBLISH, .status = status, .is_more = true, .heard = heard};
+    *result = (struct result){
+        .kind = OP_PUBLISH, .status = status, .is_more = true, .publish.heard = heard};
     list_for_each (&channel->taps, at) {
         struct effect *effect = effects_push(node->fx, EFFECT_REPLY);
 

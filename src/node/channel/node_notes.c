@@ -139,8 +139,8 @@ void node_notes_set(struct node *node, const struct op *op, ticket asker)
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
 
-    node->channels->notify = op->limit;
-    if (op->limit == 0)
+    node->channels->notify = op->notify.mask;
+    if (op->notify.mask == 0)
         notes_stop(node);
     for (uint32_t i = 0; i < node->channels->note_count; i++)
         if (!notes_watch(node, &node->channels->notes[i]) && !node->channels->notes[i].is_keys)
@@ -166,9 +166,9 @@ static const char *notes_event(const struct result *result, unsigned *class)
                        : type == TYPE_MAP ? "hash"
                                           : "string";
 
-    if (result->event == WATCH_DELETE) {
-        *class = result->reason == REASON_EXPIRED ? NOTIFY_EXPIRED : NOTIFY_GENERIC;
-        return result->reason == REASON_EXPIRED ? "expired" : "del";
+    if (result->watch.event == WATCH_DELETE) {
+        *class = result->watch.reason == REASON_EXPIRED ? NOTIFY_EXPIRED : NOTIFY_GENERIC;
+        return result->watch.reason == REASON_EXPIRED ? "expired" : "del";
     }
     for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++) {
         *class = usual[i].class;
@@ -200,16 +200,16 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
     unsigned class;
     struct slice event = slice_text(notes_event(result, &class));
     uint8_t room[KEY_SIZE_MAX];
-    struct slice key = keyname_key(result->key, room);
+    struct slice key = keyname_key(result->watch.key, room);
 
     for (uint32_t i = 0; i < channels->note_count; i++) {
         const struct node_note *note = &channels->notes[i];
 
         if (note->watch == watch && note->is_keys)
-            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(note), result->key);
-        else if (note->watch == watch && result->event == WATCH_RESET)
+            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(note), result->watch.key);
+        else if (note->watch == watch && result->watch.event == WATCH_RESET)
             notes_fail(node, note);
-        if (note->watch != watch || note->is_keys || result->key.size == 0 ||
+        if (note->watch != watch || note->is_keys || result->watch.key.size == 0 ||
             (channels->notify & class) == 0)
             continue;
         if (channels->notify & NOTIFY_KEYSPACE)

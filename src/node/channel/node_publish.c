@@ -12,10 +12,10 @@
  * Nothing is stored or sent twice: what is on its way when a link breaks is lost. Peers of other
  * cells hear of it from one of theirs, as in a listing (request/node_span.c).
  *
- * A script's PUBLISH takes two requests. Before the commit, op.shows checks for overload and sends
- * no message; with op.is_on it also counts the subscribers. That count takes the way of a message,
- * with the kind LISTEN_PATTERN, which older peers ignore, and the real kind as its body. After the
- * commit, op.is_on alone sends the message, and is never refused. */
+ * A script's PUBLISH takes two requests. Before the commit, PUBLISH_CHECK checks for overload and
+ * sends no message; PUBLISH_COUNT also counts the subscribers. That count takes the way of a
+ * message, with the kind LISTEN_PATTERN, which older peers ignore, and the real kind as its body.
+ * After the commit, PUBLISH_COMMITTED sends the message, and is never refused. */
 #include "node_channel_impl.h"
 
 #define WAIT_US INSTANT_MS(400)     /* for all answers */
@@ -119,21 +119,21 @@ void node_publish(struct node *node, const struct op *op, ticket asker)
 {
     static const struct node_outcome busy = {.status = STATUS_OVERLOAD},
                                      done = {.status = STATUS_OK};
-    struct said said = {
-        .message = {
-            .kind = MESSAGE_PUBLISH,
-            .publish = {.kind = (uint8_t)op->listen, .channel = op->key, .body = op->body}}};
+    struct said said = {.message = {.kind = MESSAGE_PUBLISH,
+                                    .publish = {.kind = (uint8_t)op->publish.listen,
+                                                .channel = op->publish.channel,
+                                                .body = op->publish.message}}};
 
-    const uint8_t is_shard = op->listen == LISTEN_SHARD;
-    bool is_committed = op->is_on && !op->shows;
+    const uint8_t is_shard = op->publish.listen == LISTEN_SHARD;
+    bool is_committed = op->publish.mode == PUBLISH_COMMITTED;
     bool is_admitted = is_committed || !said_is_too_much(node);
 
-    ensure(op->listen != LISTEN_PATTERN && op->key.size <= CHANNEL_SIZE_MAX);
-    if (is_admitted && op->shows && !op->is_on) {
+    ensure(op->publish.listen != LISTEN_PATTERN && op->publish.channel.size <= CHANNEL_SIZE_MAX);
+    if (is_admitted && op->publish.mode == PUBLISH_CHECK) {
         (void)node_reply_client(node, op, asker, &done);
         return;
     }
-    if (op->shows) {
+    if (op->publish.mode == PUBLISH_COUNT) {
         said.message.publish.kind = LISTEN_PATTERN;
         said.message.publish.body = effects_copy(node->fx, slice_of(&is_shard, 1));
     }
@@ -170,7 +170,7 @@ void node_publish_end(struct node *node, struct node_task *task)
     } else if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
-        result->number = task->publish.heard;
+        result->publish.receivers = task->publish.heard;
         result->silent_count = task->publish.open;
     }
     node_task_end(node, task);

@@ -145,6 +145,10 @@ void node_link_expired(struct node *node, struct node_link *link);
 
 /* Copies what an op's slices point at, so that it outlives the event. */
 bool node_op_keep(struct op *kept, struct blob **memory, const struct op *op);
+/* Returns the one byte in which MESSAGE_OP and idempotency records encode the kind of an update, or
+ * what an OP_DELETE deletes. */
+uint8_t node_op_type_byte(const struct op *op);
+#define TYPE_BYTE_EMPTIED 15 /* an OP_DELETE with kv.is_emptied */
 /* Names the operation: equal for every try, different for every namespace, key and client token.
  * All clients are one as long as there is one token. */
 void node_idempotency_name(struct node *node, struct node_task *task);

@@ -3,20 +3,60 @@
 #include "node_core_impl.h"
 #include "table.h"
 
+#define SLICE_AT(field) offsetof(struct op, field)
+#define KV_SLICES                                                                                  \
+    {                                                                                              \
+        SLICE_AT(kv.context), SLICE_AT(kv.meta), SLICE_AT(kv.body)                                 \
+    }
+#define FAMILY_SLICES_MAX 7
+
+/* The offsets of the slices in the family of each kind. Kind 0 is a replica's own work on a row. */
+static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
+    [0] = KV_SLICES,
+    [OP_GET] = KV_SLICES,
+    [OP_PUT] = KV_SLICES,
+    [OP_DELETE] = KV_SLICES,
+    [OP_UPDATE] = KV_SLICES,
+    [OP_LOOKUP] = KV_SLICES,
+    [OP_COLLECTION] = {SLICE_AT(collection.prefix), SLICE_AT(collection.after),
+                       SLICE_AT(collection.start_after)},
+    [OP_LIST] = {SLICE_AT(list.prefix), SLICE_AT(list.after)},
+    [OP_WATCH] = {SLICE_AT(watch.prefix)},
+    [OP_ERASE] = {SLICE_AT(erase.prefix), SLICE_AT(erase.context)},
+    [OP_SCAN] = {SLICE_AT(scan.after)},
+    [OP_RESTORE] = {SLICE_AT(restore.rows)},
+    [OP_PUBLISH] = {SLICE_AT(publish.channel), SLICE_AT(publish.message)},
+    [OP_SUBSCRIBE] = {SLICE_AT(subscribe.names), SLICE_AT(subscribe.databases)},
+    [OP_CHANNELS] = {SLICE_AT(channels.pattern), SLICE_AT(channels.names)},
+    [OP_SERVICE] = {SLICE_AT(service.id), SLICE_AT(service.peer), SLICE_AT(service.record),
+                    SLICE_AT(service.check), SLICE_AT(service.name), SLICE_AT(service.reason),
+                    SLICE_AT(service.output)},
+    [OP_OVERLAY] = {SLICE_AT(overlay.id)},
+    [OP_PREVIEW] = {SLICE_AT(preview.weights)},
+    [OP_JOIN] = {SLICE_AT(join.seeds)},
+    [OP_FORGET] = {SLICE_AT(forget.id)},
+    [OP_BLOCK] = {SLICE_AT(block.peers)},
+    [OP_WEIGHT] = {SLICE_AT(weight.peer)},
+    [OP_JOBS] = {SLICE_AT(jobs.peer)},
+    [OP_TOKENS] = {SLICE_AT(tokens.name), SLICE_AT(tokens.prefix)}};
+
 bool node_op_keep(struct op *kept, struct blob **memory, const struct op *op)
 {
-    struct slice *parts[] = {&kept->ns,    &kept->key,     &kept->prefix,
-                             &kept->after, &kept->context, &kept->meta,
-                             &kept->body,  &kept->session, &kept->idempotency};
+    struct slice *parts[4 + FAMILY_SLICES_MAX] = {&kept->ns, &kept->key, &kept->session,
+                                                  &kept->idempotency};
+    const uint16_t *offsets = FAMILY_SLICES[op->kind];
     size_t size = 0, at = 0;
+    unsigned count = 4;
 
     *kept = *op;
-    for (unsigned i = 0; i < sizeof(parts) / sizeof(parts[0]); i++)
+    for (unsigned i = 0; i < FAMILY_SLICES_MAX && offsets[i]; i++)
+        parts[count++] = (struct slice *)(void *)((uint8_t *)kept + offsets[i]);
+    for (unsigned i = 0; i < count; i++)
         size += parts[i]->size;
     *memory = blob_new(size);
     if (!*memory)
         return false;
-    for (unsigned i = 0; i < sizeof(parts) / sizeof(parts[0]); i++) {
+    for (unsigned i = 0; i < count; i++) {
         if (parts[i]->size)
             memcpy((*memory)->data + at, parts[i]->data, parts[i]->size);
         parts[i]->data = (*memory)->data + at;
@@ -79,19 +119,27 @@ bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 
 bool node_op_is_edit(const struct op *op)
 {
-    return op->kind == OP_UPDATE && (op->type == TYPE_EDIT || op->type == TYPE_TABLE ||
-                                     op->type == TYPE_TXN || op->type == TYPE_SAVED);
+    return op->kind == OP_UPDATE &&
+           (op->kv.update == UPDATE_EDIT || op->kv.update == UPDATE_TABLE ||
+            op->kv.update == UPDATE_TXN || op->kv.update == UPDATE_RESTORE);
+}
+
+uint8_t node_op_type_byte(const struct op *op)
+{
+    if (op->kind != OP_DELETE)
+        return (uint8_t)op->kv.update;
+    return op->kv.is_emptied ? TYPE_BYTE_EMPTIED : (uint8_t)op->kv.only_type;
 }
 
 uint64_t node_expiry(const struct node *node, const struct op *op)
 {
     uint64_t now = node_wall_ms(node);
 
-    if (op->ttl_ms == 0)
+    if (op->kv.ttl_ms == 0)
         return 0;
-    if (op->ends_ms > 0)
-        return op->ends_ms < CRDT_EXPIRES_MAX ? op->ends_ms : CRDT_EXPIRES_MAX;
-    if (op->ttl_ms >= CRDT_EXPIRES_MAX || now >= CRDT_EXPIRES_MAX - op->ttl_ms)
+    if (op->kv.expires_ms > 0)
+        return op->kv.expires_ms < CRDT_EXPIRES_MAX ? op->kv.expires_ms : CRDT_EXPIRES_MAX;
+    if (op->kv.ttl_ms >= CRDT_EXPIRES_MAX || now >= CRDT_EXPIRES_MAX - op->kv.ttl_ms)
         return CRDT_EXPIRES_MAX;
-    return now + op->ttl_ms;
+    return now + op->kv.ttl_ms;
 }

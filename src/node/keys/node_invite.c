@@ -62,8 +62,8 @@ static struct slice invite_seeds(struct node *node)
 void node_invite_make(struct node *node, const struct op *op, struct result *result)
 {
     struct writer out = effects_writer(node->fx, SEAL_INVITE_TEXT_MAX);
-    struct seal_ticket made = {.expires = node_wall_ms(node) + op->ttl_ms,
-                               .uses = (uint16_t)op->limit};
+    struct seal_ticket made = {.expires = node_wall_ms(node) + op->invite.ttl_ms,
+                               .uses = (uint16_t)op->invite.uses};
 
     if (node->phase != NODE_OPEN || !node->is_founded) {
         result->status = STATUS_NOT_READY;
@@ -71,8 +71,8 @@ void node_invite_make(struct node *node, const struct op *op, struct result *res
     }
     node->ports.entropy.fill(node->ports.entropy.context, made.number, sizeof(made.number));
     result->status = seal_invite_write(&node->keyring, &made, invite_seeds(node), &out);
-    result->invite = writer_done(&out);
-    result->expires_ms = made.expires;
+    result->invite.secret = writer_done(&out);
+    result->invite.expires_ms = made.expires;
 }
 
 /* --- the member that is asked */
@@ -108,8 +108,8 @@ static void invite_ask(struct node *node, struct node_link *link, enum op_kind k
     if (kind == OP_PUT) {
         op.condition = CONDITION_ABSENT;
         op.idempotency = slice_text("seat");
-        op.body = slice_of(guest.bytes, sizeof(guest.bytes));
-        op.ttl_ms = shown->expires - node_wall_ms(node) + INVITE_KEPT_MS;
+        op.kv.body = slice_of(guest.bytes, sizeof(guest.bytes));
+        op.kv.ttl_ms = shown->expires - node_wall_ms(node) + INVITE_KEPT_MS;
     }
     if (!task || !node_task_keep(task, &op)) {
         if (task)

@@ -92,10 +92,10 @@ void node_tokens_stored(struct node *node, struct node_task *task, enum status s
         if (status == STATUS_OK && task->object) { /* a new one */
             struct token *token = effects_alloc(node->fx, sizeof(*token));
 
-            *token = *tokens_find_id(node->tokens, task->op.token);
-            result->tokens = token;
-            result->token_count = 1;
-            result->secret = effects_copy(node->fx, blob_slice(task->object));
+            *token = *tokens_find_id(node->tokens, task->op.tokens.id);
+            result->tokens.items = token;
+            result->tokens.count = 1;
+            result->tokens.secret = effects_copy(node->fx, blob_slice(task->object));
         }
     }
     node_task_end(node, task);
@@ -104,19 +104,19 @@ void node_tokens_stored(struct node *node, struct node_task *task, enum status s
 static void tokens_add(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
-    struct token token = {.scopes = op->scopes,
+    struct token token = {.scopes = op->tokens.scopes,
                           .made_ms = node->wall_ms,
-                          .expires_ms = op->ttl_ms ? node->wall_ms + op->ttl_ms : 0};
+                          .expires_ms = op->tokens.ttl_ms ? node->wall_ms + op->tokens.ttl_ms : 0};
     uint8_t secret[TOKEN_HASH_SIZE];
     char text[TOKEN_TEXT_SIZE];
 
-    ensure(op->key.size <= TOKEN_NAME_MAX && op->prefix.size <= TOKEN_PREFIX_MAX);
-    token.name_size = tokens_text(token.name, op->key);
-    token.prefix_size = tokens_text(token.prefix, op->prefix);
+    ensure(op->tokens.name.size <= TOKEN_NAME_MAX && op->tokens.prefix.size <= TOKEN_PREFIX_MAX);
+    token.name_size = tokens_text(token.name, op->tokens.name);
+    token.prefix_size = tokens_text(token.prefix, op->tokens.prefix);
     node->ports.entropy.fill(node->ports.entropy.context, secret, sizeof(secret));
     token_text(secret, text);
     token_hash(slice_text(text), token.hash);
-    task->op.token = token_id(&token);
+    task->op.tokens.id = token_id(&token);
     task->object = blob_copy(slice_text(text));
     if (!task->object)
         node_tokens_stored(node, task, STATUS_MEMORY);
@@ -128,7 +128,7 @@ static void tokens_add(struct node *node, struct node_task *task)
 
 static void tokens_revoke(struct node *node, struct node_task *task)
 {
-    const struct token *known = tokens_find_id(node->tokens, task->op.token);
+    const struct token *known = tokens_find_id(node->tokens, task->op.tokens.id);
     struct token revoked;
 
     if (!known || known->is_revoked) {
@@ -150,16 +150,16 @@ static void tokens_list(struct node *node, struct node_task *task)
 
     for (uint32_t i = 0; i < count; i++)
         if (!tokens_at(node->tokens, i)->is_revoked)
-            rows[result->token_count++] = *tokens_at(node->tokens, i);
-    result->tokens = rows;
+            rows[result->tokens.count++] = *tokens_at(node->tokens, i);
+    result->tokens.items = rows;
     node_task_end(node, task);
 }
 
 void node_tokens_begin(struct node *node, struct node_task *task)
 {
-    if (task->op.key_step == KEY_INSTALL)
+    if (task->op.tokens.step == TOKENS_CREATE)
         tokens_add(node, task);
-    else if (task->op.key_step == KEY_REMOVE)
+    else if (task->op.tokens.step == TOKENS_REVOKE)
         tokens_revoke(node, task);
     else
         tokens_list(node, task);

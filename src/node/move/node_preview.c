@@ -134,12 +134,12 @@ static void preview_show(struct node *node, const struct preview *preview, struc
         if (preview->flows[i].from)
             flows[i].from = node_peer_name(node, preview->flows[i].from);
     }
-    result->flows = flows;
-    result->flow_count = preview->count;
-    result->moved = preview->moved;
-    result->slots = preview->slots;
-    result->moved_bytes = preview->moved * bytes;
-    result->layout = place_layout(node->place);
+    result->preview.flows = flows;
+    result->preview.flow_count = preview->count;
+    result->preview.moved = preview->moved;
+    result->preview.slots = preview->slots;
+    result->preview.moved_bytes = preview->moved * bytes;
+    result->preview.layout = place_layout(node->place);
 }
 
 void node_preview(struct node *node, const struct op *op, struct result *result)
@@ -154,13 +154,13 @@ void node_preview(struct node *node, const struct op *op, struct result *result)
         result->status = STATUS_NOT_READY;
         return;
     }
-    result->status = preview_read(node, op->key, changes, &count);
+    result->status = preview_read(node, op->preview.weights, changes, &count);
     if (result->status != STATUS_OK)
         return;
     before = preview_list(node, NULL, 0);
     after = preview_list(node, changes, count);
     if (before && after)
-        preview_add(node, after, op->limit);
+        preview_add(node, after, op->preview.added_peers);
     else
         result->status = STATUS_MEMORY;
     for (uint32_t p = 0; before && after && p < place_partition_count(node->place); p++) {

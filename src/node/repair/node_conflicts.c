@@ -52,10 +52,10 @@ void node_conflicts_show(struct node *node, struct result *result)
     struct place_owners owners;
     uint64_t prefix;
 
-    result->found = found;
-    result->found_total = node->siblings;
+    result->found.items = found;
+    result->found.total = node->siblings;
     for (uint32_t i = 0; node->place && i < conflicts->count; i++) {
-        struct result_key *key = &found[result->found_count];
+        struct result_key *key = &found[result->found.count];
 
         *key = (struct result_key){.since_ms = conflicts->items[i].since_ms};
         if (store_key_split(blob_slice(conflicts->items[i].row), &prefix, &key->ns, &key->key) !=
@@ -65,11 +65,11 @@ void node_conflicts_show(struct node *node, struct result *result)
         if (place_owners_find(&owners, node->self) < 0)
             continue;
         if (conflicts_are_same(node, &conflicts->items[i])) {
-            result->found_total -= result->found_total > 0;
+            result->found.total -= result->found.total > 0;
             continue;
         }
         effects_hold_blob(node->fx, blob_take(conflicts->items[i].row));
-        result->found_count++;
+        result->found.count++;
     }
 }
 

@@ -14,6 +14,19 @@ static uint64_t away_layout(const struct node *node, uint64_t to)
     return swim_find(node->swim, to) ? place_layout(node->place) : 0;
 }
 
+static struct slice away_etags(const struct op *op, uint8_t buffer[8 * OP_ETAGS_MAX])
+{
+    const uint64_t archived[SAVED_FIELDS] = {[SAVED_REVISION] = op->kv.archived.revision,
+                                             [SAVED_KIND] = op->kv.archived.type,
+                                             [SAVED_REPLACES] = op->kv.archived.replaces};
+    bool is_restore = op_is_update(op, UPDATE_RESTORE);
+    size_t count = is_restore ? SAVED_FIELDS : op->etag_count;
+
+    for (size_t i = 0; i < count; i++)
+        bytes_store_u64(buffer + 8 * i, is_restore ? archived[i] : op->etags[i]);
+    return slice_of(buffer, 8 * count);
+}
+
 bool node_away_send(struct node *node, struct node_task *task, uint64_t to, instant until)
 {
     const struct op *op = &task->op;
@@ -26,31 +39,29 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .sloppy = op->sloppy,
                .layout = away_layout(node, to),
                .condition = op->condition,
-               .etags = slice_of(etags, 8u * op->etag_count),
+               .etags = away_etags(op, etags),
                .ns = op->ns,
                .key = op->key,
-               .type = op->type,
-               .shows = op->shows || op->is_verify,
-               .context = op->context,
-               .meta = op->meta,
-               .body = op->body,
-               .ttl_ms = op->ttl_ms,
-               .ends_ms = op->ends_ms,
+               .type = node_op_type_byte(op),
+               .shows = op->kv.returns_value || op->kv.is_verify,
+               .context = op->kv.context,
+               .meta = op->kv.meta,
+               .body = op->kv.body,
+               .ttl_ms = op->kv.ttl_ms,
+               .ends_ms = op->kv.expires_ms,
                .session = op->session,
                .idempotency = op->idempotency,
                .balance = op->balance,
                .client = op->client,
-               .fence_of = op->fence.actor,
-               .fence = op->fence.stamp,
-               .once_by = op->once.actor,
-               .once = op->once.stamp,
-               .over = op->over,
-               .again = op->once.stamp && (op->is_again || task->coord.is_sent ||
-                                           task->away.tries > task->away.declines),
+               .fence_of = op->kv.fence.actor,
+               .fence = op->kv.fence.stamp,
+               .once_by = op->kv.once.actor,
+               .once = op->kv.once.stamp,
+               .over = op->kv.over,
+               .again = op->kv.once.stamp && (op->kv.is_again || task->coord.is_sent ||
+                                              task->away.tries > task->away.declines),
                .trace = op->trace}};
 
-    for (uint8_t i = 0; i < op->etag_count; i++)
-        bytes_store_u64(etags + 8 * i, op->etags[i]);
     if (!node_send(node, to, &head, &message))
         return false;
     if (task->away.tries < sizeof(task->away.tried) / sizeof(task->away.tried[0]))

@@ -269,8 +269,8 @@ static uint64_t canvas_first(struct reader past)
 
 void node_picture_ask(struct node *node, const struct op *op, struct message_mesh *ask)
 {
-    ask->since = op->cursor.stamp;
-    ask->count = op->is_on ? CELLS_MAX / swim_count(node->swim) + 1 : 0;
+    ask->since = op->mesh.since;
+    ask->count = op->mesh.with_history ? CELLS_MAX / swim_count(node->swim) + 1 : 0;
 }
 
 void node_picture_show(struct node *node, const struct node_task *task, struct result *result)
@@ -278,7 +278,7 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
     struct result_mesh *mesh = effects_alloc(node->fx, sizeof(*mesh));
     struct canvas canvas = {.node = node,
                             .mesh = mesh,
-                            .since = task->op.cursor.stamp,
+                            .since = task->op.mesh.since,
                             .last = (node->wall_ms - SETTLED_MS) / MESH_SAMPLE_MS - 1};
     struct reader all = node_mesh_facts(node, task), in, *pasts;
     uint64_t peer, first = UINT64_MAX;
@@ -303,7 +303,7 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
         canvas_usage(&canvas.peers[canvas.by].usage, &pasts[canvas.by]);
     }
     mesh->wall_ms = node->wall_ms;
-    mesh->has_past = task->op.is_on;
+    mesh->has_past = task->op.mesh.with_history;
     mesh->conflicts = node_spaces_once(node, mesh->conflicts, node->founding.replicas);
     if (mesh->conflicts < mesh->conflict_count)
         mesh->conflicts = mesh->conflict_count;

@@ -225,8 +225,8 @@ void node_census_end(struct node *node, struct node_task *task)
     cells = effects_alloc(node->fx, (count + 1) * sizeof(*cells));
     cells[0] = census_own(node, 0);
     memcpy(cells + 1, others, count * sizeof(*cells));
-    result->cells = cells;
-    result->cell_count = count + 1;
+    result->view.cells = cells;
+    result->view.cell_count = count + 1;
     node_task_end(node, task);
 }
 

@@ -107,7 +107,7 @@ void node_query_cluster(struct node *node, struct result *result)
                                 .key_id_seen = node->key_state->seen,
                                 .key_id_ours = node->keyring.keys[0].id,
                                 .key_from = node->key_state->from};
-    result->digest = node_digest(node);
+    result->view.digest = node_digest(node);
     cluster->tombstones = node_tombstones(node, &absent);
     if (absent)
         cluster->tombstones_absent = node_peer_name(node, absent);
@@ -125,7 +125,7 @@ void node_query_cluster(struct node *node, struct result *result)
         if (result->kind == OP_CLUSTER)
             node_copies_show(node, &cluster->copies);
     }
-    result->cluster = cluster;
+    result->view.cluster = cluster;
 }
 
 void node_query_owners(struct node *node, const struct op *op, struct result *result)
@@ -135,9 +135,9 @@ void node_query_owners(struct node *node, const struct op *op, struct result *re
     struct place_owners owners;
     struct result_owner *rows;
 
-    result->partition = place_partition(node->place, node_key_prefix(node, op->ns, op->key));
-    result->layout = place_layout(node->place);
-    place_owners(node->place, result->partition, &owners);
+    result->lookup.partition = place_partition(node->place, node_key_prefix(node, op->ns, op->key));
+    result->lookup.layout = place_layout(node->place);
+    place_owners(node->place, result->lookup.partition, &owners);
     rows = effects_alloc(node->fx, owners.count * sizeof(*rows) + 1);
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
@@ -152,8 +152,8 @@ void node_query_owners(struct node *node, const struct op *op, struct result *re
                                         .hints = node_hint_is_kept(node, id8, row_key),
                                         .answer = STATUS_OK};
     }
-    result->owners = rows;
-    result->owner_count = owners.count;
+    result->lookup.owners = rows;
+    result->lookup.owner_count = owners.count;
 }
 
 void node_view_convergence(const struct node *node, uint32_t *differing, uint32_t *age_s)

@@ -9,9 +9,17 @@
 
 #define COLLECT_DEFAULT 1000 /* rows of a page */
 
+/* Returns the page that is wanted. After an update with return=body it is the first. */
+static struct op_collection collect_page(const struct node_group *group)
+{
+    const struct op *op = &group->parent->op;
+
+    return op->kind == OP_COLLECTION ? op->collection : (struct op_collection){0};
+}
+
 static uint32_t collect_limit(const struct node_group *group)
 {
-    uint32_t limit = group->parent->op.limit;
+    uint32_t limit = collect_page(group).limit;
 
     return limit == 0 || limit > LIST_LIMIT_MAX ? COLLECT_DEFAULT : limit;
 }
@@ -47,20 +55,20 @@ void node_collect_row(struct node *node, struct node_group *group, const struct 
 /* Where the first page begins: behind the cursor, or behind a member or a field. */
 static bool collect_start(struct node_group *group, unsigned types)
 {
-    const struct op *op = &group->parent->op;
+    const struct op_collection page = collect_page(group);
     uint8_t path[PATH_SIZE_MAX];
     struct writer out = writer_over(path, sizeof(path));
 
-    group->prefix = op->prefix;
-    if (op->kind == OP_COLLECTION && op->body.size > 0) {
+    group->prefix = page.prefix;
+    if (page.start_after.size > 0) {
         bool is_map = (types & 1u << CRDT_MAP) != 0;
 
         write_u8(&out, is_map ? CRDT_MAP : CRDT_SET);
-        write_slice(&out, op->body);
+        write_slice(&out, page.start_after);
         if (is_map)
             write_u8(&out, 1); /* behind all rows of this field */
     } else {
-        write_slice(&out, slice_compare(op->after, op->prefix) > 0 ? op->after : op->prefix);
+        write_slice(&out, slice_compare(page.after, page.prefix) > 0 ? page.after : page.prefix);
     }
     return !out.is_full && node_group_after(group, writer_done(&out));
 }
@@ -160,7 +168,7 @@ static void collect_fill(struct node *node, const struct node_group *group, stru
     struct result_element *elements = effects_alloc(node->fx, (count + 1) * sizeof(*elements));
     struct reader in = reader_over(rows);
 
-    result->is_truncated = count > limit || group->is_full || !group->is_last;
+    result->has_more_elements = count > limit || group->is_full || !group->is_last;
     count = count > limit ? limit : count;
     for (uint32_t i = 0; i < count; i++) {
         size_t path_size = read_u16(&in), size = read_u32(&in);
@@ -190,7 +198,7 @@ bool node_collect_show(struct node *node, struct node_group *group)
     op.key = effects_copy(node->fx, op.key);
     op.session = effects_copy(node->fx, op.session);
     op.kind = OP_GET;
-    op.has_siblings = true;
+    op.kv = (struct op_kv){.has_siblings = true};
     if (!parent->is_cancelled) {
         result = node_reply_client(node, &op, parent->ticket, &outcome);
         node_pace_done(node, &op, parent->started, STATUS_OK);

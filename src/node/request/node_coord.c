@@ -10,7 +10,8 @@
 bool node_coord_reads_first(const struct node_task *task)
 {
     return task->op.kind == OP_GET || task->op.condition != 0 || task->coord.is_behind_others ||
-           (task->op.kind == OP_DELETE && task->op.context.size == 0) || node_update_observes(task);
+           (task->op.kind == OP_DELETE && task->op.kv.context.size == 0) ||
+           node_update_observes(task);
 }
 
 void node_coord_begin(struct node *node, struct node_task *task)
@@ -18,7 +19,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
         return;
     node_space_complete(node, &task->op);
-    if (task->op.once.stamp > 0) {
+    if (task->op.kv.once.stamp > 0) {
         node->above->agree(node, task);
         return;
     }
@@ -91,16 +92,16 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (!node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
-    if (op->kind == OP_DELETE && !op->type &&
+    if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
         (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
         return STATUS_TYPE; /* the edge removes what is in it first */
-    if (op->kind == OP_UPDATE || (op->type && op->type != TYPE_ALL))
+    if (op->kind == OP_UPDATE || op->kv.only_type)
         return node_update_apply(node, task, object, above);
     if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0)
         return STATUS_TYPE;
-    if (op->context.size) {
+    if (op->kv.context.size) {
         context = &node->context;
-        if (crdt_context_decode(op->context, &scope, context) != STATUS_OK ||
+        if (crdt_context_decode(op->kv.context, &scope, context) != STATUS_OK ||
             crdt_context_guard(context, object, node->clock.last) != STATUS_OK)
             return STATUS_CONTEXT;
         if (crdt_context_stamp_max(context) > above)
@@ -114,9 +115,9 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
     if (op->kind == OP_DELETE && object->value_count == 0 && !context)
         return STATUS_MISSING;
     if (op->kind == OP_PUT) {
-        value.meta = op->meta;
-        value.body = op->body;
-        value.body_size = (uint32_t)op->body.size;
+        value.meta = op->kv.meta;
+        value.body = op->kv.body;
+        value.body_size = (uint32_t)op->kv.body.size;
         value.expires = task->coord.expires = node_expiry(node, op);
     }
     task->coord.dot = node_actor_dot(node, task, above);
@@ -196,7 +197,7 @@ static void coord_send(struct node *node, struct node_task *task, const struct h
 static bool coord_is_gone(const struct node_task *task, const struct crdt_object *object,
                           const struct crdt_object *read)
 {
-    return object->entry_count == 0 || task->op.type == CRDT_END ||
+    return object->entry_count == 0 || task->op.kv.update == UPDATE_EXPIRY ||
            (task->coord.is_settled && crdt_object_dominates(read, object));
 }
 
@@ -307,7 +308,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         node_update_element(node, task); /* its head is there now */
         return;
     }
-    if (task->step == STEP_WRITE && done->status == STATUS_OK && task->op.shows)
+    if (task->step == STEP_WRITE && done->status == STATUS_OK && task->op.kv.returns_value)
         outcome.object = blob_slice(task->object);
     outcome.is_created =
         task->step == STEP_WRITE && task->coord.is_created; /* also of what was gone */

@@ -24,14 +24,14 @@ static bool erase_is_same(struct node *node, const struct op *op)
 {
     const struct node_task *task = node_task_find(node, node->erase->task);
 
-    return task && slice_equal(task->op.ns, op->ns) && slice_equal(task->op.prefix, op->prefix) &&
-           task->op.key.size == 0;
+    return task && slice_equal(task->op.ns, op->ns) &&
+           slice_equal(task->op.erase.prefix, op->erase.prefix) && task->op.key.size == 0;
 }
 
 /* Notes what it is about, cut between characters if it is long. */
 static void erase_name(struct node_erase *erase, const struct op *op)
 {
-    struct slice parts[] = {op->ns, slice_text("/"), op->key.size ? op->key : op->prefix};
+    struct slice parts[] = {op->ns, slice_text("/"), op_key_prefix(op)};
     struct writer out = writer_over(erase->about, sizeof(erase->about));
 
     for (unsigned i = 0; i < 3; i++) {
@@ -46,7 +46,7 @@ static void erase_name(struct node_erase *erase, const struct op *op)
     erase->about_size = (uint8_t)out.size;
 }
 
-/* Begins a deletion. With op->wait_ms its client hears of the end, else it is told by the caller.
+/* Begins a deletion. With awaits_job its client hears of the end, else it is told by the caller.
  */
 enum status node_erase_start(struct node *node, const struct op *op, ticket asker)
 {
@@ -67,7 +67,7 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
     *node->erase = (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
     erase_name(node->erase, op);
     task->ticket = asker;
-    task->is_cancelled = op->wait_ms == 0;
+    task->is_cancelled = !op->awaits_job;
     task->deadline = node->now + ERASE_KEY_US;
     node_group_begin(node, task);
     if (!node->erase->task || task->leads)
@@ -85,8 +85,8 @@ void node_erase_begin(struct node *node, const struct op *op, struct result *res
     if (result->status != STATUS_OK || !node_erase_job(node, job))
         return;
     job->name = job->of = node->config.name;
-    result->jobs = job;
-    result->job_count = 1;
+    result->jobs.items = job;
+    result->jobs.count = 1;
 }
 
 bool node_erase_job(struct node *node, struct result_job *job)
@@ -161,16 +161,16 @@ static void erase_next(struct node *node, struct reader *in, struct op *op)
     op->key = scope.key;
     if (node_space_is_strong(node, op->ns, op->key))
         return; /* owners agree on each delete, and there are no collections */
-    op->is_many = true;
+    op->kv.is_multi_row = true;
     node->context.vector_count = 0;
     node->context.dot_count = 1;
     node->context.dots[0] = shown;
     if (shown.stamp > 0 && crdt_context_encode(&node->context, &scope, &out) == STATUS_OK)
-        op->context = writer_done(&out);
+        op->kv.context = writer_done(&out);
 }
 
 /* The DELETE of a collection has run out of time and got somewhere: it goes on as a job, now or
- * when the present one has ended. The client is told of that, or of the end (op->wait_ms): what it
+ * when the present one has ended. The client is told of that, or of the end (awaits_job): what it
  * writes after that stays. False: it does not go on. */
 bool node_erase_takes_over(struct node *node, struct node_group *group)
 {
@@ -187,8 +187,10 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
         return false;
     }
     op.kind = OP_ERASE;
-    op.wait_ms = parent->is_cancelled ? 0 : op.wait_ms;
-    asker = op.wait_ms > 0 ? parent->ticket : 0;
+    op.erase =
+        (struct op_erase){.context = parent->op.kv.context, .only_type = parent->op.kv.only_type};
+    op.awaits_job &= !parent->is_cancelled;
+    asker = op.awaits_job ? parent->ticket : 0;
     if (op.idempotency.size > 0 || !(is_later ? node_erase_later(node, &op, asker)
                                               : node_erase_start(node, &op, asker) == STATUS_OK))
         return false;
@@ -213,7 +215,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
         return false;
     if (group->is_asked) {
         erase_next(node, &in, &op);
-        op.type = group->parent->op.type;
+        op.kv.only_type = group->parent->op.erase.only_type;
         if (!node_group_child(node, group, &op))
             return false;
         group->name_at = in.at;
@@ -227,10 +229,10 @@ bool node_erase_step(struct node *node, struct node_group *group)
         return true;
     }
     op = node_group_op(group, OP_LIST);
-    op.prefix = group->parent->op.prefix;
-    op.after = slice_of(group->after.data, group->after.size);
-    op.limit = ERASE_PAGE;
-    op.cursor.stamp = 1; /* nobody will watch from here */
+    op.list.prefix = group->parent->op.erase.prefix;
+    op.list.after = slice_of(group->after.data, group->after.size);
+    op.list.limit = ERASE_PAGE;
+    op.list.cursor.stamp = 1; /* nobody will watch from here */
     group->is_asked = node_group_child(node, group, &op);
     return false;
 }

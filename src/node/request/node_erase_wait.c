@@ -18,8 +18,8 @@ void node_erase_waited(struct node *node, const struct op *op, ticket asker)
 static void wait_show(struct node *node, struct result *result, struct result_job *job)
 {
     job->name = job->of = node->config.name;
-    result->jobs = job;
-    result->job_count = 1;
+    result->jobs.items = job;
+    result->jobs.count = 1;
 }
 
 void node_erase_tell(struct node *node, const struct node_task *task, enum job_state state)

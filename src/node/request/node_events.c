@@ -95,8 +95,8 @@ void node_events_add(struct node *node, const struct result_event *event)
         struct result *result = node_reply_client(node, &op, events->watchers.tickets[i], &outcome);
 
         result->is_more = true;
-        result->events = told;
-        result->event_count = 1;
+        result->events.items = told;
+        result->events.count = 1;
     }
 }
 
@@ -108,6 +108,6 @@ void node_events_show(struct node *node, struct result *result)
 
     for (uint32_t i = 0; i < count; i++)
         shown[i] = events_told(node, &events->items[(events->count - count + i) % EVENTS_MAX]);
-    result->events = shown;
-    result->event_count = count;
+    result->events.items = shown;
+    result->events.count = count;
 }

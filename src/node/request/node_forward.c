@@ -23,7 +23,7 @@
 /* Tells whether an owner that was silent must be done before the next is asked. */
 static bool forward_takes_turns(const struct op *op)
 {
-    return node_op_is_write(op) && op->context.size == 0 && op->once.stamp == 0 &&
+    return node_op_is_write(op) && op->kv.context.size == 0 && op->kv.once.stamp == 0 &&
            node_idempotency_may_repeat(op);
 }
 
@@ -32,7 +32,8 @@ static bool forward_queues(const struct op *op)
 {
     struct txn_ask ask;
 
-    return op->kind == OP_UPDATE && op->type == TYPE_TXN && txn_ask_take(op->body, &ask) &&
+    return op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN &&
+           txn_ask_take(op->kv.body, &ask) &&
            (ask.step == TXN_TAKE || ask.step == TXN_LOOK || ask.step == TXN_WAIT);
 }
 
@@ -46,7 +47,7 @@ static uint64_t forward_turn(const struct node_task *task, uint64_t left)
 
     if (forward_queues(op))
         return left > 2 * TRY_US_MIN ? left / 2 : left;
-    if (op->once.stamp != 0 && task->away.tries == 0 && third > ORDER_US)
+    if (op->kv.once.stamp != 0 && task->away.tries == 0 && third > ORDER_US)
         return ORDER_US;
     return node_idempotency_may_repeat(op) && third < left ? third : left;
 }
@@ -94,7 +95,7 @@ bool node_forward_all_own(const struct node *node, const struct place_owners *ow
 static uint64_t forward_writer(struct node *node, const struct node_task *task,
                                const struct place_owners *owners)
 {
-    if (task->kind != TASK_CLIENT || task->op.once.stamp == 0 || task->op.idempotency.size > 0 ||
+    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
         !node_forward_all_own(node, owners))
         return 0;
     return node->above->agree_writer(node, task);
@@ -114,7 +115,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
             ids[count++] = id8;
     }
     node_balance_rank(node, task, ids, count, order);
-    for (uint8_t i = 0; i < count && task->op.once.stamp == 0; i++)
+    for (uint8_t i = 0; i < count && task->op.kv.once.stamp == 0; i++)
         ordered[at++] = ids[order[i]];
     /* One owner has all rounds on a key, so none are refused: writer, list, who is silent. */
     for (int place = 0; at < count; place++)
@@ -136,7 +137,7 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
 {
     uint64_t writer = forward_writer(node, task, owners);
 
-    if (task->kind != TASK_CLIENT || task->op.once.stamp == 0 || writer == node->self)
+    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || writer == node->self)
         return false;
     if (writer && forward_is_there(node, task, writer) && place_owners_find(owners, writer) >= 0)
         return true;
@@ -205,7 +206,7 @@ static bool forward_stays(struct node *node, struct node_task *task)
     const struct swim_view *view = swim_find(node->swim, task->away.to);
     const struct node_peer *peer = node_peer(node, task->away.to);
 
-    if (task->op.once.stamp == 0 || !view || !peer ||
+    if (task->op.kv.once.stamp == 0 || !view || !peer ||
         node->now >= peer->heard_at + ORDER_US / 2 + QUIET_RTTS * (uint64_t)view->rtt_us ||
         node->now >= task->away.sent + BUSY_RTTS * (uint64_t)view->rtt_us)
         return false;
@@ -218,7 +219,7 @@ void node_forward_expired(struct node *node, struct node_task *task)
 {
     uint64_t id8 = task->away.to;
     struct node_peer *peer = node_peer(node, id8);
-    bool is_news = peer && task->op.once.stamp != 0 && !node_peer_is_silent(node, id8) &&
+    bool is_news = peer && task->op.kv.once.stamp != 0 && !node_peer_is_silent(node, id8) &&
                    node->now >= peer->heard_at + ORDER_US / 2 &&
                    node->now >= task->away.sent + ORDER_US;
 
@@ -230,7 +231,7 @@ void node_forward_expired(struct node *node, struct node_task *task)
     for (uint32_t i = 0; is_news && i < node->tasks.capacity; i++) {
         struct node_task *other = pool_at(&node->tasks, i);
 
-        if (other->id != 0 && other->step == STEP_AWAY && other->op.once.stamp != 0 &&
+        if (other->id != 0 && other->step == STEP_AWAY && other->op.kv.once.stamp != 0 &&
             other->away.to == id8 && other->away.sent < node->now)
             forward_again(node, other);
     }
@@ -317,7 +318,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
         node_task_begin(node, task);
         return;
     }
-    if (status_from_wire(reply->status) == STATUS_STALE && task->op.once.stamp > 0) {
+    if (status_from_wire(reply->status) == STATUS_STALE && task->op.kv.once.stamp > 0) {
         task->away.tries = task->away.declines = 0;
         node_order_name(node, task, reply->revision);
         node_task_begin(node, task);

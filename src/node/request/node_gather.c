@@ -104,11 +104,11 @@ static void gather_tell(struct node *node, struct node_task *task, uint32_t part
     if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
-        result->items = gather_items(node, task, &result->item_count);
-        result->partition = partition;
-        result->partition_count = place_partition_count(node->place);
-        result->is_truncated = partition < result->partition_count;
-        result->next = effects_copy(node->fx, next);
+        result->scan.items = gather_items(node, task, &result->scan.item_count);
+        result->scan.partition = partition;
+        result->scan.partition_count = place_partition_count(node->place);
+        result->scan.is_truncated = partition < result->scan.partition_count;
+        result->scan.next = effects_copy(node->fx, next);
         result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
     }
     node_task_end(node, task);
@@ -125,9 +125,9 @@ void node_gather(struct node *node, struct node_task *task, const struct quorum_
     enum status status = gather_keep(task, done);
     uint32_t next = place_partition_next(node->place, task->scan.last);
 
-    ensure(task->op.kind == OP_SCAN && task->op.is_onward);
+    ensure(task->op.kind == OP_SCAN && task->op.scan.is_onward);
     if (status == STATUS_FULL) {
-        gather_tell(node, task, task->op.partition, task->op.after);
+        gather_tell(node, task, task->op.scan.partition, task->op.scan.after);
     } else if (status != STATUS_OK) {
         node_task_fail(node, task, status);
     } else if (done->is_truncated) {
@@ -139,8 +139,8 @@ void node_gather(struct node *node, struct node_task *task, const struct quorum_
         gather_tell(node, task, next, SLICE_NONE);
     } else {
         node_task_number(node, task); /* a late answer about this one is none about the next */
-        task->op.partition = next;
-        task->op.after = SLICE_NONE;
+        task->op.scan.partition = next;
+        task->op.scan.after = SLICE_NONE;
         node_scan_begin(node, task);
     }
 }

@@ -110,16 +110,17 @@ bool node_group_child(struct node *node, struct node_group *group, const struct 
 /* An op of the parent's for one row. */
 struct op node_group_op(const struct node_group *group, enum op_kind kind)
 {
-    const struct op *op = &group->parent->op;
+    const struct op *parent = &group->parent->op;
+    struct op op = {.kind = kind,
+                    .consistency = parent->consistency,
+                    .sloppy = parent->sloppy,
+                    .ns = parent->ns,
+                    .key = parent->key,
+                    .trace = parent->trace};
 
-    return (struct op){.kind = kind,
-                       .consistency = op->consistency,
-                       .sloppy = op->sloppy,
-                       .ns = op->ns,
-                       .key = op->key,
-                       .trace = op->trace,
-                       .context =
-                           kind == OP_UPDATE || kind == OP_DELETE ? op->context : SLICE_NONE};
+    if (node_op_is_write(&op))
+        op.kv.context = parent->kind == OP_ERASE ? parent->erase.context : parent->kv.context;
+    return op;
 }
 
 /* --- what children answer */
@@ -247,7 +248,8 @@ static bool group_step(struct node *node, struct node_group *group)
         return node_sweep_step(node, group);
     case GROUP_LAST:
         last = node_group_op(group, OP_DELETE);
-        last.type = group->parent->op.type ? group->parent->op.type : TYPE_ALL;
+        last.kv.only_type = group->parent->op.kv.only_type;
+        last.kv.is_emptied = !last.kv.only_type;
         if (!node_group_child(node, group, &last))
             return false;
         group->stage = GROUP_DONE;
@@ -280,7 +282,7 @@ void node_group_run(struct node *node, struct node_group *group)
         !node_collect_show(node, group) && !node_values_show(node, group) &&
         !node_erase_rests(node, group)) {
         if (group->sum.status == STATUS_OK && group->stage != GROUP_DONE &&
-            (group->stage != GROUP_LIST || group->at < group->parent->op.body.size))
+            (group->stage != GROUP_LIST || group->at < group->parent->op.kv.body.size))
             group->sum.status = STATUS_OVERLOAD; /* no child could be started */
         node_group_finish(node, group);
     }

@@ -59,10 +59,10 @@ static bool head_is_enough(struct node *node, const struct node_task *task)
     struct hash16 digest;
 
     if (task->kind == TASK_CLIENT || task->kind == TASK_OP)
-        return task->op.kind == OP_PUT && !task->op.type && task->op.context.size == 0 &&
-               !task->object && node_task_merges(task);
+        return task->op.kind == OP_PUT && task->op.kv.context.size == 0 && !task->object &&
+               node_task_merges(task);
     if (task->kind == TASK_PUT)
-        return crdt_object_decode(task->op.body, theirs) == STATUS_OK &&
+        return crdt_object_decode(task->op.kv.body, theirs) == STATUS_OK &&
                crdt_object_succeeds(theirs, ours);
     digest = crdt_object_digest(ours);
     return task->kind == TASK_GET && memcmp(&digest, &task->digest, sizeof(digest)) == 0;

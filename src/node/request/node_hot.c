@@ -82,7 +82,7 @@ bool node_hot_get(struct node *node, const struct op *op, ticket asker, struct s
 
     if (!key || key->reads < HOT_READS)
         return false;
-    if (!key->object || op->is_fresh || node->now - key->asked >= HOT_US) {
+    if (!key->object || op->kv.is_fresh || node->now - key->asked >= HOT_US) {
         metric_add(&node->metrics, METRIC_HOT_MISS, 1);
         return false;
     }
@@ -154,10 +154,10 @@ void node_hot_show(struct node *node, struct result *result)
     struct result_key *found = effects_alloc(node->fx, HOT_KEYS * sizeof(*found));
     uint64_t prefix;
 
-    result->found = found;
+    result->found.items = found;
     for (unsigned i = 0; i < HOT_KEYS; i++) {
         struct hot_key *key = &node->hot->asked[i];
-        struct result_key *shown = &found[result->found_count];
+        struct result_key *shown = &found[result->found.count];
 
         hot_fade(node, key);
         if (key->reads < HOT_SHOWN)
@@ -167,7 +167,7 @@ void node_hot_show(struct node *node, struct result *result)
         if (store_key_split(blob_slice(key->row), &prefix, &shown->ns, &shown->key) != STATUS_OK)
             continue;
         effects_hold_blob(node->fx, blob_take(key->row));
-        result->found_count++;
+        result->found.count++;
     }
-    qsort(found, result->found_count, sizeof(*found), hot_order);
+    qsort(found, result->found.count, sizeof(*found), hot_order);
 }

@@ -39,7 +39,7 @@ struct idempotency_view {
 
 static bool idempotency_frees_space(const struct op *op)
 {
-    return op->kind == OP_DELETE || (op->kind == OP_UPDATE && op->type == TYPE_TOMBSTONE);
+    return op->kind == OP_DELETE || (op->kind == OP_UPDATE && op->kv.update == UPDATE_REMOVE);
 }
 
 /* `op` on the record row; `replaces` is the one dot it discards, stamp 0: none. `parent` hears of
@@ -62,7 +62,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     node->context.dot_count = replaces.stamp ? 1 : 0;
     node->context.dots[0] = replaces;
     if (op->kind != OP_GET && crdt_context_encode(&node->context, &scope, &out) == STATUS_OK)
-        op->context = writer_done(&out); /* an empty one discards nothing: claims stand together */
+        op->kv.context =
+            writer_done(&out); /* an empty one discards nothing: claims stand together */
     if (phase != IDEMPOTENCY_NONE) {
         task->idempotency.phase = phase;
         node_task_go(task, STEP_IDEMPOTENCY);
@@ -85,7 +86,7 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
 
 static void idempotency_look(struct node *node, struct node_task *task)
 {
-    struct op op = {.kind = OP_GET, .has_siblings = true};
+    struct op op = {.kind = OP_GET, .kv.has_siblings = true};
 
     idempotency_ask(node, task, &op, (struct dot){0}, IDEMPOTENCY_LOOK);
 }
@@ -95,11 +96,11 @@ static void idempotency_put(struct node *node, struct node_task *task,
 {
     uint8_t room[NODE_RECORD_SIZE_MAX];
     struct writer out = writer_over(room, sizeof(room));
-    struct op op = {.kind = OP_PUT, .ttl_ms = IDEMPOTENCY_TTL_MS};
+    struct op op = {.kind = OP_PUT, .kv.ttl_ms = IDEMPOTENCY_TTL_MS};
 
     node_record_write(&out, value);
     ensure(!out.is_full);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     idempotency_ask(node, task, &op, task->idempotency.claim, phase);
 }
 
@@ -170,7 +171,7 @@ static void idempotency_wait(struct node *node, struct node_task *task)
 /* Reads what the change of a typed row comes to by now. */
 static void idempotency_show(struct node *node, struct node_task *task)
 {
-    struct op op = {.kind = OP_GET, .has_siblings = true, .key = task->op.key};
+    struct op op = {.kind = OP_GET, .kv.has_siblings = true, .key = task->op.key};
 
     op.key.size += task->coord.path_size;
     idempotency_ask(node, task, &op, (struct dot){0}, IDEMPOTENCY_SHOW);
@@ -185,15 +186,15 @@ static struct slice idempotency_failure(struct node *node, const struct op *op, 
     struct slice reply;
     bool has_failed = false;
 
-    if (op->kind != OP_UPDATE || (op->type != TYPE_TABLE && op->type != TYPE_EDIT) ||
+    if (op->kind != OP_UPDATE || (op->kv.update != UPDATE_TABLE && op->kv.update != UPDATE_EDIT) ||
         crdt_object_decode(object, shown) != STATUS_OK || shown->value_count == 0)
         return SLICE_NONE;
     reply = shown->values[0].body;
-    if (op->type == TYPE_TABLE)
+    if (op->kv.update == UPDATE_TABLE)
         has_failed = table_reply_open(reply, &table) &&
                      (table.end == TABLE_LEASE_GONE || table.end == TABLE_FULL);
     for (struct reader in = reader_over(reply);
-         op->type == TYPE_EDIT && reader_left(&in) > 0 && !in.is_bad;) {
+         op->kv.update == UPDATE_EDIT && reader_left(&in) > 0 && !in.is_bad;) {
         size_t start = in.at;
         struct edit_answer answer = edit_take_answer(&in);
 
@@ -238,12 +239,13 @@ static void idempotency_replay(struct node *node, struct node_task *task,
     outcome.route[outcome.route_count++].roles = ROLE_COORD;
     if (done->dot.stamp)
         node_session_replayed(node, task, done->dot, &outcome);
-    if (task->op.kind == OP_UPDATE && (task->op.type == TYPE_TABLE || task->op.type == TYPE_EDIT)) {
-        outcome.object = idempotency_reply(node, done, task->op.type == TYPE_TABLE);
+    if (task->op.kind == OP_UPDATE &&
+        (task->op.kv.update == UPDATE_TABLE || task->op.kv.update == UPDATE_EDIT)) {
+        outcome.object = idempotency_reply(node, done, task->op.kv.update == UPDATE_TABLE);
         node_finish(node, task, &outcome);
         return;
     }
-    if (task->op.shows && node_record_keep(task, &outcome))
+    if (task->op.kv.returns_value && node_record_keep(task, &outcome))
         idempotency_show(node, task);
     else
         node_finish(node, task, &outcome);
@@ -254,7 +256,7 @@ static void idempotency_claim(struct node *node, struct node_task *task)
     struct node_record claim = {.body = node_record_body(node, task),
                                 .peer = node->self,
                                 .boot = node->boot_counter,
-                                .dot = task->op.once};
+                                .dot = task->op.kv.once};
 
     idempotency_put(node, task, &claim, IDEMPOTENCY_CLAIM);
 }
@@ -268,8 +270,8 @@ static void idempotency_contended(struct node *node, struct node_task *task,
     if (is_left && !view->has_own) {
         task->idempotency.claim = view->other_dot;
         task->idempotency.phase = IDEMPOTENCY_FREE;
-        task->op.once = view->other.dot;
-        task->op.is_again = true;
+        task->op.kv.once = view->other.dot;
+        task->op.kv.is_again = true;
         node_coord_begin(node, task);
         return;
     }
@@ -351,9 +353,9 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         idempotency_put(node, task, &record, IDEMPOTENCY_RECORD);
         return NULL;
     }
-    if (task->op.once.stamp > 0 &&
+    if (task->op.kv.once.stamp > 0 &&
         node_idempotency_outcome(&task->op, outcome) != OUTCOME_NOT_STORED) {
-        struct node_record left = {.body = node_record_body(node, task), .dot = task->op.once};
+        struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};
 
         idempotency_put(node, task, &left, IDEMPOTENCY_NONE);
     } else if (node_update_is_repeatable(&task->op) || outcome->outcome == OUTCOME_NOT_STORED) {

@@ -201,13 +201,13 @@ void node_jobs_begin(struct node *node, struct node_task *task)
 {
     struct frame head = {.priority = 1, .request = task->id};
     struct message ask = {.kind = MESSAGE_JOBS}, own = {.kind = MESSAGE_JOBS}, order = ask;
-    uint64_t told = task->op.key.size > 0 ? node_peer_named(node, task->op.key) : 0;
+    uint64_t told = task->op.jobs.peer.size > 0 ? node_peer_named(node, task->op.jobs.peer) : 0;
     uint8_t room[JOB_KINDS * JOB_SIZE];
     struct writer out = writer_over(room, sizeof(room));
 
     node_task_go(task, STEP_LIST);
-    order.jobs.ends = task->op.is_on;
-    order.jobs.order = task->op.job_order;
+    order.jobs.ends = task->op.jobs.cancels_deletion;
+    order.jobs.order = task->op.jobs.order;
     if (told == node->self)
         node_jobs_told(node, &order.jobs);
     jobs_write(node, &own.jobs, &out);
@@ -269,8 +269,8 @@ void node_jobs_finish(struct node *node, struct node_task *task)
 
     ensure(task->op.kind == OP_JOBS);
     while (reader_left(&in) > 0)
-        jobs_read(node, &in, jobs, &result->job_count);
-    result->jobs = jobs;
+        jobs_read(node, &in, jobs, &result->jobs.count);
+    result->jobs.items = jobs;
     result->silent_count = task->jobs.open + task->jobs.silent;
     node_task_end(node, task);
 }

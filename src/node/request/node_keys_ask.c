@@ -121,13 +121,13 @@ static void keys_finish(struct node *node, struct node_task *task, enum status s
                                                 .name = node->config.name,
                                                 .ack = node_keys_are_saved(node) ? KEY_ACKNOWLEDGED
                                                                                  : KEY_BEHIND};
-    result->cells = node_census_cells(node, task, &result->cell_count);
-    result->key_members = members;
-    result->key_member_count = count + 1;
-    result->key_count = node->keyring.count;
-    result->key_changed = task->op.key_id;
+    result->keys.cells = node_census_cells(node, task, &result->keys.cell_count);
+    result->keys.members = members;
+    result->keys.member_count = count + 1;
+    result->keys.count = node->keyring.count;
+    result->keys.changed = task->op.keys.id;
     for (unsigned i = 0; i < node->keyring.count; i++)
-        result->keys[i] = node->keyring.keys[i].id;
+        result->keys.ids[i] = node->keyring.keys[i].id;
     node_task_end(node, task);
 }
 
@@ -154,17 +154,17 @@ static void keys_step(struct node *node, struct node_task *task)
     struct seal_keyring ring = node->keyring;
     enum status status = STATUS_OK;
 
-    switch (task->op.key_step) {
+    switch (task->op.keys.step) {
     case KEY_LIST:
         ensure_unreachable();
     case KEY_INSTALL:
-        status = keys_install(node, &ring, &task->op.key_id);
+        status = keys_install(node, &ring, &task->op.keys.id);
         break;
     case KEY_USE:
-        status = seal_keyring_use(&ring, task->op.key_id);
+        status = seal_keyring_use(&ring, task->op.keys.id);
         break;
     case KEY_REMOVE:
-        status = seal_keyring_drop(&ring, task->op.key_id);
+        status = seal_keyring_drop(&ring, task->op.keys.id);
         break;
     }
     if (status == STATUS_OK) {
@@ -197,9 +197,9 @@ void node_keys_look(struct node *node, struct node_task *task, bool is_over)
         return;
     for (uint32_t i = 0; i < cells; i++)
         missing += others[i].missing + others[i].is_silent;
-    if (task->op.key_step == KEY_LIST || task->keys.is_changed)
+    if (task->op.keys.step == KEY_LIST || task->keys.is_changed)
         keys_finish(node, task, STATUS_OK);
-    else if (missing > 0 && !task->op.is_on)
+    else if (missing > 0 && !task->op.keys.is_forced)
         keys_finish(node, task, STATUS_CONFLICT);
     else
         keys_step(node, task);
@@ -215,10 +215,10 @@ void node_keys_begin(struct node *node, struct node_task *task)
         return;
     }
     task->keys.round = node->key_state->round;
-    if (task->op.key_step == KEY_INSTALL)
+    if (task->op.keys.step == KEY_INSTALL)
         keys_step(node, task);
-    else if (task->op.key_step != KEY_LIST &&
-             seal_keyring_find(&node->keyring, task->op.key_id) < 0)
+    else if (task->op.keys.step != KEY_LIST &&
+             seal_keyring_find(&node->keyring, task->op.keys.id) < 0)
         keys_finish(node, task, STATUS_MISSING);
     else
         keys_ask(node, task, task->kind == TASK_SPAN);

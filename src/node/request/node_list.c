@@ -120,20 +120,23 @@ static void list_awaits(struct node *node, struct node_task *task,
 
 void node_list_begin(struct node *node, struct node_task *task)
 {
-    node_space_complete(node, &task->op);
-    if (task->kind == TASK_CLIENT && task->op.cursor.stamp == 0)
-        node_watch_here(node, &task->op);
+    struct op_list first_key = {.limit = 1}; /* a change of settings checks whether there is one */
+    struct op_list *list = task->op.kind == OP_LIST ? &task->op.list : &first_key;
 
-    struct quorum_list_request request = {
-        .id = task->id,
-        .deadline = task->deadline,
-        .ns = task->op.ns,
-        .prefix = task->op.prefix,
-        .after = task->op.after,
-        .wall_ms = node_wall_ms(node),
-        .is_lww = node_space_is_lww(node, task->op.ns, SLICE_NONE),
-        .is_packed = task->kind == TASK_SPAN,
-        .limit = task->op.limit ? task->op.limit : LIST_LIMIT_DEFAULT};
+    node_space_complete(node, &task->op);
+    if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
+        list->cursor = node_watch_here(node, &task->op);
+
+    struct quorum_list_request request = {.id = task->id,
+                                          .deadline = task->deadline,
+                                          .ns = task->op.ns,
+                                          .prefix = list->prefix,
+                                          .after = list->after,
+                                          .wall_ms = node_wall_ms(node),
+                                          .is_lww =
+                                              node_space_is_lww(node, task->op.ns, SLICE_NONE),
+                                          .is_packed = task->kind == TASK_SPAN,
+                                          .limit = list->limit ? list->limit : LIST_LIMIT_DEFAULT};
     enum status status;
 
     node_task_go(task, STEP_LIST);
@@ -153,7 +156,7 @@ void node_list_begin(struct node *node, struct node_task *task)
 static struct watch_cursor list_cursor(const struct node *node, const struct node_task *task,
                                        const struct quorum_output *done)
 {
-    struct watch_cursor cursor = task->op.cursor;
+    struct watch_cursor cursor = task->op.list.cursor;
     uint8_t missing = (uint8_t)(done->total - done->acks);
 
     if (node_cell_depth(node) > 0)
@@ -171,11 +174,12 @@ static void list_group(struct node *node, struct node_task *task, const struct q
 
     if (group && done->status == STATUS_OK) {
         group->is_last = !done->is_truncated;
-        group->parent->op.cursor = list_cursor(node, task, done);
-        if (group->stage == GROUP_VALUES)
+        if (group->stage == GROUP_VALUES) {
+            group->parent->op.list.cursor = list_cursor(node, task, done);
             node_values_listed(group, done);
-        else
+        } else {
             node_erase_listed(group, done);
+        }
     }
     node_finish(node, task, outcome);
 }
@@ -224,10 +228,10 @@ void node_list_done(struct node *node, struct node_task *task, const struct quor
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
         node_pace_done(node, &task->op, task->started, STATUS_OK);
-        result->items = items;
-        result->item_count = done->item_count;
-        result->is_truncated = done->is_truncated;
-        result->cursor = list_cursor(node, task, done);
+        result->list.items = items;
+        result->list.item_count = done->item_count;
+        result->list.is_truncated = done->is_truncated;
+        result->list.cursor = list_cursor(node, task, done);
     }
     node_task_end(node, task);
 }

@@ -14,11 +14,11 @@
 
 struct slice node_listeners_ask(struct node *node, const struct op *op)
 {
-    struct slice about = op->shows ? op->body : op->prefix;
+    struct slice about = op->channels.is_count ? op->channels.names : op->channels.pattern;
     struct writer out = effects_writer(node->fx, 2 + about.size);
 
-    write_u8(&out, (uint8_t)op->listen);
-    write_u8(&out, op->shows);
+    write_u8(&out, (uint8_t)op->channels.listen);
+    write_u8(&out, op->channels.is_count);
     write_slice(&out, about);
     return writer_done(&out);
 }
@@ -108,7 +108,7 @@ static uint32_t listeners_read(struct node *node, const struct node_task *task,
 static uint32_t listeners_sum(struct node *node, const struct node_task *task,
                               struct result_channel *rows)
 {
-    struct reader names = reader_over(effects_copy(node->fx, task->op.body));
+    struct reader names = reader_over(effects_copy(node->fx, task->op.channels.names));
     struct reader all = node_mesh_facts(node, task), in;
     uint32_t count = 0;
     uint64_t peer;
@@ -135,13 +135,13 @@ static bool listeners_are_truncated(struct node *node, const struct node_task *t
 
 void node_listeners_show(struct node *node, const struct node_task *task, struct result *result)
 {
-    bool is_counted = task->op.shows;
-    size_t count = is_counted ? task->op.body.size / 4 : listeners_read(node, task, NULL);
+    bool is_counted = task->op.channels.is_count;
+    size_t count = is_counted ? task->op.channels.names.size / 4 : listeners_read(node, task, NULL);
     struct result_channel *rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
 
-    result->channels = rows;
+    result->channels.items = rows;
     if (is_counted) {
-        result->channel_count = listeners_sum(node, task, rows);
+        result->channels.count = listeners_sum(node, task, rows);
         return;
     }
     if (listeners_are_truncated(node, task)) {
@@ -150,5 +150,5 @@ void node_listeners_show(struct node *node, const struct node_task *task, struct
     }
     (void)listeners_read(node, task, rows);
     qsort(rows, count, sizeof(*rows), listeners_order);
-    result->channel_count = listeners_merge(rows, (uint32_t)count);
+    result->channels.count = listeners_merge(rows, (uint32_t)count);
 }

@@ -36,9 +36,9 @@ void node_watchers_member(struct node *node, uint64_t id8)
         struct result *result = node_reply_client(node, &op, node->watchers->tickets[i], &outcome);
 
         result->is_more = true;
-        result->members = member;
-        result->member_count = 1;
-        result->digest = node_digest(node);
+        result->view.members = member;
+        result->view.member_count = 1;
+        result->view.digest = node_digest(node);
     }
 }
 
@@ -49,9 +49,9 @@ static void watch_members(struct node *node, struct result *result)
 
     for (uint32_t i = 0; i < count; i++)
         node_query_member(node, swim_at(node->swim, i), &members[i]);
-    result->members = members;
-    result->member_count = count;
-    result->digest = node_digest(node);
+    result->view.members = members;
+    result->view.member_count = count;
+    result->view.digest = node_digest(node);
     if (node_cell_depth(node) == 0)
         return;
 
@@ -65,8 +65,8 @@ static void watch_members(struct node *node, struct result *result)
     cell->bits = (uint8_t)node_cell_depth(node);
     for (uint32_t i = 0; i < count; i++)
         ++*counts[members[i].rank];
-    result->cells = cell;
-    result->cell_count = 1;
+    result->view.cells = cell;
+    result->view.cell_count = 1;
 }
 
 void node_watchers_query(struct node *node, const struct op *op, ticket asker,
@@ -78,8 +78,8 @@ void node_watchers_query(struct node *node, const struct op *op, ticket asker,
         node_events_show(node, result);
     else
         watch_members(node, result);
-    result->is_more =
-        op->is_watch && watch_begin(is_events ? &node->events->watchers : node->watchers, asker);
-    if (op->is_watch && !result->is_more)
+    result->is_more = op->feed.is_followed &&
+                      watch_begin(is_events ? &node->events->watchers : node->watchers, asker);
+    if (op->feed.is_followed && !result->is_more)
         result->status = STATUS_OVERLOAD;
 }

@@ -20,7 +20,7 @@ static enum mesh_about mesh_about(const struct node_task *task)
 bool node_mesh_asks_all(const struct node *node, const struct op *op)
 {
     return (op->kind == OP_MESH || op->kind == OP_CHANNELS ||
-            (op->kind == OP_SPACE_LIST && op->shows)) &&
+            (op->kind == OP_SPACE_LIST && op->space.with_sizes)) &&
            node->phase == NODE_OPEN && node->is_founded;
 }
 
@@ -80,7 +80,7 @@ void node_mesh_begin(struct node *node, struct node_task *task)
     blob_drop(&task->object);
     if (task->op.kind == OP_CHANNELS)
         ask.mesh.facts = node_listeners_ask(node, &task->op);
-    else
+    else if (task->op.kind == OP_MESH)
         node_picture_ask(node, &task->op, &ask.mesh);
     mesh_add(task, node->self, mesh_own(node, &ask.mesh));
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {

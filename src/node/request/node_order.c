@@ -8,10 +8,10 @@
 /* Tells whether a change is one that owners can agree on: of one value, by a majority. */
 static bool order_admits(const struct op *op)
 {
-    return !store_name_is_element(op->key) && !op->is_many && op->sloppy != SLOPPY_YES &&
+    return !store_name_is_element(op->key) && !op->kv.is_multi_row && op->sloppy != SLOPPY_YES &&
            op->consistency != CONSISTENCY_ONE &&
-           (op->kind != OP_UPDATE || (op->type != CRDT_SET && op->type != CRDT_MAP &&
-                                      op->type != CRDT_END && op->ttl_ms == 0));
+           (op->kind != OP_UPDATE || (op->kv.update != UPDATE_SET && op->kv.update != UPDATE_MAP &&
+                                      op->kv.update != UPDATE_EXPIRY && op->kv.ttl_ms == 0));
 }
 
 /* Below which stamp rows need not remember changes of ours: those have been answered. A change with
@@ -22,7 +22,7 @@ static uint64_t order_over(struct node *node, const struct node_task *task)
         node->names_kept = node->now + INSTANT_MS(CRDT_ONCE_KEEP_MS);
     if (node->now < node->names_kept || txn_is_record(task->op.ns)) /* that keeps other names */
         return 0;
-    return list_entry(node->open_names.next, struct node_task, in_named)->op.once.stamp;
+    return list_entry(node->open_names.next, struct node_task, in_named)->op.kv.once.stamp;
 }
 
 void node_order_name(struct node *node, struct node_task *task, uint64_t above)
@@ -33,16 +33,16 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
     above = above > collected ? above : collected;     /* a clock may have been far ahead of ours */
     above = above > node->named ? above : node->named; /* and then we know by how much */
     node->named = crdt_clock_next(&node->clock, node->wall_ms, above);
-    task->op.once = (struct dot){node->actor, node->named};
+    task->op.kv.once = (struct dot){node->actor, node->named};
     list_remove(&task->in_named);
     list_push_back(&node->open_names, &task->in_named);
-    task->op.over = order_over(node, task);
+    task->op.kv.over = order_over(node, task);
 }
 
 bool node_order_is_late(const struct node *node, const struct node_task *task)
 {
-    return task->op.once.stamp == 0 && (task->kind == TASK_CLIENT || task->kind == TASK_OP) &&
-           node_op_is_write(&task->op) &&
+    return node_op_is_write(&task->op) && task->op.kv.once.stamp == 0 &&
+           (task->kind == TASK_CLIENT || task->kind == TASK_OP) &&
            node_space_is_strong(node, task->op.ns, store_name_key(task->op.key));
 }
 
@@ -56,9 +56,9 @@ enum status node_order_begin(struct node *node, struct node_task *task)
     bool is_written = task->coord.is_written && task->coord.dot.stamp != 0;
 
     if (!node_order_is_late(node, task))
-        return task->kind == TASK_CLIENT && task->op.once.stamp == 0 &&
-                       node_op_is_write(&task->op) &&
-                       (node_op_is_edit(&task->op) || task->op.fence.stamp)
+        return task->kind == TASK_CLIENT && node_op_is_write(&task->op) &&
+                       task->op.kv.once.stamp == 0 &&
+                       (node_op_is_edit(&task->op) || task->op.kv.fence.stamp)
                    ? STATUS_NO_ORDER
                    : STATUS_OK;
     if (task->kind == TASK_OP && !is_written)
@@ -66,10 +66,10 @@ enum status node_order_begin(struct node *node, struct node_task *task)
     if (!order_admits(&task->op))
         return STATUS_ONE_ORDER;
     if (is_written)
-        task->op.once = task->coord.dot;
+        task->op.kv.once = task->coord.dot;
     else
         node_order_name(node, task, 0);
-    task->op.is_again |= is_written;
+    task->op.kv.is_again |= is_written;
     task->coord.is_written = task->coord.is_read_done = false;
     blob_drop(&task->object);
     return STATUS_OK;

@@ -57,7 +57,7 @@ void node_pace_done(struct node *node, const struct op *op, instant started, enu
     else
         return;
     now->errors += status != STATUS_OK && pace_is_failure(status);
-    if (op->wait_ms == 0)
+    if (!op_may_wait(op))
         now->took[pace_place(node->now - started)]++;
 }
 

@@ -92,8 +92,8 @@ static void picture_keys(struct writer *out, const struct result *named)
     uint8_t count = 0;
 
     write_u8(out, 0);
-    for (uint32_t i = 0; i < named->found_count && count < NAMED_MAX; i++) {
-        const struct result_key *key = &named->found[i];
+    for (uint32_t i = 0; i < named->found.count && count < NAMED_MAX; i++) {
+        const struct result_key *key = &named->found.items[i];
 
         if (key->key.size > NAMED_SIZE_MAX || store_name_is_element(key->key))
             continue;
@@ -162,7 +162,7 @@ struct slice node_picture_tell(struct node *node, const struct message_mesh *ask
     write_u64(&out, node->keys - sync_dead_total(node->sync));
     write_u64(&out, node->bytes);
     node_conflicts_show(node, &conflicts);
-    write_u64(&out, conflicts.found_total);
+    write_u64(&out, conflicts.found.total);
     picture_rates(&out, &now);
     picture_members(node, &out);
     picture_flows(node, &out, time_us);

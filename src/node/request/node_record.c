@@ -12,15 +12,15 @@ struct hash16 node_record_body(struct node *node, const struct node_task *task)
     const struct op *op = &task->op;
     uint8_t room[2 + 8 + 2 + ROW_NAME_SIZE_MAX + META_SIZE_MAX + sizeof(struct hash16)];
     struct writer out = writer_over(room, sizeof(room));
-    struct hash16 body = hash_sip128(node->founding.hash_seed, op->body.data, op->body.size);
+    struct hash16 body = hash_sip128(node->founding.hash_seed, op->kv.body.data, op->kv.body.size);
     struct slice name = slice_of(op->key.data, op->key.size + task->coord.path_size);
 
     write_u8(&out, (uint8_t)op->kind);
-    write_u8(&out, op->type);
-    write_u64(&out, op->ttl_ms);
+    write_u8(&out, node_op_type_byte(op));
+    write_u64(&out, op->kv.ttl_ms);
     write_u16(&out, (uint16_t)name.size);
     write_slice(&out, name);
-    write_slice(&out, op->meta);
+    write_slice(&out, op->kv.meta);
     write_bytes(&out, body.bytes, sizeof(body.bytes));
     ensure(!out.is_full);
     return hash_sip128(node->founding.hash_seed, room, out.size);
@@ -136,7 +136,7 @@ struct node_outcome *node_record_kept(struct node *node, const struct node_task 
  * once, or the second finds the claim of the first. */
 bool node_idempotency_may_repeat(const struct op *op)
 {
-    return op->idempotency.size > 0 || op->once.stamp > 0 || node_update_is_repeatable(op);
+    return op->idempotency.size > 0 || op->kv.once.stamp > 0 || node_update_is_repeatable(op);
 }
 
 /* What may be said of a write that an earlier try may have carried out. */

@@ -102,7 +102,7 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     /* Nothing is copied: all is merged in this step, unless the row is cold (node_task_load). */
     task->op.ns = put->ns;
     task->op.key = put->key;
-    task->op.body = put->object;
+    task->op.kv.body = put->object;
     task->deadline = INSTANT_NEVER;
     task->origin = peer;
     task->request = request;
@@ -197,7 +197,7 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
 
 static struct slice replica_object(const struct node_task *task)
 {
-    return task->kind == TASK_PUT ? task->op.body : blob_slice(task->object);
+    return task->kind == TASK_PUT ? task->op.kv.body : blob_slice(task->object);
 }
 
 /* Writes what comes of the two objects. */
@@ -254,7 +254,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
     if (status == STATUS_OK)
         status = replica_write(node, task, &before);
     if (!task->memory) /* what it points at ends with this step */
-        task->op.ns = task->op.key = task->op.body = SLICE_NONE;
+        task->op.ns = task->op.key = task->op.kv.body = SLICE_NONE;
     if (status != STATUS_OK)
         node_replica_stored(node, task, status);
 }

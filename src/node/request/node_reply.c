@@ -60,6 +60,7 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
 {
     struct crdt_object *object = &node->object_c;
     struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
+    bool has_siblings = op_is_kv(op) && op->kv.has_siblings;
     SCRATCH uint16_t order[OBJECT_VALUES_MAX];
     uint16_t count;
     struct result_value *values;
@@ -94,9 +95,9 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
         result->status = op->condition & (CONDITION_MATCH | CONDITION_EXISTS) ? STATUS_PRECONDITION
                                                                               : STATUS_NOT_MODIFIED;
     /* Who asked for all and was shown nothing gets a context too: it discards nothing. */
-    if ((object->entry_count == 0 && !op->has_siblings) || op->is_brief)
+    if ((object->entry_count == 0 && !has_siblings) || op->is_brief)
         return;
-    if (op->has_siblings || op->kind == OP_UPDATE || result->status == STATUS_MISSING)
+    if (has_siblings || op->kind == OP_UPDATE || result->status == STATUS_MISSING)
         crdt_context_of_all(object, &node->context);
     else
         crdt_context_of_shown(object, order[0], &node->context);
@@ -129,7 +130,7 @@ struct result *node_work_reply(struct node *node, const struct op *op, ticket as
         crdt_object_decode_head(outcome->object, &node->object_c) == STATUS_OK)
         result->types = crdt_object_types(&node->object_c);
     if ((op->kind == OP_GET && outcome->status == STATUS_OK) ||
-        (op->kind == OP_UPDATE && op->shows && outcome->status == STATUS_OK) ||
+        (op->kind == OP_UPDATE && op->kv.returns_value && outcome->status == STATUS_OK) ||
         outcome->status == STATUS_PRECONDITION) {
         node_reply_values(node, op, outcome->object, result);
         if (outcome->status == STATUS_PRECONDITION)

@@ -275,7 +275,7 @@ uint64_t node_restored_chunk_actor(void);
 
 /* --- node_restore.c */
 
-/* The etags of a TYPE_SAVED operation. */
+/* MESSAGE_OP carries kv.archived of an UPDATE_RESTORE in place of entity tags, in this order. */
 enum saved_field { SAVED_REVISION, SAVED_KIND, SAVED_REPLACES, SAVED_FIELDS };
 /* Its answers when the key is left alone: it has the archived value, or another one. */
 #define SAVED_SAME "same"

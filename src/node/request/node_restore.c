@@ -37,8 +37,8 @@ static bool restore_has_pages(struct node *node, const struct row *row)
 
 static struct row restore_row_at(const struct node_task *task, uint32_t offset)
 {
-    struct reader in =
-        reader_over(slice_of(task->op.body.data + offset, task->op.body.size - offset));
+    struct reader in = reader_over(
+        slice_of(task->op.restore.rows.data + offset, task->op.restore.rows.size - offset));
     struct row row;
 
     if (row_read(&in, &row) != STATUS_OK)
@@ -105,9 +105,9 @@ static void restore_show_kept(struct node *node, const struct node_task *task,
         items[i] = (struct result_item){.ns = effects_copy(node->fx, row.ns),
                                         .key = effects_copy(node->fx, row.name)};
     }
-    result->number = task->restore.kept;
-    result->items = items;
-    result->item_count = count;
+    result->restore.kept_count = task->restore.kept;
+    result->restore.items = items;
+    result->restore.item_count = count;
 }
 
 /* Tells the client when nothing is in work and nothing will be. */
@@ -116,14 +116,14 @@ static void restore_settle(struct node *node, struct node_task *task)
     struct node_outcome outcome = {.status = task->restore.status};
     uint32_t rows = task->restore.rows, known = task->restore.known;
 
-    if (task->restore.open > 0 ||
-        (task->restore.status == STATUS_OK && task->restore.used < (uint32_t)task->op.body.size))
+    if (task->restore.open > 0 || (task->restore.status == STATUS_OK &&
+                                   task->restore.used < (uint32_t)task->op.restore.rows.size))
         return;
     if (!task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
-        result->row_count = rows;
-        result->known_count = known;
+        result->restore.row_count = rows;
+        result->restore.known_count = known;
         restore_show_kept(node, task, result);
     }
     node_task_end(node, task);
@@ -144,14 +144,15 @@ static void restore_fill(struct node *node, struct node_task *task)
     ensure(task->op.kind == OP_RESTORE && !task->restore.is_filling);
     task->restore.is_filling = true;
     while (task->restore.status == STATUS_OK && task->restore.open < restore_room(node) &&
-           task->restore.used < task->op.body.size) {
+           task->restore.used < task->op.restore.rows.size) {
         struct row row = restore_row_at(task, task->restore.used);
         struct op op = {.kind = OP_RESTORE, .consistency = task->op.consistency};
         struct node_task *child;
 
         if (task->restore.open > 0 && restore_has_pages(node, &row))
             break; /* its chunks come before it, and must be durable first */
-        op.replace = restore_is_internal(row.ns, row.name) ? 0 : task->op.replace;
+        op.restore.replace_id =
+            restore_is_internal(row.ns, row.name) ? 0 : task->op.restore.replace_id;
         op.ns = row.ns;
         op.key = row.name;
         child = node_replica_task(node, TASK_ROW, &op, row.object);
@@ -188,7 +189,7 @@ static bool restore_is_foreign(struct node *node, const struct row *row)
 static bool restore_is_refused(struct node *node, struct node_task *task)
 {
     const struct node_outcome outcome = {.status = STATUS_ONE_ORDER, .outcome = OUTCOME_NOT_STORED};
-    struct reader in = reader_over(task->op.body);
+    struct reader in = reader_over(task->op.restore.rows);
     struct row row;
 
     while (row_read(&in, &row) == STATUS_OK) {
@@ -201,7 +202,8 @@ static bool restore_is_refused(struct node *node, struct node_task *task)
         write_slice(&out, row.ns);
         write_u8(&out, '/');
         write_slice(&out, key);
-        node_reply_client(node, &task->op, task->ticket, &outcome)->key = writer_done(&out);
+        node_reply_client(node, &task->op, task->ticket, &outcome)->restore.refused_key =
+            writer_done(&out);
         node_task_end(node, task);
         return true;
     }
@@ -211,7 +213,8 @@ static bool restore_is_refused(struct node *node, struct node_task *task)
 void node_restore_begin(struct node *node, struct node_task *task)
 {
     node_task_go(task, STEP_WRITE);
-    if (task->op.body.size > RESTORE_BODY_MAX || !restore_is_sound(node, task->op.body)) {
+    if (task->op.restore.rows.size > RESTORE_BODY_MAX ||
+        !restore_is_sound(node, task->op.restore.rows)) {
         node_task_fail(node, task, STATUS_BAD);
         return;
     }
@@ -242,7 +245,7 @@ static enum status restore_read(struct node *node, struct node_task *child)
     request.until = slice_of(until, row_key.size + 1);
     request.limit = 1;
     request.bytes_max = SCAN_BYTES_MAX;
-    child->op.cursor.stamp = node_stamp(node); /* older than any write that the read misses */
+    child->row.read_stamp = node_stamp(node); /* older than any write that the read misses */
     node_task_go(child, STEP_READ);
     return quorum_scan(node->quorum, node->now, &request);
 }
@@ -283,7 +286,7 @@ static bool restore_keeps_version(struct node *node, const struct node_task *chi
     const struct crdt_object *saved = restore_archived(node, child);
 
     return txn_is_record(child->op.ns) || restore_is_lock(saved) ||
-           (crdt_order_is_locked(saved) && !child->op.replace);
+           (crdt_order_is_locked(saved) && !child->op.restore.replace_id);
 }
 
 /* Proposes the archived value as the next version of the key. */
@@ -307,17 +310,16 @@ static void restore_propose(struct node *node, struct node_task *child)
     if (!crdt_object_is_dead(saved, node_wall_ms(node)))
         value = saved->values[0];
     op = (struct op){.kind = OP_UPDATE,
-                     .type = TYPE_SAVED,
+                     .kv.update = UPDATE_RESTORE,
                      .ns = child->op.ns,
                      .key = child->op.key,
-                     .etags = {[SAVED_REVISION] = order.revision,
-                               [SAVED_KIND] = value.kind,
-                               [SAVED_REPLACES] = child->op.replace != 0},
-                     .etag_count = SAVED_FIELDS,
-                     .fence = child->row.is_unfenced ? (struct dot){0} : order.fence,
-                     .ends_ms = value.expires,
-                     .meta = value.meta,
-                     .body = value.body};
+                     .kv.archived = {.revision = order.revision,
+                                     .type = (enum value_type)value.kind,
+                                     .replaces = child->op.restore.replace_id != 0},
+                     .kv.fence = child->row.is_unfenced ? (struct dot){0} : order.fence,
+                     .kv.expires_ms = value.expires,
+                     .kv.meta = value.meta,
+                     .kv.body = value.body};
     change = node_own_task(node, &op, child->deadline);
     if (!change) {
         node_task_pause(node, child);
@@ -342,7 +344,7 @@ void node_restore_changed(struct node *node, struct node_task *change,
                           const struct node_outcome *outcome)
 {
     struct node_task *child = node_task_find(node, change->restores);
-    bool is_live = change->op.etags[SAVED_KIND] != CRDT_TOMBSTONE;
+    bool is_live = change->op.kv.archived.type != TYPE_TOMBSTONE;
 
     node_task_end(node, change);
     if (!child)
@@ -354,7 +356,7 @@ void node_restore_changed(struct node *node, struct node_task *change,
         bool is_kept = restore_answer_is(node, outcome, SAVED_KEPT);
 
         if (is_kept || restore_answer_is(node, outcome, SAVED_SAME) ||
-            (!is_live && !child->op.replace))
+            (!is_live && !child->op.restore.replace_id))
             restore_leave(node, child, is_live && is_kept);
         else
             node_restore_ended(node, child, STATUS_FOREIGN);
@@ -497,7 +499,7 @@ static void restore_decide(struct node *node, struct node_task *child,
                            const struct quorum_output *done)
 {
     struct restore_plan plan = {.archived = blob_slice(child->object),
-                                .replace = child->op.replace,
+                                .replace = child->op.restore.replace_id,
                                 .epoch = restore_epoch(node, child)};
     struct reader in = reader_over(done->object);
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
@@ -521,7 +523,7 @@ static void restore_decide(struct node *node, struct node_task *child,
     }
     is_present_page = redis_page_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
-        plan.stamp = child->op.cursor.stamp;
+        plan.stamp = child->row.read_stamp;
     status = restore_is_internal(child->op.ns, child->op.key)
                  ? restore_plan_internal(node, child, &plan)
                  : node_restore_plan(node, &plan);

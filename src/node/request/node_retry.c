@@ -11,10 +11,10 @@
 /* Returns whether running the task again cannot apply anything twice. */
 static bool retry_is_safe(const struct node *node, const struct node_task *task)
 {
-    return task->kind == TASK_CLIENT && !task->is_cancelled && !task->op.is_many && !task->group &&
-           !task->leads && !task->watch && !task->guest && !task->restores &&
-           task->op.idempotency.size == 0 &&
-           (task->op.kind == OP_GET || task->op.once.stamp != 0) &&
+    return task->kind == TASK_CLIENT && !task->is_cancelled && op_is_kv(&task->op) &&
+           !task->op.kv.is_multi_row && !task->group && !task->leads && !task->watch &&
+           !task->guest && !task->restores && task->op.idempotency.size == 0 &&
+           (task->op.kind == OP_GET || task->op.kv.once.stamp != 0) &&
            node_space_is_strong(node, task->op.ns, task->op.key);
 }
 
@@ -41,7 +41,8 @@ static bool retry_waits_for_lock(const struct node_task *task, const struct node
     struct txn_ask ask;
 
     return outcome->status == STATUS_DEADLINE && task->op.kind == OP_UPDATE &&
-           task->op.type == TYPE_TXN && txn_ask_take(task->op.body, &ask) && ask.step == TXN_TAKE;
+           task->op.kv.update == UPDATE_TXN && txn_ask_take(task->op.kv.body, &ask) &&
+           ask.step == TXN_TAKE;
 }
 
 bool node_retry(struct node *node, struct node_task *task, const struct node_outcome *outcome)

@@ -32,13 +32,13 @@ static bool scan_collection(struct node *node, const struct node_task *task,
     until[key.size] = 1;
     request->until = slice_of(until, key.size + 1);
     request->from = scan_behind(key, room);
-    if (task->op.is_on) {
+    if (task->op.scan.is_single_row) {
         request->until = request->from;
         request->from = key;
         return true;
     }
     write_slice(&after, slice_of(until, key.size - task->op.key.size));
-    write_slice(&after, task->op.after);
+    write_slice(&after, task->op.scan.after);
     write_u8(&after, 0);
     if (after.is_full)
         return false;
@@ -56,16 +56,16 @@ static bool scan_partition(struct node *node, struct node_task *task,
     uint8_t *last = effects_alloc(node->fx, 16);
     bool has_end;
 
-    (void)store_key_partition(node->founding.partition_bits, task->op.partition, bounds);
+    (void)store_key_partition(node->founding.partition_bits, task->op.scan.partition, bounds);
     request->ns = task->op.ns;
     request->from = slice_of(bounds, 8);
-    task->scan.last = task->op.is_onward && !task->op.is_forced
-                          ? node_gather_last(node, task->op.partition)
-                          : task->op.partition;
+    task->scan.last = task->op.scan.is_onward && !task->op.scan.is_degraded_only
+                          ? node_gather_last(node, task->op.scan.partition)
+                          : task->op.scan.partition;
     has_end = store_key_partition(node->founding.partition_bits, task->scan.last, last);
     request->until = has_end ? slice_of(last + 8, 8) : SLICE_NONE;
-    if (slice_compare(task->op.after, request->from) >= 0)
-        request->from = scan_behind(task->op.after, bounds + 16);
+    if (slice_compare(task->op.scan.after, request->from) >= 0)
+        request->from = scan_behind(task->op.scan.after, bounds + 16);
     return request->from.size > 0 && (!has_end || slice_compare(request->from, request->until) < 0);
 }
 
@@ -87,12 +87,12 @@ static bool scan_is_degraded(struct node *node, uint32_t partition)
 /* Moves the scan on to the next degraded partition. False: there is none. */
 static bool scan_find_degraded(struct node *node, struct node_task *task)
 {
-    while (task->op.partition < place_partition_count(node->place) &&
-           !scan_is_degraded(node, task->op.partition)) {
-        task->op.partition = place_partition_next(node->place, task->op.partition);
-        task->op.after = SLICE_NONE;
+    while (task->op.scan.partition < place_partition_count(node->place) &&
+           !scan_is_degraded(node, task->op.scan.partition)) {
+        task->op.scan.partition = place_partition_next(node->place, task->op.scan.partition);
+        task->op.scan.after = SLICE_NONE;
     }
-    return task->op.partition < place_partition_count(node->place);
+    return task->op.scan.partition < place_partition_count(node->place);
 }
 
 /* Makes a request read all surviving replicas in place of a quorum. */
@@ -118,11 +118,11 @@ static bool scan_is_known(struct node *node, struct node_task *task)
 
     if (task->op.key.size > 0) {
         node_task_hash(node, task);
-    } else if (task->op.partition >= place_partition_count(node->place)) {
+    } else if (task->op.scan.partition >= place_partition_count(node->place)) {
         node_task_fail(node, task, STATUS_BAD);
         return false;
     } else {
-        (void)store_key_partition(node->founding.partition_bits, task->op.partition, bounds);
+        (void)store_key_partition(node->founding.partition_bits, task->op.scan.partition, bounds);
         task->hash_prefix = bytes_load_u64(bounds);
     }
     return node_rows_located(node, task);
@@ -135,7 +135,7 @@ void node_scan_begin(struct node *node, struct node_task *task)
     struct quorum_request range = {0}, request;
     enum status status = STATUS_OK;
 
-    if (task->op.is_forced && !scan_find_degraded(node, task)) {
+    if (task->op.scan.is_degraded_only && !scan_find_degraded(node, task)) {
         node_gather_end(node, task);
         return;
     }
@@ -144,11 +144,11 @@ void node_scan_begin(struct node *node, struct node_task *task)
     if (is_collection ? !scan_collection(node, task, &range) : !scan_partition(node, task, &range))
         status = STATUS_BAD;
     if (status == STATUS_OK) {
-        uint32_t limit = task->op.limit;
+        uint32_t limit = task->op.scan.limit;
 
         node_coord_request(node, task, &request, owners);
-        if (task->op.is_forced)
-            scan_ask_survivors(node, task->op.partition, &request, owners);
+        if (task->op.scan.is_degraded_only)
+            scan_ask_survivors(node, task->op.scan.partition, &request, owners);
         node_balance_order(node, task, &request, owners);
         request.ns = range.ns;
         request.key = SLICE_NONE;
@@ -215,7 +215,7 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
         node_task_pause(node, task);
         return;
     }
-    if (done->status == STATUS_OK && task->op.is_onward && task->op.key.size == 0) {
+    if (done->status == STATUS_OK && task->op.scan.is_onward && task->op.key.size == 0) {
         node_gather(node, task, done);
         return;
     }
@@ -233,10 +233,10 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
             outcome.status = STATUS_CORRUPT; /* no row of ours is named so */
     }
     if (task->group && outcome.status == STATUS_OK) {
-        struct result page = {.items = items,
-                              .item_count = done->item_count,
-                              .is_truncated = done->is_truncated,
-                              .next = done->reach};
+        struct result page = {.scan.items = items,
+                              .scan.item_count = done->item_count,
+                              .scan.is_truncated = done->is_truncated,
+                              .scan.next = done->reach};
 
         node_group_scanned(node, task, &page);
     }
@@ -248,12 +248,12 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
         bool is_ok = outcome.status == STATUS_OK;
 
         result = node_reply_client(node, &task->op, task->ticket, &outcome);
-        result->items = items;
-        result->item_count = is_ok ? done->item_count : 0;
-        result->is_truncated = is_ok && done->is_truncated;
-        result->next = done->reach;
-        result->partition = place_partition(node->place, task->hash_prefix);
-        result->partition_count = place_partition_count(node->place);
+        result->scan.items = items;
+        result->scan.item_count = is_ok ? done->item_count : 0;
+        result->scan.is_truncated = is_ok && done->is_truncated;
+        result->scan.next = done->reach;
+        result->scan.partition = place_partition(node->place, task->hash_prefix);
+        result->scan.partition_count = place_partition_count(node->place);
         result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
     }
     node_task_end(node, task);

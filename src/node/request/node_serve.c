@@ -29,43 +29,58 @@ void node_forward_arrived(struct node *node, const struct node_link *link,
     node_task_asked(node, link->peer, &timed, message);
 }
 
+/* Decodes the two fields of MESSAGE_OP whose meaning depends on the request. */
+static void serve_decode_shared(const struct message_op *asked, struct op *op)
+{
+    if (op->kind != OP_DELETE)
+        op->kv.update = (enum update_kind)asked->type;
+    else if (asked->type == TYPE_BYTE_EMPTIED)
+        op->kv.is_emptied = true;
+    else
+        op->kv.only_type = (enum value_type)asked->type;
+    for (; op->etag_count < asked->etags.size / 8; op->etag_count++)
+        op->etags[op->etag_count] = bytes_load_u64(asked->etags.data + 8 * op->etag_count);
+    if (!op_is_update(op, UPDATE_RESTORE))
+        return;
+    op->kv.archived.revision = op->etags[SAVED_REVISION];
+    op->kv.archived.type = (enum value_type)(uint8_t)op->etags[SAVED_KIND];
+    op->kv.archived.replaces = op->etags[SAVED_REPLACES] != 0;
+    op->etag_count = 0;
+}
+
 /* Another edge asks us, an owner, to run an operation; `deadline_ms` is how long it waits yet. */
 void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame,
                      const struct message *message)
 {
     const struct message_op *asked = &message->op;
     struct op op = {.kind = (enum op_kind)asked->kind,
-                    .type = asked->type,
-                    .shows = asked->shows,
-                    .is_verify = asked->kind == OP_LOOKUP && asked->shows,
+                    .kv.returns_value = asked->shows,
+                    .kv.is_verify = asked->kind == OP_LOOKUP && asked->shows,
                     .consistency = (enum consistency)asked->consistency,
                     .sloppy = asked->sloppy,
                     .condition = asked->condition,
                     .ns = asked->ns,
                     .key = asked->key,
-                    .context = asked->context,
-                    .meta = asked->meta,
-                    .body = asked->body,
-                    .ttl_ms = asked->ttl_ms,
-                    .ends_ms = asked->ends_ms,
+                    .kv.context = asked->context,
+                    .kv.meta = asked->meta,
+                    .kv.body = asked->body,
+                    .kv.ttl_ms = asked->ttl_ms,
+                    .kv.expires_ms = asked->ends_ms,
                     .session = asked->session,
                     .idempotency = asked->idempotency,
                     .balance = asked->balance,
                     .client = asked->client,
-                    .once = {asked->once_by, asked->once},
-                    .over = asked->over,
-                    .fence = {asked->fence_of, asked->fence},
-                    .is_again = asked->again,
+                    .kv.once = {asked->once_by, asked->once},
+                    .kv.over = asked->over,
+                    .kv.fence = {asked->fence_of, asked->fence},
+                    .kv.is_again = asked->again,
                     .trace = asked->trace};
     struct node_task *task;
 
-    if ((op.kind != OP_GET && op.kind != OP_PUT && op.kind != OP_DELETE && op.kind != OP_UPDATE &&
-         op.kind != OP_LOOKUP) ||
-        !store_name_is_sound(op.key) || !node_update_is_sound(&op) ||
-        (node_op_is_edit(&op) && op.once.stamp == 0))
+    serve_decode_shared(asked, &op);
+    if (!op_is_kv(&op) || !store_name_is_sound(op.key) || !node_update_is_sound(&op) ||
+        (node_op_is_edit(&op) && op.kv.once.stamp == 0))
         return;
-    for (; op.etag_count < asked->etags.size / 8; op.etag_count++)
-        op.etags[op.etag_count] = bytes_load_u64(asked->etags.data + 8 * op.etag_count);
     if (node->place && asked->layout && asked->layout != place_layout(node->place))
         node_place_differs(node, peer);
     task = node_task_new(node, TASK_OP);

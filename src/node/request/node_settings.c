@@ -40,8 +40,8 @@ static void space_list(struct node *node, struct result *result)
 
     for (uint32_t i = 0; i < count; i++)
         if (space_is_there(place_spaces_at(node->spaces, i)))
-            space_show(node, place_spaces_at(node->spaces, i), &rows[result->space_count++]);
-    result->spaces = rows;
+            space_show(node, place_spaces_at(node->spaces, i), &rows[result->spaces.count++]);
+    result->spaces.items = rows;
 }
 
 static void space_get(struct node *node, struct slice name, struct result *result)
@@ -58,8 +58,8 @@ static void space_get(struct node *node, struct slice name, struct result *resul
         return;
     }
     space_show(node, record, row);
-    result->spaces = row;
-    result->space_count = 1;
+    result->spaces.items = row;
+    result->spaces.count = 1;
 }
 
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
@@ -70,11 +70,12 @@ static void space_get(struct node *node, struct slice name, struct result *resul
 static enum status space_check(const struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
-    bool is_strong = op->space.conflict == CONFLICT_STRONG;
+    bool is_strong = op->space.settings.conflict == CONFLICT_STRONG;
 
     if (op->condition & CONDITION_ABSENT && space_is_there(place_spaces_find(node->spaces, op->ns)))
         return STATUS_PRECONDITION;
-    if (op->space.set & SPACE_REPLICAS && op->space.replicas != node->founding.replicas &&
+    if (op->space.settings.set & SPACE_REPLICAS &&
+        op->space.settings.replicas != node->founding.replicas &&
         (is_default || !place_has_classes(node->place)))
         return STATUS_UNSUPPORTED;
     if (is_strong && is_default)
@@ -90,7 +91,7 @@ static void space_put(struct node *node, const struct op *op, struct result *res
     result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
     result->status = space_check(node, op);
     if (result->status == STATUS_OK)
-        result->status = node_space_write(node, op->ns, &op->space, false);
+        result->status = node_space_write(node, op->ns, &op->space.settings, false);
     if (result->status == STATUS_OK)
         space_get(node, op->ns, result);
 }
@@ -109,15 +110,15 @@ void node_space_query(struct node *node, const struct op *op, struct result *res
 
 static bool space_is_ordered(const struct op *op)
 {
-    return op->space.set & SPACE_CONFLICT && op->space.conflict == CONFLICT_STRONG;
+    return op->space.settings.set & SPACE_CONFLICT &&
+           op->space.settings.conflict == CONFLICT_STRONG;
 }
 
 bool node_space_asks_all(const struct node *node, const struct op *op)
 {
-    return op->kind == OP_SPACE_DELETE ||
-           (op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
-            space_check(node, op) == STATUS_OK &&
-            (space_is_ordered(op) || node_space_moves(node, op->ns, &op->space, false)));
+    return op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
+           space_check(node, op) == STATUS_OK &&
+           (space_is_ordered(op) || node_space_moves(node, op->ns, &op->space.settings, false));
 }
 
 /* The end of a change that had to look first. */
@@ -150,7 +151,7 @@ static void space_write(struct node *node, struct node_task *task)
     task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
     status = space_check(node, op);
     if (status == STATUS_OK)
-        status = node_space_write(node, op->ns, &op->space, false);
+        status = node_space_write(node, op->ns, &op->space.settings, false);
     if (status != STATUS_OK || !space_is_ordered(op)) {
         space_end(node, task, status);
         return;
@@ -166,10 +167,9 @@ void node_space_change(struct node *node, struct node_task *task)
         space_end(node, task, STATUS_MISSING);
         return;
     }
-    task->op.limit = 1;
     if (slice_equal(task->op.ns, slice_text(SPACE_DEFAULT)) ||
         (task->op.kind == OP_SPACE_PUT &&
-         !node_space_moves(node, task->op.ns, &task->op.space, false)))
+         !node_space_moves(node, task->op.ns, &task->op.space.settings, false)))
         space_write(node, task);
     else
         node_list_begin(node, task);

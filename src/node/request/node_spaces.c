@@ -86,11 +86,11 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
     uint32_t count;
 
     node_space_query(node, &task->op, result); /* those with settings */
-    count = result->space_count + spaces_read(node, task, NULL, &result->is_counting);
+    count = result->spaces.count + spaces_read(node, task, NULL, &result->spaces.is_counting);
     rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
-    if (result->space_count > 0)
-        memcpy(rows, result->spaces, result->space_count * sizeof(*rows));
-    (void)spaces_read(node, task, rows + result->space_count, &result->is_counting);
+    if (result->spaces.count > 0)
+        memcpy(rows, result->spaces.items, result->spaces.count * sizeof(*rows));
+    (void)spaces_read(node, task, rows + result->spaces.count, &result->spaces.is_counting);
     qsort(rows, count, sizeof(*rows), spaces_order);
     count = spaces_merge(rows, count);
     node_copies_follow(node);
@@ -102,6 +102,6 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
         rows[i].keys = node_spaces_once(node, rows[i].keys, replicas);
         rows[i].bytes = node_spaces_once(node, rows[i].bytes, replicas);
     }
-    result->spaces = rows;
-    result->space_count = count;
+    result->spaces.items = rows;
+    result->spaces.count = count;
 }

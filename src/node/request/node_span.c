@@ -60,9 +60,9 @@ void node_span_asked(struct node *node, uint64_t peer, const struct frame *frame
     struct op op = {.kind = OP_LIST,
                     .consistency = (enum consistency)list->consistency,
                     .ns = list->ns,
-                    .prefix = list->prefix,
-                    .after = list->after,
-                    .limit = list->limit};
+                    .list.prefix = list->prefix,
+                    .list.after = list->after,
+                    .list.limit = list->limit};
     struct node_task *task;
 
     if (list->span - 1u > node_cell_depth(node)) { /* the asker knows of a split that we missed */

@@ -29,10 +29,10 @@ static bool sweep_row(struct node *node, struct node_group *group, struct slice 
 
     sweep_once(node, group, name, &op);
     op.key = name;
-    op.type = (uint8_t)type;
-    op.body = arg;
+    op.kv.update = (uint8_t)type;
+    op.kv.body = arg;
     if (type != CRDT_TOMBSTONE && type != CRDT_MVREGISTER && type != CRDT_FLAG)
-        op.context = SLICE_NONE;
+        op.kv.context = SLICE_NONE;
     return node_group_child(node, group, &op);
 }
 
@@ -51,8 +51,8 @@ bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit
 {
     struct op op = node_group_op(group, OP_SCAN);
 
-    op.after = slice_of(group->after.data, group->after.size);
-    op.limit = limit;
+    op.scan.after = slice_of(group->after.data, group->after.size);
+    op.scan.limit = limit;
     return node_group_child(node, group, &op);
 }
 
@@ -87,25 +87,25 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
 
     if (!group)
         return;
-    group->is_last = !page->is_truncated;
-    group->seen += page->item_count;
-    for (uint32_t i = 0; i < page->item_count && !group->is_last_row; i++) {
-        struct slice path = node_group_path(group, page->items[i].key);
+    group->is_last = !page->scan.is_truncated;
+    group->seen += page->scan.item_count;
+    for (uint32_t i = 0; i < page->scan.item_count && !group->is_last_row; i++) {
+        struct slice path = node_group_path(group, page->scan.items[i].key);
 
         if (path.size == 0 || (path.data[0] != CRDT_SET && path.data[0] != CRDT_MAP))
             continue; /* a record beside the key (node_idempotency.c), no element */
         if (!slice_has_prefix(path, group->prefix))
             group->is_last = group->is_last_row = true;
         else if (group->stage == GROUP_PAGE)
-            node_collect_row(node, group, &page->items[i]);
+            node_collect_row(node, group, &page->scan.items[i]);
         else
-            sweep_keep(node, group, &page->items[i]);
+            sweep_keep(node, group, &page->scan.items[i]);
     }
     if (!group->is_last) {
         struct slice ns, name;
         uint64_t prefix;
 
-        if (store_key_split(page->next, &prefix, &ns, &name) != STATUS_OK ||
+        if (store_key_split(page->scan.next, &prefix, &ns, &name) != STATUS_OK ||
             !node_group_after(group, node_group_path(group, name)))
             group->sum.status = STATUS_CORRUPT;
     }
@@ -155,13 +155,13 @@ bool node_sweep_step(struct node *node, struct node_group *group)
 bool node_sweep_list(struct node *node, struct node_group *group)
 {
     struct op *op = &group->parent->op;
-    struct reader in = reader_over(op->body);
+    struct reader in = reader_over(op->kv.body);
     struct slice path, arg;
     uint8_t name[ROW_NAME_SIZE_MAX], type;
     struct writer out = writer_over(name, sizeof(name));
 
     in.at = group->at;
-    if (reader_left(&in) == 0 && group->open == 0 && op->shows) {
+    if (reader_left(&in) == 0 && group->open == 0 && op->kv.returns_value) {
         group->stage = GROUP_HEAD; /* return=body */
         return true;
     }

@@ -93,7 +93,7 @@ void node_task_expired(struct node *node, struct node_task *task)
         node_group_expired(node, task);
         return;
     }
-    if (node_task_runs(task) && task->txn && task->op.is_many) {
+    if (node_task_runs(task) && task->txn && task->op.kv.is_multi_row) {
         node->above->txn_expired(node, task);
         return;
     }
@@ -308,7 +308,7 @@ static bool finish_inside(struct node *node, struct node_task *task,
         node_invite_counted(node, task, outcome);
         return true;
     }
-    if (task->txn && !task->op.is_many) {
+    if (task->txn && !task->op.kv.is_multi_row) {
         uint64_t txn = task->txn;
         uint32_t part = task->txn_part;
 
@@ -335,10 +335,10 @@ static bool finish_woke(struct node *node, struct node_task *task,
                         const struct node_outcome *outcome)
 {
     if (node->woke == 0 || node->now >= node->woke + WAKE_US || task->kind != TASK_CLIENT ||
-        !task->op.is_brief || task->is_cancelled || task->op.is_many || task->group ||
-        task->leads ||
+        !task->op.is_brief || task->is_cancelled || !op_is_kv(&task->op) ||
+        task->op.kv.is_multi_row || task->group || task->leads ||
         (outcome->status != STATUS_DEADLINE && outcome->status != STATUS_UNREACHABLE) ||
-        (task->op.kind != OP_GET && task->op.once.stamp == 0) ||
+        (task->op.kind != OP_GET && task->op.kv.once.stamp == 0) ||
         !node_space_is_strong(node, task->op.ns, task->op.key))
         return false;
     list_remove(&task->in_load);
@@ -368,8 +368,8 @@ void node_work_finish(struct node *node, struct node_task *task, const struct no
         return;
     if (task->leads) { /* time is up, or it never began */
         node_group_end(node, task);
-    } else if (task->kind == TASK_CLIENT && (!task->group || task->op.is_many) &&
-               task->op.kind == OP_DELETE && outcome->status == STATUS_TYPE) {
+    } else if (task->kind == TASK_CLIENT && task->op.kind == OP_DELETE &&
+               (!task->group || task->op.kv.is_multi_row) && outcome->status == STATUS_TYPE) {
         node_group_begin(node, task); /* a collection: its rows go first */
         return;
     }

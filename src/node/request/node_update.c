@@ -40,7 +40,7 @@ bool node_update_is_part(uint8_t type, struct slice then, struct slice other)
 {
     if (type == TYPE_TABLE)
         return table_request_is_sound(then);
-    return type == TYPE_EDIT && (then.size == 0 || redis_steps_are_sound(then)) &&
+    return type == UPDATE_EDIT && (then.size == 0 || redis_steps_are_sound(then)) &&
            (other.size == 0 || redis_steps_are_sound(other));
 }
 
@@ -59,28 +59,28 @@ bool node_update_is_sound(const struct op *op)
 {
     enum crdt_kind collection = update_collection(op->key);
 
-    if (op->kind == OP_DELETE && op->type > CRDT_KIND_MAX && op->type != TYPE_ALL)
+    if (op->kind == OP_DELETE && op->kv.only_type >= TYPE_COUNT)
         return false;
-    if (op->kind != OP_UPDATE || op->is_many)
+    if (op->kind != OP_UPDATE || op->kv.is_multi_row)
         return true;
-    if (op->type == TYPE_TXN)
-        return !store_name_is_element(op->key) && update_is_asked(op->body);
-    if (op->type == TYPE_SAVED)
+    if (op->kv.update == UPDATE_TXN)
+        return !store_name_is_element(op->key) && update_is_asked(op->kv.body);
+    if (op->kv.update == UPDATE_RESTORE)
         return !store_name_is_element(op->key);
-    if (op->type == TYPE_EDIT)
-        return !store_name_is_element(op->key) && redis_steps_are_sound(op->body);
-    if (op->type == CRDT_TABLE)
-        return !store_name_is_element(op->key) && table_request_is_sound(op->body);
-    if (store_name_is_element(op->key) && (op->type == CRDT_END || op->ttl_ms > 0))
+    if (op->kv.update == UPDATE_EDIT)
+        return !store_name_is_element(op->key) && redis_steps_are_sound(op->kv.body);
+    if (op->kv.update == UPDATE_TABLE)
+        return !store_name_is_element(op->key) && table_request_is_sound(op->kv.body);
+    if (store_name_is_element(op->key) && (op->kv.update == UPDATE_EXPIRY || op->kv.ttl_ms > 0))
         return false; /* a collection has many rows, and no time of its own */
     return (!store_name_is_element(op->key) || collection == CRDT_SET || collection == CRDT_MAP) &&
-           crdt_update_is_sound((enum crdt_kind)op->type, op->body);
+           crdt_update_is_sound((enum crdt_kind)op->kv.update, op->kv.body);
 }
 
 /* Tells whether carrying an operation out twice is carrying it out once. */
 bool node_update_is_repeatable(const struct op *op)
 {
-    return op->kind != OP_UPDATE || op->type != CRDT_COUNTER;
+    return op->kind != OP_UPDATE || op->kv.update != UPDATE_COUNTER;
 }
 
 /* Tells whether a change replaces only what is found of what it names: a removal always; a flag or
@@ -91,10 +91,11 @@ bool node_update_observes(const struct node_task *task)
     const struct op *op = &task->op;
 
     if (op->kind == OP_DELETE)
-        return op->type != 0 && op->type != TYPE_ALL;
+        return op->kv.only_type != 0;
     return op->kind == OP_UPDATE && task->coord.path_size == 0 &&
-           (op->type == CRDT_TOMBSTONE ||
-            (op->context.size > 0 && (op->type == CRDT_FLAG || op->type == CRDT_MVREGISTER)));
+           (op->kv.update == UPDATE_REMOVE ||
+            (op->kv.context.size > 0 &&
+             (op->kv.update == UPDATE_FLAG || op->kv.update == UPDATE_MVREGISTER)));
 }
 
 /* --- an element and its head: while the head is looked at, the path is cut off op.key */
@@ -135,7 +136,7 @@ void node_update_element(struct node *node, struct node_task *task)
 static enum crdt_kind update_type(const struct node_task *task)
 {
     if (task->coord.path_size == 0)
-        return (enum crdt_kind)task->op.type;
+        return (enum crdt_kind)task->op.kv.update;
     return (enum crdt_kind)task->op.key.data[task->op.key.size + 1];
 }
 
@@ -159,7 +160,7 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
     if (task->coord.path_size == 0)
         return UPDATE_WRITE;
     /* Members of a set whose head was deleted meanwhile can still be removed. */
-    return types == 1u << update_type(task) || (types == 0 && task->op.type == CRDT_TOMBSTONE)
+    return types == 1u << update_type(task) || (types == 0 && task->op.kv.update == UPDATE_REMOVE)
                ? UPDATE_ELEMENT
                : UPDATE_WRITE;
 }
@@ -172,9 +173,9 @@ static enum status update_context(struct node *node, const struct op *op,
 {
     struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
 
-    if (crdt_context_decode(op->context, &scope, &node->context) != STATUS_OK) {
+    if (crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK) {
         scope.key = store_name_key(op->key);
-        if (crdt_context_decode(op->context, &scope, &node->context) != STATUS_OK)
+        if (crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK)
             return STATUS_CONTEXT;
     }
     return crdt_context_guard(&node->context, object, node->clock.last);
@@ -210,7 +211,7 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
 {
     const struct op *op = &task->op;
     struct crdt_update update = {.type = update_type(task),
-                                 .arg = op->body,
+                                 .arg = op->kv.body,
                                  .seed = node->founding.hash_seed,
                                  .wall_ms = node_wall_ms(node)};
     struct crdt_context *context = NULL;
@@ -220,9 +221,9 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
         return update_end(node, task, object, above);
     if (op->kind == OP_DELETE) {
         context = &node->context;
-        update_of_type(object, op->type, context);
+        update_of_type(object, op->kv.only_type, context);
         update.type = CRDT_TOMBSTONE;
-    } else if (op->context.size && task->coord.path_size == 0) {
+    } else if (op->kv.context.size && task->coord.path_size == 0) {
         context = &node->context;
         status = update_context(node, op, object);
     }
@@ -233,7 +234,8 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
     task->coord.dot = node_actor_dot(node, task, above);
     status = crdt_object_update(object, context, &task->coord.dot, &update,
                                 effects_alloc(node->fx, CRDT_UPDATE_ROOM));
-    return status == STATUS_OK && op->kind == OP_UPDATE && op->ttl_ms > 0 && !task->coord.path_size
+    return status == STATUS_OK && op->kind == OP_UPDATE && op->kv.ttl_ms > 0 &&
+                   !task->coord.path_size
                ? update_end(node, task, object, crdt_object_stamp_max(object))
                : status;
 }
@@ -257,7 +259,7 @@ struct slice node_update_head_of(struct node *node, struct crdt_object *object)
 
 bool node_update_commits_first(const struct node_task *task)
 {
-    return task->op.kind == OP_UPDATE && task->op.type == CRDT_COUNTER &&
+    return task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_COUNTER &&
            task->coord.path_size == 0;
 }
 

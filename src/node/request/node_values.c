@@ -52,7 +52,7 @@ void node_values_listed(struct node_group *group, const struct quorum_output *do
 void node_values_read(struct node *node, struct node_group *group, const struct op *read,
                       const struct node_outcome *outcome)
 {
-    struct values_row row = {.place = read->limit};
+    struct values_row row = {.place = read->kv.item_index};
     struct result result = {0};
 
     if (outcome->status != STATUS_OK)
@@ -72,12 +72,12 @@ bool node_values_step(struct node *node, struct node_group *group)
     bool is_read;
 
     if (!group->is_asked) {
-        op.prefix = group->parent->op.prefix;
-        op.after = group->parent->op.after;
-        op.cursor = group->parent->op.cursor;
-        op.limit = group->parent->op.limit;
-        if (op.limit > LIST_LIMIT_DEFAULT)
-            op.limit = LIST_LIMIT_DEFAULT;
+        op.list.prefix = group->parent->op.list.prefix;
+        op.list.after = group->parent->op.list.after;
+        op.list.cursor = group->parent->op.list.cursor;
+        op.list.limit = group->parent->op.list.limit;
+        if (op.list.limit > LIST_LIMIT_DEFAULT)
+            op.list.limit = LIST_LIMIT_DEFAULT;
         group->is_asked = node_group_child(node, group, &op);
         return false;
     }
@@ -87,8 +87,8 @@ bool node_values_step(struct node *node, struct node_group *group)
         return false;
     is_read = read_u8(&in) != 0;
     op.key = read_slice(&in, read_u16(&in));
-    op.limit = (uint32_t)group->at;
-    op.has_siblings = true;
+    op.kv.item_index = (uint32_t)group->at;
+    op.kv.has_siblings = true;
     if (is_read && !node_group_child(node, group, &op))
         return false;
     group->name_at = in.at;
@@ -134,10 +134,10 @@ bool node_values_show(struct node *node, struct node_group *group)
     if (!parent->is_cancelled) {
         result = node_reply_client(node, &parent->op, parent->ticket, &group->sum);
         node_pace_done(node, &parent->op, parent->started, STATUS_OK);
-        result->items = values_items(node, group);
-        result->item_count = (uint32_t)group->at;
-        result->is_truncated = !group->is_last || group->at < group->row_count;
-        result->cursor = parent->op.cursor;
+        result->list.items = values_items(node, group);
+        result->list.item_count = (uint32_t)group->at;
+        result->list.is_truncated = !group->is_last || group->at < group->row_count;
+        result->list.cursor = parent->op.list.cursor;
         result->took_ms = (uint32_t)((node->now - parent->started) / 1000u);
     }
     node_group_end(node, parent);

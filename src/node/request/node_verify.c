@@ -15,12 +15,12 @@ struct result_owner *node_verify_rows(const struct node_task *task, uint32_t *co
  * answer u8 | etag u64 | hints u32). */
 static struct slice verify_pack(struct node *node, const struct result *result)
 {
-    size_t size = 8 + result->owner_count * (NODE_ID_SIZE + NAME_SIZE_MAX + 16u);
+    size_t size = 8 + result->lookup.owner_count * (NODE_ID_SIZE + NAME_SIZE_MAX + 16u);
     struct writer out = effects_writer(node->fx, size);
 
-    write_u64(&out, result->layout);
-    for (uint32_t i = 0; i < result->owner_count; i++) {
-        const struct result_owner *owner = &result->owners[i];
+    write_u64(&out, result->lookup.layout);
+    for (uint32_t i = 0; i < result->lookup.owner_count; i++) {
+        const struct result_owner *owner = &result->lookup.owners[i];
 
         write_bytes(&out, owner->id.bytes, NODE_ID_SIZE);
         write_u8(&out, owner->name.size);
@@ -63,12 +63,12 @@ void node_verify_show(struct node *node, const struct node_task *task, struct sl
     struct result_owner *owners = effects_alloc(node->fx, SET_MAX * sizeof(*owners));
     struct reader in = reader_over(packed);
 
-    result->partition = place_partition(node->place, task->hash_prefix);
-    result->layout = read_u64(&in);
-    while (result->owner_count < SET_MAX && reader_left(&in) > 0 &&
-           verify_read(&in, &owners[result->owner_count]))
-        result->owner_count++;
-    result->owners = owners;
+    result->lookup.partition = place_partition(node->place, task->hash_prefix);
+    result->lookup.layout = read_u64(&in);
+    while (result->lookup.owner_count < SET_MAX && reader_left(&in) > 0 &&
+           verify_read(&in, &owners[result->lookup.owner_count]))
+        result->lookup.owner_count++;
+    result->lookup.owners = owners;
 }
 
 /* Shows what came and ends the task. */
@@ -82,10 +82,10 @@ void node_verify_finish(struct node *node, struct node_task *task)
 
     node_query_owners(node, &task->op, result);
     (void)node_verify_rows(task, &count);
-    if (result->owner_count == count)
-        result->owners = (const struct result_owner *)(const void *)effects_copy(
-                             node->fx, blob_slice(task->object))
-                             .data;
+    if (result->lookup.owner_count == count)
+        result->lookup.owners = (const struct result_owner *)(const void *)effects_copy(
+                                    node->fx, blob_slice(task->object))
+                                    .data;
     if (task->kind == TASK_OP) {
         outcome.object = verify_pack(node, result);
         node_finish(node, task, &outcome);
@@ -116,25 +116,26 @@ void node_verify_begin(struct node *node, struct node_task *task)
 
     node_query_owners(node, &task->op, &asked);
     node_task_go(task, STEP_LIST);
-    task->object = blob_copy(slice_of(asked.owners, asked.owner_count * sizeof(*rows)));
+    task->object =
+        blob_copy(slice_of(asked.lookup.owners, asked.lookup.owner_count * sizeof(*rows)));
     if (!task->object) {
         node_task_fail(node, task, STATUS_MEMORY);
         return;
     }
     rows = node_verify_rows(task, &count);
     for (uint32_t i = 0; i < count; i++) {
-        rows[i].answer = task->op.is_verify ? STATUS_DEADLINE : STATUS_OK;
+        rows[i].answer = task->op.kv.is_verify ? STATUS_DEADLINE : STATUS_OK;
         rows[i].hints = 0; /* this peer's own are told like those of others */
     }
-    if (!task->op.is_verify) {
+    if (!task->op.kv.is_verify) {
         node_verify_finish(node, task);
         return;
     }
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
-    for (uint32_t i = 0; i < asked.owner_count; i++)
-        node_lag_ask(node, task, id_prefix(&asked.owners[i].id));
-    for (uint32_t i = 0; i < asked.owner_count && node_task_find(node, id); i++)
-        verify_ask(node, task, id_prefix(&asked.owners[i].id));
+    for (uint32_t i = 0; i < asked.lookup.owner_count; i++)
+        node_lag_ask(node, task, id_prefix(&asked.lookup.owners[i].id));
+    for (uint32_t i = 0; i < asked.lookup.owner_count && node_task_find(node, id); i++)
+        verify_ask(node, task, id_prefix(&asked.lookup.owners[i].id));
 }
 
 /* One owner's copy. False: this is no lookup's answer. */

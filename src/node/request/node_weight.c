@@ -46,9 +46,9 @@ static enum status weight_set(struct node *node, uint16_t weight)
 
 void node_weight_begin(struct node *node, struct node_task *task)
 {
-    uint64_t id8 = node_peer_named(node, task->op.key);
+    uint64_t id8 = node_peer_named(node, task->op.weight.peer);
     struct frame head = {.priority = 1, .request = task->id};
-    struct message ask = {.kind = MESSAGE_WEIGHT, .weight = {.weight = task->op.weight}};
+    struct message ask = {.kind = MESSAGE_WEIGHT, .weight = {.weight = task->op.weight.value}};
     struct node_outcome outcome = {.status = STATUS_MISSING};
 
     node_task_go(task, STEP_LIST);
@@ -58,7 +58,7 @@ void node_weight_begin(struct node *node, struct node_task *task)
         return; /* WEIGHT_ACK follows, or the deadline */
     }
     if (id8)
-        outcome.status = weight_set(node, task->op.weight);
+        outcome.status = weight_set(node, task->op.weight.value);
     node_finish(node, task, &outcome);
 }
 

@@ -256,13 +256,14 @@ void node_services_member(struct node *node, uint64_t id8)
 static enum status service_named(struct node *node, const struct op *op,
                                  const struct catalog_instance **found)
 {
-    uint64_t home = op->prefix.size ? node_peer_named(node, op->prefix) : 0;
+    uint64_t home = op->service.peer.size ? node_peer_named(node, op->service.peer) : 0;
 
     *found = NULL;
     for (uint32_t i = 0; i < catalog_count(node->catalog); i++) {
         const struct catalog_instance *instance = catalog_at(node->catalog, i);
 
-        if (!slice_equal(instance->id, op->key) || (op->prefix.size > 0 && instance->home != home))
+        if (!slice_equal(instance->id, op->service.id) ||
+            (op->service.peer.size > 0 && instance->home != home))
             continue;
         if (instance->home == node->self || !*found)
             *found = instance;
@@ -276,16 +277,16 @@ static enum status service_named(struct node *node, const struct op *op,
 static enum status service_route(struct node *node, const struct op *op,
                                  struct message_service *told, bool *is_created)
 {
-    const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, op->key);
+    const struct catalog_instance *known = catalog_find(node->catalog, ROUTE_HOME, op->service.id);
 
     *is_created = !known || known->flags & SERVICE_GONE;
-    if (!op->is_on && *is_created)
+    if (!op->service.is_enabled && *is_created)
         return STATUS_MISSING;
-    if (!op->is_on)
+    if (!op->service.is_enabled)
         *told = node_service_message(known);
     told->home = ROUTE_HOME;
     told->stamp = SERVICE_NOW;
-    told->flags = (uint8_t)(op->is_on ? 0 : SERVICE_GONE);
+    told->flags = (uint8_t)(op->service.is_enabled ? 0 : SERVICE_GONE);
     return STATUS_OK;
 }
 
@@ -294,12 +295,14 @@ static void service_beat(struct node *node, struct node_task *task,
                          const struct catalog_instance *instance)
 {
     const struct op *op = &task->op;
-    const struct message_beat beat = {
-        .id = op->key, .check = op->after, .health = (uint8_t)op->limit, .output = op->meta};
+    const struct message_beat beat = {.id = op->service.id,
+                                      .check = op->service.check,
+                                      .health = (uint8_t)op->service.health,
+                                      .output = op->service.output};
     struct slice name = instance->service.name;
     const struct op news = {.kind = OP_SERVICE,
-                            .key = name,
-                            .cursor.stamp = catalog_changed(node->catalog, name),
+                            .service.name = name,
+                            .service.known_change = catalog_changed(node->catalog, name),
                             .wait_ms = BEAT_MS};
     enum status status = node_check_beat(node, instance, &beat);
 
@@ -335,7 +338,7 @@ static enum status service_load(struct node *node, const struct op *op,
     struct message message = {.kind = MESSAGE_LOAD};
 
     message.load = (struct message_load){
-        .home = instance->home, .id = instance->id, .percent = (uint16_t)op->limit};
+        .home = instance->home, .id = instance->id, .percent = (uint16_t)op->service.load_percent};
     node_send_all(node, &message);
     return load_received(node, &message.load) ? STATUS_OK : STATUS_MISSING;
 }
@@ -360,13 +363,15 @@ void node_services_begin(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
     const struct catalog_instance *known = NULL;
-    struct message_service told = {
-        .home = node->self, .id = op->key, .stamp = SERVICE_NOW, .record = op->body};
+    struct message_service told = {.home = node->self,
+                                   .id = op->service.id,
+                                   .stamp = SERVICE_NOW,
+                                   .record = op->service.record};
     enum status status = STATUS_OK;
-    uint8_t flag = op->service_step == SERVICE_DRAIN ? SERVICE_DRAINING : SERVICE_HELD;
+    uint8_t flag = op->service.step == SERVICE_DRAIN ? SERVICE_DRAINING : SERVICE_HELD;
 
-    if (op->service_step == SERVICE_PUT) {
-        known = catalog_find(node->catalog, node->self, op->key);
+    if (op->service.step == SERVICE_PUT) {
+        known = catalog_find(node->catalog, node->self, op->service.id);
         task->coord.is_created = !known || known->flags & SERVICE_GONE;
         if (known && !(known->flags & SERVICE_GONE)) { /* who registers again stays as he is */
             told.flags = known->flags;
@@ -375,29 +380,29 @@ void node_services_begin(struct node *node, struct node_task *task)
         } else if (known) {
             told.marked = SERVICE_NOW;
         }
-    } else if (op->service_step == SERVICE_ROUTE) {
+    } else if (op->service.step == SERVICE_ROUTE) {
         status = service_route(node, op, &told, &task->coord.is_created);
     } else {
         status = service_named(node, op, &known);
         if (status == STATUS_OK)
             told = node_service_message(known);
     }
-    if (op->service_step == SERVICE_REMOVE) {
+    if (op->service.step == SERVICE_REMOVE) {
         told.flags |= SERVICE_GONE;
         told.stamp = SERVICE_NOW;
-    } else if (op->service_step == SERVICE_DRAIN || op->service_step == SERVICE_HOLD) {
-        told.flags = (uint8_t)((told.flags & ~flag) | (op->is_on ? flag : 0));
+    } else if (op->service.step == SERVICE_DRAIN || op->service.step == SERVICE_HOLD) {
+        told.flags = (uint8_t)((told.flags & ~flag) | (op->service.is_enabled ? flag : 0));
         told.marked = SERVICE_NOW;
     }
-    if (op->service_step == SERVICE_HOLD)
-        told.reason = op->meta;
-    if (status == STATUS_OK && op->service_step == SERVICE_DRAIN && told.flags == known->flags) {
+    if (op->service.step == SERVICE_HOLD)
+        told.reason = op->service.reason;
+    if (status == STATUS_OK && op->service.step == SERVICE_DRAIN && told.flags == known->flags) {
         node_services_stored(node, task, STATUS_OK); /* it was so, and who asks may wait */
         return;
     }
-    if (status == STATUS_OK && op->service_step == SERVICE_BEAT)
+    if (status == STATUS_OK && op->service.step == SERVICE_BEAT)
         service_beat(node, task, known);
-    else if (status == STATUS_OK && op->service_step == SERVICE_LOAD)
+    else if (status == STATUS_OK && op->service.step == SERVICE_LOAD)
         node_services_stored(node, task, service_load(node, op, known));
     else if (status != STATUS_OK)
         node_services_stored(node, task, status);
@@ -411,7 +416,7 @@ void node_services_stored(struct node *node, struct node_task *task, enum status
     const struct op op = {.kind = OP_SERVICE}; /* what a result shows must outlive the task */
     const struct catalog_instance *instance;
     bool waits = status == STATUS_OK && !task->is_cancelled && task->op.wait_ms > 0 &&
-                 task->op.service_step == SERVICE_DRAIN && task->op.is_on &&
+                 task->op.service.step == SERVICE_DRAIN && task->op.service.is_enabled &&
                  service_named(node, &task->op, &instance) == STATUS_OK;
 
     if (waits && !node_drain_begin(node, &task->op, task->ticket, instance)) {

@@ -35,7 +35,7 @@ void node_service_wait(struct node *node, const struct op *op, ticket asker)
 
     if (is_blind)
         outcome.status = STATUS_NOT_READY; /* what it does not know may exist */
-    if (is_blind || catalog_changed(node->catalog, op->key) != op->cursor.stamp ||
+    if (is_blind || catalog_changed(node->catalog, op->service.name) != op->service.known_change ||
         op->wait_ms == 0) {
         (void)node_reply_client(node, op, asker, &outcome);
         return;
@@ -47,8 +47,8 @@ void node_service_wait(struct node *node, const struct op *op, ticket asker)
         return;
     }
     wait->asker = asker;
-    wait->known = op->cursor.stamp;
-    wait->name = blob_copy(op->key);
+    wait->known = op->service.known_change;
+    wait->name = blob_copy(op->service.name);
     list_push_back(&node->services->waiting, &wait->in_list);
     heap_set(&node->services->waits, &wait->in_waits, node->now + INSTANT_MS(op->wait_ms));
     node_services_news(node); /* the timer may have to come earlier */

@@ -21,9 +21,9 @@ static enum status apply_seen(struct node *node, const struct op *op,
     struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
     uint64_t stamp = crdt_object_stamp_max(object);
 
-    if (op->context.size == 0)
+    if (op->kv.context.size == 0)
         return STATUS_OK;
-    if (crdt_context_decode(op->context, &scope, &node->context) != STATUS_OK)
+    if (crdt_context_decode(op->kv.context, &scope, &node->context) != STATUS_OK)
         return STATUS_CONTEXT;
     return crdt_context_stamp_max(&node->context) == stamp ? STATUS_OK : STATUS_PRECONDITION;
 }
@@ -33,8 +33,8 @@ static enum status apply_write(struct node *node, struct node_task *task,
 {
     if (!node_op_is_edit(&task->op))
         return node_coord_apply(node, task, object);
-    return task->op.type == TYPE_TABLE ? node_strong_table(node, task, object)
-                                       : node_strong_edit(node, task, object);
+    return task->op.kv.update == UPDATE_TABLE ? node_strong_table(node, task, object)
+                                              : node_strong_edit(node, task, object);
 }
 
 /* Makes the change if disks and the quota have space for it. Otherwise the value is unchanged. */
@@ -58,7 +58,7 @@ static enum status apply_admitted(struct node *node, struct node_task *task,
 static enum status apply_change(struct node *node, struct node_task *task,
                                 struct crdt_object *object)
 {
-    struct slice context = task->op.context;
+    struct slice context = task->op.kv.context;
     enum status status = apply_seen(node, &task->op, object);
 
     if (status != STATUS_OK)
@@ -67,16 +67,16 @@ static enum status apply_change(struct node *node, struct node_task *task,
         return node_condition_holds(&task->op, node_seen(node, &task->op, object))
                    ? STATUS_MISSING
                    : STATUS_PRECONDITION;
-    task->op.context = SLICE_NONE;
+    task->op.kv.context = SLICE_NONE;
     status = apply_admitted(node, task, object);
-    task->op.context = context;
+    task->op.kv.context = context;
     return status;
 }
 
 /* Tells whether somebody else may still make the change, or a version of ours that has it. */
 static bool apply_may_come_late(const struct node_task *task)
 {
-    return task->coord.is_sent || task->op.is_again || task->away.tries > task->away.declines;
+    return task->coord.is_sent || task->op.kv.is_again || task->away.tries > task->away.declines;
 }
 
 /* The first answer to a change that was refused, or had nothing to do. */
@@ -92,7 +92,7 @@ static void apply_refused(struct node_task *task, const struct crdt_once *known,
         return;
     if (known->answers.size > 0)
         node_strong_answer(task, known->answers, again.revision);
-    else if (task->op.type == TYPE_TABLE)
+    else if (task->op.kv.update == UPDATE_TABLE)
         node_strong_table_again(task, &again);
     else
         task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
@@ -106,7 +106,7 @@ static void apply_known(struct node_task *task, const struct crdt_once *known)
     struct crdt_update update = {.type = CRDT_COUNTER, .arg = slice_of(number, sizeof(number))};
 
     if (node_op_is_edit(&task->op) && !node_strong_edited(task, known)) {
-        if (task->op.type != TYPE_TABLE) {
+        if (task->op.kv.update != UPDATE_TABLE) {
             task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
             return;
         }
@@ -117,7 +117,7 @@ static void apply_known(struct node_task *task, const struct crdt_once *known)
     task->coord.verdict = STATUS_OK;
     crdt_object_clear(&shown);
     bytes_store_u64(number, (uint64_t)known->number);
-    if (!known->has_number || !task->op.shows ||
+    if (!known->has_number || !task->op.kv.returns_value ||
         crdt_object_update(&shown, NULL, &(struct dot){CRDT_SHOWN_ACTOR, known->revision}, &update,
                            room) != STATUS_OK)
         return;
@@ -129,9 +129,9 @@ static void apply_known(struct node_task *task, const struct crdt_once *known)
  * gets another name, if nobody else has heard of this one. */
 static bool apply_is_new(struct node *node, struct node_task *task, const struct crdt_order *order)
 {
-    uint64_t forgot = crdt_order_forgot(order, task->op.once.actor);
+    uint64_t forgot = crdt_order_forgot(order, task->op.kv.once.actor);
 
-    if (task->op.once.stamp > forgot)
+    if (task->op.kv.once.stamp > forgot)
         return true;
     if (apply_may_come_late(task)) {
         task->coord.verdict = STATUS_UNKNOWN_OUTCOME;
@@ -153,7 +153,7 @@ static void apply_show(struct node *node, struct node_task *task, const struct c
     enum status verdict = task->coord.verdict;
 
     if (verdict != STATUS_PRECONDITION && verdict != STATUS_TYPE &&
-        (!task->op.shows || node_op_is_edit(&task->op)))
+        (!task->op.kv.returns_value || node_op_is_edit(&task->op)))
         return;
     crdt_object_copy(head, object);
     if (verdict == STATUS_TYPE)
@@ -165,7 +165,7 @@ static void apply_show(struct node *node, struct node_task *task, const struct c
 /* Tells whether somebody who held the lock later has written already. */
 static bool apply_is_fenced(const struct op *op, const struct crdt_order *order)
 {
-    return op->fence.actor == order->fence.actor && op->fence.stamp < order->fence.stamp;
+    return op->kv.fence.actor == order->fence.actor && op->kv.fence.stamp < order->fence.stamp;
 }
 
 /* A change that is refused, or has nothing to do, may come once more, from an owner that stood
@@ -173,7 +173,7 @@ static bool apply_is_fenced(const struct op *op, const struct crdt_order *order)
  * told. False: nobody else has it. */
 static bool apply_bury(struct node_task *task, struct crdt_order *order)
 {
-    struct crdt_once once = {.id = task->op.once,
+    struct crdt_once once = {.id = task->op.kv.once,
                              .has_number = true,
                              .number = (int64_t)task->coord.verdict,
                              .is_created = task->coord.is_created};
@@ -192,9 +192,10 @@ static bool apply_only_reads(const struct op *op)
 {
     struct txn_ask ask;
 
-    if (op->kind == OP_UPDATE && op->type == TYPE_TXN)
-        return txn_ask_take(op->body, &ask) && (ask.step == TXN_LOOK || ask.step == TXN_WAIT);
-    return op->kind == OP_UPDATE && op->type == TYPE_EDIT && redis_steps_only_read(op->body);
+    if (op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN)
+        return txn_ask_take(op->kv.body, &ask) && (ask.step == TXN_LOOK || ask.step == TXN_WAIT);
+    return op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT &&
+           redis_steps_only_read(op->kv.body);
 }
 
 /* One operation. Returns whether the row is to be written. */
@@ -202,7 +203,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
                       struct crdt_order *order, uint64_t version)
 {
     bool is_read = apply_only_reads(&task->op);
-    const struct crdt_once *known = is_read ? NULL : crdt_order_find(order, &task->op.once);
+    const struct crdt_once *known = is_read ? NULL : crdt_order_find(order, &task->op.kv.once);
     struct crdt_once once = {.revision = version};
     bool is_changed = false;
 
@@ -218,9 +219,9 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         return false;
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
     task->coord.verdict = apply_is_fenced(&task->op, order) ? STATUS_PRECONDITION
-                          : task->op.kind == OP_UPDATE && task->op.type == TYPE_TXN
+                          : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_TXN
                               ? node_txn_key(node, task, object, order)
-                          : task->op.kind == OP_UPDATE && task->op.type == TYPE_SAVED
+                          : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_RESTORE
                               ? node_strong_saved(node, task, object, order)
                               : apply_change(node, task, object);
     if (task->coord.verdict == STATUS_COLD)
@@ -237,14 +238,14 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         return !is_read && apply_bury(task, order);
     if (node_op_is_edit(&task->op))
         once.answers = node_strong_answers(task);
-    crdt_order_over(order, task->op.once.actor, task->op.over);
-    once.id = task->op.once;
+    crdt_order_over(order, task->op.kv.once.actor, task->op.kv.over);
+    once.id = task->op.kv.once;
     once.is_created = task->coord.is_created;
-    once.has_number = task->op.kind == OP_UPDATE && task->op.type == CRDT_COUNTER &&
+    once.has_number = task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_COUNTER &&
                       crdt_counter_value(object, &once.number) == STATUS_OK;
     crdt_order_note(order, &once);
-    if (task->op.fence.stamp != 0)
-        order->fence = task->op.fence;
+    if (task->op.kv.fence.stamp != 0)
+        order->fence = task->op.kv.fence;
     if (!task->coord.is_quiet)
         order->revision = version;
     return true;

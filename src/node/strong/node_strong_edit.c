@@ -28,14 +28,15 @@ void *node_strong_room(void *effects, size_t size)
  * steps run again after missing pages were fetched. */
 static uint64_t edit_seed(const struct node_task *task)
 {
-    const uint64_t words[] = {task->op.once.actor, task->op.once.stamp, task->coord.next.stamp};
+    const uint64_t words[] = {task->op.kv.once.actor, task->op.kv.once.stamp,
+                              task->coord.next.stamp};
 
     return hash_xxh64(0, words, sizeof(words));
 }
 
 enum status node_strong_edit(struct node *node, struct node_task *task, struct crdt_object *object)
 {
-    struct redis_edit edit = {.steps = task->op.body,
+    struct redis_edit edit = {.steps = task->op.kv.body,
                               .wall_ms =
                                   task->coord.wall_ms ? task->coord.wall_ms : node_wall_ms(node),
                               .seed = edit_seed(task),
@@ -68,7 +69,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
 struct slice node_strong_answers(const struct node_task *task)
 {
     /* What a command has taken out of a value is nowhere else. */
-    size_t most = task->op.type == TYPE_EDIT ? CRDT_ANSWERS_MAX : CRDT_ANSWERS_SHORT;
+    size_t most = task->op.kv.update == UPDATE_EDIT ? CRDT_ANSWERS_MAX : CRDT_ANSWERS_SHORT;
     SCRATCH struct crdt_object shown;
 
     if (crdt_object_decode(blob_slice(task->object), &shown) != STATUS_OK ||
@@ -109,15 +110,15 @@ static const char *saved_refusal(const struct op *op, const struct crdt_value *v
         return value->kind == CRDT_TOMBSTONE ? SAVED_SAME : NULL;
     if (present->kind == CRDT_TABLE && table_is_lock(present->body))
         return SAVED_KEPT;
-    if (op->etag_count > SAVED_REPLACES && op->etags[SAVED_REPLACES])
+    if (op->kv.archived.replaces)
         return NULL;
-    if (crdt_order_origin(order) == op->etags[SAVED_REVISION] ||
+    if (crdt_order_origin(order) == op->kv.archived.revision ||
         (present->kind == value->kind && present->expires == value->expires &&
          slice_equal(present->meta, value->meta) && slice_equal(present->body, value->body)))
         return SAVED_SAME;
     if (value->kind != CRDT_TOMBSTONE && saved_is_absent(object))
         return NULL;
-    return crdt_order_origin(order) > op->etags[SAVED_REVISION] ? SAVED_KEPT : NULL;
+    return crdt_order_origin(order) > op->kv.archived.revision ? SAVED_KEPT : NULL;
 }
 
 /* Drops the events of an archived table. They do not lead from what a watcher has seen to the
@@ -142,11 +143,11 @@ enum status node_strong_saved(struct node *node, struct node_task *task, struct 
                               const struct crdt_order *order)
 {
     const struct op *op = &task->op;
-    struct crdt_value value = {.kind = (uint8_t)op->etags[SAVED_KIND],
-                               .expires = op->ends_ms,
-                               .meta = op->meta,
-                               .body = op->body,
-                               .body_size = (uint32_t)op->body.size};
+    struct crdt_value value = {.kind = (uint8_t)op->kv.archived.type,
+                               .expires = op->kv.expires_ms,
+                               .meta = op->kv.meta,
+                               .body = op->kv.body,
+                               .body_size = (uint32_t)op->kv.body.size};
     uint8_t answer[CRDT_RESTORED_SIZE + 8] = CRDT_RESTORED;
     uint64_t revision = task->coord.next.stamp;
     const char *refusal;
@@ -164,7 +165,7 @@ enum status node_strong_saved(struct node *node, struct node_task *task, struct 
         return STATUS_BAD;
     status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, revision, &value);
     task->coord.adds_data = task->coord.is_created = status == STATUS_OK;
-    bytes_store_u64(answer + CRDT_RESTORED_SIZE, op->etags[SAVED_REVISION]);
+    bytes_store_u64(answer + CRDT_RESTORED_SIZE, op->kv.archived.revision);
     node_strong_answer(task, slice_of(answer, sizeof(answer)), revision);
     return status;
 }

@@ -210,7 +210,8 @@ void node_leases_mark(struct node *node, uint8_t *partitions)
 /* Asks the owners to end leases. Nobody waits for the answer: the next version of the row tells. */
 static void lease_propose(struct node *node, struct slice row_key, struct slice request)
 {
-    struct op op = {.kind = OP_UPDATE, .type = CRDT_TABLE, .is_brief = true, .body = request};
+    struct op op = {
+        .kind = OP_UPDATE, .kv.update = UPDATE_TABLE, .is_brief = true, .kv.body = request};
     struct node_task *task = node_task_new(node, TASK_CLIENT);
 
     if (!task)

@@ -113,9 +113,9 @@ static bool orphan_is_referenced(struct slice body, const uint8_t *name)
 static void orphan_check(struct node *node, struct orphan_scan *scan)
 {
     const struct orphan_chunk *first = &scan->first;
-    struct op op = {.ns = first->ns, .key = first->key, .body = writer_done(&scan->suspects)};
+    struct op op = {.ns = first->ns, .key = first->key, .kv.body = writer_done(&scan->suspects)};
 
-    if (op.body.size == 0)
+    if (op.kv.body.size == 0)
         return;
     node_gc_due_by(node, place_partition(node->place, first->prefix),
                    node->wall_ms + ORPHAN_AGAIN_MS);

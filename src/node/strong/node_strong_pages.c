@@ -390,9 +390,9 @@ static void pages_looked(struct node *node, struct node_task *child,
     if ((outcome->status == STATUS_OK || outcome->status == STATUS_MISSING) &&
         crdt_object_decode(outcome->object, &object) == STATUS_OK) {
         names = names_of(node, &object);
-        for (size_t at = 0; at < child->op.body.size; at += REDIS_PAGE_NAME)
-            if (!*names_slot(&names, child->op.body.data + at))
-                going_add(node, child, child->op.body.data + at);
+        for (size_t at = 0; at < child->op.kv.body.size; at += REDIS_PAGE_NAME)
+            if (!*names_slot(&names, child->op.kv.body.data + at))
+                going_add(node, child, child->op.kv.body.data + at);
     }
     node_task_end(node, child);
     going_run(node);
@@ -406,7 +406,7 @@ void node_pages_warm(struct node *node, struct slice ns, struct slice key, const
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true, .ns = ns};
 
     op.key = redis_page_row(key, name, row);
-    op.body = slice_of(name, REDIS_PAGE_NAME);
+    op.kv.body = slice_of(name, REDIS_PAGE_NAME);
     (void)page_task(node, &op, node_key_prefix(node, ns, key), 0, PAGE_WARMS);
 }
 
@@ -416,13 +416,13 @@ static bool page_ask(struct node *node, struct node_task *round, struct strong_p
     struct op op = {.kind = page->state == PAGE_WANTED ? OP_GET : OP_PUT,
                     .consistency = CONSISTENCY_QUORUM,
                     .sloppy = SLOPPY_NO,
-                    .ttl_ms = CRDT_EXPIRES_MAX, /* as long as the value names it */
+                    .kv.ttl_ms = CRDT_EXPIRES_MAX, /* as long as the value names it */
                     .ns = round->op.ns,
                     .key = redis_page_row(round->op.key, page->name, row),
                     .is_brief = true};
 
     if (op.kind == OP_PUT)
-        op.body = blob_slice(page->bytes);
+        op.kv.body = blob_slice(page->bytes);
     round->round.pages->open++;
     if (page_task(node, &op, round->hash_prefix, round->id,
                   (uint32_t)(page - round->round.pages->all) + 1))
@@ -505,7 +505,7 @@ struct node_task *node_pages_heard(struct node *node, struct node_task *child,
     if (child->page == PAGE_WARMS && status == STATUS_OK && page_open(outcome->object, &body)) {
         struct blob *bytes = blob_copy(body);
 
-        kept_put(node, child->op.body.data, bytes);
+        kept_put(node, child->op.kv.body.data, bytes);
         blob_drop(&bytes);
     }
     if (page && page->state == PAGE_WANTED && status == STATUS_OK) {

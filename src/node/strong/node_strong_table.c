@@ -63,8 +63,8 @@ enum status node_strong_table(struct node *node, struct node_task *task, struct 
         table.floor = table.latest > 1 ? table.latest : revision - 1;
     node_leases_elapsed(node, task, &table);
     events = table.event_count;
-    reply = effects_writer(node->fx, table_reply_room(&table, task->op.body));
-    is_changed = table_change(&table, task->op.body, revision, &reply);
+    reply = effects_writer(node->fx, table_reply_room(&table, task->op.kv.body));
+    is_changed = table_change(&table, task->op.kv.body, revision, &reply);
     task->coord.is_quiet = types && table.event_count == events && !table_is_over(&table);
     task->coord.is_created = table_reply_open(writer_done(&reply), &told) && told.end == TABLE_THEN;
     if (told.end == TABLE_FULL)

@@ -165,7 +165,7 @@ static void vote_take(struct node *node, struct node_task *task, enum status sta
                       struct slice row)
 {
     struct crdt_object *theirs = &node->object_b;
-    struct slice object = task->kind == TASK_PUT ? task->op.body : blob_slice(task->object);
+    struct slice object = task->kind == TASK_PUT ? task->op.kv.body : blob_slice(task->object);
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
     struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
     struct hash16 before;
@@ -190,7 +190,7 @@ static void vote_take(struct node *node, struct node_task *task, enum status sta
         status = node_write_object(node, task, object, theirs, &before);
     }
     if (!task->memory) /* what it points at ends with this step */
-        task->op.ns = task->op.key = task->op.body = SLICE_NONE;
+        task->op.ns = task->op.key = task->op.kv.body = SLICE_NONE;
     if (status != STATUS_OK)
         node_replica_stored(node, task, status);
 }

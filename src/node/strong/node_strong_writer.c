@@ -65,7 +65,7 @@ static uint64_t writer_edge(const struct node_task *round)
     list_for_each (&round->round.working, link) {
         const struct node_task *task = list_entry(link, struct node_task, in_load);
 
-        if (task->kind != TASK_OP || task->op.once.stamp == 0 || task->op.idempotency.size > 0 ||
+        if (task->kind != TASK_OP || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
             (edge && task->origin != edge))
             return 0;
         edge = task->origin;

@@ -89,7 +89,7 @@ static void txn_step(struct node *node, struct node_txn *txn)
     if (txn->phase == PHASE_WAIT && txn->client)
         ask.wall_ms = txn->client->op.wait_ms;
     if (txn->phase == PHASE_WAIT && txn->client)
-        ask.is_then = txn->client->op.is_on;
+        ask.is_then = txn->client->op.kv.txn.will_take;
     if (txn->phase == PHASE_COMMIT)
         ask.then = node_txn_rest(node, txn);
     if (txn->status == STATUS_OK || txn->phase >= PHASE_COMMIT)
@@ -132,8 +132,8 @@ static void txn_taken(struct node *node, struct node_txn *txn, struct txn_key *k
     key->holds = true; /* it says nothing about the others */
     if (txn->client && !txn->is_repeated) {
         txn->is_repeated = true;
-        txn->status = node_txn_repeated(node, txn->client->op.body, read_slice(in, reader_left(in)),
-                                        &txn->was_then);
+        txn->status = node_txn_repeated(node, txn->client->op.kv.body,
+                                        read_slice(in, reader_left(in)), &txn->was_then);
     }
 }
 
@@ -519,7 +519,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     enum status why = STATUS_OVERLOAD;
     struct node_txn *txn = NULL;
 
-    if (task->op.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
+    if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
         why = STATUS_TOO_LARGE;
     else if (node_txn_has_room(node))
         txn = node_txn_new(node, node_txn_once(node, task), &why);
@@ -532,7 +532,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     node_txn_allow(node, task, txn->count);
     task->txn = txn->number;
     txn->client = task;
-    txn->is_drop = task->op.is_on && !task->op.wait_ms;
+    txn->is_drop = task->op.kv.txn.is_drop;
     if (task->op.wait_ms || node_txn_reads(txn)) {
         txn_start(node, txn);
         node_txn_go(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_LOOK);
@@ -566,7 +566,7 @@ void node_txn_expired(struct node *node, struct node_task *task)
 void node_txn_help(struct node *node, const struct dot *name, struct slice ns, struct slice key)
 {
     const struct edit_step step = {.kind = EDIT_GET}; /* the key's part is not known yet */
-    struct txn_part part = {.ns = ns, .key = key, .type = TYPE_EDIT};
+    struct txn_part part = {.ns = ns, .key = key, .type = UPDATE_EDIT};
     uint8_t steps[EDIT_STEP_SIZE];
     struct writer out = writer_over(steps, sizeof(steps));
     enum status why;

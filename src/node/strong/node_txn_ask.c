@@ -210,14 +210,14 @@ bool node_txn_ask(struct node *node, struct node_txn *txn, uint32_t place,
     struct node_task *child;
     struct writer out = effects_writer(node->fx, TXN_ASK_SIZE + ask->then.size + ask->other.size);
     struct op op = {.kind = OP_UPDATE,
-                    .type = TYPE_TXN,
-                    .shows = true,
+                    .kv.update = UPDATE_TXN,
+                    .kv.returns_value = true,
                     .is_brief = true,
                     .ns = part.ns,
                     .key = part.key};
 
     txn_ask_put(&out, ask);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     child = node_own_task(
         node, &op, is_clients ? txn->client->deadline : node->now + END_US + txn_slack(node));
     if (!child)
@@ -315,7 +315,7 @@ bool node_txn_reads(const struct node_txn *txn)
     for (uint32_t i = 0; i < txn->count && is_reading; i++) {
         const struct txn_part *part = &txn->keys[i].part;
 
-        is_reading = part->type == TYPE_EDIT && part->then.size > 0 && part->other.size == 0 &&
+        is_reading = part->type == UPDATE_EDIT && part->then.size > 0 && part->other.size == 0 &&
                      redis_steps_only_read(part->then);
     }
     return is_reading;

@@ -165,7 +165,7 @@ struct txn_part node_draft_part(const struct txn_draft *draft)
     return (struct txn_part){
         .ns = slice_of(name.data, draft->ns_size),
         .key = slice_of(name.data + draft->ns_size + 1, name.size - draft->ns_size - 1),
-        .type = TYPE_EDIT};
+        .type = UPDATE_EDIT};
 }
 
 /* --- commands on a draft */

@@ -14,7 +14,7 @@
 struct node_task *node_script_alarm(struct node *node, uint64_t txn, uint64_t after)
 {
     struct node_task *task = node_task_new(node, TASK_CLIENT);
-    struct op op = {.kind = OP_UPDATE, .type = TYPE_TXN, .is_many = true};
+    struct op op = {.kind = OP_UPDATE, .kv.update = UPDATE_TXN, .kv.is_multi_row = true};
 
     if (!task || !node_task_keep(task, &op)) {
         if (task)

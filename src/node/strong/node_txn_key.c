@@ -49,10 +49,10 @@ bool node_txn_holds_up(struct node *node, struct node_task *task, const struct c
 
     if (order->lock.stamp == 0 || !node_task_runs(task))
         return false;
-    if (task->op.kind != OP_UPDATE || task->op.type != TYPE_TXN)
+    if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN)
         return !key_is_read_before(node, task, object, order) &&
                !node_drop_is_spared(node, task, order);
-    if (!txn_ask_take(task->op.body, &ask) || key_is_taken(order, &ask))
+    if (!txn_ask_take(task->op.kv.body, &ask) || key_is_taken(order, &ask))
         return false;
     if (node_drop_is_marked(&ask))
         node_drop_waits(node, task, &order->lock);
@@ -75,8 +75,8 @@ bool node_txn_waits(struct node *node, struct node_task *task, const struct crdt
     struct txn_ask ask;
     struct reader in;
 
-    if (task->op.kind != OP_UPDATE || task->op.type != TYPE_TXN ||
-        !txn_ask_take(task->op.body, &ask) || ask.step != TXN_WAIT)
+    if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN ||
+        !txn_ask_take(task->op.kv.body, &ask) || ask.step != TXN_WAIT)
         return false;
     in = reader_over(ask.then);
     if (task->coord.parked == 0)
@@ -103,13 +103,13 @@ static enum status key_run(struct node *node, struct node_task *task, struct crd
     struct op whole = task->op;
     enum status status = STATUS_NOT_MODIFIED;
 
-    task->op.type = ask->type;
-    task->op.body = is_then ? ask->then : ask->other;
+    task->op.kv.update = ask->type;
+    task->op.kv.body = is_then ? ask->then : ask->other;
     task->coord.wall_ms = ask->wall_ms;
     if (ask->type == TYPE_TABLE) {
-        task->op.body = key_table(node, ask, is_then ? TABLE_THEN_ACTS : TABLE_ELSE_ACTS);
+        task->op.kv.body = key_table(node, ask, is_then ? TABLE_THEN_ACTS : TABLE_ELSE_ACTS);
         status = node_strong_table(node, task, object);
-    } else if (task->op.body.size > 0) {
+    } else if (task->op.kv.body.size > 0) {
         status = node_strong_edit(node, task, object);
     } else {
         node_strong_answer(task, SLICE_NONE, task->coord.next.stamp);
@@ -206,7 +206,7 @@ static enum status key_take(struct node *node, struct node_task *task, struct cr
         return then;
     holds = ask->type == TYPE_TABLE ? key_table_holds(node, object, ask)
                                     : then != STATUS_OK || key_text_holds(task);
-    if (!holds && ask->type == TYPE_EDIT)
+    if (!holds && ask->type == UPDATE_EDIT)
         answers = key_answer(task);
     out = effects_writer(node->fx, 19 + answers.size);
     write_u8(&out, holds);
@@ -324,7 +324,7 @@ enum status node_txn_key(struct node *node, struct node_task *task, struct crdt_
     struct txn_ask ask;
     enum status status;
 
-    ensure(txn_ask_take(task->op.body, &ask)); /* node_update_is_sound */
+    ensure(txn_ask_take(task->op.kv.body, &ask)); /* node_update_is_sound */
     task->coord.is_quiet = true;
     task->coord.is_created = false;
     if (ask.step == TXN_COMMIT || ask.step == TXN_ABORT) {

@@ -46,11 +46,11 @@ struct slice node_txn_once(struct node *node, struct node_task *task)
 {
     const struct edit_step before = {.kind = EDIT_GET};
     const struct edit_step fresh = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
-    struct slice request = task->op.body;
+    struct slice request = task->op.kv.body;
     struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
     uint8_t value[2][ONCE_SIZE], steps[2][3 * EDIT_STEP_SIZE + ONCE_SIZE];
     char name[5 + 2 * sizeof(struct hash16)] = "once-"; /* longer than the name of a record */
-    struct txn_part part = {.ns = slice_text(TXN_SPACE), .type = TYPE_EDIT};
+    struct txn_part part = {.ns = slice_text(TXN_SPACE), .type = UPDATE_EDIT};
     struct writer out;
     uint8_t replicas;
 

@@ -24,7 +24,7 @@
 static bool script_is_part(const struct txn_part *part)
 {
     return store_name_is_sound(part->key) && !store_name_is_element(part->key) &&
-           part->type == TYPE_EDIT && node_update_is_part(TYPE_EDIT, part->then, part->other);
+           part->type == UPDATE_EDIT && node_update_is_part(UPDATE_EDIT, part->then, part->other);
 }
 
 /* Takes the condition from the front of steps. False: the draft has changed. */
@@ -42,7 +42,7 @@ static bool script_is_same(const struct txn_draft *draft, struct slice *steps)
 /* The script goes on then, or it begins anew. */
 static void script_answer(struct node *node, struct node_task *task, struct txn_draft *draft)
 {
-    struct reader in = reader_over(task->op.body);
+    struct reader in = reader_over(task->op.kv.body);
     struct edit_answer stop = {.kind = ANSWER_STOP};
     uint8_t room[EDIT_ANSWER_SIZE];
     struct writer out = writer_over(room, sizeof(room));
@@ -78,7 +78,7 @@ static void script_answer(struct node *node, struct node_task *task, struct txn_
 /* Drafts that will be asked for soon are read beside the one that is. */
 static void script_ask(struct node *node, struct node_task *task)
 {
-    struct reader in = reader_over(task->op.body);
+    struct reader in = reader_over(task->op.kv.body);
     struct txn_part first, next;
     struct txn_draft *draft = NULL;
     bool is_sound = txn_part_take(&in, &first) && script_is_part(&first);
@@ -160,10 +160,10 @@ static void script_read(struct node *node, struct node_txn *txn)
 static struct txn_script *script_take(struct node *node, struct txn_drafts *drafts,
                                       struct node_task *task)
 {
-    uint32_t count = txn_count(task->op.body);
+    uint32_t count = txn_count(task->op.kv.body);
     struct txn_script *script =
         count > 0 ? calloc(1, sizeof(*script) + count * sizeof(*script->parts)) : NULL;
-    struct reader in = reader_over(task->op.body);
+    struct reader in = reader_over(task->op.kv.body);
 
     if (!script)
         return NULL;
@@ -171,7 +171,7 @@ static struct txn_script *script_take(struct node *node, struct txn_drafts *draf
     list_init(&script->in_all);
     list_push_back(&drafts->scripts, &script->in_all);
     script->task = task;
-    script->writes = task->op.is_on; /* it asks for the locks even if it only reads */
+    script->writes = task->op.kv.txn.locks_reads; /* it asks for the locks even if it only reads */
     script->memory = blob_take(task->memory);
     for (uint32_t i = 0; i < count; i++) {
         struct txn_part part;
@@ -346,9 +346,9 @@ static bool script_expired(struct node *node, struct node_task *task)
 {
     struct node_txn *txn = node_txn_find(node, task->txn);
 
-    if (task->op.script == SCRIPT_NONE && txn && txn->alarm != task)
+    if (task->op.kv.txn.script == SCRIPT_NONE && txn && txn->alarm != task)
         return false;
-    if (task->op.script == SCRIPT_NONE) { /* scripts have taken too long */
+    if (task->op.kv.txn.script == SCRIPT_NONE) { /* scripts have taken too long */
         if (txn) {
             node_script_resume(node, txn);
         } else if (node->now < node_drafts(node)->heard + RUN_US) {
@@ -398,12 +398,12 @@ void node_script_begin(struct node *node, struct node_task *task)
         node->txns->scripts = &scripts;
     if (!drafts) {
         node_script_fail(node, task, STATUS_OVERLOAD, OUTCOME_NOT_STORED);
-    } else if (task->op.script == SCRIPT_FIRST && drafts->running > 0) {
+    } else if (task->op.kv.txn.script == SCRIPT_FIRST && drafts->running > 0) {
         script_line_up(node, task);
     } else {
         drafts->heard = node->now;
-        drafts->running -= task->op.script != SCRIPT_FIRST && drafts->running > 0;
-        if (task->op.script == SCRIPT_END)
+        drafts->running -= task->op.kv.txn.script != SCRIPT_FIRST && drafts->running > 0;
+        if (task->op.kv.txn.script == SCRIPT_END)
             script_end(node, task);
         else
             script_ask(node, task);

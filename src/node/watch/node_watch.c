@@ -32,7 +32,8 @@ static void watch_hear(struct node *node, const struct node_watch *watch,
 
     ensure(last->kind == EFFECT_REPLY && last->reply.result == result);
     node->fx->count--;
-    if (result->key.size > 0 || result->event == WATCH_READY || result->event == WATCH_RESET)
+    if (result->watch.key.size > 0 || result->watch.event == WATCH_READY ||
+        result->watch.event == WATCH_RESET)
         node->above->key_changed(node, watch->id, result);
 }
 
@@ -49,7 +50,7 @@ void node_watch_said(struct node *node, struct node_watch *watch, struct result 
     result->kind = OP_WATCH;
     result->status = STATUS_OK;
     result->is_more = watch->until == 0;
-    result->cursor =
+    result->watch.cursor =
         (struct watch_cursor){.stamp = stamp, .missing = watch->missing, .scope = watch->scope};
     watch->said = node->now;
     if (watch->is_ours) {
@@ -68,7 +69,7 @@ struct result *node_watch_say(struct node *node, struct node_watch *watch, enum 
     static const struct op op = {.kind = OP_WATCH};
     struct result *result = node_reply_client(node, &op, watch->ticket, &outcome);
 
-    result->event = event; /* which a watch of our own looks at now */
+    result->watch.event = event; /* which a watch of our own looks at now */
     node_watch_said(node, watch, result);
     metric_add(&node->metrics, METRIC_WATCH_RESETS, event == WATCH_RESET);
     return result;
@@ -95,6 +96,8 @@ static struct node_watch *watch_new(const struct op *op, uint32_t keys)
 
     if (!watch)
         return NULL;
+    if (op->kind == OP_WATCH)
+        watch->start = op->watch.cursor;
     watch->key_max = keys;
     watch->told = keys <= 1 ? NULL : calloc(NODE_WATCH_TOLD, sizeof(*watch->told));
     if ((keys > 1 && !watch->told) || !node_op_keep(&watch->op, &watch->memory, op)) {
@@ -150,7 +153,7 @@ void node_watch_end(struct node *node, struct node_watch *watch)
 /* Notes what this very peer committed behind a cursor. */
 static void watch_catch_up(struct node *node, const struct node_watch *watch)
 {
-    uint64_t since = watch->op.cursor.stamp, prefix;
+    uint64_t since = watch->start.stamp, prefix;
     const struct node_watch_row *row;
     struct slice ns, name;
 

@@ -29,7 +29,7 @@ void node_watches_delete(struct node *node);
 /* Where a watcher stands that knows what a listing shows which is about to begin. What is committed
  * before a peer reads its part is in it, what comes later has a later stamp: the question brings
  * ours along. */
-void node_watch_here(struct node *node, struct op *op);
+struct watch_cursor node_watch_here(struct node *node, const struct op *op);
 
 /* --- node_watch_log.c */
 

@@ -32,7 +32,7 @@ static bool far_is_wanted(const struct node *node, const struct node_watch *watc
 
 static struct slice far_wanted(struct node *node, const struct op *op)
 {
-    struct slice prefix = op->kind == OP_GET ? op->key : op->prefix;
+    struct slice prefix = op_key_prefix(op);
     size_t size = 3 + op->ns.size + prefix.size;
     struct writer out = effects_writer(node->fx, size);
 
@@ -179,7 +179,7 @@ static void far_asked(struct node *node, uint64_t peer, const struct message_wat
     }
     if (!watch) {
         op.ns = read_slice(&in, read_u8(&in));
-        op.prefix = read_slice(&in, read_u16(&in));
+        op.watch.prefix = read_slice(&in, read_u16(&in));
         watch = in.is_bad ? NULL : node_watch_add(node, &op, 0);
         if (!watch)
             return; /* it asks somebody else */

@@ -62,7 +62,7 @@ static void watch_count_peer(struct node *node, const struct node_watch *watch, 
     }
     count->heard++;
     count->heard_hash = hash_xxh64(count->heard_hash, &id8, sizeof(id8));
-    count->known += tells->floor <= watch->op.cursor.stamp;
+    count->known += tells->floor <= watch->start.stamp;
     if (watch->turn && tells->turn > watch->turn)
         return;
     count->whole += watch->turn != 0;
@@ -136,14 +136,15 @@ static uint8_t watch_missing(uint32_t count)
 static uint64_t watch_scope(const struct node *node, const struct op *op)
 {
     uint64_t scope = hash_xxh64(node->watches->layout, op->ns.data, op->ns.size);
+    struct slice prefix = op_key_prefix(op);
 
-    return hash_xxh64(scope, op->prefix.data, op->prefix.size);
+    return hash_xxh64(scope, prefix.data, prefix.size);
 }
 
-void node_watch_here(struct node *node, struct op *op)
+struct watch_cursor node_watch_here(struct node *node, const struct op *op)
 {
     (void)node_watch_layout(node);
-    op->cursor = (struct watch_cursor){.stamp = node_stamp(node), .scope = watch_scope(node, op)};
+    return (struct watch_cursor){.stamp = node_stamp(node), .scope = watch_scope(node, op)};
 }
 
 /* All is told from here on. A cursor saves the `reset` if enough owners have told all before it and
@@ -151,7 +152,7 @@ void node_watch_here(struct node *node, struct op *op)
 static void watch_go_live(struct node *node, struct node_watch *watch,
                           const struct watch_count *count, uint32_t spare)
 {
-    const struct watch_cursor *cursor = &watch->op.cursor;
+    const struct watch_cursor *cursor = &watch->start;
     bool is_new = watch->turn == 0, is_ours;
     uint32_t missing = count->listed - count->known + cursor->missing;
 
@@ -174,7 +175,8 @@ static void watch_go_live(struct node *node, struct node_watch *watch,
         return;
     }
     if (!is_new || (cursor->stamp && (!is_ours || missing > spare)))
-        node_watch_say(node, watch, WATCH_RESET)->reason = is_ours ? REASON_OLD : REASON_UNKNOWN;
+        node_watch_say(node, watch, WATCH_RESET)->watch.reason =
+            is_ours ? REASON_OLD : REASON_UNKNOWN;
     if (is_new)
         (void)node_watch_say(node, watch, WATCH_READY);
 }
@@ -196,7 +198,7 @@ static void watch_judge(struct node *node, struct node_watch *watch)
         return;
     }
     if (!watch->unsure && watch->turn && watch->is_ours) /* client-side caches may go stale now */
-        node->above->key_changed(node, watch->id, &(struct result){.event = WATCH_BEAT});
+        node->above->key_changed(node, watch->id, &(struct result){.watch.event = WATCH_BEAT});
     if (!watch->unsure)
         watch->unsure = node->now;
     if ((count.listed - count.heard > spare && !watch_is_covered(node, watch, &count, false)) ||

@@ -97,7 +97,7 @@ static bool watch_has_room(const struct node_watch *watch)
 {
     return watch->op.kind == OP_GET ||
            (watch->turn != 0 &&
-            watch->ahead < (watch->op.shows ? WATCH_AHEAD_VALUES : WATCH_AHEAD_MAX));
+            watch->ahead < (watch->op.watch.with_values ? WATCH_AHEAD_VALUES : WATCH_AHEAD_MAX));
 }
 
 static void watch_reads(struct node_watch *watch, struct node_watch_key *key, uint64_t read)
@@ -127,7 +127,7 @@ static void watch_share(struct node *node, const struct node_watch_key *shared, 
  * gone, when this returns. */
 static bool watch_read_one(struct node *node, struct node_watch *watch)
 {
-    struct op op = {.kind = OP_GET, .ns = watch->op.ns, .has_siblings = true};
+    struct op op = {.kind = OP_GET, .ns = watch->op.ns, .kv.has_siblings = true};
     struct node_watch_key *key = watch->keys;
     struct node_task *task;
 
@@ -167,7 +167,7 @@ void node_watch_read(struct node *node, uint64_t id)
     node->watches->is_reading = true;
     if (watch && watch->is_lost && watch_has_room(watch)) {
         watch->is_lost = false;
-        node_watch_say(node, watch, WATCH_RESET)->reason = REASON_OVERFLOW;
+        node_watch_say(node, watch, WATCH_RESET)->watch.reason = REASON_OVERFLOW;
         watch = node_watch_find(node, id);
     }
     while (watch && watch_read_one(node, watch))

@@ -24,7 +24,7 @@ static struct slice watch_wanted(struct node *node)
         out = writer_over(out.data, WATCH_WANTED_MAX);
         for (uint32_t i = 0; i < watches->count; i++) {
             const struct op *op = &watches->items[i]->op;
-            struct slice prefix = round ? SLICE_NONE : op->kind == OP_GET ? op->key : op->prefix;
+            struct slice prefix = round ? SLICE_NONE : op_key_prefix(op);
 
             write_u8(&out, (uint8_t)op->ns.size);
             write_slice(&out, op->ns);
@@ -43,8 +43,8 @@ static uint64_t watch_since(const struct node *node)
     for (uint32_t i = 0; i < node->watches->count; i++) {
         const struct node_watch *watch = node->watches->items[i];
 
-        if (!watch->turn && watch->op.cursor.stamp && (!since || watch->op.cursor.stamp < since))
-            since = watch->op.cursor.stamp;
+        if (!watch->turn && watch->start.stamp && (!since || watch->start.stamp < since))
+            since = watch->start.stamp;
     }
     return since;
 }
@@ -85,9 +85,9 @@ void node_watch_note_one(struct node *node, struct node_watch *watch, struct sli
         .is_part = is_part,
         .is_expired = !is_part && row->fingerprint == 0}; /* as node_watch_expired sends it */
     bool is_its = watch->op.kind == OP_GET ? slice_equal(key, watch->op.key)
-                                           : slice_has_prefix(key, watch->op.prefix);
+                                           : slice_has_prefix(key, watch->op.watch.prefix);
 
-    if (!is_its || !(watch->turn || watch->op.cursor.stamp))
+    if (!is_its || !(watch->turn || watch->start.stamp))
         return;
     if (watch->origin)
         node_far_tell(node, watch, name, row);

@@ -57,15 +57,15 @@ static void watch_tell(struct node *node, struct node_watch *watch, const struct
 
     if (result->value_count > 1) /* parts of one counter are one value */
         result->value_count = crdt_object_live_count(&node->object_c);
-    result->event = result->status == STATUS_MISSING ? WATCH_DELETE
-                    : result->value_count > 1        ? WATCH_CONFLICT
-                                                     : WATCH_PUT;
+    result->watch.event = result->status == STATUS_MISSING ? WATCH_DELETE
+                          : result->value_count > 1        ? WATCH_CONFLICT
+                                                           : WATCH_PUT;
     /* A tombstone that expires far in the future was left by WATCH, not by an expiry. */
     if ((winner && winner->is_tombstone && winner->expires_ms &&
          winner->expires_ms <= node_wall_ms(node) + EDIT_HOLD_MS / 2) ||
-        (result->event == WATCH_DELETE && is_expired))
-        result->reason = REASON_EXPIRED;
-    result->key = op->key;
+        (result->watch.event == WATCH_DELETE && is_expired))
+        result->watch.reason = REASON_EXPIRED;
+    result->watch.key = op->key;
     node_watch_said(node, watch, result);
 }
 

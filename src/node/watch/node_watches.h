@@ -46,6 +46,7 @@ struct node_watch {
     ticket ticket;
     struct op op; /* OP_WATCH, or the OP_GET that waits */
     struct blob *memory;
+    struct watch_cursor start; /* the cursor of an OP_WATCH; otherwise zero */
     instant until;   /* when it is answered in any case; 0: it does not wait, but goes on */
     uint32_t number; /* the first list that names its keys */
     uint32_t turn;   /* 0: not live. Streams that began after it are not whole */

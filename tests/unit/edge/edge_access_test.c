@@ -84,12 +84,12 @@ static bool steps_write(struct slice steps)
 
 static bool op_writes(const struct op *op)
 {
-    struct reader in = reader_over(op->body);
+    struct reader in = reader_over(op->kv.body);
     struct txn_part part;
 
-    if (op->kind == OP_UPDATE && op->type == TYPE_EDIT)
-        return steps_write(op->body);
-    if (op->kind == OP_UPDATE && op->type == TYPE_TXN) {
+    if (op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT)
+        return steps_write(op->kv.body);
+    if (op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN) {
         while (txn_part_take(&in, &part))
             if (steps_write(part.then))
                 return true;
@@ -123,7 +123,7 @@ static void check_op(const struct attempt *attempt, const struct op *op)
 {
     const struct caller *caller = attempt->caller;
 
-    if (op->kind == OP_SUBSCRIBE && !op->is_on)
+    if (op->kind == OP_SUBSCRIBE && !op->subscribe.is_subscribe)
         return; /* unsubscribing */
     EXPECT(attempt, has_scope(caller, SCOPE_READ) || has_scope(caller, SCOPE_WRITE));
     EXPECT(attempt, has_scope(caller, SCOPE_WRITE) || !op_writes(op));
@@ -365,7 +365,7 @@ static void try_request(const struct listener *listener, const struct edge_route
         reply = client_take(&client);
         is_refused = strncmp(reply, "HTTP/1.1 401", 12) == 0 || strstr(reply, "HTTP/1.1 403");
         if (has_op && client.op.key.size == 0)
-            is_covered = slice_has_prefix(client.op.prefix, slice_text("mine"));
+            is_covered = slice_has_prefix(client.op.list.prefix, slice_text("mine"));
         if (route->scope != SCOPE_NONE && caller->prefix[0]
                 ? (has_op && !is_covered) || strstr(reply, "HTTP/1.1 2")
                 : is_refused == is_allowed || (has_op && !is_allowed))

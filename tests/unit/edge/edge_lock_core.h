@@ -24,10 +24,10 @@ static inline bool core_answer(struct table_core *core, struct client *client, i
     struct result_value value = {.type = TYPE_TABLE, .body = slice_of(core->value, core->size)};
     struct result result = {.kind = client->op.kind, .value_count = 1, .values = &value};
 
-    if (client->op.kind == OP_UPDATE && client->op.type == TYPE_TABLE) {
-        assert_true(client->op.shows);
+    if (client->op.kind == OP_UPDATE && client->op.kv.update == UPDATE_TABLE) {
+        assert_true(client->op.kv.returns_value);
         value.type = TYPE_VALUE;
-        value.body = table_core_change(core, client->op.body);
+        value.body = table_core_change(core, client->op.kv.body);
     } else if (client->op.kind != OP_GET) {
         result.value_count = 0;
     } else if (core->size == 0) {

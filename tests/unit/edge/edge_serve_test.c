@@ -31,7 +31,7 @@ TEST(test_continue_waits_for_earlier_answers)
     assert_false(client_send(&client, ""));
     assert_has(client_take(&client), "HTTP/1.1 100 Continue\r\n\r\n");
     assert_true(client_send(&client, "hi"));
-    assert_slice(client.op.body, "hi");
+    assert_slice(client.op.kv.body, "hi");
     client_close(&client);
 }
 

@@ -23,10 +23,10 @@ NET_MAYBE ticket channel_listen(struct net *net, unsigned index, uint64_t client
                                 enum listen_kind kind, const char *name)
 {
     struct op op = {.kind = OP_SUBSCRIBE,
-                    .is_on = true,
-                    .listen = kind,
-                    .token = client,
-                    .body = channel_name(name)};
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = kind,
+                    .subscribe.subscriber = client,
+                    .subscribe.names = channel_name(name)};
 
     return net_ask(net, index, &op);
 }
@@ -34,16 +34,18 @@ NET_MAYBE ticket channel_listen(struct net *net, unsigned index, uint64_t client
 NET_MAYBE void channel_leave(struct net *net, unsigned index, uint64_t client,
                              enum listen_kind kind, const char *name)
 {
-    struct op op = {.kind = OP_SUBSCRIBE, .listen = kind, .token = client};
+    struct op op = {.kind = OP_SUBSCRIBE, .subscribe.listen = kind, .subscribe.subscriber = client};
 
     if (name)
-        op.body = channel_name(name);
+        op.subscribe.names = channel_name(name);
     (void)net_ask(net, index, &op);
 }
 
 NET_MAYBE struct op channel_say(const char *channel, const char *body)
 {
-    return (struct op){.kind = OP_PUBLISH, .key = slice_text(channel), .body = slice_text(body)};
+    return (struct op){.kind = OP_PUBLISH,
+                       .publish.channel = slice_text(channel),
+                       .publish.message = slice_text(body)};
 }
 
 /* Says something, and returns how many heard it. */

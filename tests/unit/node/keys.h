@@ -7,7 +7,7 @@
 NET_MAYBE const struct net_reply *step(struct net *net, unsigned through, enum key_step what,
                                        uint16_t id)
 {
-    struct op op = {.kind = OP_KEYS, .key_step = what, .key_id = id};
+    struct op op = {.kind = OP_KEYS, .keys.step = what, .keys.id = id};
 
     memset(&net->reply, 0, sizeof(net->reply));
     return net_do(net, through, &op);
@@ -16,7 +16,7 @@ NET_MAYBE const struct net_reply *step(struct net *net, unsigned through, enum k
 NET_MAYBE const struct net_reply *forced(struct net *net, unsigned through, enum key_step what,
                                          uint16_t id)
 {
-    struct op op = {.kind = OP_KEYS, .key_step = what, .key_id = id, .is_on = true};
+    struct op op = {.kind = OP_KEYS, .keys.step = what, .keys.id = id, .keys.is_forced = true};
 
     memset(&net->reply, 0, sizeof(net->reply));
     return net_do(net, through, &op);

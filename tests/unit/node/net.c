@@ -208,7 +208,7 @@ struct op net_op(enum op_kind kind, const char *key, const char *body)
     return (struct op){.kind = kind,
                        .ns = slice_text("n"),
                        .key = slice_text(key),
-                       .body = body ? slice_text(body) : SLICE_NONE};
+                       .kv.body = body ? slice_text(body) : SLICE_NONE};
 }
 
 const struct net_reply *net_put(struct net *net, unsigned index, const char *key, const char *body)

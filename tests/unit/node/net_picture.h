@@ -43,16 +43,22 @@ NET_MAYBE void net_reply_picture(struct net_picture *picture, const struct resul
 
 NET_MAYBE void net_reply_shared(struct net_reply *reply, const struct result *result)
 {
-    if (result->mesh)
+    bool has_jobs =
+        result->kind == OP_JOBS || result->kind == OP_ERASE || result->kind == OP_DELETE;
+
+    if (result->kind == OP_MESH && result->mesh)
         net_reply_picture(&reply->picture, result->mesh);
-    reply->job_count = result->job_count;
-    for (uint32_t i = 0; i < result->job_count && i < 16; i++)
-        reply->jobs[i] = result->jobs[i];
+    reply->job_count = has_jobs ? result->jobs.count : 0;
+    for (uint32_t i = 0; i < reply->job_count && i < 16; i++)
+        reply->jobs[i] = result->jobs.items[i];
     reply->silent = result->silent_count;
-    reply->is_counting = result->is_counting;
-    reply->space_count = result->space_count;
-    for (uint32_t i = 0; i < result->space_count && i < 8; i++) {
-        const struct result_space *space = &result->spaces[i];
+    if (result->kind != OP_SPACE_GET && result->kind != OP_SPACE_PUT &&
+        result->kind != OP_SPACE_LIST)
+        return;
+    reply->is_counting = result->spaces.is_counting;
+    reply->space_count = result->spaces.count;
+    for (uint32_t i = 0; i < result->spaces.count && i < 8; i++) {
+        const struct result_space *space = &result->spaces.items[i];
 
         (void)snprintf(reply->spaces[i].name, sizeof(reply->spaces[i].name), "%.*s",
                        (int)space->name.size, (const char *)space->name.data);

@@ -165,10 +165,10 @@ static void net_pack(struct net *net, const struct result *result)
 {
     struct writer out = writer_over(net->packed, sizeof(net->packed));
 
-    for (uint32_t i = 0; result->kind == OP_SCAN && i < result->item_count; i++)
-        row_write(&out, &(struct row){.ns = result->items[i].ns,
-                                      .name = result->items[i].key,
-                                      .object = result->items[i].object});
+    for (uint32_t i = 0; result->kind == OP_SCAN && i < result->scan.item_count; i++)
+        row_write(&out, &(struct row){.ns = result->scan.items[i].ns,
+                                      .name = result->scan.items[i].key,
+                                      .object = result->scan.items[i].object});
     assert_false(out.is_full);
     if (result->kind == OP_SCAN)
         net->packed_size = out.size;
@@ -188,13 +188,16 @@ static void net_row_shown(struct net_reply *reply, uint32_t at, const struct res
 
 static void net_replied_keys(struct net_reply *reply, const struct result *result)
 {
-    reply->keys = result->key_count;
-    memcpy(reply->key_ids, result->keys, sizeof(reply->key_ids));
-    reply->key_missing = 0;
-    if (result->invite.size)
-        memcpy(reply->invite, result->invite.data, result->invite.size);
-    for (uint32_t i = 0; i < result->key_member_count; i++)
-        reply->key_missing += result->key_members[i].ack != KEY_ACKNOWLEDGED;
+    reply->keys = result->keys.count;
+    memcpy(reply->key_ids, result->keys.ids, sizeof(reply->key_ids));
+    for (uint32_t i = 0; i < result->keys.member_count; i++)
+        reply->key_missing += result->keys.members[i].ack != KEY_ACKNOWLEDGED;
+}
+
+static void net_name_shown(char name[32], struct slice key)
+{
+    if (key.size > 0)
+        memcpy(name, key.data, key.size < 31 ? key.size : 31);
 }
 
 static void net_replied_event(struct net *net, const struct effect *effect)
@@ -205,25 +208,18 @@ static void net_replied_event(struct net *net, const struct effect *effect)
 
     assert_true(net->told_count < NET_TOLD);
     *told = (struct net_told){.ticket = effect->reply.ticket,
-                              .event = result->event,
-                              .reason = result->reason,
-                              .cursor = result->cursor};
-    if (result->key.size)
-        memcpy(told->key, result->key.data, result->key.size < 31 ? result->key.size : 31);
+                              .event = result->watch.event,
+                              .reason = result->watch.reason,
+                              .cursor = result->watch.cursor};
+    net_name_shown(told->key, result->watch.key);
     if (body.size)
         memcpy(told->body, body.data, body.size < 31 ? body.size : 31);
-}
-
-static void net_name_shown(char name[32], struct slice key)
-{
-    if (key.size > 0)
-        memcpy(name, key.data, key.size < 31 ? key.size : 31);
 }
 
 /* Something that a client hears which listens to channels. */
 static void net_replied_heard(struct net *net, const struct effect *effect)
 {
-    const struct result_heard *heard = effect->reply.result->heard;
+    const struct result_heard *heard = effect->reply.result->publish.heard;
     struct net_told *told = &net->told[net->told_count++];
 
     assert_true(net->told_count < NET_TOLD);
@@ -232,18 +228,12 @@ static void net_replied_heard(struct net *net, const struct effect *effect)
     net_name_shown(told->body, heard->body);
 }
 
-/* Who owns a key, and which cells there are. */
-static void net_places_shown(struct net_reply *reply, const struct result *result)
+static void net_cells_shown(struct net_reply *reply, const struct result_cell *cells,
+                            uint32_t count)
 {
-    reply->split = result->cluster ? result->cluster->siblings : 0;
-    reply->siblings = result->item_count ? result->items[0].siblings : 0;
-    for (uint32_t i = 0; i < result->owner_count && i < NET_PEERS; i++) {
-        reply->hints[i] = result->owners[i].hints;
-        reply->owned_by[i] = result->owners[i].name;
-    }
-    reply->cell_count = result->cell_count;
-    for (uint32_t i = 0; i < result->cell_count && i < NET_PEERS; i++)
-        reply->cells[i] = result->cells[i];
+    reply->cell_count = count;
+    for (uint32_t i = 0; i < count && i < NET_PEERS; i++)
+        reply->cells[i] = cells[i];
 }
 
 static void net_body_shown(char into[256], struct slice body)
@@ -255,10 +245,95 @@ static void net_body_shown(char into[256], struct slice body)
 /* Who listens to what. */
 static void net_channels_shown(struct net_reply *reply, const struct result *result)
 {
-    reply->channels = result->channel_count;
-    for (uint32_t i = 0; i < result->channel_count && i < 64; i++) {
-        net_name_shown(reply->names[i], result->channels[i].name);
-        reply->numbers[i] = result->channels[i].count;
+    reply->channels = result->channels.count;
+    for (uint32_t i = 0; i < result->channels.count && i < 64; i++) {
+        net_name_shown(reply->names[i], result->channels.items[i].name);
+        reply->numbers[i] = result->channels.items[i].count;
+    }
+}
+
+static void net_items_shown(struct net_reply *reply, const struct result_item *items,
+                            uint32_t count)
+{
+    reply->items = count;
+    reply->siblings = count ? items[0].siblings : 0;
+    for (uint32_t i = 0; i < count && i < 64; i++) {
+        net_name_shown(reply->names[i], items[i].key);
+        if (i < NET_VALUES)
+            net_body_shown(reply->bodies[i], items[i].value.body);
+    }
+}
+
+static void net_scan_shown(struct net_reply *reply, const struct result_scan *scan)
+{
+    net_items_shown(reply, scan->items, scan->item_count);
+    for (uint32_t i = 0; i < scan->item_count && i < 64; i++)
+        net_row_shown(reply, i, &scan->items[i]);
+    reply->is_truncated = scan->is_truncated;
+    reply->partition = scan->partition;
+    reply->next_size = scan->next.size;
+    if (scan->next.size)
+        memcpy(reply->next, scan->next.data, scan->next.size);
+}
+
+/* Copies the part of a result that depends on its kind. */
+static void net_family_shown(struct net_reply *reply, const struct result *result)
+{
+    switch ((int)result->kind) {
+    case OP_LIST:
+        net_items_shown(reply, result->list.items, result->list.item_count);
+        reply->cursor = result->list.cursor;
+        reply->is_truncated = result->list.is_truncated;
+        break;
+    case OP_WATCH:
+        reply->cursor = result->watch.cursor;
+        net_name_shown(reply->names[0], result->watch.key);
+        break;
+    case OP_SCAN:
+        net_scan_shown(reply, &result->scan);
+        break;
+    case OP_RESTORE:
+        net_name_shown(reply->names[0], result->restore.refused_key);
+        net_items_shown(reply, result->restore.items, result->restore.item_count);
+        reply->number = result->restore.kept_count;
+        reply->rows_stored = result->restore.row_count;
+        reply->rows_known = result->restore.known_count;
+        break;
+    case OP_LOOKUP:
+        reply->partition = result->lookup.partition;
+        reply->owners = result->lookup.owner_count;
+        for (uint32_t i = 0; i < reply->owners && i < NET_PEERS; i++) {
+            reply->hints[i] = result->lookup.owners[i].hints;
+            reply->owned_by[i] = result->lookup.owners[i].name;
+        }
+        break;
+    case OP_MEMBERS:
+    case OP_CLUSTER:
+    case OP_READY:
+    case OP_METRICS:
+        reply->members = result->view.member_count;
+        net_cells_shown(reply, result->view.cells, result->view.cell_count);
+        if (result->view.cluster)
+            reply->cluster = *result->view.cluster;
+        reply->split = reply->cluster.siblings;
+        break;
+    case OP_PUBLISH:
+        reply->number = result->publish.receivers;
+        break;
+    case OP_SUBSCRIBE:
+    case OP_CHANNELS:
+        reply->number = result->channels.subscriptions;
+        net_channels_shown(reply, result);
+        break;
+    case OP_KEYS:
+        net_replied_keys(reply, result);
+        net_cells_shown(reply, result->keys.cells, result->keys.cell_count);
+        break;
+    case OP_INVITE:
+        reply->expires_ms = result->invite.expires_ms;
+        if (result->invite.secret.size)
+            memcpy(reply->invite, result->invite.secret.data, result->invite.secret.size);
+        break;
     }
 }
 
@@ -268,11 +343,10 @@ static void net_replied(struct net *net, const struct effect *effect)
     struct net_reply *reply = &net->reply;
 
     *reply = (struct net_reply){.ticket = effect->reply.ticket,
-                                .cursor = result->cursor,
                                 .status = result->status,
                                 .outcome = result->outcome,
                                 .is_created = result->is_created,
-                                .is_truncated = result->is_truncated,
+                                .is_truncated = result->has_more_elements,
                                 .is_true = result->is_true,
                                 .types = result->types,
                                 .number = result->number,
@@ -283,9 +357,6 @@ static void net_replied(struct net *net, const struct effect *effect)
                                 .expires_ms = result->value_count ? result->values[0].expires_ms
                                                                   : result->expires_ms,
                                 .values = result->value_count,
-                                .items = result->item_count,
-                                .owners = result->owner_count,
-                                .members = result->member_count,
                                 .route_count = result->route_count,
                                 .context_size = result->context.size,
                                 .session_size = result->session.size};
@@ -299,35 +370,17 @@ static void net_replied(struct net *net, const struct effect *effect)
     }
     for (uint8_t i = 0; i < result->route_count; i++)
         reply->route[i] = (reply->hops[i] = result->route[i]).roles;
-    net_places_shown(reply, result);
     for (uint32_t i = 0; i < result->value_count && i < NET_VALUES; i++) {
         net_body_shown(reply->bodies[i], result->values[i].body);
         reply->etags[i] = result->values[i].etag;
     }
-    net_name_shown(reply->names[0], result->key); /* what a restore was refused for */
-    for (uint32_t i = 0; i < result->item_count && i < 64; i++) {
-        net_name_shown(reply->names[i], result->items[i].key);
-        if (result->kind == OP_SCAN)
-            net_row_shown(reply, i, &result->items[i]);
-        if (i < NET_VALUES)
-            net_body_shown(reply->bodies[i], result->items[i].value.body);
-    }
+    net_family_shown(reply, result);
     if (result->value_count)
         reply->modified_ms = result->values[0].modified_ms;
     if (result->session.size)
         memcpy(reply->session, result->session.data, result->session.size);
     net_pack(net, result);
-    net_channels_shown(reply, result);
     net_reply_shared(reply, result);
-    net_replied_keys(reply, result);
-    if (result->cluster)
-        reply->cluster = *result->cluster;
-    reply->rows_stored = result->row_count;
-    reply->rows_known = result->known_count;
-    reply->partition = result->partition;
-    reply->next_size = result->next.size;
-    if (result->next.size)
-        memcpy(reply->next, result->next.data, result->next.size);
     if (result->context.size)
         memcpy(reply->context, result->context.data, result->context.size);
     net->answered[reply->ticket % NET_ANSWERS] = reply->status == STATUS_OK ? net->now : 0;
@@ -366,7 +419,7 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
         peer->replies++;
         if (effect->reply.result->kind == OP_WATCH)
             net_replied_event(net, effect);
-        if (effect->reply.result->heard) {
+        if (effect->reply.result->kind == OP_PUBLISH && effect->reply.result->publish.heard) {
             net_replied_heard(net, effect);
             break;
         }

@@ -111,17 +111,17 @@ TEST(test_W2_a_sender_whose_epoch_is_unproved_gets_an_ack_only)
 TEST(test_a_blocked_peer_is_not_heard)
 {
     struct net *net = net_formed(2, 3);
-    struct op op = {.kind = OP_BLOCK, .key = slice_text("peer-1")};
+    struct op op = {.kind = OP_BLOCK, .block.peers = slice_text("peer-1")};
     uint64_t before = net_metric(net, 0, METRIC_DROP_BLOCKED);
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 15000);
     assert_true(net_metric(net, 0, METRIC_DROP_BLOCKED) > before);
     assert_int_equal(node_member_rank(net->peers[0].node, &net->peers[1].identity.id), RANK_DEAD);
-    op.key = slice_text("peer-0,nobody");
+    op.block.peers = slice_text("peer-0,nobody");
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_MISSING); /* and all is as it was */
     assert_int_equal(net->peers[0].node->blocked_count, 1);
-    op.key = slice_text("");
+    op.block.peers = slice_text("");
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 30000);
     assert_int_equal(node_member_rank(net->peers[0].node, &net->peers[1].identity.id), RANK_ALIVE);

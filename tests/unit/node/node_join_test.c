@@ -79,7 +79,7 @@ TEST(test_M13_clusters_born_apart_are_not_merged)
 {
     static const char *const seeds[] = {"", ""};
     struct net *net = net_new(2, 3, seeds);
-    struct op join = {.kind = OP_JOIN, .key = slice_text("seeds")};
+    struct op join = {.kind = OP_JOIN, .join.seeds = slice_text("seeds")};
     uint64_t layouts[2];
 
     for (unsigned i = 0; i < 2; i++) {
@@ -105,7 +105,7 @@ TEST(test_an_empty_cluster_of_one_gives_way)
 {
     static const char *const seeds[] = {"", ""};
     struct net *net = net_new(2, 3, seeds);
-    struct op join = {.kind = OP_JOIN, .key = slice_text("seeds")};
+    struct op join = {.kind = OP_JOIN, .join.seeds = slice_text("seeds")};
 
     net_opened(net, 0);
     net_run(net, 3000);

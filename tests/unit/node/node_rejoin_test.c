@@ -49,7 +49,7 @@ TEST(test_nobody_to_join_through)
 
 static enum status join(struct net *net, unsigned peer, const char *key)
 {
-    struct op op = {.kind = OP_JOIN, .key = slice_text(key)};
+    struct op op = {.kind = OP_JOIN, .join.seeds = slice_text(key)};
 
     return net_do(net, peer, &op)->status;
 }
@@ -58,7 +58,7 @@ TEST(test_an_invite_of_our_own_cluster_has_seeds)
 {
     struct net *net = net_formed(2, 1);
     struct node *node = net->peers[1].node;
-    struct op invite = {.kind = OP_INVITE, .ttl_ms = 1000, .limit = 1};
+    struct op invite = {.kind = OP_INVITE, .invite.ttl_ms = 1000, .invite.uses = 1};
     char token[SEAL_INVITE_TEXT_MAX];
 
     assert_int_equal(net_do(net, 0, &invite)->status, STATUS_OK);
@@ -141,7 +141,7 @@ TEST(test_seeds_outlive_the_start_they_were_given_to)
 TEST(test_an_invite_tells_seeds_that_are_names)
 {
     struct net *net = net_formed(2, 1);
-    struct op invite = {.kind = OP_INVITE, .ttl_ms = 1000, .limit = 1};
+    struct op invite = {.kind = OP_INVITE, .invite.ttl_ms = 1000, .invite.uses = 1};
     char seeds[SEAL_INVITE_SEEDS_MAX + 1];
     struct seal_keyring guest;
 

@@ -7,12 +7,12 @@ static const struct result_ring *ring(struct net *net, unsigned through, bool is
                                       struct result *result)
 {
     struct node *node = net->peers[through].node;
-    struct op op = {.kind = OP_RING, .ns = slice_text("n"), .is_many = is_many};
+    struct op op = {.kind = OP_RING, .ns = slice_text("n"), .ring.with_partitions = is_many};
 
     node->fx = &net->fx;
     node_ring(node, &op, result);
     assert_int_equal(result->status, STATUS_OK);
-    return result->ring;
+    return result->ring.shares;
 }
 
 TEST(test_shares_add_up)

@@ -85,13 +85,13 @@ TEST(test_two_writes_in_flight_do_not_lose_each_other)
     struct op read = net_op(OP_GET, "k", NULL);
 
     assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
-    first.context = second.context = slice_of(net->reply.context, net->reply.context_size);
+    first.kv.context = second.kv.context = slice_of(net->reply.context, net->reply.context_size);
     net->peers[0].is_held = true;
     net_ask(net, 0, &first);
     net_ask(net, 0, &second);
     net->peers[0].is_held = false;
     net_run(net, 20);
-    read.has_siblings = true;
+    read.kv.has_siblings = true;
     assert_int_equal(net_do(net, 0, &read)->values, 2); /* concurrent: both stay */
     assert_string_equal(net->reply.bodies[0], "b");
     assert_string_equal(net->reply.bodies[1], "a");
@@ -105,23 +105,23 @@ TEST(test_D8_a_context_replaces_what_it_covers_and_nothing_else)
     char context[CONTEXT_SIZE_MAX];
     size_t size;
 
-    read.has_siblings = true;
+    read.kv.has_siblings = true;
     (void)net_put(net, 0, "k", "a");
     size = net->reply.context_size;
     memcpy(context, net->reply.context, size);
-    write.context = slice_of(context, size);
+    write.kv.context = slice_of(context, size);
     assert_int_equal(net_do(net, 0, &write)->status, STATUS_OK);
     assert_false(net->reply.is_created);
     write = net_op(OP_PUT, "k", "c"); /* knows of a, not of b */
-    write.context = slice_of(context, size);
+    write.kv.context = slice_of(context, size);
     (void)net_do(net, 0, &write);
     assert_int_equal(net_do(net, 0, &read)->values, 2);
     write = net_op(OP_PUT, "k", "d");
-    write.context = slice_of(net->reply.context, net->reply.context_size);
+    write.kv.context = slice_of(net->reply.context, net->reply.context_size);
     (void)net_do(net, 0, &write);
     assert_int_equal(net_do(net, 0, &read)->values, 1);
     assert_string_equal(net->reply.bodies[0], "d");
-    write.context = slice_text("AAAAnot-a-context");
+    write.kv.context = slice_text("AAAAnot-a-context");
     assert_int_equal(net_do(net, 0, &write)->status, STATUS_CONTEXT);
     assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
     net_delete(net);

@@ -13,8 +13,9 @@ static const struct result_cluster *cluster_of(struct net *net, unsigned peer)
 static void forget(struct net *net, unsigned through, unsigned subject, bool is_expelled)
 {
     const struct node_id *id = &net->peers[subject].identity.id;
-    struct op op = {
-        .kind = OP_FORGET, .is_on = is_expelled, .key = slice_of(id->bytes, sizeof(id->bytes))};
+    struct op op = {.kind = OP_FORGET,
+                    .forget.expels = is_expelled,
+                    .forget.id = slice_of(id->bytes, sizeof(id->bytes))};
 
     assert_int_equal(net_do(net, through, &op)->status, STATUS_OK);
 }

@@ -11,7 +11,7 @@ static inline void quota_set(struct net *net, unsigned index, uint64_t bytes)
 {
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("n"),
-                    .space = {.set = bytes ? SPACE_QUOTA : 0, .quota = bytes}};
+                    .space.settings = {.set = bytes ? SPACE_QUOTA : 0, .quota = bytes}};
 
     assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
 }

@@ -10,9 +10,9 @@
 NET_MAYBE enum status service_do(struct net *net, unsigned index, enum service_step step,
                                  const char *id, bool is_on)
 {
-    struct op op = {.kind = OP_SERVICE, .service_step = step, .is_on = is_on};
+    struct op op = {.kind = OP_SERVICE, .service.step = step, .service.is_enabled = is_on};
 
-    op.key = slice_text(id);
+    op.service.id = slice_text(id);
     return net_do(net, index, &op)->status;
 }
 
@@ -27,7 +27,7 @@ NET_MAYBE void service_put_every(struct net *net, unsigned index, const char *id
                                   .passes = 1,
                                   .fails = 2};
     struct service service = {.name = slice_text("web"), .port = 80, .weight = 1};
-    struct op op = {.kind = OP_SERVICE, .service_step = SERVICE_PUT, .key = slice_text(id)};
+    struct op op = {.kind = OP_SERVICE, .service.step = SERVICE_PUT, .service.id = slice_text(id)};
     uint8_t checks[256], record[512];
     struct writer list = writer_over(checks, sizeof(checks));
     struct writer out = writer_over(record, sizeof(record));
@@ -37,7 +37,7 @@ NET_MAYBE void service_put_every(struct net *net, unsigned index, const char *id
     service_check_write(&check, &list);
     service.checks = writer_done(&list);
     service_write(&service, &out);
-    op.body = writer_done(&out);
+    op.service.record = writer_done(&out);
     assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
 }
 

@@ -11,12 +11,12 @@ TEST(test_a_page_and_the_way_to_the_next)
         {.ns = slice_text("n"), .key = slice_text("b"), .object = slice_text("object-b")},
     };
     struct result result = {.kind = OP_SCAN,
-                            .item_count = 2,
-                            .items = items,
-                            .is_truncated = true,
-                            .partition = 7,
-                            .partition_count = 16,
-                            .next = slice_text("row key")};
+                            .scan.item_count = 2,
+                            .scan.items = items,
+                            .scan.is_truncated = true,
+                            .scan.partition = 7,
+                            .scan.partition_count = 16,
+                            .scan.next = slice_text("row key")};
     struct client client;
     const char *reply, *body;
     struct reader in;
@@ -25,8 +25,8 @@ TEST(test_a_page_and_the_way_to_the_next)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "POST /v1/backup?ns=n", ""));
     assert_int_equal(client.op.kind, OP_SCAN);
-    assert_true(client.op.is_onward);
-    assert_int_equal(client.op.partition, 0);
+    assert_true(client.op.scan.is_onward);
+    assert_int_equal(client.op.scan.partition, 0);
     assert_slice(client.op.ns, "n");
     client_reply(&client, &result);
     reply = client_take(&client);
@@ -45,17 +45,17 @@ TEST(test_a_page_and_the_way_to_the_next)
     }
     assert_true(
         client_ask(&client, "POST /v1/backup?ns=n&timeout=30s&after=b1.AAAAB3JvdyBrZXk", ""));
-    assert_int_equal(client.op.partition, 7);
-    assert_slice(client.op.after, "row key");
+    assert_int_equal(client.op.scan.partition, 7);
+    assert_slice(client.op.scan.after, "row key");
     assert_int_equal(client.op.timeout_ms, 30000);
-    result = (struct result){.kind = OP_SCAN, .partition = 15, .partition_count = 16};
+    result = (struct result){.kind = OP_SCAN, .scan.partition = 15, .scan.partition_count = 16};
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "Gossamer-Partitions: 16/16\r\n");
     assert_lacks(reply, "Gossamer-Next");
     assert_true(client_ask(&client, "POST /v1/backup?ns=n&partition=120", ""));
-    assert_int_equal(client.op.partition, 120);
-    assert_false(client.op.is_onward); /* it alone */
+    assert_int_equal(client.op.scan.partition, 120);
+    assert_false(client.op.scan.is_onward); /* it alone */
     client_reply(&client, &result);
     assert_has(client_take(&client), "HTTP/1.1 200 OK");
     client_close(&client);
@@ -68,7 +68,7 @@ TEST(test_a_page_that_cannot_be_read_is_no_page)
                             .acks = 1,
                             .required = 2,
                             .total = 3,
-                            .partition_count = 16};
+                            .scan.partition_count = 16};
     struct client client;
     const char *reply;
 
@@ -126,11 +126,11 @@ TEST(test_rows_come_in)
     struct writer out = writer_over(bytes, sizeof bytes);
     const struct result_item kept = {.ns = slice_text("n"), .key = slice_of("set\0\3a", 6)};
     struct result result = {.kind = OP_RESTORE,
-                            .row_count = 2,
-                            .known_count = 1,
-                            .number = 1,
-                            .items = &kept,
-                            .item_count = 1};
+                            .restore.row_count = 2,
+                            .restore.known_count = 1,
+                            .restore.kept_count = 1,
+                            .restore.items = &kept,
+                            .restore.item_count = 1};
     struct client client;
     char fields[60];
 
@@ -144,15 +144,15 @@ TEST(test_rows_come_in)
     assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
     assert_int_equal(client.op.kind, OP_RESTORE);
     assert_int_equal(client.op.timeout_ms, 5000);
-    assert_true(slice_equal(client.op.body, writer_done(&out)));
-    assert_int_equal(client.op.replace, 0);
+    assert_true(slice_equal(client.op.restore.rows, writer_done(&out)));
+    assert_int_equal(client.op.restore.replace_id, 0);
     client_reply(&client, &result);
     assert_has(client_take(&client), "{\"rows\":2,\"unchanged\":1,\"kept\":1,"
                                      "\"kept_keys\":[{\"namespace\":\"n\",\"key\":\"set\"}]}");
     assert_true(client_ask(&client, "POST /v1/restore?replace=00000000000000ff", ""));
-    assert_int_equal(client.op.replace, 255);
+    assert_int_equal(client.op.restore.replace_id, 255);
     result.status = STATUS_ONE_ORDER;
-    result.key = slice_text("locks/k");
+    result.restore.refused_key = slice_text("locks/k");
     client_reply(&client, &result);
     assert_has(client_take(&client), "when this key was backed up: locks/k");
     client_close(&client);

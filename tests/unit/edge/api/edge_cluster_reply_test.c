@@ -33,7 +33,7 @@ static struct result make_members(void)
         members[i].id.bytes[1] = (uint8_t)i;
         members[i].mesh = (struct address){.family = 4, .ip = {127, 0, 0, 1}, .port = 18001};
     }
-    return (struct result){.kind = OP_MEMBERS, .member_count = 3, .members = members};
+    return (struct result){.kind = OP_MEMBERS, .view.member_count = 3, .view.members = members};
 }
 
 /* So many of the members of `result` are shown. */
@@ -50,7 +50,7 @@ TEST(test_rtt)
     struct result_member peers[] = {{.is_self = true, .rtt_us = 1},
                                     {.rtt_us = 1500, .rtt_var_us = 250},
                                     {.rank = RANK_DEAD, .rtt_us = 9}};
-    struct result result = {.kind = OP_MEMBERS, .members = peers, .member_count = 3};
+    struct result result = {.kind = OP_MEMBERS, .view.members = peers, .view.member_count = 3};
     json_t *json, *to;
 
     client_open(&client, NULL);
@@ -62,8 +62,8 @@ TEST(test_rtt)
     json_decref(json);
     assert_null(json_object_get(json = ask("GET /v1/members", &result), "cell"));
     json_decref(json);
-    result.cells = &(struct result_cell){.id8 = 5ull << 61, .bits = 3, .alive = 12};
-    result.cell_count = 1;
+    result.view.cells = &(struct result_cell){.id8 = 5ull << 61, .bits = 3, .alive = 12};
+    result.view.cell_count = 1;
     json = ask("GET /v1/members", &result);
     expect_text(json_object_get(json, "cell"), "bits", "101");
     json_decref(json);
@@ -76,7 +76,7 @@ TEST(test_members)
     struct result result = make_members();
     json_t *json, *member;
 
-    result.digest = 0xff;
+    result.view.digest = 0xff;
     client_open(&client, NULL);
     json = ask("GET /v1/members", &result);
     assert_int_equal(json_array_size(json_object_get(json, "members")), 3);
@@ -143,7 +143,7 @@ TEST(test_self)
 {
     struct result_self self = {
         .name = label_make(slice_text("peer-1")), .weight = 128, .is_ready = true, .keys = 7};
-    struct result result = {.kind = OP_SELF, .self = &self};
+    struct result result = {.kind = OP_SELF, .view.self = &self};
     json_t *json;
 
     client_open(&client, NULL);
@@ -161,8 +161,11 @@ TEST(test_self)
 TEST(test_ring)
 {
     struct result_owner owners[2] = {{.etag = 42, .is_base = true}, {.etag = 43, .is_base = true}};
-    struct result result = {
-        .kind = OP_LOOKUP, .owner_count = 2, .owners = owners, .partition = 9, .layout = 0xabc};
+    struct result result = {.kind = OP_LOOKUP,
+                            .lookup.owner_count = 2,
+                            .lookup.owners = owners,
+                            .lookup.partition = 9,
+                            .lookup.layout = 0xabc};
     json_t *json, *list;
 
     owners[0].name = label_make(slice_text("peer-4"));
@@ -185,7 +188,7 @@ TEST(test_ring)
 TEST(test_overlay_and_refusal)
 {
     struct result_hop hop = {.rtt_us = 250, .contacts = 8, .prefix = 5, .is_answered = true};
-    struct result result = {.kind = OP_OVERLAY, .hop_count = 1, .hops = &hop};
+    struct result result = {.kind = OP_OVERLAY, .overlay.hop_count = 1, .overlay.hops = &hop};
     json_t *json;
 
     client_open(&client, NULL);

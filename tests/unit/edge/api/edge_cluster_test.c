@@ -16,14 +16,14 @@ TEST(test_lists)
     client_open(&client, NULL);
     assert_true(send_json("PUT /v1/self/block", "{\"peers\":[\"peer-2\",\"9c41b07e\"]}"));
     assert_int_equal(client.op.kind, OP_BLOCK);
-    assert_slice(client.op.key, "peer-2,9c41b07e");
+    assert_slice(client.op.block.peers, "peer-2,9c41b07e");
     assert_true(send_json("PUT /v1/self/block", "{\"peers\":[]}"));
-    assert_int_equal(client.op.key.size, 0);
+    assert_int_equal(client.op.block.peers.size, 0);
     assert_true(client_ask(&client, "DELETE /v1/self/block", ""));
-    assert_int_equal(client.op.key.size, 0);
+    assert_int_equal(client.op.block.peers.size, 0);
     assert_true(send_json("POST /v1/cluster/join", "{\"seeds\":[\"[::1]:18001\",\"n2\"]}"));
     assert_int_equal(client.op.kind, OP_JOIN);
-    assert_slice(client.op.key, "[::1]:18001,n2");
+    assert_slice(client.op.join.seeds, "[::1]:18001,n2");
     client_close(&client);
 }
 
@@ -38,13 +38,13 @@ TEST(test_forget_and_drain)
     assert_has(client_take(&client), "HTTP/1.1 400 ");
     assert_true(client_ask(&client, "DELETE /v1/members/" AN_ID "?confirm=" AN_ID, ""));
     assert_int_equal(client.op.kind, OP_FORGET);
-    assert_int_equal(client.op.key.size, NODE_ID_SIZE);
-    assert_int_equal(client.op.key.data[1], 0x45);
+    assert_int_equal(client.op.forget.id.size, NODE_ID_SIZE);
+    assert_int_equal(client.op.forget.id.data[1], 0x45);
     assert_true(client_ask(&client, "POST /v1/self/drain", "Content-Length: 0\r\n"));
     assert_int_equal(client.op.kind, OP_DRAIN);
-    assert_true(client.op.is_on);
+    assert_true(client.op.drain.is_enabled);
     assert_true(client_ask(&client, "DELETE /v1/self/drain", ""));
-    assert_false(client.op.is_on);
+    assert_false(client.op.drain.is_enabled);
     client_close(&client);
 }
 
@@ -70,7 +70,7 @@ TEST(test_invite)
 
     client_open(&client, NULL);
     assert_true(send_json("POST /v1/cluster/join", "{\"token\":\"gossamer_AbC-_9\"}"));
-    assert_slice(client.op.key, "gossamer_AbC-_9");
+    assert_slice(client.op.join.seeds, "gossamer_AbC-_9");
     client_reply(&client, &result);
     assert_has(client_take(&client), "/problems/already-clustered");
     assert_false(send_json("POST /v1/cluster/join", "{\"token\":\"n2\"}"));
@@ -101,15 +101,15 @@ TEST(test_lookups)
 {
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/ring/lookup?ns=a&key=b%2Fc&verify=true", ""));
-    assert_true(client.op.is_verify);
+    assert_true(client.op.kv.is_verify);
     assert_slice(client.op.ns, "a");
     assert_slice(client.op.key, "b/c");
     assert_true(client_ask(&client,
                            "GET /v1/overlay/lookup?id="
                            "00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff00ff",
                            ""));
-    assert_int_equal(client.op.key.size, 32);
-    assert_memory_equal(client.op.key.data, "\0\xff\0\xff", 4);
+    assert_int_equal(client.op.overlay.id.size, 32);
+    assert_memory_equal(client.op.overlay.id.data, "\0\xff\0\xff", 4);
     assert_int_equal(client.op.ns.size, 0);
     client_close(&client);
 }

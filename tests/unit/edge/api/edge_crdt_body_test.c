@@ -38,12 +38,12 @@ TEST(test_simple_types)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_true(post(&client, rows[i].query, rows[i].body));
         assert_int_equal(client.op.kind, OP_UPDATE);
-        assert_int_equal(client.op.type, rows[i].type);
+        assert_int_equal(client.op.kv.update, rows[i].type);
         assert_slice(client.op.key, "k");
-        assert_false(client.op.is_many);
-        assert_int_equal(client.op.body.size, rows[i].size);
+        assert_false(client.op.kv.is_multi_row);
+        assert_int_equal(client.op.kv.body.size, rows[i].size);
         if (rows[i].size)
-            assert_memory_equal(client.op.body.data, rows[i].arg, rows[i].size);
+            assert_memory_equal(client.op.kv.body.data, rows[i].arg, rows[i].size);
     }
     client_close(&client);
 }
@@ -55,14 +55,14 @@ TEST(test_time_to_live)
 
     client_open(&client, NULL);
     assert_true(post(&client, "?add=1&ttl=30s", ""));
-    assert_int_equal(client.op.type, TYPE_COUNTER);
-    assert_int_equal(client.op.ttl_ms, 30000);
+    assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
+    assert_int_equal(client.op.kv.ttl_ms, 30000);
     assert_true(post(&client, "?ttl=1h", ""));
-    assert_int_equal(client.op.type, TYPE_END);
-    assert_int_equal(client.op.ttl_ms, 3600000);
+    assert_int_equal(client.op.kv.update, UPDATE_EXPIRY);
+    assert_int_equal(client.op.kv.ttl_ms, 3600000);
     assert_true(post(&client, "?ttl=none", ""));
-    assert_int_equal(client.op.type, TYPE_END);
-    assert_int_equal(client.op.ttl_ms, 0);
+    assert_int_equal(client.op.kv.update, UPDATE_EXPIRY);
+    assert_int_equal(client.op.kv.ttl_ms, 0);
     client_close(&client);
 }
 
@@ -92,8 +92,8 @@ TEST(test_collections)
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_true(post(&client, rows[i].query, rows[i].body));
         assert_int_equal(client.op.kind, OP_UPDATE);
-        assert_false(client.op.is_many);
-        assert_int_equal(client.op.type, rows[i].type);
+        assert_false(client.op.kv.is_multi_row);
+        assert_int_equal(client.op.kv.update, rows[i].type);
         assert_int_equal(client.op.key.size, rows[i].key_size);
         assert_memory_equal(client.op.key.data, rows[i].key, rows[i].key_size);
     }
@@ -107,15 +107,15 @@ TEST(test_several_changes_are_a_list)
 
     client_open(&client, NULL);
     assert_true(post(&client, "", "{\"set\":{\"add\":[\"a\"],\"remove\":[\"b\"]}}"));
-    assert_true(client.op.is_many);
+    assert_true(client.op.kv.is_multi_row);
     assert_slice(client.op.key, "k");
-    assert_int_equal(client.op.body.size, sizeof expected - 1);
-    assert_memory_equal(client.op.body.data, expected, sizeof expected - 1);
+    assert_int_equal(client.op.kv.body.size, sizeof expected - 1);
+    assert_memory_equal(client.op.kv.body.data, expected, sizeof expected - 1);
     assert_true(post(&client, "", "{\"map\":{\"remove\":[\"x\"]}}"));
-    assert_true(client.op.is_many); /* a field: whatever rows it has */
-    assert_memory_equal(client.op.body.data, "\0\3\4x\0\2\0\0\0\0", 10);
+    assert_true(client.op.kv.is_multi_row); /* a field: whatever rows it has */
+    assert_memory_equal(client.op.kv.body.data, "\0\3\4x\0\2\0\0\0\0", 10);
     assert_true(post(&client, "?add_member=a&return=body", ""));
-    assert_true(client.op.is_many); /* what is shown is the set, not the row */
+    assert_true(client.op.kv.is_multi_row); /* what is shown is the set, not the row */
     client_close(&client);
 }
 

@@ -80,7 +80,7 @@ TEST(test_sets_and_maps_are_documents)
 
     expect(GET, &result, " 200 ",
            "{\"type\":\"set\",\"value\":[\"a\",\"b\"],\"context\":\"AQ\",\"next\":null}");
-    result.is_truncated = true;
+    result.has_more_elements = true;
     expect(GET, &result, " 200 ", "\"next\":\"n2.A2I\"");
     result.element_count = 0;
     expect(GET, &result, " 200 ", "\"value\":[]");

@@ -8,8 +8,7 @@ TEST(test_reads_cover_all_they_show)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/crdt/app/a/b?consistency=all", ""));
     assert_int_equal(client.op.kind, OP_COLLECTION);
-    assert_int_equal(client.op.limit, 1000);
-    assert_true(client.op.has_siblings);
+    assert_int_equal(client.op.collection.limit, 1000);
     assert_slice(client.op.key, "a/b");
     assert_int_equal(client.op.consistency, CONSISTENCY_ALL);
     client_close(&client);
@@ -24,18 +23,18 @@ TEST(test_pages_members_and_fields)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/crdt/app/k?start_after=a&limit=7", ""));
-    assert_slice(client.op.body, "a");
-    assert_int_equal(client.op.limit, 7);
+    assert_slice(client.op.collection.start_after, "a");
+    assert_int_equal(client.op.collection.limit, 7);
     assert_true(client_ask(&client, "GET /v1/crdt/app/k?next=n2.A2E", ""));
-    assert_slice(client.op.after, "\3a");
+    assert_slice(client.op.collection.after, "\3a");
     assert_true(client_ask(&client, "GET /v1/crdt/app/k?member=al%20ice", ""));
     assert_int_equal(client.op.kind, OP_GET);
     assert_int_equal(client.op.key.size, 9);
     assert_memory_equal(client.op.key.data, "k\0\3al ice", 9);
     assert_true(client_ask(&client, "GET /v1/crdt/app/k?field=visits", ""));
     assert_int_equal(client.op.kind, OP_COLLECTION);
-    assert_int_equal(client.op.prefix.size, 8);
-    assert_memory_equal(client.op.prefix.data, "\4visits\0", 8);
+    assert_int_equal(client.op.collection.prefix.size, 8);
+    assert_memory_equal(client.op.collection.prefix.data, "\4visits\0", 8);
     client_close(&client);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         char line[100];
@@ -54,11 +53,11 @@ TEST(test_deletes_name_a_type)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "DELETE /v1/crdt/app/a", ""));
-    assert_int_equal(client.op.type, 0);
-    assert_true(client.op.is_many);
+    assert_int_equal(client.op.kv.update, 0);
+    assert_true(client.op.kv.is_multi_row);
     assert_true(client_ask(&client, "DELETE /v1/crdt/app/a?type=counter", ""));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_int_equal(client.op.type, TYPE_COUNTER);
+    assert_int_equal(client.op.kv.only_type, TYPE_COUNTER);
     client_close(&client);
     client_open(&client, NULL);
     assert_false(client_ask(&client, "DELETE /v1/crdt/app/a?type=count", ""));
@@ -76,10 +75,10 @@ TEST(test_an_update_may_want_its_value)
     client_open(&client, NULL);
     assert_true(
         client_ask(&client, "POST /v1/crdt/app/a?add=1&return=body", "Gossamer-Context: AQ\r\n"));
-    assert_true(client.op.shows);
-    assert_slice(client.op.context, "AQ");
+    assert_true(client.op.kv.returns_value);
+    assert_slice(client.op.kv.context, "AQ");
     assert_true(client_ask(&client, "POST /v1/crdt/app/a?add=1", ""));
-    assert_false(client.op.shows);
+    assert_false(client.op.kv.returns_value);
     assert_false(client_ask(&client, "POST /v1/crdt/app/a?add=1", "If-Match: *\r\n"));
     assert_false(client_ask(&client, "PUT /v1/crdt/app/a", ""));
     client_close(&client);

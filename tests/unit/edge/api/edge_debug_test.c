@@ -4,7 +4,8 @@
 TEST(test_keys_that_stand_out)
 {
     struct result_key found = {.rate = 700, .since_ms = CLIENT_WALL_MS};
-    struct result result = {.kind = OP_HOT, .found = &found, .found_count = 1, .found_total = 4};
+    struct result result = {
+        .kind = OP_HOT, .found.items = &found, .found.count = 1, .found.total = 4};
     struct client client;
 
     found.ns = slice_text("app");

@@ -12,13 +12,13 @@ static const struct result_event events[] = {
 
 TEST(test_events)
 {
-    struct result result = {.kind = OP_EVENTS, .events = events, .event_count = 2};
+    struct result result = {.kind = OP_EVENTS, .events.items = events, .events.count = 2};
     struct client client;
     const char *reply;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/events", ""));
-    assert_false(client.op.is_watch);
+    assert_false(client.op.feed.is_followed);
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "{\"at\":\"2026-11-21T10:40:00.000Z\",\"event\":\"member-dead\","
@@ -26,14 +26,14 @@ TEST(test_events)
                       "incarnation 7 (and 41 similar events before it)\",\"count\":42},");
     assert_has(reply, "through 00000000000000cd\",\"count\":1}");
     assert_true(client_ask(&client, "GET /v1/events", "Accept: text/event-stream\r\n"));
-    assert_true(client.op.is_watch);
+    assert_true(client.op.feed.is_followed);
     result.is_more = true;
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "Content-Type: text/event-stream\r\n");
     assert_has(reply, "event: member-dead\ndata: {");
     assert_has(reply, "event: joined\ndata: {");
-    result.event_count = 1;
+    result.events.count = 1;
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "event: member-dead\ndata: {");
@@ -47,7 +47,7 @@ TEST(test_topics)
                                                 {.code = TRACE_SCRUBBED, .numbers = {3}},
                                                 {.code = TRACE_PLACE_CHANGED}};
     static const char *const bad[] = {"", "members,", ",ring", "member", "members,spans"};
-    struct result result = {.kind = OP_EVENTS, .events = mixed, .event_count = 3};
+    struct result result = {.kind = OP_EVENTS, .events.items = mixed, .events.count = 3};
     struct client client;
     const char *reply;
     char line[80];
@@ -67,15 +67,15 @@ TEST(test_topics)
     assert_true(
         client_ask(&client, "GET /v1/events?topics=members", "Accept: text/event-stream\r\n"));
     result.is_more = true;
-    result.event_count = 1;
-    result.events = &mixed[1]; /* of another topic: the stream begins all the same */
+    result.events.count = 1;
+    result.events.items = &mixed[1]; /* of another topic: the stream begins all the same */
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "Content-Type: text/event-stream\r\n");
     assert_lacks(reply, "event: ");
     client_reply(&client, &result);
     assert_string_equal(client_take(&client), "");
-    result.events = mixed;
+    result.events.items = mixed;
     client_reply(&client, &result);
     assert_has(client_take(&client), "event: member-dead\ndata: {");
     client_close(&client);

@@ -28,26 +28,26 @@ TEST_WITH(test_the_token_goes_with_the_write, setup, NULL)
     assert_slice(client.op.ns, "app");
     assert_slice(client.op.key, "a/b");
     assert_int_equal(client.op.consistency, CONSISTENCY_QUORUM);
-    assert_true(client.op.is_fresh);
+    assert_true(client.op.kv.is_fresh);
     assert_true(core_answer(&core, &client, 0));
     assert_int_equal(client.op.kind, OP_PUT);
     assert_slice(client.op.key, "k");
-    assert_slice(client.op.body, "hello");
-    assert_true(client.op.ttl_ms == 3600000);
-    fence = client.op.fence;
+    assert_slice(client.op.kv.body, "hello");
+    assert_true(client.op.kv.ttl_ms == 3600000);
+    fence = client.op.kv.fence;
     assert_true(fence.stamp == 1 && fence.actor != 0);
     client_reply(&client, &(struct result){.kind = OP_PUT, .is_created = true});
     assert_has(client_take(&client), " 201 ");
     assert_true(client_ask(&client, "DELETE /v1/kv/app/k?fence=app/a/b:1", ""));
     assert_true(core_answer(&core, &client, 0));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_true(client.op.fence.actor == fence.actor);
+    assert_true(client.op.kv.fence.actor == fence.actor);
     client_reply(&client, &(struct result){.kind = OP_DELETE});
     assert_has(client_take(&client), " 204 ");
     assert_true(client_ask(&client, "DELETE /v1/kv/app/k", "If-Fence: app/a/b:1\r\n"));
     assert_true(core_answer(&core, &client, 0));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_true(client.op.fence.actor == fence.actor && client.op.fence.stamp == 1);
+    assert_true(client.op.kv.fence.actor == fence.actor && client.op.kv.fence.stamp == 1);
     client_close(&client);
 }
 
@@ -59,8 +59,8 @@ TEST_WITH(test_a_change_of_a_counter, setup, NULL)
     assert_true(client_ask(&client, "POST /v1/crdt/app/n?add=2&fence=app/a/b:1", ""));
     assert_true(core_answer(&core, &client, 0));
     assert_int_equal(client.op.kind, OP_UPDATE);
-    assert_int_equal(client.op.type, TYPE_COUNTER);
-    assert_true(client.op.fence.stamp == 1);
+    assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
+    assert_true(client.op.kv.fence.stamp == 1);
     client_close(&client);
 }
 
@@ -82,7 +82,7 @@ TEST_WITH(test_all_holders_may_write, setup, NULL)
                        (unsigned)tokens[1 - i]);
         assert_true(client_ask(&client, line, ""));
         assert_true(core_answer(&core, &client, 0));
-        assert_true(client.op.fence.stamp == tokens[0]);
+        assert_true(client.op.kv.fence.stamp == tokens[0]);
         client_reply(&client, &(struct result){.kind = OP_DELETE});
         assert_has(client_take(&client), " 204 ");
     }

@@ -22,12 +22,12 @@ TEST(test_weights)
     client_open(&client, NULL);
     assert_true(put_weight("{\"weight\":2}"));
     assert_int_equal(client.op.kind, OP_WEIGHT);
-    assert_slice(client.op.key, "peer-2");
-    assert_int_equal(client.op.weight, 512);
+    assert_slice(client.op.weight.peer, "peer-2");
+    assert_int_equal(client.op.weight.value, 512);
     assert_true(put_weight("{\"weight\":0.00390625}"));
-    assert_int_equal(client.op.weight, 1);
+    assert_int_equal(client.op.weight.value, 1);
     assert_true(put_weight("{\"weight\":64}"));
-    assert_int_equal(client.op.weight, 16384);
+    assert_int_equal(client.op.weight.value, 16384);
     client_close(&client);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         client_open(&client, NULL);
@@ -68,15 +68,15 @@ TEST(test_pause)
     client_open(&client, NULL);
     assert_true(patch("delete-peer-1", paused));
     assert_int_equal(client.op.kind, OP_JOBS);
-    assert_int_equal(client.op.job_order, JOB_DELETION_PAUSES);
-    assert_false(client.op.is_on);
-    assert_slice(client.op.key, "peer-1");
+    assert_int_equal(client.op.jobs.order, JOB_DELETION_PAUSES);
+    assert_false(client.op.jobs.cancels_deletion);
+    assert_slice(client.op.jobs.peer, "peer-1");
     assert_true(patch("delete-peer-1", running));
-    assert_int_equal(client.op.job_order, JOB_DELETION_RUNS);
+    assert_int_equal(client.op.jobs.order, JOB_DELETION_RUNS);
     assert_true(patch("join-peer-1", paused));
-    assert_int_equal(client.op.job_order, JOB_MOVES_PAUSE);
+    assert_int_equal(client.op.jobs.order, JOB_MOVES_PAUSE);
     assert_true(patch("refill-peer-1", running));
-    assert_int_equal(client.op.job_order, JOB_MOVES_RUN);
+    assert_int_equal(client.op.jobs.order, JOB_MOVES_RUN);
     client_close(&client);
     client_open(&client, NULL);
     assert_false(patch("delete-peer-1", "{\"state\":\"done\"}"));
@@ -100,8 +100,11 @@ static const struct result_job job = {.kind = JOB_JOIN,
 
 TEST(test_jobs)
 {
-    struct result result = {
-        .kind = OP_JOBS, .status = STATUS_OK, .jobs = &job, .job_count = 1, .silent_count = 1};
+    struct result result = {.kind = OP_JOBS,
+                            .status = STATUS_OK,
+                            .jobs.items = &job,
+                            .jobs.count = 1,
+                            .silent_count = 1};
     const char *reply;
 
     client_open(&client, NULL);
@@ -131,14 +134,14 @@ TEST(test_a_deletion)
                                            .name = {6, "peer-4"},
                                            .done = 12,
                                            .about = {(const uint8_t *)"app/img/", 8}};
-    struct result result = {.status = STATUS_OK, .jobs = &gone, .job_count = 1};
+    struct result result = {.status = STATUS_OK, .jobs.items = &gone, .jobs.count = 1};
     const char *reply;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "DELETE /v1/jobs/delete-peer-4", ""));
     assert_int_equal(client.op.kind, OP_JOBS);
-    assert_true(client.op.is_on);
-    assert_slice(client.op.key, "peer-4");
+    assert_true(client.op.jobs.cancels_deletion);
+    assert_slice(client.op.jobs.peer, "peer-4");
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "\"state\":\"cancelled\"");

@@ -8,23 +8,23 @@ TEST(test_steps)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/cluster/keys", ""));
     assert_int_equal(client.op.kind, OP_KEYS);
-    assert_int_equal(client.op.key_step, KEY_LIST);
+    assert_int_equal(client.op.keys.step, KEY_LIST);
     client_close(&client);
     client_open(&client, NULL);
     assert_true(client_ask(&client, "POST /v1/cluster/keys", ""));
-    assert_int_equal(client.op.key_step, KEY_INSTALL);
+    assert_int_equal(client.op.keys.step, KEY_INSTALL);
     client_close(&client);
     client_open(&client, NULL);
     assert_true(client_ask(&client, "PUT /v1/cluster/keys/0a1f/use", ""));
-    assert_int_equal(client.op.key_step, KEY_USE);
-    assert_int_equal(client.op.key_id, 0x0a1f);
-    assert_false(client.op.is_on);
+    assert_int_equal(client.op.keys.step, KEY_USE);
+    assert_int_equal(client.op.keys.id, 0x0a1f);
+    assert_false(client.op.keys.is_forced);
     client_close(&client);
     client_open(&client, NULL);
     assert_true(client_ask(&client, "DELETE /v1/cluster/keys/ffff?force=true", ""));
-    assert_int_equal(client.op.key_step, KEY_REMOVE);
-    assert_int_equal(client.op.key_id, 0xffff);
-    assert_true(client.op.is_on);
+    assert_int_equal(client.op.keys.step, KEY_REMOVE);
+    assert_int_equal(client.op.keys.id, 0xffff);
+    assert_true(client.op.keys.is_forced);
     client_close(&client);
 }
 
@@ -51,10 +51,10 @@ TEST(test_answers)
         {.id8 = 3, .name = {6, "peer-3"}, .ack = KEY_SILENT}};
     struct result result = {.kind = OP_KEYS,
                             .status = STATUS_OK,
-                            .key_count = 2,
-                            .keys = {0x00ab, 0xcdef},
-                            .key_members = members,
-                            .key_member_count = 3};
+                            .keys.count = 2,
+                            .keys.ids = {0x00ab, 0xcdef},
+                            .keys.members = members,
+                            .keys.member_count = 3};
     const char *text;
 
     client_open(&client, NULL);
@@ -70,7 +70,7 @@ TEST(test_answers)
     text = client_take(&client);
     assert_has(text, "HTTP/1.1 409 ");
     assert_has(text, "missing: peer-2, peer-3");
-    result.key_member_count = 1;
+    result.keys.member_count = 1;
     assert_true(client_ask(&client, "DELETE /v1/cluster/keys/00ab", ""));
     client_reply(&client, &result);
     assert_has(client_take(&client), "this is the primary");
@@ -95,15 +95,15 @@ TEST(test_invites)
         "{\"uses\":4294967297}"};
     struct result result = {.kind = OP_INVITE,
                             .status = STATUS_OK,
-                            .invite = slice_text("gossamer_abc"),
-                            .expires_ms = 1790000000000u};
+                            .invite.secret = slice_text("gossamer_abc"),
+                            .invite.expires_ms = 1790000000000u};
     const char *text;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "POST /v1/cluster/invite", "")); /* what is not said */
     assert_int_equal(client.op.kind, OP_INVITE);
-    assert_int_equal(client.op.ttl_ms, 3600000);
-    assert_int_equal(client.op.limit, 1);
+    assert_int_equal(client.op.invite.ttl_ms, 3600000);
+    assert_int_equal(client.op.invite.uses, 1);
     client_reply(&client, &result);
     text = client_take(&client);
     assert_has(text, "HTTP/1.1 201 ");
@@ -111,8 +111,8 @@ TEST(test_invites)
     client_close(&client);
     client_open(&client, NULL);
     assert_true(client_post("/v1/cluster/invite", "{\"ttl\":\"30d\",\"uses\":100}"));
-    assert_int_equal(client.op.ttl_ms, INVITE_TTL_MAX_MS);
-    assert_int_equal(client.op.limit, 100);
+    assert_int_equal(client.op.invite.ttl_ms, INVITE_TTL_MAX_MS);
+    assert_int_equal(client.op.invite.uses, 100);
     client_close(&client);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         client_open(&client, NULL);

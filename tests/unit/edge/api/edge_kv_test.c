@@ -12,8 +12,8 @@ TEST(test_put)
     assert_int_equal(client.op.kind, OP_PUT);
     assert_slice(client.op.ns, "app");
     assert_slice(client.op.key, "a/b%");
-    assert_slice(client.op.context, "AQ-_");
-    assert_slice(client.op.body, "a\r\nb");
+    assert_slice(client.op.kv.context, "AQ-_");
+    assert_slice(client.op.kv.body, "a\r\nb");
     assert_int_equal(client.op.consistency, CONSISTENCY_ONE);
     assert_int_equal(client.op.timeout_ms, 3000);
     client_close(&client);
@@ -30,8 +30,8 @@ TEST(test_nothing_stays_from_the_request_before)
     assert_int_equal(client.op.kind, OP_DELETE);
     assert_int_equal(client.op.timeout_ms, 0);
     assert_int_equal(client.op.condition, CONDITION_NONE_MATCH); /* of its own: it spares locks */
-    assert_int_equal(client.op.context.size, 0);
-    assert_int_equal(client.op.meta.size, 0);
+    assert_int_equal(client.op.kv.context.size, 0);
+    assert_int_equal(client.op.kv.meta.size, 0);
     client_close(&client);
 }
 
@@ -43,7 +43,7 @@ TEST(test_one_of_two_types_is_deleted)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "DELETE /v1/kv/app/a?type=counter", ""));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_int_equal(client.op.type, TYPE_COUNTER);
+    assert_int_equal(client.op.kv.only_type, TYPE_COUNTER);
     client_close(&client);
 }
 
@@ -53,11 +53,11 @@ TEST(test_a_time_to_live)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "PUT /v1/kv/app/a?ttl=30s", ""));
-    assert_true(client.op.ttl_ms == 30000);
+    assert_true(client.op.kv.ttl_ms == 30000);
     assert_true(client_ask(&client, "POST /v1/kv/app?ttl=3650d", ""));
-    assert_true(client.op.ttl_ms == TTL_MAX_MS);
+    assert_true(client.op.kv.ttl_ms == TTL_MAX_MS);
     assert_true(client_ask(&client, "PUT /v1/kv/app/a", ""));
-    assert_true(client.op.ttl_ms == 0);
+    assert_true(client.op.kv.ttl_ms == 0);
     client_close(&client);
 }
 
@@ -67,11 +67,11 @@ TEST(test_siblings)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/kv/app/a", ""));
-    assert_false(client.op.has_siblings);
+    assert_false(client.op.kv.has_siblings);
     assert_true(client_ask(&client, "GET /v1/kv/app/a?siblings=all", ""));
-    assert_true(client.op.has_siblings);
+    assert_true(client.op.kv.has_siblings);
     assert_true(client_ask(&client, "GET /v1/kv/app/a?sibling=%22AAAAAAAAACo%22", ""));
-    assert_false(client.op.has_siblings);
+    assert_false(client.op.kv.has_siblings);
     client_close(&client);
 }
 
@@ -82,8 +82,8 @@ TEST(test_listing_goes_on_where_it_ended)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/kv/app?next=n1.aW1nLzc", ""));
     assert_int_equal(client.op.kind, OP_LIST);
-    assert_slice(client.op.after, "img/7");
-    assert_int_equal(client.op.limit, LIST_LIMIT_DEFAULT);
+    assert_slice(client.op.list.after, "img/7");
+    assert_int_equal(client.op.list.limit, LIST_LIMIT_DEFAULT);
     client_close(&client);
 }
 
@@ -110,7 +110,7 @@ TEST(test_a_prefix_is_deleted_when_confirmed)
         client_ask(&client, "DELETE /v1/kv/app?prefix=img/&confirm=app&consistency=all", ""));
     assert_int_equal(client.op.kind, OP_ERASE);
     assert_slice(client.op.ns, "app");
-    assert_slice(client.op.prefix, "img/");
+    assert_slice(client.op.erase.prefix, "img/");
     assert_int_equal(client.op.consistency, CONSISTENCY_ALL);
     client_reply(&client, &(struct result){.kind = OP_ERASE, .status = STATUS_CONFLICT});
     assert_has(client_take(&client), "already running a bulk deletion");

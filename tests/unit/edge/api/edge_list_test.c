@@ -11,7 +11,8 @@ TEST(test_page)
          .value = {.etag = 42, .size = 48213, .modified_ms = CLIENT_WALL_MS}},
         {.key = slice_text("\xc3\xa9"), .siblings = 2},
     };
-    struct result result = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    struct result result = {
+        .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     struct client client;
     const char *reply;
     json_t *json, *item;
@@ -43,7 +44,8 @@ TEST(test_a_key_that_is_no_text)
     struct result_item items[2] = {{.key = slice_text("a\x01\x01"
                                                       "b")},
                                    {.key = slice_text("celery\x06\x16/3")}};
-    struct result result = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    struct result result = {
+        .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     struct client client;
     const char *reply;
     char line[200];
@@ -51,8 +53,8 @@ TEST(test_a_key_that_is_no_text)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/kv/app?limit=2&prefix=a%00&start_after=%01", ""));
-    assert_slice(client.op.prefix, "a\x01\x01");
-    assert_slice(client.op.after, "\x01\x02");
+    assert_slice(client.op.list.prefix, "a\x01\x01");
+    assert_slice(client.op.list.after, "\x01\x02");
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "?limit=2&prefix=a%00&next=");
@@ -63,14 +65,14 @@ TEST(test_a_key_that_is_no_text)
              json_string_value(json_object_get(json, "next")));
     json_decref(json);
     assert_true(client_ask(&client, line, ""));
-    assert_slice(client.op.after, "celery\x06\x16/3");
+    assert_slice(client.op.list.after, "celery\x06\x16/3");
     client_close(&client);
 }
 
 TEST(test_lines)
 {
     struct result_item items[2] = {{.key = slice_text("a")}, {.key = slice_text("img/1")}};
-    struct result result = {.kind = OP_LIST, .item_count = 2, .items = items};
+    struct result result = {.kind = OP_LIST, .list.item_count = 2, .list.items = items};
     struct client client;
     const char *reply;
 
@@ -89,7 +91,7 @@ TEST(test_lines)
 TEST(test_a_prefix_that_is_no_text)
 {
     struct result_item items[2] = {{.key = slice_text("\x06/1")}, {.key = slice_text("%06/1")}};
-    struct result result = {.kind = OP_LIST, .item_count = 2, .items = items};
+    struct result result = {.kind = OP_LIST, .list.item_count = 2, .list.items = items};
     struct client client;
 
     client_open(&client, NULL);
@@ -117,20 +119,21 @@ TEST(test_values)
                    .meta = slice_of(meta, sizeof meta)}},
         {.key = slice_text("b"), .value = {.type = TYPE_VALUE, .size = 100000}},
         {.key = slice_text("c"), .value = {.type = TYPE_SET}}};
-    struct result result = {.kind = OP_LIST, .item_count = 3, .items = items, .is_truncated = true};
+    struct result result = {
+        .kind = OP_LIST, .list.item_count = 3, .list.items = items, .list.is_truncated = true};
     struct client client;
     const char *reply;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/kv/app?values=true", ""));
-    assert_true(client.op.shows);
+    assert_true(client.op.list.with_values);
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "&values=true&next=");
     assert_has(reply, "\"content_type\":\"text/csvx\",\"data\":\"hi\"}");
     assert_null(strstr(strstr(reply, "hi") + 2, "\"data\"")); /* too large, and no plain value */
     assert_true(client_ask(&client, "GET /v1/kv/app?values=false", ""));
-    assert_false(client.op.shows);
+    assert_false(client.op.list.with_values);
     client_reply(&client, &result);
     assert_null(strstr(client_take(&client), "\"data\""));
     client_close(&client);
@@ -141,32 +144,32 @@ TEST(test_the_cursor_is_that_of_the_first_page)
 {
     struct result_item item = {.key = slice_text("a")};
     struct result result = {.kind = OP_LIST,
-                            .item_count = 1,
-                            .items = &item,
-                            .is_truncated = true,
-                            .cursor = {.stamp = 77, .missing = 1, .scope = 99}};
+                            .list.item_count = 1,
+                            .list.items = &item,
+                            .list.is_truncated = true,
+                            .list.cursor = {.stamp = 77, .missing = 1, .scope = 99}};
     struct client client;
     char line[200];
     json_t *json;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/kv/app?limit=1", ""));
-    assert_int_equal(client.op.cursor.stamp, 0);
+    assert_int_equal(client.op.list.cursor.stamp, 0);
     client_reply(&client, &result);
     json = client_json(client_take(&client));
     snprintf(line, sizeof line, "GET /v1/kv/app?limit=1&next=%s",
              json_string_value(json_object_get(json, "next")));
     assert_true(client_ask(&client, line, ""));
-    assert_slice(client.op.after, "a");
-    assert_int_equal(client.op.cursor.stamp, 77);
-    assert_int_equal(client.op.cursor.missing, 1);
-    assert_int_equal(client.op.cursor.scope, 99);
+    assert_slice(client.op.list.after, "a");
+    assert_int_equal(client.op.list.cursor.stamp, 77);
+    assert_int_equal(client.op.list.cursor.missing, 1);
+    assert_int_equal(client.op.list.cursor.scope, 99);
     client_reply(&client, &result);
     client_take(&client);
     snprintf(line, sizeof line, "GET /v1/watch/app?since=%s",
              json_string_value(json_object_get(json, "cursor")));
     assert_true(client_ask(&client, line, ""));
-    assert_int_equal(client.op.cursor.stamp, 77);
+    assert_int_equal(client.op.watch.cursor.stamp, 77);
     json_decref(json);
     client_close(&client);
     client_open(&client, NULL);
@@ -181,19 +184,20 @@ static char *fold_page(struct client *client, const char *query, char *told)
 {
     static const char *const keys[] = {"a", "img/1", "img/2", "img/x/3", "img/y/4", "note/1", "z"};
     struct result_item items[7];
-    struct result result = {.kind = OP_LIST, .items = items};
+    struct result result = {.kind = OP_LIST, .list.items = items};
     json_t *json, *item;
     char *next;
     size_t i;
 
     assert_true(client_ask(client, query, ""));
-    assert_int_equal(client->op.limit, LIST_LIMIT_DEFAULT);
+    assert_int_equal(client->op.list.limit, LIST_LIMIT_DEFAULT);
     for (i = 0; i < 7; i++)
-        if (slice_compare(slice_text(keys[i]), client->op.after) > 0 &&
-            slice_has_prefix(slice_text(keys[i]), client->op.prefix))
-            items[result.item_count++] = (struct result_item){.key = slice_text(keys[i])};
-    result.is_truncated = result.item_count > 4; /* a page of the core ends in the middle */
-    result.item_count = result.is_truncated ? 4 : result.item_count;
+        if (slice_compare(slice_text(keys[i]), client->op.list.after) > 0 &&
+            slice_has_prefix(slice_text(keys[i]), client->op.list.prefix))
+            items[result.list.item_count++] = (struct result_item){.key = slice_text(keys[i])};
+    result.list.is_truncated =
+        result.list.item_count > 4; /* a page of the core ends in the middle */
+    result.list.item_count = result.list.is_truncated ? 4 : result.list.item_count;
     client_reply(client, &result);
     json = client_json(client_take(client));
     json_array_foreach(json_object_get(json, "items"), i, item)

@@ -8,7 +8,7 @@ static struct lock_list list;
 /* Does the request that an op carries, and lists whom its answer shows. */
 static enum status ask(const struct op *op)
 {
-    struct result_value value = {.type = TYPE_VALUE, .body = table_core_change(&core, op->body)};
+    struct result_value value = {.type = TYPE_VALUE, .body = table_core_change(&core, op->kv.body)};
     struct result result = {.kind = op->kind, .value_count = 1, .values = &value};
 
     return lock_list_read(&result, &list);
@@ -98,7 +98,7 @@ TEST(test_a_table_of_somebody_else_is_no_lock)
     table_ask_then(&request);
     table_ask_act(&request, &act);
     table_ask_else(&request);
-    op.body = table_ask_end(&request);
+    op.kv.body = table_ask_end(&request);
     assert_int_equal(ask(&op), STATUS_OK);
     lock_look(&claim, &op);
     assert_int_equal(ask(&op), STATUS_TYPE);

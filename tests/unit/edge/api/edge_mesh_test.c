@@ -56,7 +56,7 @@ TEST(test_now)
     mesh.conflicts = 3;
     client_open(&client, NULL);
     reply = ask("GET /v1/mesh", &mesh);
-    assert_false(client.op.is_on);
+    assert_false(client.op.mesh.with_history);
     assert_has(reply, "\"name\":\"peer-1\",\"id\":\"0000000000000000\",\"zone\":\"\","
                       "\"state\":\"alive\",\"answered\":true,\"keys\":1234567");
     assert_has(reply, "\"reads\":1234.5,\"writes\":12.5,\"errors\":0.0,\"p50_ms\":0.215,"
@@ -95,8 +95,8 @@ TEST(test_the_past)
     mesh.moves = &move;
     client_open(&client, NULL);
     reply = ask("GET /v1/mesh?since=99", &mesh);
-    assert_true(client.op.is_on);
-    assert_int_equal(client.op.cursor.stamp, 99);
+    assert_true(client.op.mesh.with_history);
+    assert_int_equal(client.op.mesh.since, 99);
     assert_has(reply,
                "\"history\":{\"from\":100,\"count\":2,\"more\":true,\"peers\":[{\"reads\":[],"
                "\"writes\":[2.5,0.0],\"errors\":[],\"p50_ms\":[0.2,null],"

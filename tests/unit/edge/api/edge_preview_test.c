@@ -12,9 +12,9 @@ TEST(test_changes)
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/ring/preview?add=2&remove=p1&weight=p2:0.5", ""));
     assert_int_equal(client.op.kind, OP_PREVIEW);
-    assert_int_equal(client.op.limit, 2);
-    assert_int_equal(client.op.key.size, 10);
-    assert_memory_equal(client.op.key.data, "\0\0\2p1\0\x80\2p2", 10);
+    assert_int_equal(client.op.preview.added_peers, 2);
+    assert_int_equal(client.op.preview.weights.size, 10);
+    assert_memory_equal(client.op.preview.weights.data, "\0\0\2p1\0\x80\2p2", 10);
     client_close(&client);
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
         client_open(&client, NULL);
@@ -30,11 +30,11 @@ TEST(test_moves)
     static const struct result_flow flow = {
         .from = {2, "p1"}, .to = {2, "p2"}, .partitions = 5, .bytes = 700};
     struct result result = {.kind = OP_PREVIEW,
-                            .flows = &flow,
-                            .flow_count = 1,
-                            .moved = 5,
-                            .slots = 20,
-                            .moved_bytes = 700};
+                            .preview.flows = &flow,
+                            .preview.flow_count = 1,
+                            .preview.moved = 5,
+                            .preview.slots = 20,
+                            .preview.moved_bytes = 700};
     const char *reply;
 
     client_open(&client, NULL);

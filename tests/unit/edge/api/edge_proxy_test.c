@@ -44,10 +44,12 @@ static bool put(struct client *client, const char *body)
 static void answer(struct client *client, uint64_t stamp)
 {
     const struct result result = {.kind = OP_SERVICE, .status = STATUS_OK, .is_created = true};
-    struct message_service told = {
-        .home = ROUTE_HOME, .id = client->op.key, .stamp = stamp, .record = client->op.body};
+    struct message_service told = {.home = ROUTE_HOME,
+                                   .id = client->op.service.id,
+                                   .stamp = stamp,
+                                   .record = client->op.service.record};
 
-    if (!client->op.is_on) {
+    if (!client->op.service.is_enabled) {
         told.record = catalog_route(catalog, 0)->record;
         told.flags = SERVICE_GONE;
     }
@@ -62,7 +64,7 @@ TEST_ANEW(test_a_route_lives)
 
     open_client(&client);
     assert_true(put(&client, "{\"host\":\"Shop.Example\",\"service\":\"shop\",\"sticky\":true}"));
-    assert_int_equal(client.op.service_step, SERVICE_ROUTE);
+    assert_int_equal(client.op.service.step, SERVICE_ROUTE);
     answer(&client, 1);
     reply = client_take(&client);
     assert_has(reply, " 201 ");

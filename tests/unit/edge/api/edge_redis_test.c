@@ -45,11 +45,11 @@ TEST_ANEW(test_commands_are_steps_of_one_change)
     struct edit_step step;
 
     assert_true(ask("If-None-Match: *\r\n", "{\"do\":[[\"HSET\",\"f\",7,{\"b64\":\"/w==\"}]]}"));
-    assert_int_equal(client.op.type, TYPE_EDIT);
+    assert_int_equal(client.op.kv.update, UPDATE_EDIT);
     assert_int_equal(client.op.condition, 0);
     assert_slice(client.op.key, "k");
-    assert_true(redis_steps_are_sound(client.op.body));
-    in = reader_over(client.op.body);
+    assert_true(redis_steps_are_sound(client.op.kv.body));
+    in = reader_over(client.op.kv.body);
     step = edit_take(&in);
     assert_int_equal(step.kind, EDIT_IF_THERE);
     assert_int_equal(step.flags, EDIT_NX);
@@ -70,7 +70,7 @@ TEST_ANEW(test_expected_replies_are_conditions)
     assert_true(ask("", "{\"do\":[[\"GET\"],[\"GET\"],[\"GET\"],[\"GET\"],[\"GET\"],[\"GET\"],"
                         "[\"DEL\"]],\"expect\":[\"old\",{\"b64\":\"/w==\"},{\"b64\":\"\"},-7,null,"
                         "true]}"));
-    in = reader_over(client.op.body);
+    in = reader_over(client.op.kv.body);
     for (unsigned i = 0; i < sizeof replies / sizeof replies[0]; i++) {
         struct edit_step step;
 
@@ -91,7 +91,7 @@ TEST_ANEW(test_results_can_be_sent_back)
     struct reader in;
 
     assert_true(ask("", "{\"do\":[[\"ZSCORE\",\"m\"],[\"GET\"]],\"expect\":[1.5,\"a\\u0000b\"]}"));
-    in = reader_over(client.op.body);
+    in = reader_over(client.op.kv.body);
     (void)edit_take(&in);
     assert_slice(edit_take(&in).text, ",1.5\r\n");
     (void)edit_take(&in);

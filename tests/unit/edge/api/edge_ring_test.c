@@ -12,14 +12,15 @@ static const struct result_ring ring = {
 
 TEST(test_ring)
 {
-    struct result result = {.kind = OP_RING, .ring = &ring, .partition_count = 3, .layout = 255};
+    struct result result = {
+        .kind = OP_RING, .ring.shares = &ring, .ring.partition_count = 3, .ring.layout = 255};
     struct client client;
     const char *reply;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/ring?ns=app", ""));
     assert_slice(client.op.ns, "app");
-    assert_false(client.op.is_many);
+    assert_false(client.op.ring.with_partitions);
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "\"ring_version\":\"00000000000000ff\"");
@@ -27,7 +28,7 @@ TEST(test_ring)
     assert_has(reply, "\"weight\":0.5,\"partitions\":1,\"first\":1,\"share\":0.25");
     assert_has(reply, "\"zones\":{\"a\":6,\"b\":1}");
     assert_true(client_ask(&client, "GET /v1/ring", "Accept: application/x-ndjson\r\n"));
-    assert_true(client.op.is_many);
+    assert_true(client.op.ring.with_partitions);
     client_reply(&client, &result);
     assert_has(client_take(&client),
                "\r\n\r\n{\"partition\":8,\"owners\":[\"peer-1\",\"peer-3\"]}\n"

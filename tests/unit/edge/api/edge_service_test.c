@@ -109,9 +109,9 @@ TEST_ANEW(test_who_waits_is_answered_when_the_node_says_so)
 
     open_client(&client);
     assert_true(client_ask(&client, "GET /v1/services/shop?wait=30s&since=7", ""));
-    assert_int_equal(client.op.service_step, SERVICE_WAIT);
-    assert_slice(client.op.key, "shop");
-    assert_int_equal(client.op.cursor.stamp, 7);
+    assert_int_equal(client.op.service.step, SERVICE_WAIT);
+    assert_slice(client.op.service.name, "shop");
+    assert_int_equal(client.op.service.known_change, 7);
     assert_int_equal(client.op.wait_ms, 30000);
     tell(2, "shop-1", 0, 5);
     answer(&client, STATUS_OK);
@@ -131,9 +131,9 @@ TEST_ANEW(test_an_instance_is_registered)
     assert_false(client_ask(&client, "PUT /v1/services/shop/shop-1", fields));
     assert_true(client_send(&client, body));
     assert_int_equal(client.op.kind, OP_SERVICE);
-    assert_int_equal(client.op.service_step, SERVICE_PUT);
-    assert_slice(client.op.key, "shop-1");
-    assert_true(service_read(client.op.body, &service));
+    assert_int_equal(client.op.service.step, SERVICE_PUT);
+    assert_slice(client.op.service.id, "shop-1");
+    assert_true(service_read(client.op.service.record, &service));
     assert_slice(service.name, "shop");
     tell(1, "shop-1", 0, 5);
     answer(&client, STATUS_OK);
@@ -153,16 +153,16 @@ TEST_ANEW(test_of_two_of_one_id_the_peer_says_which)
     assert_false(client_ask(&client, "POST /v1/services/shop/shop-1/drain", ""));
     assert_has(client_take(&client), "?peer=NAME");
     assert_true(client_ask(&client, "POST /v1/services/shop/shop-1/drain?peer=peer-3", ""));
-    assert_int_equal(client.op.service_step, SERVICE_DRAIN);
-    assert_true(client.op.is_on);
-    assert_slice(client.op.prefix, "0000000000000003");
+    assert_int_equal(client.op.service.step, SERVICE_DRAIN);
+    assert_true(client.op.service.is_enabled);
+    assert_slice(client.op.service.peer, "0000000000000003");
     tell(3, "shop-1", SERVICE_DRAINING, 7);
     answer(&client, STATUS_OK);
     assert_has(client_take(&client), "\"peer\":\"peer-3\"");
     tell(1, "shop-1", 0, 8); /* here is one now: it is meant */
     assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1", ""));
-    assert_int_equal(client.op.service_step, SERVICE_REMOVE);
-    assert_slice(client.op.prefix, "0000000000000001");
+    assert_int_equal(client.op.service.step, SERVICE_REMOVE);
+    assert_slice(client.op.service.peer, "0000000000000001");
     tell(1, "shop-1", SERVICE_GONE, 9);
     answer(&client, STATUS_OK);
     assert_has(client_take(&client), " 204 ");
@@ -178,21 +178,21 @@ TEST_ANEW(test_heartbeats_and_maintenance)
     open_client(&client);
     assert_true(client_ask(
         &client, "PUT /v1/services/shop/shop-1/health?state=warning&check=ttl&output=slow", ""));
-    assert_int_equal(client.op.service_step, SERVICE_BEAT);
-    assert_int_equal(client.op.limit, HEALTH_WARNING);
-    assert_slice(client.op.after, "ttl");
-    assert_slice(client.op.meta, "slow");
+    assert_int_equal(client.op.service.step, SERVICE_BEAT);
+    assert_int_equal(client.op.service.health, HEALTH_WARNING);
+    assert_slice(client.op.service.check, "ttl");
+    assert_slice(client.op.service.output, "slow");
     answer(&client, STATUS_NOT_OWNER);
     reply = client_take(&client);
     assert_has(reply, " 409 ");
     assert_has(reply, "that peer is peer-2");
     assert_true(client_ask(&client, "POST /v1/services/shop/shop-1/maintenance?reason=disk", ""));
-    assert_int_equal(client.op.service_step, SERVICE_HOLD);
-    assert_slice(client.op.meta, "disk");
+    assert_int_equal(client.op.service.step, SERVICE_HOLD);
+    assert_slice(client.op.service.reason, "disk");
     answer(&client, STATUS_OK);
     assert_has(client_take(&client), " 200 ");
     assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1/maintenance", ""));
-    assert_false(client.op.is_on);
+    assert_false(client.op.service.is_enabled);
     answer(&client, STATUS_OK);
     (void)client_take(&client);
     assert_false(client_ask(&client, "DELETE /v1/services/shop/none", ""));
@@ -220,9 +220,9 @@ TEST_ANEW(test_a_heartbeat_may_have_a_body)
     open_client(&client);
     assert_true(ask_with(&client, "PUT /v1/services/shop/shop-1/health",
                          "{\"state\":\"critical\",\"check\":\"ttl\",\"output\":\"disk\"}"));
-    assert_int_equal(client.op.limit, HEALTH_CRITICAL);
-    assert_slice(client.op.after, "ttl");
-    assert_slice(client.op.meta, "disk");
+    assert_int_equal(client.op.service.health, HEALTH_CRITICAL);
+    assert_slice(client.op.service.check, "ttl");
+    assert_slice(client.op.service.output, "disk");
     answer(&client, STATUS_OK);
     (void)client_take(&client);
     assert_false(
@@ -250,12 +250,12 @@ TEST_ANEW(test_an_instance_says_how_busy_it_is)
         assert_has(client_take(&client), " 400 ");
     }
     assert_true(client_ask(&client, "PUT /v1/services/shop/shop-1/load?load=75", ""));
-    assert_int_equal(client.op.limit, 75);
+    assert_int_equal(client.op.service.load_percent, 75);
     answer(&client, STATUS_OK);
     assert_has(client_take(&client), "\"load\":null");
     assert_true(ask_with(&client, "PUT /v1/services/shop/shop-1/load", "{\"load\":30}"));
-    assert_int_equal(client.op.service_step, SERVICE_LOAD);
-    assert_int_equal(client.op.limit, 30);
+    assert_int_equal(client.op.service.step, SERVICE_LOAD);
+    assert_int_equal(client.op.service.load_percent, 30);
     assert_true(catalog_load(catalog, &load, INSTANT_NEVER - 1));
     answer(&client, STATUS_OK);
     assert_has(client_take(&client), "\"load\":30");

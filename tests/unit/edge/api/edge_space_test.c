@@ -32,23 +32,23 @@ TEST(test_settings_are_read)
                          "\"quota_bytes\":5000000000}"));
     assert_int_equal(client.op.kind, OP_SPACE_PUT);
     assert_slice(client.op.ns, "app");
-    assert_int_equal(client.op.space.set, SPACE_ALL);
-    assert_int_equal(client.op.space.consistency, CONSISTENCY_ONE);
-    assert_int_equal(client.op.space.conflict, CONFLICT_LWW);
-    assert_int_equal(client.op.space.replicas, 3);
-    assert_int_equal(client.op.space.balance, BALANCE_RR);
-    assert_int_equal(client.op.space.sloppy, SLOPPY_YES);
-    assert_true(client.op.space.quota == 5000000000);
-    assert_true(client.op.space.ttl_ms == 43200000);
+    assert_int_equal(client.op.space.settings.set, SPACE_ALL);
+    assert_int_equal(client.op.space.settings.consistency, CONSISTENCY_ONE);
+    assert_int_equal(client.op.space.settings.conflict, CONFLICT_LWW);
+    assert_int_equal(client.op.space.settings.replicas, 3);
+    assert_int_equal(client.op.space.settings.balance, BALANCE_RR);
+    assert_int_equal(client.op.space.settings.sloppy, SLOPPY_YES);
+    assert_true(client.op.space.settings.quota == 5000000000);
+    assert_true(client.op.space.settings.ttl_ms == 43200000);
     assert_true(put_body("{\"ttl\":\"none\",\"conflict\":null}"));
-    assert_int_equal(client.op.space.set, SPACE_TTL);
-    assert_true(client.op.space.ttl_ms == 0);
+    assert_int_equal(client.op.space.settings.set, SPACE_TTL);
+    assert_true(client.op.space.settings.ttl_ms == 0);
     assert_true(put_body("{\"conflict\":\"strong\"}"));
-    assert_int_equal(client.op.space.conflict, CONFLICT_STRONG);
+    assert_int_equal(client.op.space.settings.conflict, CONFLICT_STRONG);
     assert_true(put_body("{\"quota_bytes\":0}"));
-    assert_int_equal(client.op.space.set, 0);
+    assert_int_equal(client.op.space.settings.set, 0);
     assert_true(put_body("{}"));
-    assert_int_equal(client.op.space.set, 0);
+    assert_int_equal(client.op.space.settings.set, 0);
     assert_true(client_ask(&client, "DELETE /v1/namespaces/_default", ""));
     assert_int_equal(client.op.kind, OP_SPACE_DELETE);
     assert_slice(client.op.ns, "_default");
@@ -65,18 +65,18 @@ TEST(test_sizes_are_shown_when_asked_for)
                                           .conflict = CONFLICT_SIBLINGS,
                                           .balance = BALANCE_HCL}};
     struct result result = {
-        .kind = OP_SPACE_LIST, .spaces = &space, .space_count = 1, .silent_count = 1};
+        .kind = OP_SPACE_LIST, .spaces.items = &space, .spaces.count = 1, .silent_count = 1};
     const char *reply;
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "GET /v1/namespaces", ""));
-    assert_false(client.op.shows);
+    assert_false(client.op.space.with_sizes);
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "\"namespace\":\"app\"");
     assert_lacks(reply, "\"keys\"");
     assert_true(client_ask(&client, "GET /v1/namespaces?sizes=true", ""));
-    assert_true(client.op.shows);
+    assert_true(client.op.space.with_sizes);
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "\"keys\":3,\"bytes\":99");
@@ -128,7 +128,7 @@ static const char *answer(const char *line, struct result *result)
 
 TEST(test_answers)
 {
-    struct result result = {.space_count = 1, .spaces = &app};
+    struct result result = {.spaces.count = 1, .spaces.items = &app};
     const char *reply;
     json_t *json;
 
@@ -153,7 +153,7 @@ TEST(test_answers)
     result.kind = OP_SPACE_PUT;
     client_reply(&client, &result);
     assert_has(client_take(&client), " 201 Created\r\n");
-    result.space_count = 0;
+    result.spaces.count = 0;
     assert_has(answer("DELETE /v1/namespaces/app", &result), " 204 ");
     result.status = STATUS_CONFLICT;
     assert_has(answer("DELETE /v1/namespaces/app", &result), "there are keys in the namespace");

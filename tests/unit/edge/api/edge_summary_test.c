@@ -15,7 +15,7 @@ TEST(test_summary)
 {
     struct result_cluster cluster = {
         .alive = 5, .active = 5, .replicas = 3, .is_founded = true, .is_ready = true};
-    struct result result = {.kind = OP_CLUSTER, .cluster = &cluster};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
 
     client_open(&client, NULL);
     assert_has(ask("GET /v1/cluster", &result), "\"health\":\"healthy\"");
@@ -83,7 +83,7 @@ TEST(test_a_cut_is_told_as_one)
                                      .partitions_unavailable = 9,
                                      .replicas = 3,
                                      .is_founded = true};
-    struct result result = {.kind = OP_CLUSTER, .cluster = &cluster};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
     const char *reply;
 
     client_open(&client, NULL);
@@ -105,7 +105,7 @@ TEST(test_a_cut_is_told_as_one)
 TEST(test_ready)
 {
     struct result_cluster cluster = {.is_founded = true, .is_ready = true};
-    struct result result = {.kind = OP_READY, .cluster = &cluster};
+    struct result result = {.kind = OP_READY, .view.cluster = &cluster};
     const char *reply;
 
     client_open(&client, NULL);
@@ -151,7 +151,7 @@ static bool ordered(void *context, struct slice ns)
 TEST(test_consul_keys_that_are_not_strong_are_a_warning)
 {
     struct result_cluster cluster = {.alive = 3, .active = 3, .replicas = 3, .is_founded = true};
-    struct result result = {.kind = OP_CLUSTER, .cluster = &cluster};
+    struct result result = {.kind = OP_CLUSTER, .view.cluster = &cluster};
 
     client_open(&client, NULL);
     client.edge->config.has_consul = true;

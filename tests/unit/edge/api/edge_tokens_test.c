@@ -29,25 +29,25 @@ TEST(test_a_token_is_made_and_shown_once)
     struct token made = {.scopes = TOKEN_READ | TOKEN_ADMIN, .name_size = 2, .name = "ci"};
     struct result result = {.kind = OP_TOKENS,
                             .status = STATUS_OK,
-                            .tokens = &made,
-                            .token_count = 1,
-                            .secret = slice_text("gos_abc")};
+                            .tokens.items = &made,
+                            .tokens.count = 1,
+                            .tokens.secret = slice_text("gos_abc")};
     struct client client;
     const char *reply;
 
     client_open_with(&client, NULL, tokens);
     assert_true(post(&client, "{\"name\":\"ci\",\"scopes\":[\"read\",\"admin\"],\"ttl\":\"1h\"}"));
     assert_int_equal(client.op.kind, OP_TOKENS);
-    assert_int_equal(client.op.key_step, KEY_INSTALL);
-    assert_int_equal(client.op.scopes, TOKEN_READ | TOKEN_ADMIN);
-    assert_int_equal(client.op.ttl_ms, 3600000);
-    assert_slice(client.op.key, "ci");
+    assert_int_equal(client.op.tokens.step, TOKENS_CREATE);
+    assert_int_equal(client.op.tokens.scopes, TOKEN_READ | TOKEN_ADMIN);
+    assert_int_equal(client.op.tokens.ttl_ms, 3600000);
+    assert_slice(client.op.tokens.name, "ci");
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "HTTP/1.1 201 ");
     assert_has(reply, "\"token\":\"gos_abc\"");
     assert_true(client_ask(&client, "GET /v1/tokens", ""));
-    result.secret = SLICE_NONE;
+    result.tokens.secret = SLICE_NONE;
     client_reply(&client, &result);
     reply = client_take(&client);
     assert_has(reply, "HTTP/1.1 200 ");
@@ -89,8 +89,8 @@ TEST(test_revoking)
 
     client_open_with(&client, NULL, tokens);
     assert_true(client_ask(&client, "DELETE /v1/tokens/00000000000000ab", ""));
-    assert_int_equal(client.op.key_step, KEY_REMOVE);
-    assert_int_equal(client.op.token, 0xab);
+    assert_int_equal(client.op.tokens.step, TOKENS_REVOKE);
+    assert_int_equal(client.op.tokens.id, 0xab);
     client_reply(&client, &result);
     assert_has(client_take(&client), "HTTP/1.1 204 ");
     assert_true(client_ask(&client, "DELETE /v1/tokens/00000000000000ac", ""));

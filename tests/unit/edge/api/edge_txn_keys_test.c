@@ -57,10 +57,10 @@ TEST_ANEW(test_each_key_and_table_is_asked_once)
             "\"then\":[{\"put\":\"b\",\"data_b64\":\"eA==\",\"ttl\":\"2s\"},{\"get\":\"a\"},"
             "{\"table\":\"t\",\"put\":\"x\",\"data\":\"1\"}],"
             "\"else\":[{\"delete\":\"c\"}]}"));
-    assert_int_equal(client.op.type, TYPE_TXN);
-    assert_true(client.op.is_many);
-    assert_int_equal(txn_count(client.op.body), 4);
-    in = reader_over(client.op.body);
+    assert_int_equal(client.op.kv.update, UPDATE_TXN);
+    assert_true(client.op.kv.is_multi_row);
+    assert_int_equal(txn_count(client.op.kv.body), 4);
+    in = reader_over(client.op.kv.body);
     assert_true(txn_part_take(&in, &part));
     assert_slice(part.key, "c");
     assert_string_equal(steps(part.then), "");
@@ -150,7 +150,7 @@ TEST_ANEW(test_revision_0_means_absent)
     struct txn_part part;
 
     assert_true(ask("{\"if\":[{\"name\":\"a\",\"revision\":0}],\"then\":[{\"get\":\"b\"}]}"));
-    in = reader_over(client.op.body);
+    in = reader_over(client.op.kv.body);
     do
         assert_true(txn_part_take(&in, &part));
     while (!slice_equal(part.key, slice_text("a")));

@@ -20,9 +20,9 @@ static struct result event(enum watch_event kind, const char *key)
 {
     return (struct result){.kind = OP_WATCH,
                            .is_more = true,
-                           .event = kind,
-                           .key = slice_text(key),
-                           .cursor = {.stamp = 1, .missing = 2, .scope = 3}};
+                           .watch.event = kind,
+                           .watch.key = slice_text(key),
+                           .watch.cursor = {.stamp = 1, .missing = 2, .scope = 3}};
 }
 
 static void tell(enum watch_event kind, const char *key, struct result_value *value)
@@ -42,8 +42,8 @@ TEST_ANEW(test_events)
 
     assert_true(client_ask(&client, "GET /v1/watch/app?prefix=img/&values=true", ""));
     assert_int_equal(client.op.kind, OP_WATCH);
-    assert_true(slice_equal(client.op.prefix, slice_text("img/")));
-    assert_true(client.op.shows);
+    assert_true(slice_equal(client.op.watch.prefix, slice_text("img/")));
+    assert_true(client.op.watch.with_values);
     tell(WATCH_OPEN, "", NULL);
     text = client_take(&client);
     assert_has(text, "Content-Type: text/event-stream\r\n");
@@ -68,10 +68,10 @@ TEST_ANEW(test_lines)
     const char *text;
 
     assert_true(client_ask(&client, "GET /v1/watch/app", "Accept: application/x-ndjson\r\n"));
-    assert_false(client.op.shows);
+    assert_false(client.op.watch.with_values);
     tell(WATCH_OPEN, "", NULL);
     assert_has(client_take(&client), "Content-Type: application/x-ndjson\r\n");
-    result.reason = REASON_OVERFLOW;
+    result.watch.reason = REASON_OVERFLOW;
     client_reply(&client, &result);
     text = client_take(&client);
     assert_has(text, "\r\n{\"reason\":\"overflow\",\"event\":\"reset\",\"id\":\"w1.");
@@ -97,12 +97,12 @@ TEST_ANEW(test_large_values_are_announced)
 TEST_ANEW(test_cursors_come_back)
 {
     assert_true(client_ask(&client, "GET /v1/watch/app?since=w1.AAAAAAAAAAECAAAAAAAAAAM", ""));
-    assert_int_equal(client.op.cursor.stamp, 1);
-    assert_int_equal(client.op.cursor.missing, 2);
-    assert_int_equal(client.op.cursor.scope, 3);
+    assert_int_equal(client.op.watch.cursor.stamp, 1);
+    assert_int_equal(client.op.watch.cursor.missing, 2);
+    assert_int_equal(client.op.watch.cursor.scope, 3);
     teardown(NULL);
     setup(NULL);
     assert_true(client_ask(&client, "GET /v1/watch/app?since=w1.AAAAAAAAAAECAAAAAAAAAAM",
                            "Last-Event-ID: w1.AAAAAAAAAAkCAAAAAAAAAAM\r\n"));
-    assert_int_equal(client.op.cursor.stamp, 9);
+    assert_int_equal(client.op.watch.cursor.stamp, 9);
 }

@@ -23,8 +23,8 @@ static inline void txn_answer(struct txn *txn)
     struct result result = {
         .kind = OP_UPDATE, .status = STATUS_OK, .value_count = 1, .values = &value};
 
-    assert_int_equal(txn->client.op.type, TYPE_TABLE);
-    value.body = table_core_change(&txn->core, txn->client.op.body);
+    assert_int_equal(txn->client.op.kv.update, UPDATE_TABLE);
+    value.body = table_core_change(&txn->core, txn->client.op.kv.body);
     client_reply(&txn->client, &result);
 }
 

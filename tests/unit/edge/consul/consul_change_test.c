@@ -34,25 +34,25 @@ TEST(test_heartbeats)
     const struct op *op = &consul.client.op;
 
     assert_true(consul_send(&consul, "PUT /v1/agent/check/pass/beat?note=all+is+well", ""));
-    assert_int_equal(op->service_step, SERVICE_BEAT);
-    assert_slice(op->key, "job");
-    assert_slice(op->after, "beat");
-    assert_int_equal(op->limit, HEALTH_PASSING);
-    assert_slice(op->meta, "all is well");
+    assert_int_equal(op->service.step, SERVICE_BEAT);
+    assert_slice(op->service.id, "job");
+    assert_slice(op->service.check, "beat");
+    assert_int_equal(op->service.health, HEALTH_PASSING);
+    assert_slice(op->service.output, "all is well");
     assert_has(consul_done(&consul, STATUS_OK), "HTTP/1.1 200 ");
     assert_true(consul_send(&consul, "PUT /v1/agent/check/fail/service:web-1", ""));
-    assert_slice(op->key, "web-1");
-    assert_int_equal(op->limit, HEALTH_CRITICAL);
+    assert_slice(op->service.id, "web-1");
+    assert_int_equal(op->service.health, HEALTH_CRITICAL);
     (void)consul_done(&consul, STATUS_OK);
     assert_true(consul_send(&consul, "PUT /v1/agent/check/update/beat",
                             "{\"Status\":\"warning\",\"Output\":\"disk\"}"));
-    assert_int_equal(op->limit, HEALTH_WARNING);
-    assert_slice(op->meta, "disk");
+    assert_int_equal(op->service.health, HEALTH_WARNING);
+    assert_slice(op->service.output, "disk");
     (void)consul_done(&consul, STATUS_OK);
     refused("PUT /v1/agent/check/pass/nobody", "", " 404 ", "Unknown check ID");
     assert_true(consul_send(&consul, "PUT /v1/agent/check/pass/service:web-2", "")); /* of peer-2 */
-    assert_slice(op->key, "web-2");
-    assert_int_equal(op->prefix.size, 16);
+    assert_slice(op->service.id, "web-2");
+    assert_int_equal(op->service.peer.size, 16);
     (void)consul_done(&consul, STATUS_OK);
     refused("PUT /v1/agent/check/kick/beat", "", " 404 ", "`pass`, `warn`, `fail`");
     refused("PUT /v1/agent/check/update/beat", "{\"Status\":\"fine\"}", " 400 ", "Status");
@@ -64,13 +64,13 @@ TEST(test_maintenance)
 
     assert_true(
         consul_send(&consul, "PUT /v1/agent/service/maintenance/web-1?enable=true&reason=x", ""));
-    assert_int_equal(op->service_step, SERVICE_HOLD);
-    assert_true(op->is_on);
-    assert_slice(op->key, "web-1");
-    assert_slice(op->meta, "x");
+    assert_int_equal(op->service.step, SERVICE_HOLD);
+    assert_true(op->service.is_enabled);
+    assert_slice(op->service.id, "web-1");
+    assert_slice(op->service.reason, "x");
     (void)consul_done(&consul, STATUS_OK);
     assert_true(consul_send(&consul, "PUT /v1/agent/service/maintenance/web-1?enable=false", ""));
-    assert_false(op->is_on);
+    assert_false(op->service.is_enabled);
     (void)consul_done(&consul, STATUS_OK);
     refused("PUT /v1/agent/service/maintenance/web-1", "", " 400 ", "enable");
 }
@@ -78,8 +78,8 @@ TEST(test_maintenance)
 TEST(test_the_end)
 {
     assert_true(consul_send(&consul, "PUT /v1/agent/service/deregister/box%2Fapp:80", ""));
-    assert_int_equal(consul.client.op.service_step, SERVICE_REMOVE);
-    assert_slice(consul.client.op.key, "box/app:80");
+    assert_int_equal(consul.client.op.service.step, SERVICE_REMOVE);
+    assert_slice(consul.client.op.service.id, "box/app:80");
     assert_has(consul_done(&consul, STATUS_MISSING), "Unknown service or check ID \"box/app:80\"");
 }
 

@@ -73,11 +73,14 @@ static inline bool consul_send(struct consul *consul, const char *line, const ch
 static inline void consul_take(struct consul *consul, uint64_t home, uint8_t flags)
 {
     const struct op *op = &consul->client.op;
-    const struct message_service told = {
-        .home = home, .id = op->key, .stamp = ++consul->stamp, .flags = flags, .record = op->body};
+    const struct message_service told = {.home = home,
+                                         .id = op->service.id,
+                                         .stamp = ++consul->stamp,
+                                         .flags = flags,
+                                         .record = op->service.record};
 
     assert_int_equal(op->kind, OP_SERVICE);
-    assert_int_equal(op->service_step, SERVICE_PUT);
+    assert_int_equal(op->service.step, SERVICE_PUT);
     assert_int_equal(catalog_take(consul->catalog, &told), STATUS_OK);
 }
 
@@ -182,8 +185,8 @@ static inline struct service consul_registered(struct consul *consul, const char
     if (!consul_send(consul, "PUT /v1/agent/service/register?replace-existing-checks=true", body))
         fail_msg("refused: %s", client_take(&consul->client));
     assert_int_equal(consul->client.op.kind, OP_SERVICE);
-    assert_int_equal(consul->client.op.service_step, SERVICE_PUT);
-    assert_true(service_read(consul->client.op.body, &service));
+    assert_int_equal(consul->client.op.service.step, SERVICE_PUT);
+    assert_true(service_read(consul->client.op.service.record, &service));
     checks = reader_over(service.checks);
     *check = (struct service_check){.kind = 0};
     (void)service_check_next(&checks, check);

@@ -95,7 +95,7 @@ TEST_ANEW(test_writing)
 
     assert_true(consul_send(&consul, "PUT /v1/kv/a", "x"));
     assert_int_equal(consul.client.op.kind, OP_PUT);
-    assert_slice(consul.client.op.body, "x");
+    assert_slice(consul.client.op.kv.body, "x");
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
     assert_true(consul_send(&consul, "PUT /v1/kv/a?cas=0", "x"));
     assert_int_equal(consul.client.op.condition, CONDITION_ABSENT);
@@ -108,7 +108,7 @@ TEST_ANEW(test_writing)
     assert_int_equal(consul.client.op.kind, OP_PUT);
     assert_int_equal(consul.client.op.condition, CONDITION_MATCH);
     assert_int_equal(consul.client.op.etags[0], 7);
-    assert_slice(consul.client.op.body, "new");
+    assert_slice(consul.client.op.kv.body, "new");
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
     assert_true(consul_send(&consul, "PUT /v1/kv/a?cas=5", "new"));
     assert_false(found(&value));
@@ -118,7 +118,7 @@ TEST_ANEW(test_writing)
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
     assert_true(client_ask(&consul.client, "DELETE /v1/kv/a/?recurse", ""));
     assert_int_equal(consul.client.op.kind, OP_ERASE);
-    assert_slice(consul.client.op.prefix, "a/");
+    assert_slice(consul.client.op.erase.prefix, "a/");
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
     assert_false(consul_send(&consul, "PUT /v1/kv/a?acquire=session", "x"));
     assert_has(client_take(&consul.client), "HTTP/1.1 501 ");

@@ -21,10 +21,10 @@ static bool listed(unsigned count, bool is_truncated)
     struct result_item items[3];
     struct result result = {.kind = OP_LIST,
                             .status = STATUS_OK,
-                            .items = items,
-                            .item_count = count,
-                            .is_truncated = is_truncated,
-                            .cursor = {.stamp = 99}};
+                            .list.items = items,
+                            .list.item_count = count,
+                            .list.is_truncated = is_truncated,
+                            .list.cursor = {.stamp = 99}};
     static const char *const keys[] = {"a/1", "a/2/x", "a/2/y"};
 
     for (unsigned i = 0; i < count; i++)
@@ -43,11 +43,11 @@ TEST(test_a_listing)
 
     assert_true(client_ask(&consul.client, "GET /v1/kv/a/?recurse", ""));
     assert_int_equal(consul.client.op.kind, OP_LIST);
-    assert_slice(consul.client.op.prefix, "a/");
-    assert_true(consul.client.op.shows);
+    assert_slice(consul.client.op.list.prefix, "a/");
+    assert_true(consul.client.op.list.with_values);
     assert_true(listed(2, true)); /* there is another page */
-    assert_slice(consul.client.op.after, "a/2/x");
-    assert_int_equal(consul.client.op.cursor.stamp, 99);
+    assert_slice(consul.client.op.list.after, "a/2/x");
+    assert_int_equal(consul.client.op.list.cursor.stamp, 99);
     assert_false(listed(0, false));
     reply = client_take(&consul.client);
     index = strtoull(strstr(reply, "X-Consul-Index: ") + 16, NULL, 10);
@@ -61,7 +61,7 @@ TEST(test_a_listing)
     assert_true(client_ask(&consul.client, line, ""));
     assert_true(listed(2, false)); /* nothing is new: any change is waited for */
     assert_int_equal(consul.client.op.kind, OP_WATCH);
-    assert_int_equal(consul.client.op.cursor.stamp, 99);
+    assert_int_equal(consul.client.op.watch.cursor.stamp, 99);
     assert_true(consul.client.op.wait_ms > 0);
     assert_true(listed(0, false));
     assert_int_equal(consul.client.op.kind, OP_LIST);
@@ -70,7 +70,7 @@ TEST(test_a_listing)
     assert_true(strtoull(strstr(reply, "X-Consul-Index: ") + 16, NULL, 10) != index);
 
     assert_true(client_ask(&consul.client, "GET /v1/kv/a/?keys&separator=/", ""));
-    assert_false(consul.client.op.shows);
+    assert_false(consul.client.op.list.with_values);
     assert_false(listed(3, false));
     assert_has(client_take(&consul.client), "\r\n\r\n[\"a/1\",\"a/2/\"]\n");
     assert_true(client_ask(&consul.client, "GET /v1/kv/?recurse", ""));

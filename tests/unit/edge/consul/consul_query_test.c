@@ -35,14 +35,14 @@ TEST(test_a_held_query)
     assert_int_equal(index, catalog_changed(consul.catalog, slice_text("web")));
     (void)snprintf(line, sizeof line, "GET /v1/health/service/web?index=%llu&wait=60000ms", index);
     assert_true(client_ask(&consul.client, line, ""));
-    assert_int_equal(consul.client.op.service_step, SERVICE_WAIT);
-    assert_slice(consul.client.op.key, "web");
-    assert_int_equal(consul.client.op.cursor.stamp, index);
+    assert_int_equal(consul.client.op.service.step, SERVICE_WAIT);
+    assert_slice(consul.client.op.service.name, "web");
+    assert_int_equal(consul.client.op.service.known_change, index);
     assert_in_range(consul.client.op.wait_ms, 60000, 63750);
     assert_string_equal(client_take(&consul.client), ""); /* nothing is said meanwhile */
     assert_has(consul_done(&consul, STATUS_OK), "HTTP/1.1 200 ");
     assert_true(client_ask(&consul.client, "GET /v1/catalog/services?index=7", ""));
-    assert_slice(consul.client.op.key, "");
+    assert_slice(consul.client.op.service.name, "");
     assert_in_range(consul.client.op.wait_ms, 300000, 318750);
     (void)consul_done(&consul, STATUS_OK);
     assert_true(client_ask(&consul.client, "GET /v1/catalog/services?index=7&wait=3h", ""));

@@ -79,7 +79,7 @@ TEST(test_registrator)
         "\"TCP\":\"\",\"Status\":\"passing\"},\"Checks\":null}",
         &check);
 
-    assert_slice(consul.client.op.key, "box:app_1:80");
+    assert_slice(consul.client.op.service.id, "box:app_1:80");
     assert_slice(service.name, "app");
     assert_slice(service.address, "192.168.0.7");
     assert_int_equal(service.port, 32768);
@@ -102,7 +102,7 @@ TEST(test_an_empty_check_is_none)
         &check);
 
     assert_int_equal(service.checks.size, 0);
-    assert_slice(consul.client.op.key, "app"); /* the name, without an ID */
+    assert_slice(consul.client.op.service.id, "app"); /* the name, without an ID */
     answered();
 }
 

@@ -76,7 +76,7 @@ static inline bool etcd_answer(struct etcd *etcd)
     if (etcd->is_waiting)
         return false;
     if (op->kind == OP_SPACE_PUT) {
-        assert_int_equal(op->space.conflict, CONFLICT_STRONG);
+        assert_int_equal(op->space.settings.conflict, CONFLICT_STRONG);
         result.status = etcd->has_others ? STATUS_CONFLICT : STATUS_OK;
         etcd->is_strong = !etcd->has_others;
     } else if (op->kind == OP_UPDATE && !etcd->is_strong) {
@@ -86,7 +86,7 @@ static inline bool etcd_answer(struct etcd *etcd)
     } else if (op->kind == OP_UPDATE) {
         assert_slice(op->ns, "app");
         assert_slice(op->key, "v3");
-        value.body = etcd_change(etcd, op->body);
+        value.body = etcd_change(etcd, op->kv.body);
         result.value_count = 1;
     } else if (op->kind == OP_GET && etcd->core.size > 0) {
         value.body = slice_of(etcd->core.value, etcd->core.size);

@@ -35,7 +35,7 @@ TEST_ANEW(test_all_live_peers_with_a_listener)
         member(3, tags[2], "https://10.1.1.3:2379"), member(4, tags[3], "http://127.0.0.1:2379"),
         member(5, tags[4], "http://10.0.0.5:2379"),  member(6, tags[5], "")};
     const struct result result = {
-        .kind = OP_MEMBERS, .status = STATUS_OK, .members = members, .member_count = 6};
+        .kind = OP_MEMBERS, .status = STATUS_OK, .view.members = members, .view.member_count = 6};
     json_t *json;
 
     members[4].rank = RANK_SUSPECT;
@@ -58,7 +58,7 @@ TEST_ANEW(test_peers_of_one_machine)
     struct result_member members[] = {member(1, tags[0], "http://127.0.0.1:2379"),
                                       member(2, tags[1], "http://127.0.0.1:2380")};
     const struct result result = {
-        .kind = OP_MEMBERS, .status = STATUS_OK, .members = members, .member_count = 2};
+        .kind = OP_MEMBERS, .status = STATUS_OK, .view.members = members, .view.member_count = 2};
     json_t *json;
 
     members[1].mesh = members[0].mesh;

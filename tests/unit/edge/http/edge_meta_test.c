@@ -15,9 +15,9 @@ TEST(test_round_trip)
                            "Content-Type: text/plain; charset=utf-8\r\nContent-Encoding: gzip\r\n"
                            "Cache-Control: max-age=5\r\nGossamer-Meta-Owner: me\r\n"
                            "gossamer-meta-b: \xc3\xa9\r\n"));
-    assert_true(client.op.meta.size < sizeof meta);
-    memcpy(meta, client.op.meta.data, client.op.meta.size);
-    value.meta = slice_of(meta, client.op.meta.size);
+    assert_true(client.op.kv.meta.size < sizeof meta);
+    memcpy(meta, client.op.kv.meta.data, client.op.kv.meta.size);
+    value.meta = slice_of(meta, client.op.kv.meta.size);
     client_reply(&client, &(struct result){.kind = OP_PUT});
     client_take(&client);
     assert_true(client_ask(&client, "GET /v1/kv/a/b", ""));

@@ -49,15 +49,15 @@ TEST(test_values)
     assert_int_equal(client.op.consistency, CONSISTENCY_ALL);
     assert_int_equal(client.op.timeout_ms, 250);
     assert_true(client_ask(&client, "GET /v1/kv/a?prefix=%C3%A9&limit=7&start_after=x", ""));
-    assert_slice(client.op.prefix, "\xc3\xa9");
-    assert_slice(client.op.after, "x");
-    assert_int_equal(client.op.limit, 7);
+    assert_slice(client.op.list.prefix, "\xc3\xa9");
+    assert_slice(client.op.list.after, "x");
+    assert_int_equal(client.op.list.limit, 7);
     /* as urlencode, url.Values, URLEncoder and URLSearchParams write "my docs/" and "1+1" */
     assert_true(client_ask(&client, "GET /v1/kv/a?prefix=my+docs%2F&start_after=1%2B1", ""));
-    assert_slice(client.op.prefix, "my docs/");
-    assert_slice(client.op.after, "1+1");
+    assert_slice(client.op.list.prefix, "my docs/");
+    assert_slice(client.op.list.after, "1+1");
     assert_true(client_ask(&client, "DELETE /v1/kv/a?confirm=a&prefix=my+docs%2F", ""));
-    assert_slice(client.op.prefix, "my docs/");
+    assert_slice(client.op.list.prefix, "my docs/");
     assert_true(client_ask(&client, "DELETE /v1/kv/a/b", ""));
     assert_int_equal(client.op.sloppy, SLOPPY_DEFAULT);
     assert_true(client_ask(&client, "DELETE /v1/kv/a/b?sloppy=false", ""));

@@ -18,7 +18,7 @@ static void put(struct client *client, const char *date, const struct result *to
     assert_true(client_send(client, "hi"));
     assert_int_equal(client->op.kind, OP_GET);
     assert_slice(client->op.key, "k");
-    assert_true(client->op.is_fresh);
+    assert_true(client->op.kv.is_fresh);
     assert_int_equal(edge_conn_pending(client->conn), 1);
     client_reply(client, told);
 }
@@ -51,8 +51,8 @@ TEST(test_a_write_asks_first)
         assert_string_equal(client_take(&client), "");
         assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
         assert_int_equal(client.op.kind, OP_PUT);
-        assert_slice(client.op.body, "hi");
-        assert_int_equal(client.op.ttl_ms, 3600000);
+        assert_slice(client.op.kv.body, "hi");
+        assert_int_equal(client.op.kv.ttl_ms, 3600000);
         assert_int_equal(client.op.condition, rows[i].condition);
         assert_int_equal(client.op.etag_count, rows[i].etag_count);
         if (rows[i].etag_count)

@@ -8,9 +8,9 @@
 static const struct result_member peers[] = {{.rank = RANK_ALIVE, .incarnation = 7},
                                              {.rank = RANK_DEAD, .incarnation = 8}};
 static const struct result whole = {
-    .kind = OP_MEMBERS, .is_more = true, .members = peers, .member_count = 2};
+    .kind = OP_MEMBERS, .is_more = true, .view.members = peers, .view.member_count = 2};
 static const struct result change = {
-    .kind = OP_MEMBERS, .is_more = true, .members = &peers[1], .member_count = 1};
+    .kind = OP_MEMBERS, .is_more = true, .view.members = &peers[1], .view.member_count = 1};
 static struct client client;
 
 FIXTURE(setup)
@@ -45,7 +45,7 @@ TEST_ANEW(test_the_whole_and_then_changes)
     const char *text;
 
     assert_true(client_ask(&client, "GET /v1/members", ACCEPT));
-    assert_true(client.op.is_watch);
+    assert_true(client.op.feed.is_followed);
     client_reply(&client, &whole);
     text = client_take(&client);
     assert_has(text, "Content-Type: text/event-stream\r\n");
@@ -67,11 +67,11 @@ TEST_ANEW(test_the_whole_and_then_changes)
 TEST_ANEW(test_others_get_one_answer)
 {
     assert_true(client_ask(&client, "GET /v1/members", "Accept: */*\r\n"));
-    assert_false(client.op.is_watch);
+    assert_false(client.op.feed.is_followed);
     client_reply(&client, &(struct result){.kind = OP_MEMBERS});
     assert_has(client_take(&client), "Content-Type: application/json");
     assert_true(client_ask(&client, "HEAD /v1/members", ACCEPT));
-    assert_false(client.op.is_watch);
+    assert_false(client.op.feed.is_followed);
 }
 
 /* A browser would never come back after a 503; so it gets a stream that ends at once. */

@@ -4,7 +4,7 @@
 TEST(test_a_key)
 {
     struct result_item item = {.key = slice_text("a\x01\x01"), .value = {.size = 7}};
-    struct result result = {.kind = OP_LIST, .item_count = 1, .items = &item};
+    struct result result = {.kind = OP_LIST, .list.item_count = 1, .list.items = &item};
     struct client client;
 
     redis_open(&client);
@@ -16,7 +16,7 @@ TEST(test_a_key)
     redis_hears(&client, "$-1\r\n");
     item.key = slice_text("page");
     assert_true(redis_ask(&client, "MEMORY USAGE page SAMPLES 0"));
-    assert_slice(client.op.prefix, "page");
+    assert_slice(client.op.list.prefix, "page");
     redis_reply(&client, &result);
     redis_hears(&client, ":11\r\n");
     assert_false(redis_ask(&client, "MEMORY USAGE page SAMPLES -1"));
@@ -40,7 +40,7 @@ TEST(test_owners_and_databases)
         redis_reply(&client, &(struct result){.kind = OP_SPACE_GET, .status = STATUS_MISSING}));
     assert_slice(client.op.ns, "_default");
     redis_reply(&client,
-                &(struct result){.kind = OP_SPACE_GET, .space_count = 1, .spaces = &space});
+                &(struct result){.kind = OP_SPACE_GET, .spaces.count = 1, .spaces.items = &space});
     redis_hears(&client, ":2\r\n");
     assert_false(redis_ask(&client, "SWAPDB 0 1"));
     assert_has(client_take(&client), "databases are namespaces");
@@ -51,8 +51,9 @@ TEST(test_RANDOMKEY_chooses_among_the_keys_of_all_pages)
 {
     const struct result_item items[] = {
         {.key = slice_text("a")}, {.key = slice_text("bb")}, {.key = slice_text("c")}};
-    const struct result first = {.item_count = 2, .items = items, .is_truncated = true};
-    const struct result last = {.item_count = 1, .items = items + 2};
+    const struct result first = {
+        .list.item_count = 2, .list.items = items, .list.is_truncated = true};
+    const struct result last = {.list.item_count = 1, .list.items = items + 2};
     unsigned seen[3] = {0};
     struct client client;
 
@@ -60,7 +61,7 @@ TEST(test_RANDOMKEY_chooses_among_the_keys_of_all_pages)
     for (unsigned i = 0; i < 300; i++) {
         assert_true(redis_ask(&client, "RANDOMKEY"));
         assert_true(redis_reply(&client, &first));
-        assert_slice(client.op.after, "bb");
+        assert_slice(client.op.list.after, "bb");
         assert_false(redis_reply(&client, &last));
         seen[client_take(&client)[4] - 'a']++;
     }

@@ -65,7 +65,7 @@ TEST(test_a_read_of_busy_keys_becomes_a_transaction)
         assert_true(owner_answer(owner));
     }
     owner_other(owner, "RPUSH b x");
-    assert_int_equal(owner->client.op.type, TYPE_TXN);
+    assert_int_equal(owner->client.op.kv.update, UPDATE_TXN);
     assert_string_equal(finish(owner), "*3\r\n$-1\r\n$1\r\n9\r\n$-1\r\n");
     owner_close(owner);
 }
@@ -80,7 +80,7 @@ static void begin_del(struct owner *owner)
 
 static void expect_no_record(struct owner *owner)
 {
-    assert_true(owner->client.op.type == TYPE_TXN && owner->client.op.is_on);
+    assert_true(owner->client.op.kv.update == UPDATE_TXN && owner->client.op.kv.txn.is_drop);
     assert_int_equal(finish(owner)[0], ':');
 }
 
@@ -94,7 +94,7 @@ TEST(test_keys_are_deleted_without_a_record_if_that_is_the_only_way)
         const struct result refused = {.status = causes[i], .outcome = OUTCOME_NOT_STORED};
 
         begin_del(owner);
-        assert_int_equal(client->op.type, TYPE_TXN);
+        assert_int_equal(client->op.kv.update, UPDATE_TXN);
         assert_int_equal(redis_reply(client, &refused), causes[i] == STATUS_TYPE);
         if (causes[i] == STATUS_TYPE)
             expect_no_record(owner);
@@ -123,7 +123,7 @@ TEST(test_large_values_are_deleted_without_a_record)
 
     owner_other(owner, "SETRANGE a 600000 x");
     begin_del(owner);
-    assert_true(owner->client.op.type == TYPE_TXN && !owner->client.op.is_on);
+    assert_true(owner->client.op.kv.update == UPDATE_TXN && !owner->client.op.kv.txn.is_drop);
     assert_string_equal(finish(owner), ":1\r\n");
     owner_other(owner, "SETRANGE a 600000 x");
     owner_other(owner, "SETRANGE b 600000 x");
@@ -155,7 +155,7 @@ TEST(test_many_keys_are_deleted_without_a_record_after_a_failed_transaction)
     struct owner *owner = owner_open();
 
     assert_true(ask_many(owner, "DEL", 101));
-    while (owner->client.op.type != TYPE_TXN)
+    while (owner->client.op.kv.update != UPDATE_TXN)
         assert_true(owner_answer(owner));
     assert_true(redis_reply(&owner->client, &refused));
     expect_no_record(owner);
@@ -226,7 +226,7 @@ TEST(test_slow_reads_of_many_absent_keys_lock_or_mark_them)
         struct owner *owner = owner_open();
         bool is_open = ask_many(owner, "EXISTS", counts[i]);
 
-        while (is_open && owner->client.op.type != TYPE_TXN) {
+        while (is_open && owner->client.op.kv.update != UPDATE_TXN) {
             owner->now += INSTANT_MS(2);
             is_open = owner_answer(owner);
         }

@@ -69,7 +69,7 @@ TEST(test_a_counter_is_counted_in_order)
     assert_true(redis_reply(&client, &counter));
     for (int i = 1; i <= 3; i++) {
         assert_true(redis_reply(&client, &counter));
-        assert_int_equal(client.op.type, TYPE_COUNTER);
+        assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
         assert_false(edge_conn_next(client.conn, &op, &slot));
         assert_int_equal(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = i}),
                          i < 3);
@@ -118,7 +118,7 @@ TEST(test_a_refused_batch_runs_one_by_one)
                                                              .status = STATUS_QUOTA,
                                                              .outcome = OUTCOME_NOT_STORED}));
     while (owner_answer(owner))
-        assert_int_equal(owner->client.op.type, TYPE_EDIT);
+        assert_int_equal(owner->client.op.kv.update, UPDATE_EDIT);
     assert_int_equal(owner->ops, 3);
     redis_hears(&owner->client, ":1\r\n:2\r\n:3\r\n");
     says_all(owner, "INCR b;INCR b", 1, ":1\r\n:2\r\n");

@@ -88,11 +88,11 @@ static inline bool redis_number(struct client *client, int64_t number)
 static inline const char *redis_steps(const struct client *client)
 {
     static char text[1024];
-    struct reader in = reader_over(client->op.body);
+    struct reader in = reader_over(client->op.kv.body);
     size_t at = 0;
 
     assert_int_equal(client->op.kind, OP_UPDATE);
-    assert_int_equal(client->op.type, TYPE_EDIT);
+    assert_int_equal(client->op.kv.update, UPDATE_EDIT);
     text[0] = 0;
     while (reader_left(&in) > 0) {
         struct edit_step step = edit_take(&in);

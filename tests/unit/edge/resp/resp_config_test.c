@@ -8,7 +8,7 @@ TEST(test_which_changes_are_told)
     redis_open(&client);
     assert_true(redis_ask(&client, "CONFIG SET notify-keyspace-events Ex"));
     assert_int_equal(client.op.kind, OP_NOTIFY);
-    assert_int_equal(client.op.limit, NOTIFY_KEYEVENT | NOTIFY_EXPIRED);
+    assert_int_equal(client.op.notify.mask, NOTIFY_KEYEVENT | NOTIFY_EXPIRED);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_NOTIFY}));
     redis_hears(&client, "+OK\r\n");
     assert_false(redis_ask(&client, "CONFIG GET notify-*"));

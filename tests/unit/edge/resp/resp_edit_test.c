@@ -52,7 +52,7 @@ TEST(test_keys_that_hold_counters)
     redis_open_strong(&client);
     assert_true(redis_ask(&client, "INCR k"));
     assert_true(redis_reply(&client, &counter));
-    assert_int_equal(client.op.type, TYPE_COUNTER);
+    assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = 3}));
     redis_hears(&client, ":3\r\n");
     assert_true(redis_ask(&client, "GETDEL k"));
@@ -92,7 +92,7 @@ TEST(test_ordinary_namespaces)
 
     redis_open(&client);
     assert_true(redis_ask(&client, "INCR k"));
-    assert_int_equal(client.op.type, TYPE_COUNTER);
+    assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = 1}));
     client_take(&client);
     assert_false(redis_ask(&client, "APPEND k v"));

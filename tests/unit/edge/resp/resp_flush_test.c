@@ -5,7 +5,8 @@
 TEST(test_flushdb_deletes_page_by_page)
 {
     struct result_item items[] = {{.key = slice_text("a")}, {.key = slice_text("bb")}};
-    struct result page = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    struct result page = {
+        .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     const struct result deleted = {.kind = OP_DELETE, .total = 3};
     const struct result busy = {.kind = OP_ERASE, .status = STATUS_CONFLICT};
     struct client client;
@@ -14,19 +15,19 @@ TEST(test_flushdb_deletes_page_by_page)
     assert_true(redis_ask(&client, "FLUSHDB"));
     assert_true(redis_reply(&client, &page));
     assert_int_equal(client.op.kind, OP_ERASE);
-    assert_slice(client.op.prefix, "");
-    assert_true(client.op.wait_ms > 0);
+    assert_slice(client.op.erase.prefix, "");
+    assert_true(client.op.awaits_job);
     assert_true(redis_reply(&client, &busy));
     for (unsigned i = 0; i < 2; i++) {
         assert_int_equal(client.op.kind, OP_LIST);
         assert_slice(client.op.ns, "default");
-        assert_slice(client.op.after, i ? "bb" : "");
+        assert_slice(client.op.list.after, i ? "bb" : "");
         assert_true(redis_reply(&client, &page));
         assert_int_equal(client.op.kind, OP_DELETE);
         assert_slice(client.op.key, "a");
         assert_true(redis_reply(&client, &deleted));
         assert_slice(client.op.key, "bb");
-        page.is_truncated = false;
+        page.list.is_truncated = false;
         assert_int_equal(redis_reply(&client, &deleted), i == 0);
     }
     redis_hears(&client, "+OK\r\n");
@@ -42,7 +43,7 @@ TEST(test_flushdb_deletes_page_by_page)
 static const struct result EMPTY = {.kind = OP_LIST};
 static const struct result_item ITEMS[] = {{.key = {(const uint8_t *)"a", 1}},
                                            {.key = {(const uint8_t *)"b", 1}}};
-static const struct result LISTED = {.kind = OP_LIST, .item_count = 2, .items = ITEMS};
+static const struct result LISTED = {.kind = OP_LIST, .list.item_count = 2, .list.items = ITEMS};
 
 TEST(test_a_strong_database_is_flushed_in_one_transaction)
 {
@@ -51,7 +52,7 @@ TEST(test_a_strong_database_is_flushed_in_one_transaction)
     owner_says(owner, "MSET a 1 b 2", "+OK\r\n");
     assert_true(redis_ask(&owner->client, "FLUSHDB"));
     assert_true(redis_reply(&owner->client, &LISTED));
-    assert_int_equal(txn_count(owner->client.op.body), 2);
+    assert_int_equal(txn_count(owner->client.op.kv.body), 2);
     assert_true(owner_answer(owner));
     assert_int_equal(owner->client.op.kind, OP_LIST);
     assert_false(redis_reply(&owner->client, &EMPTY));
@@ -61,7 +62,8 @@ TEST(test_a_strong_database_is_flushed_in_one_transaction)
     assert_true(redis_ask(&owner->client, "FLUSHDB"));
     assert_true(redis_reply(&owner->client, &LISTED));
     for (unsigned i = 0; i < 2; i++) {
-        assert_true(owner->client.op.type == TYPE_TXN && owner->client.op.is_on == (i == 1));
+        assert_true(owner->client.op.kv.update == UPDATE_TXN &&
+                    owner->client.op.kv.txn.is_drop == (i == 1));
         assert_true(redis_reply(&owner->client, &(struct result){.status = STATUS_TYPE,
                                                                  .outcome = OUTCOME_NOT_STORED}));
     }
@@ -77,9 +79,9 @@ TEST(test_large_values_are_flushed_without_a_record)
 
     redis_open_strong(&client);
     assert_true(redis_ask(&client, "FLUSHDB"));
-    assert_true(
-        redis_reply(&client, &(struct result){.kind = OP_LIST, .item_count = 2, .items = items}));
-    assert_true(client.op.type == TYPE_TXN && client.op.is_on);
+    assert_true(redis_reply(
+        &client, &(struct result){.kind = OP_LIST, .list.item_count = 2, .list.items = items}));
+    assert_true(client.op.kv.update == UPDATE_TXN && client.op.kv.txn.is_drop);
     assert_false(redis_reply(
         &client, &(struct result){.status = STATUS_CONFLICT, .outcome = OUTCOME_UNKNOWN}));
     assert_has(client_take(&client), "interrupted");

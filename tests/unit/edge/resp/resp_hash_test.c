@@ -19,7 +19,7 @@ TEST(test_set_and_get)
     assert_true(redis_ask(&client, "HSET h f v"));
     assert_row(&client, TYPE_REGISTER);
     assert_int_equal(client.op.kind, OP_UPDATE);
-    assert_slice(client.op.body, "v");
+    assert_slice(client.op.kv.body, "v");
     assert_true(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .is_created = true}));
     assert_row(&client, TYPE_COUNTER); /* it is no new field if it was counted */
     assert_false(redis_reply(&client, &(struct result){.kind = OP_GET}));
@@ -63,7 +63,7 @@ TEST(test_counting_needs_a_field_without_text)
     assert_true(redis_reply(&client, &GONE));
     assert_row(&client, TYPE_COUNTER);
     assert_int_equal(client.op.kind, OP_UPDATE);
-    assert_int_equal(bytes_load_u64(client.op.body.data), 2);
+    assert_int_equal(bytes_load_u64(client.op.kv.body.data), 2);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE, .number = 2}));
     redis_hears(&client, ":2\r\n");
     client_close(&client);
@@ -77,7 +77,7 @@ TEST(test_a_field_goes_with_both_rows)
     redis_open(&client);
     assert_true(redis_ask(&client, "HDEL h f f2"));
     assert_row(&client, TYPE_REGISTER);
-    assert_int_equal(client.op.type, TYPE_TOMBSTONE);
+    assert_int_equal(client.op.kv.update, UPDATE_REMOVE);
     assert_true(redis_reply(&client, &removed));
     assert_row(&client, TYPE_COUNTER);
     assert_true(redis_reply(&client, &removed)); /* and now f2 */

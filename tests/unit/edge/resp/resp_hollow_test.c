@@ -26,7 +26,7 @@ TEST(test_readers_find_no_key)
             assert_true(redis_ask(&client, rows[i][0]));
             assert_true(redis_reply(&client, &a_set));
             assert_int_equal(client.op.kind, OP_COLLECTION);
-            assert_int_equal(client.op.limit, 1);
+            assert_int_equal(client.op.collection.limit, 1);
             assert_slice(client.op.key, "s");
             assert_false(redis_reply(&client, is_full ? &full : &nothing));
             assert_memory_equal(client_take(&client), rows[i][1 + is_full],
@@ -47,10 +47,10 @@ TEST(test_writers_take_its_place)
     assert_int_equal(client.op.kind, OP_COLLECTION);
     assert_true(redis_reply(&client, &nothing));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_int_equal(client.op.type, TYPE_SET);
+    assert_int_equal(client.op.kv.only_type, TYPE_SET);
     assert_true(redis_reply(&client, &(struct result){.kind = OP_DELETE, .total = 3}));
     assert_int_equal(client.op.kind, OP_PUT);
-    assert_slice(client.op.body, "v");
+    assert_slice(client.op.kv.body, "v");
     assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     redis_hears(&client, "+OK\r\n");
     assert_true(redis_ask(&client, "SET s v"));
@@ -81,7 +81,7 @@ TEST(test_a_writer_is_remembered)
         assert_int_equal(client.op.kind, OP_DELETE);
         assert_true(redis_reply(&client, &(struct result){.kind = OP_DELETE, .total = 3}));
         assert_slice(client.op.key, "s");
-        assert_slice(client.op.body, "v");
+        assert_slice(client.op.kv.body, "v");
         client_close(&client);
     }
 }

@@ -33,9 +33,9 @@ TEST(test_keys)
     redis_open(&client);
     assert_true(redis_ask(&client, "INFO keyspace"));
     assert_int_equal(client.op.kind, OP_SPACE_LIST);
-    assert_true(client.op.shows);
+    assert_true(client.op.space.with_sizes);
     redis_reply(&client,
-                &(struct result){.kind = OP_SPACE_LIST, .space_count = 5, .spaces = spaces});
+                &(struct result){.kind = OP_SPACE_LIST, .spaces.count = 5, .spaces.items = spaces});
     redis_hears(&client, "$77\r\n# Keyspace\r\ndb12:keys=2,expires=0,avg_ttl=0\r\n"
                          "db0:keys=4,expires=0,avg_ttl=0\r\n\r\n");
     client_close(&client);

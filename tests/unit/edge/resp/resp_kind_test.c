@@ -13,7 +13,7 @@ TEST(test_scan_finds_one_of_redis_types)
                                   {.key = slice_text("k2"), .value.type = TYPE_REDIS},
                                   {.key = slice_text("k3"), .value.type = TYPE_VALUE},
                                   {.key = slice_text("k4"), .value.type = TYPE_REDIS}};
-    const struct result page = {.kind = OP_LIST, .item_count = 4, .items = items};
+    const struct result page = {.kind = OP_LIST, .list.item_count = 4, .list.items = items};
     struct owner *owner = owner_open();
 
     (void)owner_ask(owner, "RPUSH k1 a");

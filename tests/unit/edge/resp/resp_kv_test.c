@@ -44,7 +44,7 @@ TEST(test_set)
     redis_open(&client);
     assert_true(redis_ask(&client, "SET k v"));
     assert_int_equal(client.op.kind, OP_PUT);
-    assert_slice(client.op.body, "v");
+    assert_slice(client.op.kv.body, "v");
     redis_reply(&client, &(struct result){.kind = OP_PUT});
     redis_hears(&client, "+OK\r\n");
     assert_true(redis_ask(&client, "SET k v"));
@@ -65,7 +65,7 @@ TEST(test_options_of_set)
 
     redis_open(&client);
     assert_true(redis_ask(&client, "SET k v px 2500 nx"));
-    assert_int_equal(client.op.ttl_ms, 2500);
+    assert_int_equal(client.op.kv.ttl_ms, 2500);
     assert_int_equal(client.op.condition, CONDITION_ABSENT);
     redis_reply(&client, &(struct result){.kind = OP_PUT, .status = STATUS_PRECONDITION});
     redis_hears(&client, "$-1\r\n");
@@ -73,7 +73,7 @@ TEST(test_options_of_set)
     assert_int_equal(client.op.kind, OP_GET);
     assert_true(redis_reply(&client, &found));
     assert_int_equal(client.op.kind, OP_PUT);
-    assert_int_equal(client.op.ttl_ms, 70000);
+    assert_int_equal(client.op.kv.ttl_ms, 70000);
     assert_int_equal(client.op.condition, CONDITION_MATCH); /* with the end that was read */
     redis_reply(&client, &(struct result){.kind = OP_PUT});
     redis_hears(&client, "+OK\r\n");
@@ -132,10 +132,10 @@ TEST(test_mset)
     redis_open(&client);
     assert_true(redis_ask(&client, "MSET a 1 b 2"));
     assert_slice(client.op.key, "a");
-    assert_slice(client.op.body, "1");
+    assert_slice(client.op.kv.body, "1");
     first = client.slot;
     assert_true(edge_conn_next(client.conn, &client.op, &client.slot));
-    assert_slice(client.op.body, "2");
+    assert_slice(client.op.kv.body, "2");
     redis_reply(&client, &(struct result){.kind = OP_PUT});
     redis_hears(&client, "");
     client.slot = first;

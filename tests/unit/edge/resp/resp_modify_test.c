@@ -32,7 +32,7 @@ TEST(test_getdel)
     assert_int_equal(client.op.kind, OP_DELETE);
     assert_int_equal(client.op.condition, CONDITION_MATCH);
     assert_int_equal(client.op.etags[0], 7);
-    assert_slice(client.op.context, "context");
+    assert_slice(client.op.kv.context, "context");
     /* Somebody wrote meanwhile: what is deleted must be what is returned. */
     assert_true(redis_reply(&client, &(struct result){.status = STATUS_PRECONDITION}));
     assert_int_equal(client.op.kind, OP_GET);
@@ -53,9 +53,9 @@ TEST(test_expire_writes_the_value_again)
     assert_true(redis_ask(&client, "EXPIRE k 30"));
     assert_true(redis_reply(&client, shown("v", 0)));
     assert_int_equal(client.op.kind, OP_PUT);
-    assert_int_equal(client.op.ttl_ms, 30000);
-    assert_slice(client.op.body, "v");
-    assert_slice(client.op.meta, "meta");
+    assert_int_equal(client.op.kv.ttl_ms, 30000);
+    assert_slice(client.op.kv.body, "v");
+    assert_slice(client.op.kv.meta, "meta");
     assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     redis_hears(&client, ":1\r\n");
     assert_true(redis_ask(&client, "PEXPIRE k 0"));
@@ -65,7 +65,7 @@ TEST(test_expire_writes_the_value_again)
     client_take(&client);
     assert_true(redis_ask(&client, "PEXPIRE k 999"));
     assert_true(redis_reply(&client, shown("v", 0)));
-    assert_int_equal(client.op.ttl_ms, 999);
+    assert_int_equal(client.op.kv.ttl_ms, 999);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     client_take(&client);
     assert_false(redis_ask(&client, "EXPIRE k -abc")); /* a key was deleted for it */
@@ -84,8 +84,8 @@ TEST(test_types_of_one_row)
     result.types = 1u << TYPE_COUNTER;
     assert_true(redis_reply(&client, &result));
     assert_int_equal(client.op.kind, OP_UPDATE);
-    assert_int_equal(client.op.type, TYPE_END);
-    assert_int_equal(client.op.ttl_ms, 30000);
+    assert_int_equal(client.op.kv.update, UPDATE_EXPIRY);
+    assert_int_equal(client.op.kv.ttl_ms, 30000);
     assert_int_equal(client.op.condition, 0);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE}));
     redis_hears(&client, ":1\r\n");
@@ -93,8 +93,8 @@ TEST(test_types_of_one_row)
     (void)shown("", CLIENT_WALL_MS + 9);
     result.types = 1u << TYPE_HLL;
     assert_true(redis_reply(&client, &result));
-    assert_int_equal(client.op.type, TYPE_END);
-    assert_int_equal(client.op.ttl_ms, 0);
+    assert_int_equal(client.op.kv.update, UPDATE_EXPIRY);
+    assert_int_equal(client.op.kv.ttl_ms, 0);
     assert_false(redis_reply(&client, &(struct result){.status = STATUS_MISSING})); /* too late */
     redis_hears(&client, ":0\r\n");
     assert_true(redis_ask(&client, "EXPIRE k 0"));
@@ -123,7 +123,7 @@ TEST(test_getdel_of_a_counter)
     assert_true(redis_reply(&client, &result));
     assert_int_equal(client.op.kind, OP_DELETE);
     assert_int_equal(client.op.condition, CONDITION_MATCH);
-    assert_slice(client.op.context, "context");
+    assert_slice(client.op.kv.context, "context");
     assert_false(redis_reply(&client, &(struct result){.kind = OP_DELETE}));
     redis_hears(&client, "$2\r\n-5\r\n");
     client_close(&client);
@@ -137,9 +137,9 @@ TEST(test_another_value_takes_its_place)
     assert_true(redis_ask(&client, "SET k new GET KEEPTTL"));
     assert_true(redis_reply(&client, shown("old", CLIENT_WALL_MS + 5000)));
     assert_int_equal(client.op.kind, OP_PUT);
-    assert_int_equal(client.op.ttl_ms, 5000);
-    assert_slice(client.op.body, "new");
-    assert_int_equal(client.op.meta.size, 0);
+    assert_int_equal(client.op.kv.ttl_ms, 5000);
+    assert_slice(client.op.kv.body, "new");
+    assert_int_equal(client.op.kv.meta.size, 0);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     redis_hears(&client, "$3\r\nold\r\n");
     assert_true(redis_ask(&client, "GETSET k new"));
@@ -186,7 +186,7 @@ TEST(test_persist)
     redis_hears(&client, ":0\r\n");
     assert_true(redis_ask(&client, "PERSIST k"));
     assert_true(redis_reply(&client, shown("v", CLIENT_WALL_MS + 5000)));
-    assert_int_equal(client.op.ttl_ms, 0);
+    assert_int_equal(client.op.kv.ttl_ms, 0);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     redis_hears(&client, ":1\r\n");
     client_close(&client);

@@ -281,7 +281,7 @@ TEST(test_watchers_of_an_absent_key_share_its_tombstone)
 
     assert_true(redis_ask(&owner->client, "WATCH k"));
     assert_true(owner_answer(owner));
-    (void)owner_edit(owner, owner_object(owner, slice_text("k")), owner->client.op.body);
+    (void)owner_edit(owner, owner_object(owner, slice_text("k")), owner->client.op.kv.body);
     revision = crdt_object_stamp_max(row);
     assert_int_equal(row->values[0].kind, CRDT_TOMBSTONE);
     assert_int_equal(row->values[0].expires, CLIENT_WALL_MS + EDIT_HOLD_MS);

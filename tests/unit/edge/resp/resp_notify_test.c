@@ -38,7 +38,7 @@ TEST(test_names_tell_which_keys)
         redis_open(&client);
         assert_true(redis_ask(&client, rows[i].words));
         assert_slice(client.op.ns, rows[i].ns);
-        assert_slice(client.op.prefix, rows[i].database);
+        assert_slice(client.op.subscribe.databases, rows[i].database);
         client_close(&client);
     }
 }

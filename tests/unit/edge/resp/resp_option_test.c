@@ -46,8 +46,8 @@ TEST(test_when_a_value_ends)
     redis_open(&client);
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
         assert_true(redis_ask(&client, rows[i].words));
-        assert_int_equal(client.op.ttl_ms, rows[i].ttl_ms);
-        assert_slice(client.op.body, "v");
+        assert_int_equal(client.op.kv.ttl_ms, rows[i].ttl_ms);
+        assert_slice(client.op.kv.body, "v");
         assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
         redis_hears(&client, "+OK\r\n");
     }

@@ -157,19 +157,19 @@ static inline bool owner_answer(struct owner *owner)
     struct result_value value = {.type = TYPE_VALUE};
     struct result result = {.kind = op.kind, .value_count = 1, .values = &value};
 
-    if (edge_op_is_pause(&op)) {
+    if (op.kind == OP_PAUSE) {
         owner->pauses++;
         edge_set_wall(owner->client.edge, owner->client.edge->wall_ms);
         return redis_reply(&owner->client, &(struct result){.kind = op.kind});
     }
     owner->ops++;
     result.types = 1u << TYPE_VALUE;
-    if (op.script == SCRIPT_ASK || op.script == SCRIPT_FIRST) {
-        value.body = owner_script(owner, op.body, &result.revision);
-    } else if (op.kind == OP_UPDATE && op.is_many) {
-        value.body = op.wait_ms ? SLICE_NONE : owner_txn(owner, op.body);
+    if (op.kv.txn.script == SCRIPT_ASK || op.kv.txn.script == SCRIPT_FIRST) {
+        value.body = owner_script(owner, op.kv.body, &result.revision);
+    } else if (op.kind == OP_UPDATE && op.kv.is_multi_row) {
+        value.body = op.wait_ms ? SLICE_NONE : owner_txn(owner, op.kv.body);
     } else if (op.kind == OP_UPDATE) {
-        value.body = owner_edit(owner, object, op.body);
+        value.body = owner_edit(owner, object, op.kv.body);
     } else if (object->value_count == 0 || object->values[0].kind == CRDT_TOMBSTONE) {
         result.status = STATUS_MISSING;
         result.value_count = 0;

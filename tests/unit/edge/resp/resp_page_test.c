@@ -14,7 +14,7 @@ TEST(test_a_set_in_two_pages)
                           .types = 1u << TYPE_SET,
                           .element_count = 2,
                           .elements = elements,
-                          .is_truncated = true};
+                          .has_more_elements = true};
     struct client client;
 
     redis_open(&client);
@@ -24,9 +24,9 @@ TEST(test_a_set_in_two_pages)
     assert_int_equal(client.op.kind, OP_COLLECTION);
     assert_true(redis_reply(&client, &page));
     assert_slice(client.op.key, "s");
-    assert_int_equal(client.op.after.size, 3);
-    assert_memory_equal(client.op.after.data, "\003bb", 3);
-    page.is_truncated = false;
+    assert_int_equal(client.op.collection.after.size, 3);
+    assert_memory_equal(client.op.collection.after.data, "\003bb", 3);
+    page.has_more_elements = false;
     elements[0] = element("\003c", 2, TYPE_VALUE);
     page.element_count = 1;
     assert_false(redis_reply(&client, &page));

@@ -12,14 +12,14 @@ static void subscribed(struct client *client, const char *name, uint32_t total)
     assert_int_equal(client->op.kind, OP_SUBSCRIBE);
     assert_false(redis_reply(client, &(struct result){.kind = OP_SUBSCRIBE,
                                                       .is_more = total == 1,
-                                                      .number = total,
-                                                      .channel_count = 1,
-                                                      .channels = &channel}));
+                                                      .channels.subscriptions = total,
+                                                      .channels.count = 1,
+                                                      .channels.items = &channel}));
 }
 
 static void say(struct client *client, const struct result_heard *heard)
 {
-    const struct result result = {.kind = OP_PUBLISH, .is_more = true, .heard = heard};
+    const struct result result = {.kind = OP_PUBLISH, .is_more = true, .publish.heard = heard};
 
     edge_conn_reply(client->conn, 0, 0, &result);
 }
@@ -30,8 +30,9 @@ static void listen(struct client *client, const char *version)
     assert_false(redis_ask(client, version));
     (void)client_take(client);
     assert_true(redis_ask(client, "SUBSCRIBE news"));
-    assert_true(client->op.is_on);
-    assert_slice(slice_of(client->op.body.data + 4, client->op.body.size - 4), "news");
+    assert_true(client->op.subscribe.is_subscribe);
+    assert_slice(slice_of(client->op.subscribe.names.data + 4, client->op.subscribe.names.size - 4),
+                 "news");
     subscribed(client, "news", 1);
 }
 
@@ -53,7 +54,7 @@ TEST(test_with_version_2_a_listener_does_nothing_else)
     assert_false(redis_ask(&client, "PING"));
     redis_hears(&client, "*2\r\n$4\r\npong\r\n$0\r\n\r\n");
     assert_true(redis_ask(&client, "UNSUBSCRIBE news"));
-    assert_false(client.op.is_on);
+    assert_false(client.op.subscribe.is_subscribe);
     subscribed(&client, "news", 0);
     redis_hears(&client, "*3\r\n$11\r\nunsubscribe\r\n$4\r\nnews\r\n:0\r\n");
     assert_true(redis_ask(&client, "GET a"));
@@ -91,16 +92,16 @@ TEST(test_many_names_are_many_replies)
 
     redis_open(&client);
     assert_true(redis_ask(&client, "PSUBSCRIBE a b"));
-    assert_int_equal(client.op.listen, LISTEN_PATTERN);
-    in = reader_over(client.op.body);
+    assert_int_equal(client.op.subscribe.listen, LISTEN_PATTERN);
+    in = reader_over(client.op.subscribe.names);
     assert_slice(read_slice(&in, read_u32(&in)), "a");
     assert_slice(read_slice(&in, read_u32(&in)), "b");
     assert_true(reader_is_done(&in));
     assert_false(redis_reply(&client, &(struct result){.kind = OP_SUBSCRIBE,
                                                        .is_more = true,
-                                                       .number = 2,
-                                                       .channel_count = 2,
-                                                       .channels = channels}));
+                                                       .channels.subscriptions = 2,
+                                                       .channels.count = 2,
+                                                       .channels.items = channels}));
     redis_hears(&client, "*3\r\n$10\r\npsubscribe\r\n$1\r\na\r\n:1\r\n"
                          "*3\r\n$10\r\npsubscribe\r\n$1\r\nb\r\n:2\r\n");
     client_close(&client);
@@ -194,15 +195,16 @@ TEST(test_who_listens_is_told)
 {
     struct client client;
     const struct result_channel channels[] = {{slice_text("a"), 1}, {slice_text("b"), 2}};
-    const struct result result = {.kind = OP_CHANNELS, .channel_count = 2, .channels = channels};
+    const struct result result = {
+        .kind = OP_CHANNELS, .channels.count = 2, .channels.items = channels};
 
     redis_open(&client);
     assert_true(redis_ask(&client, "PUBSUB CHANNELS ?"));
-    assert_slice(client.op.prefix, "?");
+    assert_slice(client.op.channels.pattern, "?");
     assert_false(redis_reply(&client, &result));
     redis_hears(&client, "*2\r\n$1\r\na\r\n$1\r\nb\r\n");
     assert_true(redis_ask(&client, "PUBSUB NUMSUB a b"));
-    assert_true(client.op.shows);
+    assert_true(client.op.channels.is_count);
     assert_false(redis_reply(&client, &result));
     redis_hears(&client, "*4\r\n$1\r\na\r\n:1\r\n$1\r\nb\r\n:2\r\n");
     assert_true(redis_ask(&client, "PUBSUB NUMPAT"));
@@ -220,8 +222,8 @@ TEST(test_RESET_makes_a_new_client)
     listen(&client, "HELLO 3");
     (void)client_take(&client);
     assert_true(redis_ask(&client, "RESET"));
-    assert_int_equal(client.op.listen, LISTEN_KINDS);
-    assert_false(client.op.is_on);
+    assert_int_equal(client.op.subscribe.listen, LISTEN_KINDS);
+    assert_false(client.op.subscribe.is_subscribe);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_SUBSCRIBE}));
     redis_hears(&client, "+RESET\r\n");
     assert_false(redis_ask(&client, "MULTI"));
@@ -241,7 +243,7 @@ TEST(test_RESET_makes_a_new_client)
  * other peers to have received it. */
 TEST(test_publish_waits_for_everything_but_another_publish)
 {
-    const struct result heard = {.kind = OP_PUBLISH, .number = 3};
+    const struct result heard = {.kind = OP_PUBLISH, .publish.receivers = 3};
     struct client client;
     uint32_t first;
 
@@ -250,11 +252,11 @@ TEST(test_publish_waits_for_everything_but_another_publish)
     assert_false(redis_ask(&client, "PUBLISH changed a"));
     assert_true(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     assert_int_equal(client.op.kind, OP_PUBLISH);
-    assert_slice(client.op.key, "changed");
-    assert_slice(client.op.body, "a");
+    assert_slice(client.op.publish.channel, "changed");
+    assert_slice(client.op.publish.message, "a");
     first = client.slot;
     assert_true(redis_ask(&client, "SPUBLISH changed b"));
-    assert_int_equal(client.op.listen, LISTEN_SHARD);
+    assert_int_equal(client.op.publish.listen, LISTEN_SHARD);
     assert_false(redis_ask(&client, "SET a 2"));
     edge_conn_reply(client.conn, first, 0, &heard);
     redis_hears(&client, "+OK\r\n:3\r\n");
@@ -266,7 +268,7 @@ TEST(test_publish_waits_for_everything_but_another_publish)
 TEST(test_a_subscriber_that_missed_events_is_disconnected)
 {
     const struct result lost = {
-        .kind = OP_PUBLISH, .status = STATUS_OVERLOAD, .is_more = true, .heard = &news};
+        .kind = OP_PUBLISH, .status = STATUS_OVERLOAD, .is_more = true, .publish.heard = &news};
     struct client client;
 
     listen(&client, "HELLO 2");

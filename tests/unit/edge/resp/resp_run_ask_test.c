@@ -3,7 +3,7 @@
 
 static uint32_t parts_of(const struct op *op)
 {
-    return op->is_many ? txn_count(op->body) : 0;
+    return op->kv.is_multi_row ? txn_count(op->kv.body) : 0;
 }
 
 /* The first question names both keys, so that they are read at the same time. */
@@ -13,13 +13,13 @@ TEST(test_keys_are_named_at_once)
 
     (void)owner_ask(owner, "RPUSH a 1");
     assert_true(redis_ask(&owner->client, "RPOPLPUSH a b"));
-    assert_int_equal(owner->client.op.script, SCRIPT_FIRST);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_FIRST);
     assert_int_equal(parts_of(&owner->client.op), 2);
     assert_true(owner_answer(owner));
-    assert_int_equal(owner->client.op.script, SCRIPT_ASK);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_ASK);
     assert_int_equal(parts_of(&owner->client.op), 1);
     assert_true(owner_answer(owner));
-    assert_int_equal(owner->client.op.script, SCRIPT_END);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_END);
     assert_int_equal(parts_of(&owner->client.op), 2);
     assert_false(owner_answer(owner));
     redis_hears(&owner->client, "$1\r\n1\r\n");
@@ -38,7 +38,7 @@ TEST(test_keys_of_one_command_are_named_at_once)
     assert_int_equal(parts_of(&owner->client.op), 2);
     assert_true(owner_answer(owner));
     for (uint32_t soon = 3; soon > 0; soon = soon == 3 ? 1 : 0) {
-        assert_int_equal(owner->client.op.script, SCRIPT_ASK);
+        assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_ASK);
         assert_int_equal(parts_of(&owner->client.op), soon);
         assert_true(owner_answer(owner));
     }
@@ -55,7 +55,7 @@ TEST(test_also_who_changes_nothing_comes_to_an_end)
 
     assert_true(redis_ask(&owner->client, "RPOPLPUSH a b"));
     assert_true(owner_answer(owner));
-    assert_int_equal(owner->client.op.script, SCRIPT_END);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_END);
     assert_false(owner_answer(owner));
     redis_hears(&owner->client, "$-1\r\n");
     owner_close(owner);
@@ -92,7 +92,7 @@ TEST(test_an_element_moves_while_its_lists_change)
         edge_conn_reply(client->conn, client->slot, owner->now, &no_draft);
         assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
         do
-            if (client->op.is_many && !client->op.wait_ms && (commits++ == 0 || i < 2))
+            if (client->op.kv.is_multi_row && !client->op.wait_ms && (commits++ == 0 || i < 2))
                 other_does(owner, cases[i][0], cases[i][1], "1");
         while (owner_answer(owner));
         assert_memory_equal(client_take(client), cases[i][2], strlen(cases[i][2]));
@@ -114,7 +114,8 @@ TEST(test_a_script_that_loses_without_working_copies_returns_to_them)
     edge_conn_reply(client->conn, client->slot, owner->now, &no_draft);
     assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
     do
-        if (client->op.is_many && !client->op.wait_ms && client->op.script == SCRIPT_NONE) {
+        if (client->op.kv.is_multi_row && !client->op.wait_ms &&
+            client->op.kv.txn.script == SCRIPT_NONE) {
             commits++;
             other_does(owner, "lpush", "a", "1");
         }
@@ -129,7 +130,7 @@ TEST(test_a_refusal_looks_at_few_keys)
     struct owner *owner = owner_open();
 
     assert_true(redis_ask(&owner->client, "EVAL for~i=0,10000~do~redis.call('GET',i)end 0"));
-    while (owner->client.op.script != SCRIPT_END)
+    while (owner->client.op.kv.txn.script != SCRIPT_END)
         assert_true(owner_answer(owner));
     assert_in_range(parts_of(&owner->client.op), 1, 100);
     assert_false(owner_answer(owner));
@@ -201,9 +202,9 @@ TEST(test_a_read_only_script_that_keeps_losing_asks_for_locks)
 
     assert_true(redis_ask(&owner->client, "EVAL return~redis.call('exists','a','b') 0"));
     for (unsigned losses = 0; losses <= 3; losses++) {
-        while (op->script != SCRIPT_END)
+        while (op->kv.txn.script != SCRIPT_END)
             assert_true(owner_answer(owner));
-        assert_int_equal(op->is_on, losses == 3);
+        assert_int_equal(op->kv.txn.locks_reads, losses == 3);
         if (losses < 3)
             owner_other(owner, "INCR a");
         assert_int_equal(owner_answer(owner), losses < 3);

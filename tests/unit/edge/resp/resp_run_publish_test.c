@@ -17,8 +17,8 @@ static const char *exec(struct owner *owner, const char *commands, const int *co
             is_open = owner_answer(owner);
             continue;
         }
-        result.number = *counts++;
-        result.status = result.number < 0 ? STATUS_OVERLOAD : STATUS_OK;
+        result.publish.receivers = *counts++;
+        result.status = result.publish.receivers < 0 ? STATUS_OVERLOAD : STATUS_OK;
         is_open = redis_reply(&owner->client, &result);
     }
     return client_take(&owner->client);
@@ -43,14 +43,16 @@ TEST(test_a_script_gets_a_count_at_once_and_publishes_after_its_commit)
 
     assert_true(redis_ask(&owner->client, "EVAL return~redis.call('incrby','k',"
                                           "redis.call('publish','c','m')) 0"));
-    assert_true(op->kind == OP_PUBLISH && op->shows && op->is_on);
-    assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .number = 3}));
+    assert_true(op->kind == OP_PUBLISH && op->publish.mode == PUBLISH_COUNT);
+    assert_true(
+        redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .publish.receivers = 3}));
     while (op->kind != OP_PUBLISH)
         assert_true(owner_answer(owner));
-    assert_true(!op->shows && op->is_on);
-    assert_slice(op->body, "m");
+    assert_true(op->publish.mode == PUBLISH_COMMITTED);
+    assert_slice(op->publish.message, "m");
     assert_slice(owner_object(owner, slice_text("k"))->values[0].body, "3");
-    assert_false(redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .number = 9}));
+    assert_false(
+        redis_reply(&owner->client, &(struct result){.kind = OP_PUBLISH, .publish.receivers = 9}));
     redis_hears(&owner->client, ":3\r\n");
     assert_string_equal(exec(owner, "EVAL return~redis.call('publish','c','m') 0;PUBLISH c m",
                              (const int[]){0, 7, 8}),
@@ -67,7 +69,7 @@ TEST(test_an_overloaded_peer_refuses_the_whole_script)
         redis_ask(&owner->client, "EVAL redis.call('incr','k')redis.pcall('publish','c','m') 0"));
     while (op->kind != OP_PUBLISH)
         assert_true(owner_answer(owner));
-    assert_true(op->shows && !op->is_on); /* the script does not use the count */
+    assert_true(op->publish.mode == PUBLISH_CHECK); /* the script does not use the count */
     assert_false(redis_reply(&owner->client, &(struct result){.status = STATUS_OVERLOAD}));
     assert_has(client_take(&owner->client), "-OVERLOADED");
     owner_says(owner, "EXISTS k", ":0\r\n");

@@ -51,7 +51,7 @@ TEST(test_others_may_be_faster)
     (void)owner_ask(owner, "RPUSH a 1 2");
     is_open = redis_ask(&owner->client, "RPOPLPUSH a b");
     while (is_open) {
-        if (owner->client.op.is_many && !is_taken) {
+        if (owner->client.op.kv.is_multi_row && !is_taken) {
             struct buffer steps;
             const struct slice pop[] = {slice_text("rpop"), slice_text("a")};
 

@@ -7,7 +7,8 @@
 TEST(test_a_cursor_stands_for_a_key)
 {
     struct result_item items[] = {{.key = slice_text("img/1")}, {.key = slice_text("img/x")}};
-    struct result page = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    struct result page = {
+        .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     struct client client;
     char line[80];
     unsigned long long cursor;
@@ -15,8 +16,8 @@ TEST(test_a_cursor_stands_for_a_key)
     redis_open(&client);
     assert_true(redis_ask(&client, "SCAN 0 MATCH img/[0-9] COUNT 7"));
     assert_int_equal(client.op.kind, OP_LIST);
-    assert_int_equal(client.op.limit, 7);
-    assert_slice(client.op.prefix, "img/");
+    assert_int_equal(client.op.list.limit, 7);
+    assert_slice(client.op.list.prefix, "img/");
     assert_false(redis_reply(&client, &page));
     {
         const char *text = client_take(&client);
@@ -27,8 +28,8 @@ TEST(test_a_cursor_stands_for_a_key)
     assert_true(cursor > 0 && cursor < 1ull << 53);
     snprintf(line, sizeof line, "SCAN %llu", cursor);
     assert_true(redis_ask(&client, line));
-    assert_slice(client.op.after, "img/x");
-    page.is_truncated = false;
+    assert_slice(client.op.list.after, "img/x");
+    page.list.is_truncated = false;
     assert_false(redis_reply(&client, &page));
     assert_memory_equal(client_take(&client), "*2\r\n$1\r\n0\r\n", 11);
     assert_false(redis_ask(&client, "SCAN 12345"));
@@ -41,14 +42,15 @@ TEST(test_a_cursor_stands_for_a_key)
 TEST(test_dbsize_walks_to_the_end)
 {
     struct result_item items[] = {{.key = slice_text("a")}, {.key = slice_text("b")}};
-    struct result page = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    struct result page = {
+        .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     struct client client;
 
     redis_open(&client);
     assert_true(redis_ask(&client, "DBSIZE"));
     assert_true(redis_reply(&client, &page));
-    assert_slice(client.op.after, "b");
-    page.is_truncated = false;
+    assert_slice(client.op.list.after, "b");
+    page.list.is_truncated = false;
     assert_false(redis_reply(&client, &page));
     redis_hears(&client, ":4\r\n");
     client_close(&client);
@@ -57,15 +59,16 @@ TEST(test_dbsize_walks_to_the_end)
 TEST(test_keys_in_two_pages)
 {
     struct result_item items[] = {{.key = slice_text("k1")}, {.key = slice_text("k22")}};
-    struct result page = {.kind = OP_LIST, .item_count = 2, .items = items, .is_truncated = true};
+    struct result page = {
+        .kind = OP_LIST, .list.item_count = 2, .list.items = items, .list.is_truncated = true};
     struct client client;
 
     redis_open(&client);
     assert_true(redis_ask(&client, "KEYS k?"));
-    assert_slice(client.op.prefix, "k");
+    assert_slice(client.op.list.prefix, "k");
     assert_true(redis_reply(&client, &page));
-    assert_slice(client.op.after, "k22");
-    page.is_truncated = false;
+    assert_slice(client.op.list.after, "k22");
+    page.list.is_truncated = false;
     items[1].key = slice_text("k3");
     assert_false(redis_reply(&client, &page));
     redis_hears(&client, "*3\r\n$2\r\nk1\r\n$2\r\nk1\r\n$2\r\nk3\r\n");
@@ -76,7 +79,7 @@ TEST(test_keys_ends_at_its_bound)
 {
     struct result_item item = {.key = slice_text("k")};
     const struct result page = {
-        .kind = OP_LIST, .item_count = 1, .items = &item, .is_truncated = true};
+        .kind = OP_LIST, .list.item_count = 1, .list.items = &item, .list.is_truncated = true};
     struct client client;
     unsigned pages = 1;
 
@@ -94,7 +97,7 @@ TEST(test_a_long_walk_ends_with_its_client)
 {
     struct result_item item = {.key = slice_text("k")};
     const struct result page = {
-        .kind = OP_LIST, .item_count = 1, .items = &item, .is_truncated = true};
+        .kind = OP_LIST, .list.item_count = 1, .list.items = &item, .list.is_truncated = true};
     struct client client;
 
     redis_open(&client);
@@ -114,7 +117,8 @@ TEST(test_a_long_walk_ends_with_its_client)
 static unsigned long long scan_page(struct client *client, unsigned long long cursor)
 {
     struct result_item item = {.key = slice_text("k")};
-    struct result page = {.kind = OP_LIST, .item_count = 1, .items = &item, .is_truncated = true};
+    struct result page = {
+        .kind = OP_LIST, .list.item_count = 1, .list.items = &item, .list.is_truncated = true};
     char line[80];
 
     snprintf(line, sizeof line, "SCAN %llu", cursor);

@@ -54,8 +54,8 @@ TEST(test_a_database_is_made_strong_when_it_is_selected)
         assert_int_equal(client.op.kind, OP_SPACE_PUT);
         assert_slice(client.op.ns, "db3");
         assert_int_equal(client.op.condition, CONDITION_ABSENT);
-        assert_int_equal(client.op.space.set, SPACE_CONFLICT);
-        assert_int_equal(client.op.space.conflict, CONFLICT_STRONG);
+        assert_int_equal(client.op.space.settings.set, SPACE_CONFLICT);
+        assert_int_equal(client.op.space.settings.conflict, CONFLICT_STRONG);
         assert_false(redis_reply(&client, &(struct result){.status = stays[i]}));
         redis_hears(&client, "+OK\r\n");
         assert_true(redis_ask(&client, "GET k"));

@@ -18,7 +18,8 @@ static const struct result *peers(void)
 {
     static char tag[] = "\x19redis=redis://0.0.0.0:7490";
     static struct result_member members[3];
-    static const struct result result = {.kind = OP_MEMBERS, .members = members, .member_count = 3};
+    static const struct result result = {
+        .kind = OP_MEMBERS, .view.members = members, .view.member_count = 3};
 
     tag[0] = (char)(sizeof tag - 2);
     for (uint8_t i = 0; i < 3; i++)

@@ -7,7 +7,7 @@
 static void changes(struct client *client, const char *key)
 {
     const struct result_heard heard = {.kind = LISTEN_KEYS, .body = slice_text(key)};
-    const struct result result = {.kind = OP_PUBLISH, .is_more = true, .heard = &heard};
+    const struct result result = {.kind = OP_PUBLISH, .is_more = true, .publish.heard = &heard};
 
     edge_conn_reply(client->conn, 0, 0, &result);
     (void)edge_conn_next(client->conn, &client->op, &client->slot);
@@ -20,8 +20,8 @@ static void track(struct client *client, const char *words)
     (void)client_take(client);
     assert_true(redis_ask(client, words));
     assert_int_equal(client->op.kind, OP_SUBSCRIBE);
-    assert_int_equal(client->op.listen, LISTEN_KEYS);
-    assert_true(client->op.is_on);
+    assert_int_equal(client->op.subscribe.listen, LISTEN_KEYS);
+    assert_true(client->op.subscribe.is_subscribe);
     assert_slice(client->op.ns, "default");
     redis_reply(client, &(struct result){.kind = OP_SUBSCRIBE, .is_more = true});
     redis_hears(client, "+OK\r\n");
@@ -148,7 +148,7 @@ TEST(test_on_and_off)
     redis_hears(&client, "+OK\r\n");
     get(&client, "GET page");
     assert_true(redis_ask(&client, "CLIENT TRACKING OFF"));
-    assert_false(client.op.is_on);
+    assert_false(client.op.subscribe.is_subscribe);
     redis_reply(&client, &(struct result){.kind = OP_SUBSCRIBE});
     redis_hears(&client, "+OK\r\n");
     changes(&client, "page");

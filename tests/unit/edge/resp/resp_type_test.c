@@ -12,13 +12,13 @@ TEST(test_counting)
     redis_open(&client);
     assert_true(redis_ask(&client, "DECRBY hits 5"));
     assert_int_equal(client.op.kind, OP_UPDATE);
-    assert_int_equal(client.op.type, TYPE_COUNTER);
-    assert_true(client.op.shows);
-    assert_int_equal((int64_t)bytes_load_u64(client.op.body.data), -5);
+    assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
+    assert_true(client.op.kv.returns_value);
+    assert_int_equal((int64_t)bytes_load_u64(client.op.kv.body.data), -5);
     redis_reply(&client, &sum);
     redis_hears(&client, ":-3\r\n");
     assert_true(redis_ask(&client, "INCR hits"));
-    assert_int_equal(bytes_load_u64(client.op.body.data), 1);
+    assert_int_equal(bytes_load_u64(client.op.kv.body.data), 1);
     redis_reply(&client, &(struct result){.kind = OP_UPDATE, .status = STATUS_OVERFLOW});
     assert_non_null(strstr(client_take(&client), "would overflow"));
     assert_false(redis_ask(&client, "INCRBY hits 1.5"));
@@ -35,7 +35,7 @@ TEST(test_members_are_rows)
 
     redis_open(&client);
     assert_true(redis_ask(&client, "SADD s a b"));
-    assert_int_equal(client.op.type, TYPE_VALUE);
+    assert_int_equal(client.op.kv.update, UPDATE_ADD);
     assert_int_equal(client.op.key.size, 4);
     assert_memory_equal(client.op.key.data, "s\0\003a", 4);
     first = client.slot;
@@ -50,7 +50,7 @@ TEST(test_members_are_rows)
     assert_false(redis_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_MISSING}));
     redis_hears(&client, ":0\r\n");
     assert_true(redis_ask(&client, "SREM s a"));
-    assert_int_equal(client.op.type, TYPE_TOMBSTONE);
+    assert_int_equal(client.op.kv.update, UPDATE_REMOVE);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE}));
     redis_hears(&client, ":0\r\n"); /* no owner was asked to store anything */
     assert_true(redis_ask(&client, "SISMEMBER s a"));
@@ -68,9 +68,9 @@ TEST(test_estimates)
 
     redis_open(&client);
     assert_true(redis_ask(&client, "PFADD u a bc"));
-    assert_int_equal(client.op.type, TYPE_HLL);
-    assert_int_equal(client.op.body.size, 7);
-    assert_memory_equal(client.op.body.data, "\0\001a\0\002bc", 7);
+    assert_int_equal(client.op.kv.update, UPDATE_HLL);
+    assert_int_equal(client.op.kv.body.size, 7);
+    assert_memory_equal(client.op.kv.body.data, "\0\001a\0\002bc", 7);
     assert_false(redis_reply(&client, &KNOWN));
     redis_hears(&client, ":1\r\n");
     assert_true(redis_ask(&client, "PFCOUNT u"));

@@ -129,8 +129,8 @@ TEST(test_documents_and_bodies)
                            "\x81\xa7"
                            "counter\x81\xa3"
                            "add\xfb"));
-    assert_int_equal(client.op.type, TYPE_COUNTER);
-    assert_int_equal((int64_t)bytes_load_u64(client.op.body.data), -5);
+    assert_int_equal(client.op.kv.update, UPDATE_COUNTER);
+    assert_int_equal((int64_t)bytes_load_u64(client.op.kv.body.data), -5);
     client_reply(&client, &done);
     assert_has(client_take(&client), "HTTP/1.1 204 ");
     assert_false(batch_with("POST /v1/crdt/app/hits", "Content-Type: application/msgpack\r\n",
@@ -138,7 +138,7 @@ TEST(test_documents_and_bodies)
     assert_has(client_take(&client), "the body is not MessagePack");
     assert_true(
         batch_with("PUT /v1/kv/app/k", "Content-Type: application/msgpack\r\n", "\xc4\x01x"));
-    assert_int_equal(client.op.body.size, 3); /* a value is whatever it is */
+    assert_int_equal(client.op.kv.body.size, 3); /* a value is whatever it is */
     client_reply(&client, &done);
     client_close(&client);
 }

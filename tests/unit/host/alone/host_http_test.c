@@ -160,7 +160,7 @@ static void check_turns(struct node *node, const struct event *event, struct eff
     if (event->kind != EVENT_REQUEST)
         return;
     memcpy(key, op->key.data, op->key.size);
-    assert_true(slice_equal(op->key, op->body));
+    assert_true(slice_equal(op->key, op->kv.body));
     assert_int_equal(sscanf(key, "%u-%u", &client, &number), 2);
     assert_int_equal(number, crowd_next[client]++);
     answer_at_once(node, event, effects);

@@ -16,9 +16,9 @@ static void answer(struct node *node, const struct event *event, struct effects 
     const struct op *op = &event->request.op;
     const struct result result = {.kind = OP_SERVICE, .status = answered};
     struct message_service told = {.home = id_prefix(&world.directory.identity.id),
-                                   .id = op->key,
+                                   .id = op->service.id,
                                    .stamp = ++stamp,
-                                   .record = op->body};
+                                   .record = op->service.record};
     const struct catalog_instance *known;
 
     (void)node;
@@ -26,9 +26,10 @@ static void answer(struct node *node, const struct event *event, struct effects 
     if (event->kind != EVENT_REQUEST)
         return;
     snprintf(asked + strlen(asked), sizeof asked - strlen(asked), "%s%s %.*s", asked[0] ? ", " : "",
-             op->service_step == SERVICE_PUT ? "put" : "remove", (int)op->key.size, op->key.data);
-    if (op->service_step == SERVICE_REMOVE) {
-        known = catalog_find(world_catalog, told.home, op->key);
+             op->service.step == SERVICE_PUT ? "put" : "remove", (int)op->service.id.size,
+             op->service.id.data);
+    if (op->service.step == SERVICE_REMOVE) {
+        known = catalog_find(world_catalog, told.home, op->service.id);
         told.record = known->record;
         told.flags = SERVICE_GONE;
     }

@@ -15,13 +15,13 @@ static ticket listen(struct net *net, unsigned index, uint64_t client, const cha
                      unsigned notify)
 {
     struct op op = {.kind = OP_SUBSCRIBE,
-                    .is_on = true,
-                    .listen = LISTEN_PATTERN,
-                    .token = client,
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = LISTEN_PATTERN,
+                    .subscribe.subscriber = client,
                     .ns = slice_text("n"),
-                    .prefix = slice_text("0"),
-                    .limit = notify,
-                    .body = channel_name(pattern)};
+                    .subscribe.databases = slice_text("0"),
+                    .subscribe.notify_mask = notify,
+                    .subscribe.names = channel_name(pattern)};
 
     return net_ask(net, index, &op);
 }
@@ -55,7 +55,7 @@ TEST(test_only_what_is_switched_on)
 {
     struct net *net = net_formed(1, 1);
     ticket listener = listen(net, 0, 1, "__key*", 0);
-    struct op notify = {.kind = OP_NOTIFY, .limit = NOTIFY_KEYEVENT | NOTIFY_GENERIC};
+    struct op notify = {.kind = OP_NOTIFY, .notify.mask = NOTIFY_KEYEVENT | NOTIFY_GENERIC};
 
     net_run(net, 2000);
     (void)net_put(net, 0, "a", "1");
@@ -65,7 +65,7 @@ TEST(test_only_what_is_switched_on)
     drop(net, 0, "a");
     assert_int_equal(net->told_count, 1);
     assert_int_equal(channel_heard(net, listener, "__key*", "a"), 1);
-    notify.limit = 0;
+    notify.notify.mask = 0;
     (void)net_do(net, 0, &notify);
     (void)net_put(net, 0, "a", "3");
     drop(net, 0, "a");
@@ -96,11 +96,11 @@ TEST(test_keys_of_a_namespace)
 {
     struct net *net = net_formed(4, 3);
     struct op op = {.kind = OP_SUBSCRIBE,
-                    .is_on = true,
-                    .listen = LISTEN_KEYS,
-                    .token = 1,
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = LISTEN_KEYS,
+                    .subscribe.subscriber = 1,
                     .ns = slice_text("n"),
-                    .body = channel_name("n")};
+                    .subscribe.names = channel_name("n")};
     ticket listener = net_ask(net, 0, &op);
 
     net_run(net, 3000);
@@ -108,8 +108,8 @@ TEST(test_keys_of_a_namespace)
     (void)net_put(net, 0, "cart", "1");
     net_run(net, 50);
     assert_int_equal(channel_heard(net, listener, "n", "cart"), 1);
-    op.is_on = false;
-    op.body = SLICE_NONE;
+    op.subscribe.is_subscribe = false;
+    op.subscribe.names = SLICE_NONE;
     (void)net_do(net, 0, &op);
     assert_int_equal(net->peers[0].node->watches->count, 0);
     net_delete(net);
@@ -123,8 +123,8 @@ static void command(struct net *net, unsigned index, const char *const words[3])
 
     buffer_init(&steps, 100);
     assert_true(redis_step_put(&steps, EDIT_CALL, false, args, 3));
-    op.type = TYPE_EDIT;
-    op.body = slice_of(steps.data, steps.size);
+    op.kv.update = UPDATE_EDIT;
+    op.kv.body = slice_of(steps.data, steps.size);
     assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
     buffer_close(&steps);
     net_run(net, 50);
@@ -136,7 +136,7 @@ TEST(test_keys_with_one_order_tell_what_has_happened)
     struct net *net = net_formed(3, 3);
     struct op strong = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
-                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     ticket listener;
 
     for (unsigned i = 0; i < 3; i++)
@@ -210,11 +210,11 @@ TEST(test_an_isolated_peer_invalidates_tracked_keys)
 {
     struct net *net = net_formed(3, 3);
     struct op op = {.kind = OP_SUBSCRIBE,
-                    .is_on = true,
-                    .listen = LISTEN_KEYS,
-                    .token = 1,
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = LISTEN_KEYS,
+                    .subscribe.subscriber = 1,
                     .ns = slice_text("n"),
-                    .body = channel_name("n")};
+                    .subscribe.names = channel_name("n")};
     ticket listener = net_ask(net, 0, &op);
 
     net_run(net, 10000);
@@ -250,7 +250,7 @@ TEST(test_reading_or_watching_an_absent_key_is_no_event)
         {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
     struct op strong = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
-                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     struct net *net = net_formed(3, 3);
     uint8_t bytes[3 * EDIT_STEP_SIZE];
     struct writer out = writer_over(bytes, sizeof(bytes));
@@ -260,10 +260,10 @@ TEST(test_reading_or_watching_an_absent_key_is_no_event)
     assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
     listener = listen(net, 1, 1, "__keyevent@0__:*", ALL);
     net_run(net, 3000);
-    op.type = TYPE_EDIT;
+    op.kv.update = UPDATE_EDIT;
     for (unsigned i = 0; i < 3; i++) {
         edit_put(&out, &steps[i]);
-        op.body = writer_done(&out);
+        op.kv.body = writer_done(&out);
         if (i != 1)
             assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
         net_run(net, 100);
@@ -281,13 +281,13 @@ TEST(test_one_subscription_covers_several_databases)
     struct net *net = net_formed(3, 3);
     struct op put = net_op(OP_PUT, "cart", "1");
     struct op op = {.kind = OP_SUBSCRIBE,
-                    .is_on = true,
-                    .listen = LISTEN_PATTERN,
-                    .token = 1,
+                    .subscribe.is_subscribe = true,
+                    .subscribe.listen = LISTEN_PATTERN,
+                    .subscribe.subscriber = 1,
                     .ns = slice_text("n"),
-                    .prefix = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"),
-                    .limit = ALL,
-                    .body = channel_name("__keyspace@*")};
+                    .subscribe.databases = slice_text("0 1 2 3 4 5 6 7 8 9 10 11 12 13 14 15"),
+                    .subscribe.notify_mask = ALL,
+                    .subscribe.names = channel_name("__keyspace@*")};
     ticket listener = net_ask(net, 1, &op);
 
     net_run(net, 3000);
@@ -296,7 +296,7 @@ TEST(test_one_subscription_covers_several_databases)
     assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
     net_run(net, 50);
     assert_int_equal(channel_heard(net, listener, "__keyspace@*", "set"), 2);
-    op.prefix = slice_text("16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32");
+    op.subscribe.databases = slice_text("16 17 18 19 20 21 22 23 24 25 26 27 28 29 30 31 32");
     (void)net_ask(net, 1, &op);
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     assert_int_equal(net->peers[1].node->channels->note_count, 16);
@@ -312,7 +312,7 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
         {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
     struct op strong = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
-                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     for (unsigned count = 1; count <= 3; count += 2) {
         struct net *net = net_formed(3, 3);
@@ -326,8 +326,8 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
         net_run(net, 3000);
         for (unsigned i = 0; i < count; i++)
             edit_put(&out, &steps[i]);
-        op.type = TYPE_EDIT;
-        op.body = writer_done(&out);
+        op.kv.update = UPDATE_EDIT;
+        op.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
         listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
         net_run(net, 3000);

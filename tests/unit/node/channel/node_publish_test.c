@@ -39,10 +39,10 @@ TEST(test_each_message_once_and_in_order)
             struct op op = channel_say("news", text);
 
             (void)snprintf(text, sizeof(text), "%u:%u;", through, i);
-            op.body = slice_text(text);
+            op.publish.message = slice_text(text);
             if (i % 7 == 3) { /* of several frames */
                 memcpy(large, text, strlen(text));
-                op.body = slice_of(large, sizeof(large));
+                op.publish.message = slice_of(large, sizeof(large));
             }
             (void)net_ask(net, through, &op);
             if (i % 5 == 0)
@@ -88,7 +88,7 @@ TEST(test_too_much_for_one_peer_is_refused)
     struct op op = channel_say("a", "");
     unsigned said = 0;
 
-    op.body = slice_of(large, sizeof(large));
+    op.publish.message = slice_of(large, sizeof(large));
     (void)channel_publish(net, 0, "a", "1"); /* the link stands */
     net->peers[1].sleeps_until = net->now + INSTANT_MS(1000);
     while (net_ask(net, 0, &op) != net->reply.ticket)
@@ -96,12 +96,11 @@ TEST(test_too_much_for_one_peer_is_refused)
     assert_int_equal(net->reply.status, STATUS_OVERLOAD);
     assert_int_equal(said, PUBLISH_AHEAD_MAX / sizeof(large));
     op = channel_say("a", "late");
-    op.shows = true; /* a script is refused before its commit, and never after it */
+    op.publish.mode = PUBLISH_CHECK; /* a script is refused before its commit, and never after it */
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OVERLOAD);
-    op.shows = false;
-    op.is_on = true;
+    op.publish.mode = PUBLISH_COMMITTED;
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-    op.is_on = false;
+    op.publish.mode = PUBLISH_SEND;
     net_run(net, 3000);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_delete(net);
@@ -130,17 +129,16 @@ TEST(test_counting_subscribers_sends_nothing)
     struct net *net = net_formed(2, 1);
     ticket listener = channel_listen(net, 1, 1, LISTEN_CHANNEL, "news");
     struct op op = {.kind = OP_PUBLISH,
-                    .listen = LISTEN_CHANNEL,
-                    .shows = true,
-                    .is_on = true,
-                    .key = slice_text("news")};
+                    .publish.listen = LISTEN_CHANNEL,
+                    .publish.mode = PUBLISH_COUNT,
+                    .publish.channel = slice_text("news")};
 
     (void)channel_listen(net, 0, 2, LISTEN_PATTERN, "n*");
     (void)channel_listen(net, 1, 2, LISTEN_PATTERN, "n*");
     (void)channel_listen(net, 0, 3, LISTEN_PATTERN, "x*");
     (void)channel_listen(net, 1, 4, LISTEN_SHARD, "news");
     assert_int_equal(net_do(net, 0, &op)->number, 3);
-    op.listen = LISTEN_SHARD;
+    op.publish.listen = LISTEN_SHARD;
     assert_int_equal(net_do(net, 0, &op)->number, 1);
     net_run(net, 50);
     for (unsigned i = 0; i < net->told_count; i++)

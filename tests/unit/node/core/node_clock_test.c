@@ -9,7 +9,7 @@ static const struct net_reply *put_for(struct net *net, unsigned index, const ch
 {
     struct op op = net_op(OP_PUT, key, "mine");
 
-    op.ttl_ms = ttl_ms;
+    op.kv.ttl_ms = ttl_ms;
     return net_do(net, index, &op);
 }
 
@@ -27,10 +27,10 @@ static const struct net_reply *count(struct net *net, unsigned index, uint8_t ty
     static const uint8_t five[8] = {0, 0, 0, 0, 0, 0, 0, 5};
     struct op op = net_op(OP_UPDATE, "hits", NULL);
 
-    op.type = type;
-    op.ttl_ms = ttl_ms;
+    op.kv.update = type;
+    op.kv.ttl_ms = ttl_ms;
     if (type == CRDT_COUNTER)
-        op.body = slice_of(five, sizeof(five));
+        op.kv.body = slice_of(five, sizeof(five));
     return net_do(net, index, &op);
 }
 

@@ -8,7 +8,7 @@ static const struct net_reply *put_for(struct net *net, unsigned index, const ch
 {
     struct op op = net_op(OP_PUT, key, "short");
 
-    op.ttl_ms = ttl_ms;
+    op.kv.ttl_ms = ttl_ms;
     return net_do(net, index, &op);
 }
 
@@ -59,7 +59,7 @@ TEST(test_no_older_value_returns)
     struct net *net = net_formed(3, 3);
     struct op all = net_op(OP_GET, "k", NULL);
 
-    all.has_siblings = true;
+    all.kv.has_siblings = true;
     assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
     net_run(net, 100);
     net_kill(net, 2);

@@ -37,7 +37,7 @@ TEST(test_any_length_arrives)
             size_t size = frames * FRAME_CHUNK_MAX + 10 - less;
             struct op op = net_op(OP_PUT, "k", NULL);
 
-            op.body = slice_of(value, size);
+            op.kv.body = slice_of(value, size);
             assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
             net_run(net, 5);
             expect_equal_rows(net, "k", size);

@@ -118,7 +118,7 @@ TEST(test_a_large_value_travels_in_chunks)
     struct op op = net_op(OP_PUT, "k", NULL);
 
     memset(body, 'x', size);
-    op.body = slice_of(body, size);
+    op.kv.body = slice_of(body, size);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.acks, 2);
     net_run(net, 100);

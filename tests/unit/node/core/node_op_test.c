@@ -91,14 +91,14 @@ TEST(test_only_changes_of_keys_are_writes)
 TEST(test_a_copy_outlives_the_original)
 {
     char key[] = "key", body[] = "body";
-    struct op op = {.kind = OP_PUT, .key = slice_text(key), .body = slice_text(body)}, kept;
+    struct op op = {.kind = OP_PUT, .key = slice_text(key), .kv.body = slice_text(body)}, kept;
     struct blob *memory = NULL;
 
     assert_true(node_op_keep(&kept, &memory, &op));
     memset(key, 'x', 3);
     memset(body, 'x', 4);
     assert_true(slice_equal(kept.key, slice_text("key")));
-    assert_true(slice_equal(kept.body, slice_text("body")));
+    assert_true(slice_equal(kept.kv.body, slice_text("body")));
     assert_int_equal(kept.kind, OP_PUT);
     blob_drop(&memory);
 }

@@ -5,7 +5,7 @@
 static const struct net_reply *space_set(struct net *net, unsigned index, const char *ns,
                                          struct space_settings settings)
 {
-    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text(ns), .space = settings};
+    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text(ns), .space.settings = settings};
 
     return net_do(net, index, &op);
 }
@@ -77,7 +77,7 @@ TEST(test_settings_for_a_namespace_that_has_none)
     struct op op = {.kind = OP_SPACE_PUT,
                     .condition = CONDITION_ABSENT,
                     .ns = slice_text("new"),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     struct net *net = net_formed(3, 3);
     ticket asked[3];
 
@@ -125,7 +125,7 @@ TEST(test_values_get_the_life_of_their_namespace)
 
     assert_int_equal(space_set(net, 0, "n", brief)->status, STATUS_OK);
     net_run(net, 100);
-    own.ttl_ms = 60000;
+    own.kv.ttl_ms = 60000;
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(net_put(net, i, "k", "v")->status, STATUS_OK);
         assert_true(net->reply.expires_ms > 0);
@@ -164,7 +164,7 @@ TEST(test_of_concurrent_writes_the_newest_stays)
     struct op put = net_op(OP_PUT, "k", "early"), all = net_op(OP_GET, "k", NULL);
     struct op gone = net_op(OP_DELETE, "d", NULL), list = {.kind = OP_LIST, .ns = slice_text("n")};
 
-    all.has_siblings = true;
+    all.kv.has_siblings = true;
     put.consistency = gone.consistency = CONSISTENCY_ONE;
     assert_int_equal(space_set(net, 0, "n", lww)->status, STATUS_OK);
     net_run(net, 100);
@@ -176,12 +176,12 @@ TEST(test_of_concurrent_writes_the_newest_stays)
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     net_run(net, 50);
     put.key = slice_text("k");
-    put.body = slice_text("middle");
+    put.kv.body = slice_text("middle");
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
     net_run(net, 50);
-    put.body = slice_text("late");
+    put.kv.body = slice_text("late");
     assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
-    gone.context = SLICE_NONE;
+    gone.kv.context = SLICE_NONE;
     put.key = slice_text("d");
     assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
     assert_int_equal(net_do(net, 2, &gone)->status, STATUS_OK);

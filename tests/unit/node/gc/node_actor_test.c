@@ -18,7 +18,7 @@ static void beside(struct net *net, unsigned index, const char *key, const char 
     struct crdt_scope scope = {net->peers[index].node->founding.hash_seed, put.ns, put.key};
 
     assert_int_equal(crdt_context_encode(&context, &scope, &out), STATUS_OK);
-    put.context = writer_done(&out);
+    put.kv.context = writer_done(&out);
     assert_int_equal(net_do(net, index, &put)->status, STATUS_OK);
 }
 

@@ -3,9 +3,9 @@
 
 static void forget(struct net *net, unsigned by, unsigned whom, bool is_forced, enum status status)
 {
-    struct op op = {.kind = OP_FORGET, .is_forced = is_forced};
+    struct op op = {.kind = OP_FORGET, .forget.is_forced = is_forced};
 
-    op.key = slice_of(net->peers[whom].identity.id.bytes, NODE_ID_SIZE);
+    op.forget.id = slice_of(net->peers[whom].identity.id.bytes, NODE_ID_SIZE);
     assert_int_equal(net_do(net, by, &op)->status, status);
 }
 

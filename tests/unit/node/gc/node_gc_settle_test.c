@@ -9,8 +9,8 @@ static const struct net_reply *add(struct net *net, unsigned index, int64_t delt
     uint8_t arg[8];
     struct op op = net_op(OP_UPDATE, "hits", NULL);
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of(arg, sizeof(arg));
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(arg, sizeof(arg));
     bytes_store_u64(arg, (uint64_t)delta);
     return net_do(net, index, &op);
 }
@@ -39,7 +39,7 @@ static void split(struct net *net, const char *key)
     struct op put = net_op(OP_PUT, key, "a");
 
     assert_int_equal(net_put(net, 0, key, "old")->status, STATUS_OK);
-    put.context = slice_of(context, net->reply.context_size);
+    put.kv.context = slice_of(context, net->reply.context_size);
     memcpy(context, net->reply.context, net->reply.context_size);
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);

@@ -10,7 +10,7 @@ TEST(test_T1_rows_that_only_expire_are_collected)
     struct op put = net_op(OP_PUT, "", "v");
     char key[16];
 
-    put.ttl_ms = 5000;
+    put.kv.ttl_ms = 5000;
     for (unsigned i = 0; i < 20; i++) {
         (void)snprintf(key, sizeof(key), "e%u", i);
         put.key = slice_text(key);
@@ -35,14 +35,14 @@ TEST(test_T1_many_rows_that_expired_at_once)
     struct op put = net_op(OP_PUT, "", "v");
     char key[16];
 
-    put.ttl_ms = 3600000;
+    put.kv.ttl_ms = 3600000;
     for (unsigned i = 0; i < MANY; i++) {
         (void)snprintf(key, sizeof(key), "e%u", i);
         put.key = slice_text(key);
         assert_int_equal(net_do(net, i % 3, &put)->status, STATUS_OK);
     }
     for (unsigned i = 0; i < 3; i++)
-        net->wall_ahead_ms[i] += put.ttl_ms;
+        net->wall_ahead_ms[i] += put.kv.ttl_ms;
     net_run(net, 60000);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(net->peers[i].node->keys, MANY);

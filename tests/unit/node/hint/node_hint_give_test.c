@@ -66,7 +66,7 @@ TEST(test_D12_what_a_lost_owner_missed_goes_to_the_owner_in_its_place)
     hint_kill(net, 2);
     net_fill(net, 2, 40);
     assert_true(hint_count(net, 0) + hint_count(net, 1) + hint_count(net, 3) > 0);
-    forget.key = slice_of(net->peers[2].identity.id.bytes, NODE_ID_SIZE);
+    forget.forget.id = slice_of(net->peers[2].identity.id.bytes, NODE_ID_SIZE);
     assert_int_equal(net_do(net, 0, &forget)->status, STATUS_OK);
     net_run(net, 20000);
     assert_int_equal(node_place_of(net->peers[0].node, &net->peers[2].identity.id), PLACE_OUT);

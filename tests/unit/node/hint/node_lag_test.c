@@ -70,7 +70,7 @@ TEST(test_a_lookup_tells_who_remembers_that_an_owner_lacks_the_key)
     for (unsigned i = 0; i < 3; i++)
         hints += net->reply.hints[i];
     assert_int_equal(hints, 0); /* peer 1 knows of none */
-    lookup.is_verify = true;
+    lookup.kv.is_verify = true;
     (void)net_do(net, 1, &lookup);
     for (unsigned i = 0; i < 3; i++)
         hints += net->reply.hints[i];
@@ -91,10 +91,10 @@ TEST(test_keys_with_several_values_are_counted_as_they_come_and_go)
     struct op op = {.kind = OP_METRICS}, put = net_op(OP_PUT, "k", "b");
     char context[CONTEXT_SIZE_MAX];
 
-    put.context = slice_of(context, net_put(net, 0, "k", "a")->context_size);
-    memcpy(context, net->reply.context, put.context.size);
+    put.kv.context = slice_of(context, net_put(net, 0, "k", "a")->context_size);
+    memcpy(context, net->reply.context, put.kv.context.size);
     (void)net_do(net, 0, &put);
-    put.body = slice_text("c");
+    put.kv.body = slice_text("c");
     (void)net_do(net, 0, &put); /* behind the same value: two stand beside each other */
     net_run(net, 1000);
     for (unsigned i = 0; i < 3; i++) {
@@ -123,9 +123,9 @@ TEST(test_keys_with_several_values_are_known_everywhere)
 
     assert_int_equal(net_put(net, 0, "k", "a")->status, STATUS_OK);
     memcpy(context, net->reply.context, net->reply.context_size);
-    write.context = slice_of(context, net->reply.context_size);
+    write.kv.context = slice_of(context, net->reply.context_size);
     assert_int_equal(net_do(net, 1, &write)->status, STATUS_OK);
-    write.body = slice_text("c");
+    write.kv.body = slice_text("c");
     assert_int_equal(net_do(net, 2, &write)->status, STATUS_OK);
     assert_int_equal(net_value(net, 0, "k")->values, 2);
     net_run(net, 10000);

@@ -8,8 +8,9 @@
 static enum status expel(struct net *net, unsigned through, unsigned subject)
 {
     const struct node_id *id = &net->peers[subject].identity.id;
-    struct op op = {
-        .kind = OP_FORGET, .is_on = true, .key = slice_of(id->bytes, sizeof(id->bytes))};
+    struct op op = {.kind = OP_FORGET,
+                    .forget.expels = true,
+                    .forget.id = slice_of(id->bytes, sizeof(id->bytes))};
 
     return net_do(net, through, &op)->status;
 }

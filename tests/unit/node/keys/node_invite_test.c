@@ -22,7 +22,7 @@ static struct net *invite_net(void)
 
 static void invite(struct net *net, unsigned through, uint64_t ttl_ms, uint32_t uses, char *text)
 {
-    struct op op = {.kind = OP_INVITE, .ttl_ms = ttl_ms, .limit = uses};
+    struct op op = {.kind = OP_INVITE, .invite.ttl_ms = ttl_ms, .invite.uses = uses};
 
     assert_int_equal(net_do(net, through, &op)->status, STATUS_OK);
     (void)snprintf(text, SEAL_INVITE_TEXT_MAX, "%s", net->reply.invite);

@@ -4,11 +4,11 @@
 static uint64_t add(struct net *net, unsigned index, uint64_t ttl_ms)
 {
     struct op op = {.kind = OP_TOKENS,
-                    .key_step = KEY_INSTALL,
-                    .key = slice_text("ci"),
-                    .prefix = slice_text("app/x"),
-                    .scopes = TOKEN_WRITE,
-                    .ttl_ms = ttl_ms};
+                    .tokens.step = TOKENS_CREATE,
+                    .tokens.name = slice_text("ci"),
+                    .tokens.prefix = slice_text("app/x"),
+                    .tokens.scopes = TOKEN_WRITE,
+                    .tokens.ttl_ms = ttl_ms};
 
     assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
     return token_id(tokens_at(node_tokens(net->peers[index].node), 0));
@@ -16,7 +16,7 @@ static uint64_t add(struct net *net, unsigned index, uint64_t ttl_ms)
 
 static enum status revoke(struct net *net, unsigned index, uint64_t id)
 {
-    struct op op = {.kind = OP_TOKENS, .key_step = KEY_REMOVE, .token = id};
+    struct op op = {.kind = OP_TOKENS, .tokens.step = TOKENS_REVOKE, .tokens.id = id};
 
     return net_do(net, index, &op)->status;
 }
@@ -94,7 +94,8 @@ TEST(test_tokens_outlive_the_process)
 /* A crash must not take back what was answered. */
 TEST(test_a_change_is_answered_from_the_disk)
 {
-    const struct op op = {.kind = OP_TOKENS, .key_step = KEY_INSTALL, .scopes = TOKEN_READ};
+    const struct op op = {
+        .kind = OP_TOKENS, .tokens.step = TOKENS_CREATE, .tokens.scopes = TOKEN_READ};
     struct net *net = net_formed(1, 3);
     ticket asked;
 

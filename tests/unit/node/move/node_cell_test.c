@@ -8,8 +8,8 @@ TEST(test_N1_settings_reach_other_cells)
     struct op put = {.kind = OP_SPACE_PUT, .ns = slice_text("n")};
     struct space_settings got;
 
-    put.space.set = SPACE_TTL;
-    put.space.ttl_ms = 77000;
+    put.space.settings.set = SPACE_TTL;
+    put.space.settings.ttl_ms = 77000;
     assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     net_run(net, NET_FOREVER);
     for (unsigned i = 0; i < 8; i++) {

@@ -20,7 +20,7 @@ static void assert_keys(struct net *net, unsigned viewer)
 static void forget(struct net *net, unsigned subject)
 {
     const struct node_id *id = &net->peers[subject].identity.id;
-    struct op op = {.kind = OP_FORGET, .key = slice_of(id->bytes, sizeof(id->bytes))};
+    struct op op = {.kind = OP_FORGET, .forget.id = slice_of(id->bytes, sizeof(id->bytes))};
 
     net_kill(net, subject);
     for (unsigned s = 0; s < 60 && node_rank(net->peers[0].node, id_prefix(id)) != RANK_DEAD; s++)

@@ -54,7 +54,7 @@ static void make_strong(struct net *net, unsigned index)
 {
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("locks"),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
     net_run(net, 100);

@@ -7,7 +7,7 @@ static enum status set_replicas(struct net *net, unsigned index, const char *ns,
 {
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text(ns),
-                    .space = {.set = SPACE_REPLICAS, .replicas = replicas}};
+                    .space.settings = {.set = SPACE_REPLICAS, .replicas = replicas}};
     enum status status = net_do(net, index, &op)->status;
 
     net_run(net, 200);
@@ -63,8 +63,9 @@ TEST(test_as_many_peers_hold_a_key)
 TEST(test_other_settings_keep_the_replicas)
 {
     struct net *net = net_formed(3, 3);
-    struct op brief = {
-        .kind = OP_SPACE_PUT, .ns = slice_text("n"), .space = {.set = SPACE_TTL, .ttl_ms = 60000}};
+    struct op brief = {.kind = OP_SPACE_PUT,
+                       .ns = slice_text("n"),
+                       .space.settings = {.set = SPACE_TTL, .ttl_ms = 60000}};
     struct op gone = {.kind = OP_SPACE_DELETE, .ns = slice_text("n")};
 
     assert_int_equal(set_replicas(net, 0, "n", 2), STATUS_OK);

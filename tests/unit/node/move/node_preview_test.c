@@ -7,7 +7,7 @@ static struct result preview_of(struct net *net, const char *name, unsigned weig
     static uint8_t packed[64];
     struct writer out = writer_over(packed, sizeof(packed));
     struct node *node = net->peers[0].node;
-    struct op op = {.kind = OP_PREVIEW, .limit = add};
+    struct op op = {.kind = OP_PREVIEW, .preview.added_peers = add};
     struct result result = {.status = STATUS_OK};
 
     if (name) {
@@ -15,7 +15,7 @@ static struct result preview_of(struct net *net, const char *name, unsigned weig
         write_u8(&out, (uint8_t)strlen(name));
         write_slice(&out, slice_text(name));
     }
-    op.key = writer_done(&out);
+    op.preview.weights = writer_done(&out);
     node->fx = &net->fx;
     node_preview(node, &op, &result);
     node->fx = NULL;
@@ -46,17 +46,18 @@ TEST(test_a_weight_moves_what_was_foretold)
 {
     struct net *net = net_formed(3, 2);
     struct place_owners before[8];
-    struct op weigh = {.kind = OP_WEIGHT, .key = slice_text("peer-2"), .weight = 4096};
+    struct op weigh = {
+        .kind = OP_WEIGHT, .weight.peer = slice_text("peer-2"), .weight.value = 4096};
     struct result result = preview_of(net, "peer-2", 4096, 0);
     uint32_t sum = 0;
 
     assert_int_equal(result.status, STATUS_OK);
-    assert_int_equal(result.slots, 16); /* 8 partitions, 2 copies */
-    for (uint32_t i = 0; i < result.flow_count; i++) {
-        sum += result.flows[i].partitions;
-        assert_true(label_equal(&result.flows[i].to, &net->peers[2].node->config.name));
+    assert_int_equal(result.preview.slots, 16); /* 8 partitions, 2 copies */
+    for (uint32_t i = 0; i < result.preview.flow_count; i++) {
+        sum += result.preview.flows[i].partitions;
+        assert_true(label_equal(&result.preview.flows[i].to, &net->peers[2].node->config.name));
     }
-    assert_true(sum > 0 && sum == result.moved);
+    assert_true(sum > 0 && sum == result.preview.moved);
     for (uint32_t p = 0; p < 8; p++)
         place_owners(net->peers[0].node->place, p, &before[p]);
     assert_int_equal(net_do(net, 0, &weigh)->status, STATUS_OK);
@@ -71,8 +72,8 @@ TEST(test_newcomers_and_strangers)
     struct result result = preview_of(net, NULL, 0, 3);
 
     assert_int_equal(result.status, STATUS_OK);
-    assert_true(result.moved > 0 && result.moved < result.slots);
-    assert_int_equal(preview_of(net, "peer-1", 256, 0).moved, 0); /* as it is */
+    assert_true(result.preview.moved > 0 && result.preview.moved < result.preview.slots);
+    assert_int_equal(preview_of(net, "peer-1", 256, 0).preview.moved, 0); /* as it is */
     assert_int_equal(preview_of(net, "nobody", 0, 0).status, STATUS_MISSING);
     net_delete(net);
 }

@@ -40,7 +40,7 @@ static struct net *strong_net(void)
     struct net *net = net_formed(3, 3);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("locks"),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 1000);

@@ -10,10 +10,10 @@ static void cut(struct net *net, unsigned a, unsigned b, bool is_cut)
 static void weigh(struct net *net, unsigned peer)
 {
     char name[16];
-    struct op op = {.kind = OP_WEIGHT, .weight = 1024};
+    struct op op = {.kind = OP_WEIGHT, .weight.value = 1024};
 
     (void)snprintf(name, sizeof(name), "peer-%u", peer);
-    op.key = slice_text(name);
+    op.weight.peer = slice_text(name);
     assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
     assert_int_equal(node_place_state(net->peers[peer].node), PLACE_WEIGHING);
 }

@@ -50,7 +50,7 @@ TEST(test_a_delete_always_passes)
 TEST(test_members_of_a_set_count_as_keys_do)
 {
     struct net *net = net_formed(1, 3);
-    struct op add = {.kind = OP_UPDATE, .ns = slice_text("n"), .type = TYPE_VALUE};
+    struct op add = {.kind = OP_UPDATE, .ns = slice_text("n"), .kv.update = UPDATE_ADD};
 
     add.key = slice_of("s\0\3a", 4);
     assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
@@ -59,7 +59,7 @@ TEST(test_members_of_a_set_count_as_keys_do)
     add.key = slice_of("s\0\3b", 4);
     assert_int_equal(net_do(net, 0, &add)->status, STATUS_QUOTA);
     add.key = slice_of("s\0\3a", 4);
-    add.type = TYPE_TOMBSTONE;
+    add.kv.update = UPDATE_REMOVE;
     assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
     net_delete(net);
 }
@@ -88,7 +88,7 @@ TEST(test_small_writes_to_a_full_strong_namespace_are_refused)
 {
     struct op strong = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
-                        .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     struct op gone = net_op(OP_DELETE, "a", NULL);
     struct net *net = net_formed(3, 3);
 

@@ -12,9 +12,9 @@ static void split_into(struct net *net, const char *key, const char *one, const 
     assert_int_equal(net_put(net, 0, key, "a")->status, STATUS_OK);
     size = net->reply.context_size;
     memcpy(context, net->reply.context, size);
-    write.context = slice_of(context, size);
+    write.kv.context = slice_of(context, size);
     assert_int_equal(net_do(net, 0, &write)->status, STATUS_OK);
-    write.body = slice_text(other);
+    write.kv.body = slice_text(other);
     assert_int_equal(net_do(net, 0, &write)->status, STATUS_OK);
 }
 
@@ -44,20 +44,20 @@ TEST(test_a_conflict_has_a_name_until_it_is_resolved)
     struct net *net = net_formed(1, 1);
     struct result result;
 
-    assert_int_equal(shown(net).found_count, 0);
+    assert_int_equal(shown(net).found.count, 0);
     split(net, "one");
     split(net, "two");
     result = shown(net);
-    assert_int_equal(result.found_total, 2);
-    assert_int_equal(result.found_count, 2);
-    assert_true(slice_equal(result.found[0].ns, slice_text("n")));
-    assert_true(slice_equal(result.found[0].key, slice_text("one")));
-    assert_true(result.found[0].since_ms >= NET_WALL_MS);
+    assert_int_equal(result.found.total, 2);
+    assert_int_equal(result.found.count, 2);
+    assert_true(slice_equal(result.found.items[0].ns, slice_text("n")));
+    assert_true(slice_equal(result.found.items[0].key, slice_text("one")));
+    assert_true(result.found.items[0].since_ms >= NET_WALL_MS);
     assert_int_equal(net_put(net, 0, "one", "d")->status, STATUS_OK);
     result = shown(net);
-    assert_int_equal(result.found_total, 1);
-    assert_int_equal(result.found_count, 1);
-    assert_true(slice_equal(result.found[0].key, slice_text("two")));
+    assert_int_equal(result.found.total, 1);
+    assert_int_equal(result.found.count, 1);
+    assert_true(slice_equal(result.found.items[0].key, slice_text("two")));
     finish(net);
 }
 
@@ -67,10 +67,10 @@ TEST(test_conflicts_are_found_again)
 
     split(net, "one");
     node_recount_all(net->peers[0].node); /* as a start does */
-    assert_int_equal(shown(net).found_count, 0);
+    assert_int_equal(shown(net).found.count, 0);
     net_run(net, 2000);
-    assert_int_equal(shown(net).found_total, 1);
-    assert_int_equal(shown(net).found_count, 1);
+    assert_int_equal(shown(net).found.total, 1);
+    assert_int_equal(shown(net).found.count, 1);
     finish(net);
 }
 
@@ -82,12 +82,12 @@ TEST(test_equal_values_are_no_conflict)
     split_into(net, "same", "b", "b");
     split(net, "two");
     for (unsigned i = 0; i < 2; i++) { /* read, then known */
-        assert_int_equal(shown(net).found_total, 1);
-        assert_int_equal(shown(net).found_count, 1);
-        assert_true(slice_equal(shown(net).found[0].key, slice_text("two")));
+        assert_int_equal(shown(net).found.total, 1);
+        assert_int_equal(shown(net).found.count, 1);
+        assert_true(slice_equal(shown(net).found.items[0].key, slice_text("two")));
     }
     split_into(net, "same", "b", "c");
-    assert_int_equal(shown(net).found_count, 2);
+    assert_int_equal(shown(net).found.count, 2);
     finish(net);
 }
 
@@ -100,7 +100,7 @@ TEST(test_there_are_more_than_have_names)
         snprintf(key, sizeof(key), "k%u", i);
         split(net, key);
     }
-    assert_int_equal(shown(net).found_total, CONFLICTS_MAX + 3);
-    assert_int_equal(shown(net).found_count, CONFLICTS_MAX);
+    assert_int_equal(shown(net).found.total, CONFLICTS_MAX + 3);
+    assert_int_equal(shown(net).found.count, CONFLICTS_MAX);
     finish(net);
 }

@@ -69,8 +69,8 @@ TEST(test_S4_deletes_may_use_the_reserve)
     net_run(net, 2000);
     assert_false(uses_reserve(net, &put));
     net_run(net, 100);
-    gone.context = slice_of(net->reply.context, net->reply.context_size);
-    assert_true(gone.context.size > 0);
+    gone.kv.context = slice_of(net->reply.context, net->reply.context_size);
+    assert_true(gone.kv.context.size > 0);
     assert_true(uses_reserve(net, &gone));
     net_delete(net);
 }
@@ -115,7 +115,7 @@ TEST(test_a_write_at_a_full_peer_replaces_the_value_that_its_disk_refused)
     assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
     net_run(net, 5);
     assert_int_equal(net_put(net, 2, "k", "new")->status, STATUS_OK);
-    get.has_siblings = true;
+    get.kv.has_siblings = true;
     assert_int_equal(net_do(net, 1, &get)->status, STATUS_OK);
     assert_int_equal(net->reply.values, 1);
     assert_string_equal(net->reply.bodies[0], "new");

@@ -5,7 +5,7 @@
 
 static void configure(struct net *net, const char *ns, struct space_settings settings)
 {
-    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text(ns), .space = settings};
+    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text(ns), .space.settings = settings};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 3000);
@@ -20,7 +20,7 @@ static struct result_space_outage reported(struct net *net, const char *ns)
 
     node->fx = &net->fx;
     node_query_cluster(node, &result);
-    outage = &result.cluster->outage;
+    outage = &result.view.cluster->outage;
     for (uint32_t i = 0; i < outage->space_count; i++)
         if (slice_equal(outage->spaces[i].ns, slice_text(ns)))
             return outage->spaces[i];

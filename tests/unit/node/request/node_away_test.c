@@ -91,8 +91,8 @@ TEST(test_silence_is_accounted_for)
     uint8_t argument[8] = {0, 0, 0, 0, 0, 0, 0, 1};
     struct node *node = net->peers[edge].node;
 
-    op.type = CRDT_COUNTER; /* may not be repeated: one owner has it to the end */
-    op.body = slice_of(argument, sizeof(argument));
+    op.kv.update = UPDATE_COUNTER; /* may not be repeated: one owner has it to the end */
+    op.kv.body = slice_of(argument, sizeof(argument));
     for (unsigned i = 0; i < 4; i++)
         net->cut[edge][i] = i != edge;
     assert_int_equal(net_do(net, edge, &op)->status, STATUS_DEADLINE);

@@ -52,7 +52,7 @@ TEST(test_a_request_goes_before_its_namespace)
     struct op op = net_op(OP_GET, "k", NULL);
     struct op space = {.kind = OP_SPACE_PUT,
                        .ns = slice_text("n"),
-                       .space = {.set = SPACE_BALANCE, .balance = BALANCE_KEY_HASH}};
+                       .space.settings = {.set = SPACE_BALANCE, .balance = BALANCE_KEY_HASH}};
     uint64_t most, fewest;
 
     assert_int_equal(net_put(net, edge, "k", "v")->status, STATUS_OK);

@@ -34,7 +34,7 @@ TEST(test_who_sees_whom)
 {
     struct net *net = net_formed(4, 3);
     const struct net_picture *seen = &net->reply.picture;
-    struct op past = {.kind = OP_MESH, .is_on = true};
+    struct op past = {.kind = OP_MESH, .mesh.with_history = true};
     uint32_t told = 0;
 
     net_kill(net, 3);

@@ -100,7 +100,7 @@ TEST(test_owners_in_other_cells_are_named)
         uint32_t partition;
 
         for (unsigned i = 0; i < 8; i++) {
-            op.is_verify = (i + k) % 2;
+            op.kv.is_verify = (i + k) % 2;
             assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
             assert_int_equal(net->reply.owners, 1);
             if (i == 0) {

@@ -80,7 +80,7 @@ TEST(test_lost_keys_are_estimated_per_replica_class)
 {
     struct op single = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
-                        .space = {.set = SPACE_REPLICAS, .replicas = 1}};
+                        .space.settings = {.set = SPACE_REPLICAS, .replicas = 1}};
     struct result_copies shown;
     struct net *net;
 

@@ -12,11 +12,11 @@ static struct net *filled(void)
     struct op set = net_op(OP_UPDATE, "a/set", NULL), counter = net_op(OP_UPDATE, "a/hits", NULL);
     char key[16];
 
-    set.is_many = true;
-    set.body = slice_of(member, sizeof(member));
+    set.kv.is_multi_row = true;
+    set.kv.body = slice_of(member, sizeof(member));
     assert_int_equal(net_do(net, 0, &set)->status, STATUS_OK);
-    counter.type = TYPE_COUNTER;
-    counter.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+    counter.kv.update = UPDATE_COUNTER;
+    counter.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
     assert_int_equal(net_do(net, 0, &counter)->status, STATUS_OK);
     for (unsigned i = 0; i < KEYS; i++) {
         (void)snprintf(key, sizeof(key), "a/%03u", i);
@@ -31,14 +31,15 @@ static enum status erase(struct net *net, unsigned through, const char *prefix)
 {
     struct op op = net_op(OP_ERASE, "", NULL);
 
-    op.prefix = slice_text(prefix);
+    op.erase.prefix = slice_text(prefix);
     return net_do(net, through, &op)->status;
 }
 
 /* The deletion as it is seen through a peer; `ends`: and asks for its end. */
 static struct result_job job(struct net *net, unsigned through, const char *ends)
 {
-    struct op op = {.kind = OP_JOBS, .key = slice_text(ends), .is_on = ends[0] != 0};
+    struct op op = {
+        .kind = OP_JOBS, .jobs.peer = slice_text(ends), .jobs.cancels_deletion = ends[0] != 0};
 
     assert_int_equal(net_do(net, through, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.job_count, 1);
@@ -50,7 +51,7 @@ static uint32_t left(struct net *net, const char *prefix)
 {
     struct op op = net_op(OP_LIST, "", NULL);
 
-    op.prefix = slice_text(prefix);
+    op.list.prefix = slice_text(prefix);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     return net->reply.items;
 }
@@ -95,7 +96,7 @@ TEST(test_a_large_set_goes_as_a_job)
     struct op look = net_op(OP_COLLECTION, "set", NULL);
     uint8_t changes[1000 * 13];
 
-    set.is_many = true;
+    set.kv.is_multi_row = true;
     for (unsigned from = 0; from < 4000; from += 1000) {
         struct writer out = writer_over(changes, sizeof(changes));
 
@@ -108,10 +109,10 @@ TEST(test_a_large_set_goes_as_a_job)
             write_u8(&out, TYPE_VALUE);
             write_u32(&out, 0);
         }
-        set.body = writer_done(&out);
+        set.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 0, &set)->status, STATUS_OK);
     }
-    gone.is_many = true;
+    gone.kv.is_multi_row = true;
     gone.timeout_ms = 30;
     assert_int_equal(net_do(net, 1, &gone)->status, STATUS_OK);
     assert_int_equal(net->reply.job_count, 1);
@@ -216,7 +217,7 @@ TEST(test_any_peer_ends_it)
 
 static enum job_state tell(struct net *net, const char *peer, enum job_order order)
 {
-    struct op op = {.kind = OP_JOBS, .key = slice_text(peer), .job_order = (uint8_t)order};
+    struct op op = {.kind = OP_JOBS, .jobs.peer = slice_text(peer), .jobs.order = (uint8_t)order};
 
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     return net->reply.jobs[0].state;

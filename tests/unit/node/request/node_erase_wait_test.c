@@ -24,7 +24,7 @@ TEST(test_the_answer_comes_when_all_is_deleted)
         (void)snprintf(key, sizeof(key), "k%03u", i);
         assert_int_equal(net_put(net, i % 3, key, "v")->status, STATUS_OK);
     }
-    all.wait_ms = 1;
+    all.awaits_job = true;
     assert_int_equal(net_do(net, 0, &all)->status, STATUS_OK);
     assert_int_equal(left(net), 0);
     assert_int_equal(net_do(net, 0, &all)->status, STATUS_OK); /* nothing is there */
@@ -42,7 +42,7 @@ static void fill(struct net *net, const char *name)
     static uint8_t changes[MEMBERS * 13];
     struct writer out = writer_over(changes, sizeof(changes));
 
-    set.is_many = true;
+    set.kv.is_multi_row = true;
     for (unsigned i = 0; i < MEMBERS; i++) {
         char member[8];
 
@@ -52,7 +52,7 @@ static void fill(struct net *net, const char *name)
         write_u8(&out, TYPE_VALUE);
         write_u32(&out, 0);
     }
-    set.body = writer_done(&out);
+    set.kv.body = writer_done(&out);
     assert_int_equal(net_do(net, 0, &set)->status, STATUS_OK);
 }
 
@@ -67,7 +67,7 @@ TEST(test_large_sets_are_deleted_one_after_the_other)
     for (unsigned i = 0; i < SETS; i++) {
         struct op gone = net_op(OP_DELETE, names[i], NULL);
 
-        gone.is_many = true;
+        gone.kv.is_multi_row = true;
         gone.timeout_ms = 30;
         assert_int_equal(net_do(net, 1, &gone)->status, STATUS_OK);
         assert_int_equal(net->reply.job_count, 1);
@@ -86,9 +86,9 @@ TEST(test_a_write_after_the_answer_stays)
     struct op gone = net_op(OP_DELETE, "a", NULL);
 
     fill(net, "a");
-    gone.is_many = true;
+    gone.kv.is_multi_row = true;
     gone.timeout_ms = 30;
-    gone.wait_ms = 1;
+    gone.awaits_job = true;
     assert_int_equal(net_do(net, 1, &gone)->status, STATUS_OK);
     assert_int_equal(net->reply.jobs[0].state, JOB_DONE);
     assert_int_equal(left(net), 0);

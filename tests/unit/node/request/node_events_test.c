@@ -13,10 +13,10 @@ TEST(test_a_death_is_remembered)
     net_run(net, 5000);
     node->fx = &net->fx;
     node_events_show(node, &result);
-    assert_true(result.event_count > 2);
-    assert_int_equal(result.events[0].code, TRACE_NODE_OPENED);
-    assert_int_equal(result.events[result.event_count - 1].code, TRACE_MEMBER_DEAD);
-    assert_int_equal(result.events[result.event_count - 1].numbers[0],
+    assert_true(result.events.count > 2);
+    assert_int_equal(result.events.items[0].code, TRACE_NODE_OPENED);
+    assert_int_equal(result.events.items[result.events.count - 1].code, TRACE_MEMBER_DEAD);
+    assert_int_equal(result.events.items[result.events.count - 1].numbers[0],
                      id_prefix(&net->peers[2].identity.id));
     net_delete(net);
 }
@@ -32,9 +32,9 @@ TEST(test_the_oldest_are_forgotten)
         node_trace(node, TRACE_JOINED, i, 0, 0);
     node_trace(node, TRACE_LINK_OPENED, 0, 0, 0); /* that is for debugging */
     node_events_show(node, &result);
-    assert_int_equal(result.event_count, EVENTS_MAX);
+    assert_int_equal(result.events.count, EVENTS_MAX);
     for (unsigned i = 0; i < EVENTS_MAX; i++)
-        assert_int_equal(result.events[i].numbers[0], i + 7);
+        assert_int_equal(result.events.items[i].numbers[0], i + 7);
     net_delete(net);
 }
 
@@ -54,14 +54,14 @@ TEST(test_what_comes_by_the_thousand_takes_few_lines)
             node_trace(node, TRACE_JOINED, EVENTS_MAX + i / 1000, 0, 0);
     }
     node_events_show(node, &result);
-    assert_int_equal(result.event_count, EVENTS_MAX);
+    assert_int_equal(result.events.count, EVENTS_MAX);
     for (uint32_t i = 0, joined = 13; i < EVENTS_MAX; i++)
-        if (result.events[i].code == TRACE_JOINED)
-            assert_int_equal(result.events[i].numbers[0], joined++);
-    assert_int_equal(result.events[EVENTS_MAX - 2].code, TRACE_LEFTOVER_DROPPED);
-    assert_int_equal(result.events[EVENTS_MAX - 2].numbers[0], 4999);
-    assert_int_equal(result.events[EVENTS_MAX - 2].folded, 5000 - 8);
-    assert_int_equal(result.events[EVENTS_MAX - 1].folded, 0);
+        if (result.events.items[i].code == TRACE_JOINED)
+            assert_int_equal(result.events.items[i].numbers[0], joined++);
+    assert_int_equal(result.events.items[EVENTS_MAX - 2].code, TRACE_LEFTOVER_DROPPED);
+    assert_int_equal(result.events.items[EVENTS_MAX - 2].numbers[0], 4999);
+    assert_int_equal(result.events.items[EVENTS_MAX - 2].folded, 5000 - 8);
+    assert_int_equal(result.events.items[EVENTS_MAX - 1].folded, 0);
     net_delete(net);
 }
 
@@ -88,15 +88,16 @@ TEST(test_peers_go_by_their_names)
     node_trace(node, TRACE_MEMBER_DEAD, numbers[0], 0, 0);
     node_trace(node, TRACE_MEMBER_DEAD, 77, 0, 0);
     node_events_show(node, &result);
-    assert_string_equal(result.events[result.event_count - 2].names[0].text, twin);
-    assert_int_equal(result.events[result.event_count - 1].names[0].size, 0); /* nobody we know */
+    assert_string_equal(result.events.items[result.events.count - 2].names[0].text, twin);
+    assert_int_equal(result.events.items[result.events.count - 1].names[0].size,
+                     0); /* nobody we know */
     net_delete(net);
 }
 
 TEST(test_who_watches_is_told)
 {
     struct net *net = net_formed(3, 3);
-    struct op op = {.kind = OP_EVENTS, .is_watch = true};
+    struct op op = {.kind = OP_EVENTS, .feed.is_followed = true};
     struct event gone = {.kind = EVENT_CANCEL};
     ticket asker = net_ask(net, 0, &op);
     unsigned before = net->peers[0].replies;

@@ -29,7 +29,7 @@ TEST(test_an_edge_forwards_and_brings_the_answer_back)
     assert_int_equal(net_put(net, edge, "k", "v")->status, STATUS_OK);
     assert_true(net->reply.is_created);
     assert_int_equal(net_metric(net, edge, METRIC_FORWARDED), 1);
-    op.context = slice_of(net->reply.context, net->reply.context_size);
+    op.kv.context = slice_of(net->reply.context, net->reply.context_size);
     assert_int_equal(net_do(net, edge, &op)->status, STATUS_OK); /* the context came back, too */
     assert_string_equal(net_value(net, edge, "k")->bodies[0], "again");
     assert_int_equal(net->reply.values, 1);

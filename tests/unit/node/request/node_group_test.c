@@ -38,9 +38,9 @@ static const struct net_reply *update(struct net *net, unsigned index, const cha
 {
     struct op op = net_op(OP_UPDATE, key, NULL);
 
-    op.is_many = true;
-    op.body = writer_done(&list->out);
-    op.context = context;
+    op.kv.is_multi_row = true;
+    op.kv.body = writer_done(&list->out);
+    op.kv.context = context;
     return net_do(net, index, &op);
 }
 
@@ -59,8 +59,8 @@ static const struct net_reply *page(struct net *net, unsigned index, const char 
 {
     struct op op = net_op(OP_COLLECTION, key, NULL);
 
-    op.limit = limit;
-    op.after = after;
+    op.collection.limit = limit;
+    op.collection.after = after;
     return net_do(net, index, &op);
 }
 
@@ -164,9 +164,9 @@ TEST(test_a_concurrent_add_wins)
     list_start(&list);
     list_member(&list, "m000", TYPE_VALUE);
     op = net_op(OP_UPDATE, "s", NULL);
-    op.is_many = true;
+    op.kv.is_multi_row = true;
     op.consistency = CONSISTENCY_ONE;
-    op.body = writer_done(&list.out);
+    op.kv.body = writer_done(&list.out);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     assert_int_equal(one(net, 0, "m000", TYPE_TOMBSTONE)->status, STATUS_OK);
     assert_int_equal(one(net, 1, "m001", TYPE_TOMBSTONE)->status, STATUS_OK);
@@ -190,7 +190,7 @@ TEST(test_delete_takes_all_of_it)
     assert_int_equal(page(net, 0, "s", 0, SLICE_NONE)->status, STATUS_MISSING);
     assert_int_equal(net->reply.elements, 0);
     assert_int_equal(net_put(net, 2, "s", "a plain value now")->status, STATUS_OK);
-    drop.is_many = true;
+    drop.kv.is_multi_row = true;
     assert_int_equal(net_do(net, 0, &drop)->status, STATUS_OK);
     fill(net, 3, 5);
     assert_int_equal(page(net, 0, "s", 0, SLICE_NONE)->elements, 5);
@@ -215,7 +215,7 @@ TEST(test_D4_a_repeated_removal_is_as_durable_as_the_first)
     net_run(net, 100);
     list_start(&list);
     list_add(&list, "\4tags\0", 6, TYPE_TOMBSTONE, SLICE_NONE);
-    drop.is_many = true;
+    drop.kv.is_multi_row = true;
     net->peers[1].is_held = net->peers[2].is_held = true;
     for (unsigned tries = 0; tries < 3; tries++) {
         assert_int_equal(one(net, 0, "m001", TYPE_TOMBSTONE)->status, STATUS_DEADLINE);
@@ -366,7 +366,7 @@ TEST(test_a_map_holds_children)
     assert_memory_equal(net->reply.paths[0], "\4deep\0\4in\0\6", 11);
     assert_memory_equal(net->reply.paths[2], "\4visits\0\5", 9);
     assert_int_equal(net->reply.numbers[2], 2);
-    op.prefix = slice_of("\4tags\0", 6);
+    op.collection.prefix = slice_of("\4tags\0", 6);
     before = net->rows_wanted;
     assert_int_equal(net_do(net, 0, &op)->elements, 1); /* one field */
     assert_in_range(net->rows_wanted - before, 1, 10);  /* and not all that lie behind it */
@@ -391,8 +391,8 @@ TEST(test_a_retry_counts_once)
     list_start(&list);
     list_add(&list, PATH("\4a\0\5"), TYPE_COUNTER, slice_of("\0\0\0\0\0\0\0\1", 8));
     list_add(&list, PATH("\4b\0\5"), TYPE_COUNTER, slice_of("\0\0\0\0\0\0\0\1", 8));
-    op.is_many = true;
-    op.body = writer_done(&list.out);
+    op.kv.is_multi_row = true;
+    op.kv.body = writer_done(&list.out);
     op.idempotency = slice_text("once");
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
@@ -400,7 +400,7 @@ TEST(test_a_retry_counts_once)
         assert_int_equal(net->reply.numbers[0], 1);
         assert_int_equal(net->reply.numbers[1], 1);
     }
-    drop.is_many = true;
+    drop.kv.is_multi_row = true;
     assert_int_equal(net_do(net, 0, &drop)->status, STATUS_OK);
     assert_int_equal(page(net, 1, "m", 0, SLICE_NONE)->status, STATUS_MISSING);
     assert_int_equal(net->reply.elements, 0);
@@ -416,8 +416,8 @@ TEST(test_the_new_value_comes_with_the_answer)
     fill(net, 0, 3);
     list_start(&list);
     list_member(&list, "m001", TYPE_TOMBSTONE);
-    op.is_many = op.shows = true;
-    op.body = writer_done(&list.out);
+    op.kv.is_multi_row = op.kv.returns_value = true;
+    op.kv.body = writer_done(&list.out);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.elements, 2);
     net_delete(net);

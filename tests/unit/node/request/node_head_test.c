@@ -89,7 +89,7 @@ TEST_ANEW(test_what_stays_is_read)
     uint64_t before;
 
     put(0, "seen");
-    write.context = slice_of(context, net->reply.context_size);
+    write.kv.context = slice_of(context, net->reply.context_size);
     memcpy(context, net->reply.context, net->reply.context_size);
     put(0, old);
     chill(3);

@@ -32,7 +32,7 @@ static const char *read_one(const char *key, bool is_fresh)
     struct op op = net_op(OP_GET, key, NULL);
 
     op.consistency = CONSISTENCY_ONE;
-    op.is_fresh = is_fresh;
+    op.kv.is_fresh = is_fresh;
     assert_int_equal(net_do(net, edge, &op)->status, STATUS_OK);
     return net->reply.bodies[0];
 }
@@ -106,15 +106,15 @@ TEST_ANEW(test_people_are_told_which_keys_are_hot)
     assert_int_equal(net_do(net, owner, &op)->status, STATUS_OK);
     node->fx = &net->fx;
     node_hot_show(node, &result);
-    assert_int_equal(result.found_count, 1);
-    assert_true(slice_equal(result.found[0].ns, slice_text("n")));
-    assert_true(slice_equal(result.found[0].key, slice_text("k")));
-    assert_true(result.found[0].rate > 50);
+    assert_int_equal(result.found.count, 1);
+    assert_true(slice_equal(result.found.items[0].ns, slice_text("n")));
+    assert_true(slice_equal(result.found.items[0].key, slice_text("k")));
+    assert_true(result.found.items[0].rate > 50);
     net_run(net, 20000);
     node->fx = &net->fx;
     result = (struct result){0};
     node_hot_show(node, &result);
-    assert_int_equal(result.found_count, 0);
+    assert_int_equal(result.found.count, 0);
 }
 
 TEST_ANEW(test_what_is_read_now_and_then_has_none)

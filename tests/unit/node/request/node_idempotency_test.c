@@ -46,7 +46,7 @@ TEST(test_another_body_is_refused)
     assert_string_equal(net_value(net, 2, "k")->bodies[0], "v");
     assert_int_equal(net_do(net, 1, &elsewhere)->status, STATUS_OK); /* keys are per resource */
     other.kind = OP_DELETE;
-    other.body = SLICE_NONE;
+    other.kv.body = SLICE_NONE;
     assert_int_equal(net_do(net, 1, &other)->status, STATUS_MISMATCH);
     net_delete(net);
 }
@@ -157,9 +157,9 @@ TEST(test_an_increment_counts_once)
     static const uint8_t five[8] = {0, 0, 0, 0, 0, 0, 0, 5};
     struct op op = keyed(OP_UPDATE, "hits", NULL, "key-1");
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of(five, sizeof(five));
-    op.shows = true;
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(five, sizeof(five));
+    op.kv.returns_value = true;
     for (unsigned i = 0; i < 6; i++) {
         assert_int_equal(net_do(net, i % 3, &op)->status, STATUS_OK);
         assert_int_equal(net->reply.number, 5);

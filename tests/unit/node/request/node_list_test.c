@@ -6,9 +6,9 @@ static struct op list_op(const char *prefix, const char *after, uint32_t limit)
 {
     struct op op = {.kind = OP_LIST,
                     .ns = slice_text("n"),
-                    .prefix = slice_text(prefix),
-                    .after = slice_text(after),
-                    .limit = limit};
+                    .list.prefix = slice_text(prefix),
+                    .list.after = slice_text(after),
+                    .list.limit = limit};
 
     return op;
 }

@@ -54,8 +54,8 @@ TEST(test_a_write_of_the_only_owner_is_over_at_once)
     assert_int_equal(net_value(net, 0, "k")->etag, first);
     assert_string_equal(net->reply.bodies[0], "first");
 
-    put.body = slice_text("second");
-    put.context = slice_of(context, size);
+    put.kv.body = slice_text("second");
+    put.kv.context = slice_of(context, size);
     reply = at_once(net, &put);
     assert_int_equal(reply->status, STATUS_OK);
     assert_false(reply->is_created);
@@ -98,7 +98,7 @@ TEST(test_a_write_does_not_overtake_what_is_queued)
     deleted = net_ask(net, 0, &gone);
     net_run(net, 5);
     assert_int_equal(store_pending_count(net->peers[0].node->pending), 1);
-    put.body = slice_text("new");
+    put.kv.body = slice_text("new");
     written = net_ask(net, 0, &put);
     assert_int_not_equal(net->reply.ticket, written);
     net->peers[0].is_held = false;

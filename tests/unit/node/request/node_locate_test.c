@@ -23,16 +23,16 @@ TEST(test_R1_rows_of_all_cells_are_read)
     struct net *net = cell_net_parted();
 
     for (unsigned i = 0; i < 8; i += 3) {
-        struct op scan = {.kind = OP_SCAN, .is_onward = true};
+        struct op scan = {.kind = OP_SCAN, .scan.is_onward = true};
         unsigned rows = 0;
 
-        for (unsigned pages = 0; pages < 200 && scan.partition < 64; pages++) {
+        for (unsigned pages = 0; pages < 200 && scan.scan.partition < 64; pages++) {
             const struct net_reply *reply = net_do(net, i, &scan);
 
             assert_int_equal(reply->status, STATUS_OK);
             rows += reply->items;
-            scan.partition = reply->partition;
-            scan.after = slice_of(reply->next, reply->next_size);
+            scan.scan.partition = reply->partition;
+            scan.scan.after = slice_of(reply->next, reply->next_size);
         }
         assert_int_equal(rows, CELL_KEYS);
     }

@@ -2,7 +2,7 @@
 #include "net.h"
 #include "room.h"
 
-static const struct op watch = {.kind = OP_MEMBERS, .is_watch = true};
+static const struct op watch = {.kind = OP_MEMBERS, .feed.is_followed = true};
 
 static void cancel(struct net *net, unsigned index, ticket asker)
 {

@@ -1,7 +1,7 @@
 /* node_mesh_test.c: a question to all peers at once: who is silent holds nobody up for long. */
 #include "net.h"
 
-static const struct op sizes = {.kind = OP_SPACE_LIST, .shows = true};
+static const struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
 
 TEST(test_who_is_silent_is_counted)
 {

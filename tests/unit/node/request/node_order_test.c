@@ -22,15 +22,15 @@ static bool written_after(struct net *net, unsigned ms)
     ticket asked[2 * KEYS], set;
     unsigned count = 0;
 
-    op.space = (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+    op.space.settings = (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
     set = net_ask(net, 0, &op);
     net_run(net, ms);
     for (unsigned i = 0; i < KEYS - 1; i++) {
         op = order_op(OP_PUT, names[i], "early");
         asked[i] = net_ask(net, i, &op);
         op = order_op(OP_UPDATE, names[KEYS - 1], NULL);
-        op.type = CRDT_COUNTER;
-        op.body = slice_of(one, sizeof(one));
+        op.kv.update = UPDATE_COUNTER;
+        op.kv.body = slice_of(one, sizeof(one));
         asked[KEYS + i] = net_ask(net, i, &op);
     }
     net_run(net, 3000);

@@ -75,7 +75,7 @@ TEST(test_what_fails_is_an_error)
 TEST(test_samples_are_of_ten_seconds)
 {
     struct net *net = net_formed(2, 3);
-    struct op past = {.kind = OP_MESH, .is_on = true};
+    struct op past = {.kind = OP_MESH, .mesh.with_history = true};
     const struct net_picture *seen = &net->reply.picture;
     uint32_t writes = 0, median = 0;
     uint64_t last;
@@ -96,7 +96,7 @@ TEST(test_samples_are_of_ten_seconds)
     assert_int_equal(writes, 50);
     assert_in_range(median, 1000, 4000);
     last = seen->mesh.from + seen->mesh.sample_count - 1;
-    past.cursor.stamp = last;
+    past.mesh.since = last;
     assert_int_equal(net_do(net, 1, &past)->picture.mesh.sample_count, 0);
     assert_int_equal(seen->mesh.from, last + 1);
     net_run(net, 12000);

@@ -63,7 +63,7 @@ TEST(test_rows_of_others_are_passed_over)
 
 static void expect_listed(struct net *net, unsigned count)
 {
-    struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .limit = 1};
+    struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .list.limit = 1};
 
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
@@ -78,7 +78,7 @@ TEST(test_an_old_copy_of_an_expired_key_is_not_listed)
     struct net *net = net_formed(3, 3);
     struct op op = net_op(OP_PUT, "k", "mortal");
 
-    op.ttl_ms = 1000;
+    op.kv.ttl_ms = 1000;
     for (unsigned i = 0; i < 3; i++)
         plant(net, i, "k");
     expect_listed(net, 1);

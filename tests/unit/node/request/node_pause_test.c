@@ -4,7 +4,8 @@
 
 static enum job_state tell(struct net *net, enum job_order order)
 {
-    struct op op = {.kind = OP_JOBS, .key = slice_text("peer-2"), .job_order = (uint8_t)order};
+    struct op op = {
+        .kind = OP_JOBS, .jobs.peer = slice_text("peer-2"), .jobs.order = (uint8_t)order};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.job_count, 1);

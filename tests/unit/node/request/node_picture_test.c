@@ -49,7 +49,7 @@ TEST(test_keys_that_stand_out_are_named_once)
     op = net_op(OP_PUT, "split", "1");
     op.consistency = CONSISTENCY_ONE;
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
-    op.body = slice_text("2");
+    op.kv.body = slice_text("2");
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     memset(net->cut, 0, sizeof(net->cut));
     net_run(net, NET_FOREVER);
@@ -73,7 +73,7 @@ TEST(test_each_peer_reports_its_own_usage)
 
     node_set_usage(net->peers[2].node, &usage);
     net_run(net, 30000); /* so that samples and notes precede the usage */
-    op.is_on = true;
+    op.mesh.with_history = true;
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     for (unsigned i = 0; i < 3; i++) {
         bool is_set = id_compare(&seen->peers[i].id, &net->peers[2].identity.id) == 0;

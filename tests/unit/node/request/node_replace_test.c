@@ -95,18 +95,18 @@ TEST(test_a_strong_key_that_an_older_peer_skips_fails_the_restore)
     struct node *entry = net->peers[0].node;
     struct node_task *change = NULL;
     struct op op = {.kind = OP_RESTORE};
-    struct op scan = {.kind = OP_SCAN, .is_onward = true, .ns = slice_text(LOCKS)};
+    struct op scan = {.kind = OP_SCAN, .scan.is_onward = true, .ns = slice_text(LOCKS)};
     ticket asked;
 
     assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
     assert_int_equal(net_do(net, 0, &scan)->status, STATUS_OK);
     assert_int_equal(strong_do(net, 1, OP_DELETE, NULL)->status, STATUS_OK);
-    op.body = slice_of(net->packed, net->packed_size);
+    op.restore.rows = slice_of(net->packed, net->packed_size);
     asked = net_ask(net, 0, &op);
     for (uint32_t i = 0; i < entry->tasks.capacity; i++) {
         struct node_task *task = pool_at(&entry->tasks, i);
 
-        if (task->id != 0 && task->kind != TASK_ROUND && task->op.type == TYPE_SAVED)
+        if (task->id != 0 && task->kind != TASK_ROUND && task->op.kv.update == UPDATE_RESTORE)
             change = task;
     }
     assert_non_null(change);

@@ -12,7 +12,8 @@ static unsigned archive_pages;
 static void take(struct net *net, unsigned index, const char *ns, uint32_t limit)
 {
     uint8_t next[STORE_KEY_SIZE_MAX];
-    struct op op = {.kind = OP_SCAN, .is_onward = true, .ns = slice_text(ns), .limit = limit};
+    struct op op = {
+        .kind = OP_SCAN, .scan.is_onward = true, .ns = slice_text(ns), .scan.limit = limit};
 
     archive_size = archive_pages = 0;
     do {
@@ -24,14 +25,14 @@ static void take(struct net *net, unsigned index, const char *ns, uint32_t limit
         archive_size += net->packed_size;
         archive_pages++;
         memcpy(next, reply->next, reply->next_size);
-        op.after = slice_of(next, reply->next_size);
-        op.partition = reply->partition;
+        op.scan.after = slice_of(next, reply->next_size);
+        op.scan.partition = reply->partition;
     } while (net->reply.is_truncated);
 }
 
 static const struct net_reply *restore(struct net *net, unsigned index, size_t size)
 {
-    struct op op = {.kind = OP_RESTORE, .body = slice_of(archive, size)};
+    struct op op = {.kind = OP_RESTORE, .restore.rows = slice_of(archive, size)};
 
     return net_do(net, index, &op);
 }
@@ -160,8 +161,8 @@ static void add(struct net *net, unsigned peer, uint8_t amount)
     const uint8_t bytes[8] = {[7] = amount};
     struct op op = net_op(OP_UPDATE, "counter", NULL);
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of(bytes, sizeof(bytes));
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(bytes, sizeof(bytes));
     assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
 }
 
@@ -181,7 +182,7 @@ static void collect(struct net *net)
 
 static void configure(struct net *net, struct space_settings settings)
 {
-    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text("n"), .space = settings};
+    struct op op = {.kind = OP_SPACE_PUT, .ns = slice_text("n"), .space.settings = settings};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
 }
@@ -255,7 +256,7 @@ TEST(test_a_later_archive_supersedes_an_earlier_one)
     add(net, 0, 1);
     assert_int_equal(net_put(net, 0, "k", "monday")->status, STATUS_OK);
     take(net, 0, "", 0);
-    first.body = slice_of(memcpy(older, archive, archive_size), archive_size);
+    first.restore.rows = slice_of(memcpy(older, archive, archive_size), archive_size);
     add(net, 0, 2);
     add(net, 1, 4);
     assert_int_equal(net_put(net, 1, "k", "tuesday")->status, STATUS_OK);
@@ -273,13 +274,13 @@ TEST(test_a_later_archive_supersedes_an_earlier_one)
 
 TEST(test_strong_keys_are_replaced)
 {
-    struct op op = {.kind = OP_RESTORE, .replace = 7};
+    struct op op = {.kind = OP_RESTORE, .restore.replace_id = 7};
     struct net *net = strong_net(5);
     uint64_t newer;
 
     assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
     take(net, 0, LOCKS, 0);
-    op.body = slice_of(archive, archive_size);
+    op.restore.rows = slice_of(archive, archive_size);
     newer = strong_do(net, 1, OP_PUT, "newer")->revision;
     assert_int_equal(restore(net, 2, archive_size)->number, 1);
     assert_string_equal(net->reply.names[0], "k");
@@ -332,12 +333,13 @@ TEST(test_the_etcd_marker_does_not_prevent_a_restore)
 TEST(test_rows_may_be_superseded)
 {
     struct net *net = net_formed(3, 3);
-    struct op gone = net_op(OP_DELETE, "k02", NULL), op = {.kind = OP_RESTORE, .replace = 77};
+    struct op gone = net_op(OP_DELETE, "k02", NULL),
+              op = {.kind = OP_RESTORE, .restore.replace_id = 77};
     uint64_t etag;
 
     fill(net);
     take(net, 0, "", 0);
-    op.body = slice_of(archive, archive_size);
+    op.restore.rows = slice_of(archive, archive_size);
     assert_int_equal(net_put(net, 0, "k01", "newer")->status, STATUS_OK);
     assert_int_equal(net_put(net, 0, "k07", "deleted in the archive")->status, STATUS_OK);
     assert_int_equal(net_put(net, 0, "new", "newer")->status, STATUS_OK);
@@ -356,7 +358,7 @@ TEST(test_rows_may_be_superseded)
     assert_int_equal(net_put(net, 1, "k01", "after")->status, STATUS_OK);
     assert_string_equal(net_value(net, 0, "k01")->bodies[0], "after");
     assert_int_equal(net->reply.values, 1);
-    op.replace = 78; /* another restore of the same archive */
+    op.restore.replace_id = 78; /* another restore of the same archive */
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     expect(net);
     net_delete(net);
@@ -406,7 +408,7 @@ TEST(test_keys_with_one_order_take_only_their_own)
 TEST(test_a_value_leaves_its_order_behind)
 {
     static struct crdt_object object;
-    struct op op = {.kind = OP_RESTORE, .replace = 7};
+    struct op op = {.kind = OP_RESTORE, .restore.replace_id = 7};
     struct net *net = strong_net(3);
     struct reader in;
     struct row row;
@@ -422,7 +424,7 @@ TEST(test_a_value_leaves_its_order_behind)
     assert_int_equal(strong_do(net, 2, OP_GET, NULL)->status, STATUS_OK);
     assert_string_equal(net->reply.bodies[0], "newer");
     assert_int_equal(net->reply.values, 1);
-    op.body = slice_of(archive, archive_size);
+    op.restore.rows = slice_of(archive, archive_size);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_string_equal(strong_do(net, 2, OP_GET, NULL)->bodies[0], "ordered");
     take(net, 0, "", 0);
@@ -525,10 +527,10 @@ TEST(test_a_deleted_strong_key_comes_back)
         uint8_t older[1000];
         uint64_t expires, deleted;
 
-        op.ttl_ms = 3600000;
+        op.kv.ttl_ms = 3600000;
         assert_int_equal(strong_do(net, 0, OP_PUT, "older")->status, STATUS_OK);
         take(net, 0, LOCKS, 0);
-        first.body = slice_of(memcpy(older, archive, archive_size), archive_size);
+        first.restore.rows = slice_of(memcpy(older, archive, archive_size), archive_size);
         expires = net_do(net, 0, &op)->expires_ms;
         take(net, 0, LOCKS, 0);
         deleted = strong_do(net, 1, OP_DELETE, NULL)->revision;
@@ -558,7 +560,9 @@ TEST(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing)
     op.ns = slice_text(TXN_SPACE);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     take(net, 0, "", 0);
-    op = (struct op){.kind = OP_RESTORE, .replace = 7, .body = slice_of(archive, archive_size)};
+    op = (struct op){.kind = OP_RESTORE,
+                     .restore.replace_id = 7,
+                     .restore.rows = slice_of(archive, archive_size)};
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.rows_stored, 1);
     net_delete(net);

@@ -21,11 +21,11 @@ static bool has(const char *name)
 static enum status scan_all(struct net *net, unsigned index, const char *ns, uint32_t limit)
 {
     uint8_t next[STORE_KEY_SIZE_MAX];
-    struct op op = {.kind = OP_SCAN, .ns = slice_text(ns), .limit = limit};
+    struct op op = {.kind = OP_SCAN, .ns = slice_text(ns), .scan.limit = limit};
 
     memset(&seen, 0, sizeof(seen));
-    for (op.partition = 0; op.partition < PARTITIONS; op.partition++) {
-        op.after = SLICE_NONE;
+    for (op.scan.partition = 0; op.scan.partition < PARTITIONS; op.scan.partition++) {
+        op.scan.after = SLICE_NONE;
         do {
             const struct net_reply *reply = net_do(net, index, &op);
 
@@ -38,7 +38,7 @@ static enum status scan_all(struct net *net, unsigned index, const char *ns, uin
                 seen.values += reply->rows[i].values;
             }
             memcpy(next, reply->next, reply->next_size);
-            op.after = slice_of(next, reply->next_size);
+            op.scan.after = slice_of(next, reply->next_size);
         } while (net->reply.is_truncated);
     }
     return STATUS_OK;
@@ -49,7 +49,7 @@ static void fill(struct net *net)
     struct op other = {.kind = OP_PUT,
                        .ns = slice_text("other"),
                        .key = slice_text("elsewhere"),
-                       .body = slice_text("v")};
+                       .kv.body = slice_text("v")};
     struct op gone = net_op(OP_DELETE, "k07", NULL);
     char key[16];
 
@@ -168,17 +168,17 @@ TEST(test_rows_of_a_collection_lie_beside_each_other)
         assert_memory_equal(net->reply.names[1], "set\0a\1", 7);
         assert_memory_equal(net->reply.names[3], "set\0c", 6);
     }
-    scan.after = slice_of("set\0a", 5);
-    scan.limit = 2;
+    scan.scan.after = slice_of("set\0a", 5);
+    scan.scan.limit = 2;
     assert_int_equal(net_do(net, 0, &scan)->items, 2);
     assert_memory_equal(net->reply.names[0], "set\0a\1", 7);
     assert_memory_equal(net->reply.names[1], "set\0b", 6);
     assert_true(net->reply.is_truncated);
-    scan.after = slice_of("set\0c", 5);
+    scan.scan.after = slice_of("set\0c", 5);
     assert_int_equal(net_do(net, 0, &scan)->status, STATUS_OK);
     assert_int_equal(net->reply.items, 0);
     assert_false(net->reply.is_truncated);
-    scan.after = slice_text("sex"); /* no row of this collection */
+    scan.scan.after = slice_text("sex"); /* no row of this collection */
     assert_int_equal(net_do(net, 0, &scan)->status, STATUS_BAD);
     net_delete(net);
 }
@@ -186,11 +186,11 @@ TEST(test_rows_of_a_collection_lie_beside_each_other)
 TEST(test_what_is_no_partition_is_refused)
 {
     struct net *net = net_formed(1, 1);
-    struct op op = {.kind = OP_SCAN, .partition = PARTITIONS};
+    struct op op = {.kind = OP_SCAN, .scan.partition = PARTITIONS};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_BAD);
-    op.partition = 1;
-    op.after = slice_text("\x7f"); /* behind its last row */
+    op.scan.partition = 1;
+    op.scan.after = slice_text("\x7f"); /* behind its last row */
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_BAD);
     net_delete(net);
 }
@@ -203,7 +203,7 @@ TEST(test_a_silent_owner_is_waited_for_once)
 
     net->peers[2].sleeps_until = net->now + INSTANT_S(60);
     for (unsigned i = 0; i < 40; i++) {
-        op.partition = i % PARTITIONS;
+        op.scan.partition = i % PARTITIONS;
         op.balance = BALANCE_RR;
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     }
@@ -217,11 +217,11 @@ TEST(test_a_backup_ends_at_the_last_possible_partition)
     struct net *net = net_formed(1, 1);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("n"),
-                    .space = {.set = SPACE_REPLICAS, .replicas = REPLICAS_MAX}};
+                    .space.settings = {.set = SPACE_REPLICAS, .replicas = REPLICAS_MAX}};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
-    op = (struct op){.kind = OP_SCAN, .is_onward = true};
+    op = (struct op){.kind = OP_SCAN, .scan.is_onward = true};
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.items, 1);
     assert_false(net->reply.is_truncated);
@@ -231,7 +231,7 @@ TEST(test_a_backup_ends_at_the_last_possible_partition)
 /* Three of five peers are dead: a key has two surviving replicas, one, or none. */
 TEST(test_degraded_partitions_are_read_from_their_survivors)
 {
-    struct op op = {.kind = OP_SCAN, .is_onward = true, .is_forced = true};
+    struct op op = {.kind = OP_SCAN, .scan.is_onward = true, .scan.is_degraded_only = true};
     struct net *net = net_formed(5, 3);
     unsigned expected = 0;
     char key[16];

@@ -156,7 +156,7 @@ TEST(test_a_namespace_may_say_that_writes_are_sloppy)
     struct net *net = five(order);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("n"),
-                    .space = {.set = SPACE_SLOPPY, .sloppy = SLOPPY_YES}};
+                    .space.settings = {.set = SPACE_SLOPPY, .sloppy = SLOPPY_YES}};
 
     assert_int_equal(net_do(net, order[0], &op)->status, STATUS_OK);
     net_run(net, 1000);

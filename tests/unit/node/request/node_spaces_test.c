@@ -1,7 +1,7 @@
 /* node_spaces_test.c: all namespaces are seen through every peer, each key once. */
 #include "net.h"
 
-static const struct op sizes = {.kind = OP_SPACE_LIST, .shows = true};
+static const struct op sizes = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
 
 static void put(struct net *net, unsigned through, const char *ns, unsigned number)
 {
@@ -19,7 +19,7 @@ static struct net *filled(void)
     struct net *net = net_formed(5, 3);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("b"),
-                    .space = {.set = SPACE_TTL, .ttl_ms = 86400000}};
+                    .space.settings = {.set = SPACE_TTL, .ttl_ms = 86400000}};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     for (unsigned i = 0; i < 30; i++)

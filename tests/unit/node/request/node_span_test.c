@@ -6,12 +6,12 @@ TEST(test_N3_pages_of_all_cells)
     struct net *net = cell_net_parted();
 
     for (unsigned i = 0; i < 8; i++) {
-        struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .limit = 7};
+        struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .list.limit = 7};
         char after[32] = "";
         unsigned seen = 0;
 
         do {
-            op.after = slice_text(after);
+            op.list.after = slice_text(after);
             assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
             for (unsigned at = 0; at < net->reply.items; at++)
                 assert_string_equal(net->reply.names[at], cell_key(seen++));
@@ -27,7 +27,7 @@ TEST(test_N3_pages_of_all_cells)
 TEST(test_N3_no_short_list_without_a_cell)
 {
     struct net *net = cell_net_parted();
-    struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .limit = 100};
+    struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .list.limit = 100};
 
     for (unsigned j = 0; j < 8; j++)
         net->cut[0][j] = net->cut[j][0] =
@@ -40,7 +40,8 @@ TEST(test_N3_no_short_list_without_a_cell)
 TEST(test_values_and_deletion_of_all_cells)
 {
     struct net *net = cell_net_parted();
-    struct op list = {.kind = OP_LIST, .ns = slice_text("n"), .limit = 8, .shows = true};
+    struct op list = {
+        .kind = OP_LIST, .ns = slice_text("n"), .list.limit = 8, .list.with_values = true};
     struct op erase = {.kind = OP_ERASE, .ns = slice_text("n")};
 
     assert_int_equal(net_do(net, 3, &list)->status, STATUS_OK);

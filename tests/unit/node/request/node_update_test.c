@@ -7,8 +7,8 @@ static struct op update_op(const char *key, enum value_type type, const char *ar
 {
     struct op op = net_op(OP_UPDATE, key, NULL);
 
-    op.type = (uint8_t)type;
-    op.body = slice_of(arg, size);
+    op.kv.update = (uint8_t)type;
+    op.kv.body = slice_of(arg, size);
     return op;
 }
 
@@ -62,7 +62,7 @@ TEST(test_an_edge_that_owns_no_copy_counts_once)
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(add(net, i, "k", 1)->status, STATUS_OK);
     op = update_op("k", TYPE_COUNTER, (const char *)one, 8);
-    op.shows = true;
+    op.kv.returns_value = true;
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
         assert_int_equal(net->reply.number, 4 + i); /* the new value came with the answer */
@@ -234,7 +234,7 @@ TEST(test_one_of_two_types_is_removed)
     assert_int_equal(net_value(net, 1, "k")->status, STATUS_OK);
     assert_int_equal(net->reply.types, 1u << TYPE_COUNTER | 1u << TYPE_FLAG);
     assert_int_equal(add(net, 1, "k", 1)->status, STATUS_TYPE);
-    drop.type = TYPE_FLAG;
+    drop.kv.only_type = TYPE_FLAG;
     assert_int_equal(net_do(net, 1, &drop)->status, STATUS_OK);
     assert_int_equal(add(net, 1, "k", 1)->status, STATUS_OK);
     assert_int_equal(net_value(net, 0, "k")->number, 2);
@@ -255,7 +255,7 @@ TEST(test_registers_and_sketches)
     (void)net_value(net, 1, "m");
     op = update_op("m", TYPE_MVREGISTER, "y", 1);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-    op.context = slice_of(net->reply.context, 1);
+    op.kv.context = slice_of(net->reply.context, 1);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_CONTEXT);
     op = update_op("h", TYPE_HLL, "\0\1a\0\1b\0\1a", 9);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);

@@ -7,9 +7,9 @@ static struct op page_op(const char *after, uint32_t limit)
 {
     struct op op = net_op(OP_LIST, "", NULL);
 
-    op.after = slice_text(after);
-    op.limit = limit;
-    op.shows = true;
+    op.list.after = slice_text(after);
+    op.list.limit = limit;
+    op.list.with_values = true;
     return op;
 }
 
@@ -24,8 +24,8 @@ TEST(test_a_page_has_the_values_in_order)
         (void)snprintf(value, sizeof(value), "v%u", i);
         assert_int_equal(net_put(net, i % 3, key, value)->status, STATUS_OK);
     }
-    counter.type = TYPE_COUNTER;
-    counter.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+    counter.kv.update = UPDATE_COUNTER;
+    counter.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
     assert_int_equal(net_do(net, 0, &counter)->status, STATUS_OK);
     memset(large, 'x', WATCH_VALUE_MAX);
     large[WATCH_VALUE_MAX] = 0;

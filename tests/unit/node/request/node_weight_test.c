@@ -15,7 +15,7 @@ static void check(struct net *net, unsigned keys)
 
 static enum status weigh(struct net *net, unsigned through, const char *peer, uint16_t weight)
 {
-    struct op op = {.kind = OP_WEIGHT, .key = slice_text(peer), .weight = weight};
+    struct op op = {.kind = OP_WEIGHT, .weight.peer = slice_text(peer), .weight.value = weight};
 
     return net_do(net, through, &op)->status;
 }

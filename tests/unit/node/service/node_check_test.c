@@ -48,9 +48,9 @@ TEST(test_heartbeats_have_to_come)
 {
     struct net *net = net_formed(3, 3);
     struct op op = {.kind = OP_SERVICE,
-                    .service_step = SERVICE_BEAT,
-                    .key = slice_text("web-1"),
-                    .limit = HEALTH_PASSING};
+                    .service.step = SERVICE_BEAT,
+                    .service.id = slice_text("web-1"),
+                    .service.health = HEALTH_PASSING};
 
     service_put(net, 0, "web-1", CHECK_TTL);
     net_run(net, 10);
@@ -73,16 +73,17 @@ TEST(test_the_answer_to_a_heartbeat_shows_its_effect)
 {
     struct net *net = net_formed(3, 3);
     struct op op = {.kind = OP_SERVICE,
-                    .service_step = SERVICE_BEAT,
-                    .key = slice_text("web-1"),
-                    .limit = HEALTH_PASSING};
+                    .service.step = SERVICE_BEAT,
+                    .service.id = slice_text("web-1"),
+                    .service.health = HEALTH_PASSING};
 
     service_put(net, 0, "web-1", CHECK_TTL);
     net_run(net, 10);
     assert_int_equal(service_health(net, 1, "web-1"), HEALTH_CRITICAL);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK); /* this peer only passes it on */
     assert_int_equal(service_health(net, 1, "web-1"), HEALTH_PASSING);
-    op.limit = HEALTH_CRITICAL; /* the first of two that it takes: the answer comes all the same */
+    op.service.health =
+        HEALTH_CRITICAL; /* the first of two that it takes: the answer comes all the same */
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     net_delete(net);
 }
@@ -109,10 +110,10 @@ TEST(test_an_application_that_still_starts_is_looked_at_soon)
 static uint64_t changed_by(struct net *net, const char *why)
 {
     struct op op = {.kind = OP_SERVICE,
-                    .service_step = SERVICE_BEAT,
-                    .key = slice_text("web-1"),
-                    .meta = slice_text(why),
-                    .limit = HEALTH_CRITICAL};
+                    .service.step = SERVICE_BEAT,
+                    .service.id = slice_text("web-1"),
+                    .service.output = slice_text(why),
+                    .service.health = HEALTH_CRITICAL};
 
     net_run(net, 11000);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);

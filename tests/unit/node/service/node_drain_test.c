@@ -4,9 +4,9 @@
 static enum status drain(struct net *net, uint32_t wait_ms)
 {
     struct op op = {.kind = OP_SERVICE,
-                    .service_step = SERVICE_DRAIN,
-                    .key = slice_text("web-1"),
-                    .is_on = true,
+                    .service.step = SERVICE_DRAIN,
+                    .service.id = slice_text("web-1"),
+                    .service.is_enabled = true,
                     .wait_ms = wait_ms};
 
     return net_do(net, 0, &op)->status;
@@ -44,9 +44,9 @@ TEST(test_A4_one_too_many_is_told_nothing_false)
 {
     struct net *net = net_formed(3, 3);
     const struct op op = {.kind = OP_SERVICE,
-                          .service_step = SERVICE_DRAIN,
-                          .key = slice_text("web-1"),
-                          .is_on = true,
+                          .service.step = SERVICE_DRAIN,
+                          .service.id = slice_text("web-1"),
+                          .service.is_enabled = true,
                           .wait_ms = 60000};
 
     service_put(net, 1, "web-1", CHECK_HTTP);

@@ -39,8 +39,10 @@ static unsigned load_at(struct net *net, unsigned index)
 TEST(test_everybody_knows_how_busy_it_is_for_a_minute)
 {
     struct net *net = net_formed(3, 3);
-    struct op op = {
-        .kind = OP_SERVICE, .service_step = SERVICE_LOAD, .key = slice_text("web-1"), .limit = 75};
+    struct op op = {.kind = OP_SERVICE,
+                    .service.step = SERVICE_LOAD,
+                    .service.id = slice_text("web-1"),
+                    .service.load_percent = 75};
     uint64_t changed;
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_MISSING);
@@ -105,9 +107,9 @@ TEST(test_an_id_at_two_peers_needs_its_peer)
 {
     struct net *net = net_formed(3, 3);
     struct op op = {.kind = OP_SERVICE,
-                    .service_step = SERVICE_REMOVE,
-                    .key = slice_text("web-1"),
-                    .prefix = slice_text("peer-1")};
+                    .service.step = SERVICE_REMOVE,
+                    .service.id = slice_text("web-1"),
+                    .service.peer = slice_text("peer-1")};
 
     service_put(net, 0, "web-1", CHECK_HTTP);
     service_put(net, 1, "web-1", CHECK_HTTP);
@@ -124,16 +126,16 @@ TEST(test_everybody_has_the_routes)
     uint8_t record[256];
     struct writer out = writer_over(record, sizeof(record));
     struct op op = {.kind = OP_SERVICE,
-                    .service_step = SERVICE_ROUTE,
-                    .key = slice_text("shop"),
-                    .is_on = true};
+                    .service.step = SERVICE_ROUTE,
+                    .service.id = slice_text("shop"),
+                    .service.is_enabled = true};
 
     route_write(&(struct route){.service = slice_text("shop"), .path = slice_text("/")}, &out);
-    op.body = writer_done(&out);
+    op.service.record = writer_done(&out);
     assert_true(net_do(net, 0, &op)->is_created);
     net_run(net, 100);
     assert_int_equal(catalog_routes(node_catalog(net->peers[2].node)), 1);
-    op.is_on = false;
+    op.service.is_enabled = false;
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_MISSING);
     net_run(net, 100);

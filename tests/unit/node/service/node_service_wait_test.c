@@ -3,10 +3,11 @@
 
 static ticket wait_for(struct net *net, unsigned index, const char *name, uint32_t ms)
 {
-    struct op op = {.kind = OP_SERVICE, .service_step = SERVICE_WAIT, .wait_ms = ms};
+    struct op op = {.kind = OP_SERVICE, .service.step = SERVICE_WAIT, .wait_ms = ms};
 
-    op.key = slice_text(name);
-    op.cursor.stamp = catalog_changed(node_catalog(net->peers[index].node), op.key);
+    op.service.name = slice_text(name);
+    op.service.known_change =
+        catalog_changed(node_catalog(net->peers[index].node), op.service.name);
     return net_ask(net, index, &op);
 }
 
@@ -38,7 +39,7 @@ TEST(test_a_waiter_hears_of_its_service)
 TEST(test_who_knows_less_is_answered_at_once)
 {
     struct net *net = net_formed(1, 1);
-    struct op op = {.kind = OP_SERVICE, .service_step = SERVICE_WAIT, .wait_ms = 60000};
+    struct op op = {.kind = OP_SERVICE, .service.step = SERVICE_WAIT, .wait_ms = 60000};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK); /* a number of another peer */
     net_delete(net);
@@ -49,7 +50,7 @@ TEST(test_who_knows_nothing_yet_says_so)
 {
     static const char *const seeds[] = {"2"};
     struct net *net = net_new(1, 3, seeds);
-    struct op op = {.kind = OP_SERVICE, .service_step = SERVICE_WAIT};
+    struct op op = {.kind = OP_SERVICE, .service.step = SERVICE_WAIT};
 
     net_opened(net, 0);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_NOT_READY);

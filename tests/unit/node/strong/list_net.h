@@ -22,9 +22,9 @@ NET_MAYBE struct op list_op(const char *name, const char *one, const char *two)
 
     redis_call_put(&command, args, two[0] ? 4 : one[0] ? 3 : 2);
     edit_put(&out, &(struct edit_step){.kind = EDIT_CALL, .text = writer_done(&command)});
-    op.type = TYPE_EDIT;
-    op.body = writer_done(&out);
-    op.shows = true;
+    op.kv.update = UPDATE_EDIT;
+    op.kv.body = writer_done(&out);
+    op.kv.returns_value = true;
     return op;
 }
 

@@ -6,10 +6,10 @@ static struct op one_more(uint64_t stamp)
     static const uint8_t one[8] = {0, 0, 0, 0, 0, 0, 0, 1};
     struct op op = strong_op(OP_UPDATE, NULL);
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of(one, sizeof(one));
-    op.shows = true;
-    op.once = (struct dot){77, stamp};
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(one, sizeof(one));
+    op.kv.returns_value = true;
+    op.kv.once = (struct dot){77, stamp};
     return op;
 }
 
@@ -22,7 +22,7 @@ TEST(test_a_change_that_is_repeated_counts_once)
     assert_int_equal(net_do(net, 1, &second)->number, 2);
     for (unsigned i = 0; i < 5; i++)
         assert_int_equal(net_do(net, i, &first)->status, STATUS_OK);
-    first.once.stamp++;
+    first.kv.once.stamp++;
     assert_int_equal(net_do(net, 2, &first)->number, 3);
     net_delete(net);
 }
@@ -36,7 +36,7 @@ TEST(test_a_context_that_is_old_is_refused)
 
     (void)strong_do(net, 0, OP_PUT, "a");
     memcpy(context, strong_do(net, 1, OP_GET, NULL)->context, sizeof(context));
-    op.context = slice_of(context, net->reply.context_size);
+    op.kv.context = slice_of(context, net->reply.context_size);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_PRECONDITION);
     assert_string_equal(net->reply.bodies[0], "mine");
@@ -48,12 +48,12 @@ TEST(test_nobody_sees_a_value_again_whose_time_is_up)
     struct net *net = strong_net(3);
     struct op op = strong_op(OP_PUT, "short");
 
-    op.ttl_ms = 1000;
+    op.kv.ttl_ms = 1000;
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_string_equal(strong_do(net, 1, OP_GET, NULL)->bodies[0], "short");
     net_run(net, 1500);
     assert_int_equal(strong_do(net, 0, OP_GET, NULL)->status, STATUS_MISSING);
-    op.ttl_ms = 0;
+    op.kv.ttl_ms = 0;
     op.condition = CONDITION_ABSENT;
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_PRECONDITION);
@@ -66,9 +66,9 @@ TEST(test_a_write_under_an_old_token_is_refused)
     struct net *net = strong_net(5);
     struct op late = strong_op(OP_PUT, "late"), next = strong_op(OP_PUT, "next"), other = late;
 
-    late.fence = (struct dot){7, 100};
-    next.fence = (struct dot){7, 200};
-    other.fence = (struct dot){8, 50};
+    late.kv.fence = (struct dot){7, 100};
+    next.kv.fence = (struct dot){7, 200};
+    other.kv.fence = (struct dot){8, 50};
     assert_int_equal(net_do(net, 0, &late)->status, STATUS_OK);
     assert_int_equal(net_do(net, 1, &next)->status, STATUS_OK);
     for (unsigned i = 0; i < 5; i++)
@@ -83,10 +83,11 @@ TEST(test_a_write_under_an_old_token_is_refused)
 TEST(test_a_full_namespace_takes_no_more)
 {
     struct net *net = strong_net(3);
-    struct op op = {
-        .kind = OP_SPACE_PUT,
-        .ns = slice_text(LOCKS),
-        .space = {.set = SPACE_CONFLICT | SPACE_QUOTA, .conflict = CONFLICT_STRONG, .quota = 1000}};
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text(LOCKS),
+                    .space.settings = {.set = SPACE_CONFLICT | SPACE_QUOTA,
+                                       .conflict = CONFLICT_STRONG,
+                                       .quota = 1000}};
     static char large[1500];
 
     assert_int_equal(strong_do(net, 0, OP_PUT, "v")->status, STATUS_OK);

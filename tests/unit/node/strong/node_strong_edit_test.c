@@ -17,9 +17,9 @@ static struct op edit_op(const char *name, const char *argument)
 
     redis_call_put(&command, args, argument[0] ? 3 : 2);
     edit_put(&out, &(struct edit_step){.kind = EDIT_CALL, .text = writer_done(&command)});
-    op.type = TYPE_EDIT;
-    op.body = writer_done(&out);
-    op.shows = true;
+    op.kv.update = UPDATE_EDIT;
+    op.kv.body = writer_done(&out);
+    op.kv.returns_value = true;
     return op;
 }
 
@@ -56,10 +56,10 @@ TEST(test_who_repeats_gets_the_first_answer)
     struct net *net = strong_net(5);
     struct op op = edit_op("incrby", "100");
 
-    op.once = (struct dot){77, 1000};
+    op.kv.once = (struct dot){77, 1000};
     for (unsigned i = 0; i < 5; i++)
         assert_int_equal(number_of(net_do(net, i, &op)), 100);
-    op.once.stamp = 2000;
+    op.kv.once.stamp = 2000;
     assert_int_equal(number_of(net_do(net, 1, &op)), 200);
     net_delete(net);
 }
@@ -74,12 +74,12 @@ TEST(test_a_lost_answer_is_unknown)
     memset(text, 't', sizeof(text) - 1);
     (void)strong_do(net, 0, OP_PUT, text);
     op = edit_op("get", "");
-    op.once = (struct dot){77, 3000};
-    op.is_again = true; /* even after a failover, a read leaves no name behind */
+    op.kv.once = (struct dot){77, 3000};
+    op.kv.is_again = true; /* even after a failover, a read leaves no name behind */
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     op = edit_op("getset", "x");
-    op.once = (struct dot){77, 3000};
+    op.kv.once = (struct dot){77, 3000};
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_memory_equal(net->reply.bodies[0] + 5, "$2048\r\nttt", 10);
     assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
@@ -93,8 +93,8 @@ TEST(test_where_it_is_refused)
     struct net *net = strong_net(3);
     struct op op = strong_op(OP_UPDATE, NULL);
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of(one, sizeof(one));
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(one, sizeof(one));
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     op = edit_op("incr", "");
     for (unsigned i = 0; i < 3; i++) {
@@ -117,7 +117,7 @@ TEST(test_who_repeats_a_pop_gets_its_element)
     op = edit_op("rpush", job);
     assert_int_equal(number_of(net_do(net, 0, &op)), 1);
     op = edit_op("lpop", "");
-    op.once = (struct dot){77, 3000};
+    op.kv.once = (struct dot){77, 3000};
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(answer_of(net_do(net, i, &op)).text.size, sizeof(job) - 1 + 8);
     net_delete(net);
@@ -135,7 +135,7 @@ TEST(test_a_held_tombstone_is_collected_late)
         gc_on(net, i);
     edit_put(&out, &(struct edit_step){.kind = EDIT_SET});
     edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = 20000});
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     net_run(net, 500);
     revision = crdt_order_revision(strong_row(net, 0));
@@ -201,7 +201,7 @@ TEST(test_a_retry_of_a_failed_request_fails)
     }
     edit_put(&out, &(struct edit_step){.kind = EDIT_IF_TEXT, .text = slice_text("2")});
     edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE});
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     op.idempotency = slice_text("condition");
     for (unsigned peer = 0; peer < 3; peer++) {
         assert_int_equal(answer_of(net_do(net, peer, &op)).kind, ANSWER_STOP);

@@ -153,10 +153,11 @@ TEST(test_a_good_stop_forgets_no_lease)
 TEST(test_a_lease_ends_in_a_full_namespace)
 {
     struct net *net = strong_net(3);
-    struct op op = {
-        .kind = OP_SPACE_PUT,
-        .ns = slice_text(LOCKS),
-        .space = {.set = SPACE_CONFLICT | SPACE_QUOTA, .conflict = CONFLICT_STRONG, .quota = 100}};
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text(LOCKS),
+                    .space.settings = {.set = SPACE_CONFLICT | SPACE_QUOTA,
+                                       .conflict = CONFLICT_STRONG,
+                                       .quota = 100}};
 
     (void)table_lease(net, 0, TABLE_GRANT, 5000);
     assert_int_equal(table_put(net, 1, "a", "x", 9).status, STATUS_OK);

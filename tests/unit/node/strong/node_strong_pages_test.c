@@ -77,7 +77,7 @@ TEST(test_a_reader_gets_all)
 /* Rows of a scan, all or only the pages. */
 static size_t keep_rows(struct net *net, bool has_value)
 {
-    struct op op = {.kind = OP_SCAN, .is_onward = true, .ns = slice_text(LOCKS)};
+    struct op op = {.kind = OP_SCAN, .scan.is_onward = true, .ns = slice_text(LOCKS)};
     struct writer out = writer_over(archive, sizeof(archive));
     struct reader in;
     struct row row;
@@ -95,7 +95,8 @@ static size_t keep_rows(struct net *net, bool has_value)
 static struct net *restored(bool has_value)
 {
     struct net *net = filled(3);
-    struct op op = {.kind = OP_RESTORE, .body = slice_of(archive, keep_rows(net, has_value))};
+    struct op op = {.kind = OP_RESTORE,
+                    .restore.rows = slice_of(archive, keep_rows(net, has_value))};
 
     net_delete(net);
     net = strong_net(5);
@@ -116,7 +117,7 @@ TEST(test_they_come_back_before_their_value)
 {
     struct net *net = filled(3);
     size_t whole = keep_rows(net, true);
-    struct op op = {.kind = OP_RESTORE, .body = slice_of(archive, whole)};
+    struct op op = {.kind = OP_RESTORE, .restore.rows = slice_of(archive, whole)};
     unsigned live = pages(net, 0).live;
 
     assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
@@ -147,7 +148,7 @@ TEST(test_orphans_that_a_restore_needs_stay)
     unsigned live = pages(net, 0).live;
 
     memcpy(whole, archive, size);
-    op.body = slice_of(archive, keep_rows(net, false));
+    op.restore.rows = slice_of(archive, keep_rows(net, false));
     until_answered(net, &gone);
     net_kill(net, 0);
     net_boot(net, 0);
@@ -157,7 +158,7 @@ TEST(test_orphans_that_a_restore_needs_stay)
     gc_on(net, 0);
     net_run(net, 60000);
     assert_int_equal(pages(net, 0).live, live);
-    op.body = slice_of(whole, size);
+    op.restore.rows = slice_of(whole, size);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     is_whole(net);
     net_delete(net);

@@ -134,9 +134,9 @@ TEST(test_a_request_with_a_key_is_told_the_same_again)
     table_ask_then(&ask);
     table_ask_act(&ask, &act);
     table_ask_else(&ask);
-    op.type = TYPE_TABLE;
-    op.body = table_ask_end(&ask);
-    op.shows = true;
+    op.kv.update = UPDATE_TABLE;
+    op.kv.body = table_ask_end(&ask);
+    op.kv.returns_value = true;
     for (unsigned i = 0; i < 4; i++) {
         op.idempotency = slice_text(i < 2 ? "first" : "second");
         assert_int_equal(net_do(net, i % 3, &op)->status, STATUS_OK);
@@ -161,9 +161,9 @@ TEST(test_a_retry_of_a_refused_request_is_refused)
     table_ask_then(&ask);
     table_ask_act(&ask, &act);
     table_ask_else(&ask);
-    op.type = TYPE_TABLE;
-    op.body = table_ask_end(&ask);
-    op.shows = true;
+    op.kv.update = UPDATE_TABLE;
+    op.kv.body = table_ask_end(&ask);
+    op.kv.returns_value = true;
     op.idempotency = slice_text("once");
     for (unsigned peer = 0; peer < 3; peer++) {
         assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);

@@ -61,12 +61,12 @@ TEST(test_many_at_once_count_each)
     struct op op = strong_op(OP_UPDATE, NULL);
     uint8_t one[8] = {0, 0, 0, 0, 0, 0, 0, 1};
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of(one, 8);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(one, 8);
     for (unsigned i = 0; i < 50; i++)
         (void)net_ask(net, i % 5, &op);
     net_run(net, 3000);
-    op.shows = true;
+    op.kv.returns_value = true;
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     assert_int_equal(net->reply.number, 51);
     net_delete(net);
@@ -192,9 +192,9 @@ TEST(test_a_peer_that_stood_still_finishes_what_it_began)
         unsigned peer = turn % 5;
         ticket asked;
 
-        op.type = TYPE_COUNTER;
-        op.body = slice_of(one, 8);
-        op.is_brief = op.shows = true;
+        op.kv.update = UPDATE_COUNTER;
+        op.kv.body = slice_of(one, 8);
+        op.is_brief = op.kv.returns_value = true;
         asked = net_ask(net, peer, &op);
         net_run(net, turn / 5);
         net->peers[peer].sleeps_until = net->now + INSTANT_S(12);
@@ -211,7 +211,7 @@ TEST(test_a_key_outlives_its_order)
     struct net *net = strong_net(3);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text(LOCKS),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_SIBLINGS}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_SIBLINGS}};
 
     assert_int_equal(change(net, 0, OP_PUT, "old", 0)->status, STATUS_OK);
     assert_int_equal(change(net, 1, OP_DELETE, NULL, 0)->status, STATUS_OK);
@@ -235,7 +235,7 @@ TEST(test_who_hears_late_of_an_order_keeps_it)
 {
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text(LOCKS),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     for (unsigned late = 0; late < 3; late++) {
         struct net *net = net_formed(3, 3);
@@ -257,7 +257,7 @@ TEST(test_a_ballot_ends_with_its_layout)
     struct net *net = strong_net(3);
     struct op other = {.kind = OP_SPACE_PUT,
                        .ns = slice_text("other"),
-                       .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                       .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     uint64_t ballot;
 
     assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);

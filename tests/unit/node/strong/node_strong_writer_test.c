@@ -64,7 +64,7 @@ TEST(test_a_key_that_two_write_stays_where_it_is)
                       &(struct op){.kind = OP_PUT,
                                    .ns = slice_text(LOCKS),
                                    .key = slice_text("k"),
-                                   .body = slice_text("w")});
+                                   .kv.body = slice_text("w")});
     net_run(net, 3000);
     refused = writer_metric(net, METRIC_ROUNDS_REFUSED);
     assert_in_range(refused, 0, 4);

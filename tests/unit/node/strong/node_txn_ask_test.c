@@ -13,21 +13,21 @@ static struct op all_of(enum edit_kind kind, const char *text)
     struct edit_step step = {.kind = kind, .text = slice_text(text)};
     struct writer out = writer_over(room, sizeof(room));
     struct op op = {.kind = OP_UPDATE,
-                    .type = TYPE_TXN,
-                    .is_many = true,
-                    .shows = true,
+                    .kv.update = UPDATE_TXN,
+                    .kv.is_multi_row = true,
+                    .kv.returns_value = true,
                     .ns = slice_text(LOCKS)};
 
     for (unsigned i = 0; i < 3; i++) {
         uint8_t bytes[128];
         struct writer steps = writer_over(bytes, sizeof(bytes));
-        struct txn_part part = {.ns = op.ns, .key = slice_text(KEYS[i]), .type = TYPE_EDIT};
+        struct txn_part part = {.ns = op.ns, .key = slice_text(KEYS[i]), .type = UPDATE_EDIT};
 
         edit_put(&steps, &step);
         part.then = writer_done(&steps);
         txn_part_put(&out, &part);
     }
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return op;
 }
 
@@ -106,7 +106,7 @@ TEST(test_who_takes_keys_forgets_what_they_had_shown)
     enum status why;
 
     node->fx = &net->fx;
-    txn = node_txn_new(node, op.body, &why);
+    txn = node_txn_new(node, op.kv.body, &why);
     assert_non_null(txn);
     for (uint32_t i = 0; i < txn->count; i++)
         txn->keys[i].answer = blob_copy(slice_text("old"));

@@ -20,12 +20,12 @@ static const struct net_reply *ask(struct net *net, unsigned peer, enum script_s
         script_put_step(&steps, EDIT_IF_REVISION, seen);
     assert_true(redis_step_put(&steps, EDIT_CALL, false, args, words[1] ? 3 : 2));
     script_put_part(&out, "k", &steps);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     if (step == SCRIPT_NONE) {
         op = strong_op(OP_UPDATE, NULL);
-        op.type = TYPE_EDIT;
-        op.shows = true;
-        op.body = slice_of(steps.data, steps.size);
+        op.kv.update = UPDATE_EDIT;
+        op.kv.returns_value = true;
+        op.kv.body = slice_of(steps.data, steps.size);
     }
     (void)net_do(net, peer, &op);
     buffer_close(&steps);

@@ -7,7 +7,7 @@ static struct slice reply_to(struct net *net, bool is_draft, const struct slice 
                              uint32_t count)
 {
     struct op op = script_op(SCRIPT_FIRST);
-    struct txn_part part = {.ns = op.ns, .key = slice_text("k"), .type = TYPE_EDIT};
+    struct txn_part part = {.ns = op.ns, .key = slice_text("k"), .type = UPDATE_EDIT};
     enum status status;
     struct writer out = writer_over(script_room, sizeof(script_room));
     struct buffer steps;
@@ -18,12 +18,12 @@ static struct slice reply_to(struct net *net, bool is_draft, const struct slice 
     part.then = slice_of(steps.data, steps.size);
     if (is_draft) {
         txn_part_put(&out, &part);
-        op.body = writer_done(&out);
+        op.kv.body = writer_done(&out);
     } else {
         op = strong_op(OP_UPDATE, NULL);
-        op.type = TYPE_EDIT;
-        op.shows = true;
-        op.body = part.then;
+        op.kv.update = UPDATE_EDIT;
+        op.kv.returns_value = true;
+        op.kv.body = part.then;
     }
     status = net_do(net, 1, &op)->status;
     buffer_close(&steps);

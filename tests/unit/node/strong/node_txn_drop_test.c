@@ -19,8 +19,8 @@ static struct op each_of(const char *command, unsigned count)
         script_put_part(&out, KEYS[i], &steps);
         buffer_close(&steps);
     }
-    op.body = writer_done(&out);
-    op.is_on = strcmp(command, "del") == 0;
+    op.kv.body = writer_done(&out);
+    op.kv.txn.is_drop = strcmp(command, "del") == 0;
     return op;
 }
 
@@ -85,8 +85,8 @@ TEST(test_keys_of_any_type_are_deleted_and_counted_on_full_disks)
 
     assert_int_equal(run(net, 0, "incr", 2), STATUS_OK);
     add.key = slice_text("c");
-    add.type = TYPE_COUNTER;
-    add.body = slice_of(one, sizeof one);
+    add.kv.update = UPDATE_COUNTER;
+    add.kv.body = slice_of(one, sizeof one);
     assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
     for (unsigned i = 0; i < 3; i++)
         net->peers[i].is_full = true;

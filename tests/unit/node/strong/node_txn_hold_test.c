@@ -81,7 +81,7 @@ static ticket submit(struct net *net, const char *letters, const char *mark)
         op = script_op(i == 0 ? SCRIPT_FIRST : SCRIPT_ASK);
         out = writer_over(script_room, sizeof(script_room));
         put_part(&out, letters[i], mark, 0);
-        op.body = writer_done(&out);
+        op.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
         revisions[i] = net->reply.revision;
     }
@@ -89,7 +89,7 @@ static ticket submit(struct net *net, const char *letters, const char *mark)
     out = writer_over(script_room, sizeof(script_room));
     for (unsigned i = 0; letters[i]; i++)
         put_part(&out, letters[i], mark, revisions[i]);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return net_ask(net, 1, &op);
 }
 

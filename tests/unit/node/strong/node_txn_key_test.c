@@ -25,14 +25,14 @@ static struct slice set_to(const char *text)
 static struct op asks(enum txn_step step, const struct dot *name, struct slice then)
 {
     struct op op = strong_op(OP_UPDATE, NULL);
-    struct txn_ask ask = {.step = step, .name = *name, .is_then = true, .type = TYPE_EDIT};
+    struct txn_ask ask = {.step = step, .name = *name, .is_then = true, .type = UPDATE_EDIT};
     struct writer out = writer_over(room, sizeof(room));
 
     ask.then = then;
     txn_ask_put(&out, &ask);
-    op.type = TYPE_TXN;
-    op.shows = true;
-    op.body = writer_done(&out);
+    op.kv.update = UPDATE_TXN;
+    op.kv.returns_value = true;
+    op.kv.body = writer_done(&out);
     return op;
 }
 
@@ -89,7 +89,7 @@ TEST(test_a_read_waits_for_a_lock_that_has_deleted_the_value)
     struct op get = strong_op(OP_GET, NULL), op = asks(TXN_TAKE, &SECOND, SLICE_NONE);
     uint8_t steps[2 * EDIT_STEP_SIZE];
     struct writer out = writer_over(steps, sizeof(steps));
-    struct txn_ask drop = {.step = TXN_TAKE, .name = SECOND, .type = TYPE_EDIT};
+    struct txn_ask drop = {.step = TXN_TAKE, .name = SECOND, .type = UPDATE_EDIT};
     ticket reading;
 
     edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE});
@@ -100,7 +100,7 @@ TEST(test_a_read_waits_for_a_lock_that_has_deleted_the_value)
     assert_int_equal(ask(net, 0, TXN_TRY, &FIRST), TOLD_TAKEN);
     out = writer_over(room, sizeof(room));
     txn_ask_put(&out, &drop);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     (void)net_ask(net, 0, &op);
     net_run(net, 10);
     reading = net_ask(net, 0, &get);
@@ -163,7 +163,7 @@ TEST(test_a_table_has_two_sides)
         struct writer out = writer_over(room, sizeof(room));
 
         txn_ask_put(&out, &side);
-        op.body = writer_done(&out);
+        op.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
         assert_int_equal(net->reply.bodies[0][0], side.step == TXN_TRY ? TOLD_TAKEN : TOLD_DONE);
         assert_int_equal(net->reply.bodies[0][1], side.step == TXN_TRY ? 0 : TABLE_THEN);

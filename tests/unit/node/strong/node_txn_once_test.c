@@ -22,10 +22,10 @@ TEST(test_the_part_tells_which_side_was_done_of_which_request)
     struct node *node = net->peers[0].node;
     struct node_task task = {.kind = TASK_CLIENT,
                              .op = {.kind = OP_UPDATE,
-                                    .type = TYPE_TXN,
+                                    .kv.update = UPDATE_TXN,
                                     .ns = slice_text(LOCKS),
                                     .idempotency = slice_text("order-7")}};
-    struct txn_part first = {.ns = slice_text(LOCKS), .key = slice_text("a"), .type = TYPE_EDIT};
+    struct txn_part first = {.ns = slice_text(LOCKS), .key = slice_text("a"), .type = UPDATE_EDIT};
     struct effects fx = {0};
     uint8_t room[64], answers[64];
     struct writer out = writer_over(room, sizeof(room));
@@ -34,7 +34,7 @@ TEST(test_the_part_tells_which_side_was_done_of_which_request)
     bool was_then;
 
     txn_part_put(&out, &first);
-    task.op.body = writer_done(&out);
+    task.op.kv.body = writer_done(&out);
     effects_init(&fx);
     node->fx = &fx;
     in = reader_over(node_txn_once(node, &task));
@@ -45,12 +45,12 @@ TEST(test_the_part_tells_which_side_was_done_of_which_request)
     for (int side = 0; side < 2; side++) {
         struct slice told = held(&part, side, answers, sizeof(answers));
 
-        assert_int_equal(node_txn_repeated(node, task.op.body, told, &was_then), STATUS_OK);
+        assert_int_equal(node_txn_repeated(node, task.op.kv.body, told, &was_then), STATUS_OK);
         assert_int_equal(was_then, side);
         assert_int_equal(node_txn_repeated(node, SLICE_NONE, told, &was_then), STATUS_MISMATCH);
     }
     assert_int_equal(task.op.idempotency.size, 0);
-    assert_int_equal(node_txn_once(node, &task).size, task.op.body.size);
+    assert_int_equal(node_txn_once(node, &task).size, task.op.kv.body.size);
     effects_close(&fx);
     net_delete(net);
 }
@@ -60,18 +60,18 @@ static struct op set_once(const char *key, const char *idempotency)
     static uint8_t room[128];
     uint8_t bytes[64];
     struct writer steps = writer_over(bytes, sizeof(bytes)), out = writer_over(room, sizeof(room));
-    struct txn_part part = {.ns = slice_text(LOCKS), .key = slice_text(key), .type = TYPE_EDIT};
+    struct txn_part part = {.ns = slice_text(LOCKS), .key = slice_text(key), .type = UPDATE_EDIT};
 
     edit_put(&steps, &(struct edit_step){.kind = EDIT_SET, .text = slice_text("x")});
     part.then = writer_done(&steps);
     txn_part_put(&out, &part);
     return (struct op){.kind = OP_UPDATE,
-                       .type = TYPE_TXN,
-                       .is_many = true,
-                       .shows = true,
+                       .kv.update = UPDATE_TXN,
+                       .kv.is_multi_row = true,
+                       .kv.returns_value = true,
                        .ns = part.ns,
                        .idempotency = slice_text(idempotency),
-                       .body = writer_done(&out)};
+                       .kv.body = writer_done(&out)};
 }
 
 /* Sends twelve requests, each with an idempotency key of its own. */

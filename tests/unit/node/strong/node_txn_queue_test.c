@@ -16,7 +16,7 @@ static struct op add_to_both(uint32_t timeout_ms)
         script_put_part(&out, SCRIPT_KEYS[i], &steps);
         buffer_close(&steps);
     }
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     op.timeout_ms = timeout_ms;
     return op;
 }
@@ -113,11 +113,11 @@ TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
 
     txn_ask_put(&out, &(struct txn_ask){
                           .step = TXN_TRY,
-                          .type = TYPE_EDIT,
+                          .type = UPDATE_EDIT,
                           .name = {net->peers[0].node->actor, net->peers[0].node->clock.last}});
     for (unsigned peer = 0; peer < 3; peer++) {
-        lock.type = TYPE_TXN;
-        lock.body = writer_done(&out);
+        lock.kv.update = UPDATE_TXN;
+        lock.kv.body = writer_done(&out);
         bytes_store_u64(bytes + 1, net->peers[peer].node->actor);
         assert_int_equal(net_do(net, 0, &lock)->status, STATUS_OK);
         put.timeout_ms = 400;
@@ -141,15 +141,15 @@ TEST(test_a_request_for_a_lock_does_not_fail_before_its_deadline)
         uint8_t bytes[TXN_ASK_SIZE];
         instant start = 0;
 
-        op.type = TYPE_TXN;
+        op.kv.update = UPDATE_TXN;
         op.timeout_ms = 2000;
         for (enum txn_step step = TXN_TRY; step <= TXN_TAKE; step++) {
             struct writer out = writer_over(bytes, sizeof(bytes));
 
             txn_ask_put(&out, &(struct txn_ask){.step = step,
-                                                .type = TYPE_EDIT,
+                                                .type = UPDATE_EDIT,
                                                 .name = {node->actor, node->clock.last + step}});
-            op.body = writer_done(&out);
+            op.kv.body = writer_done(&out);
             start = net->now;
             (void)net_do(net, peer, &op);
         }

@@ -17,7 +17,7 @@ static struct op add_to(unsigned number)
         script_put_part(&out, key, &steps);
         buffer_close(&steps);
     }
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return op;
 }
 
@@ -92,9 +92,9 @@ TEST(test_records_stay_where_an_older_peer_finds_them)
 
     assert_true(slice_equal(record.ns, slice_text("_txn")));
     assert_true(slice_equal(record.key, slice_text("0123456789abcdef1122334455667788")));
-    assert_int_equal(node_txn_replicas(node, op.body), 5);
+    assert_int_equal(node_txn_replicas(node, op.kv.body), 5);
     strong_shows_feature(net, 0, 4, false);
-    assert_int_equal(node_txn_replicas(node, op.body), 0);
+    assert_int_equal(node_txn_replicas(node, op.kv.body), 0);
     net_delete(net);
 }
 
@@ -104,7 +104,7 @@ TEST(test_a_name_with_replicas_has_an_ordinary_timestamp)
     struct net *net = strong_net_wide(5);
     struct node *node = net->peers[0].node;
     enum status why;
-    struct node_txn *txn = node_txn_new(node, add_to(0).body, &why);
+    struct node_txn *txn = node_txn_new(node, add_to(0).kv.body, &why);
     char key[TXN_RECORD_NAME];
 
     node_txn_name(node, txn);

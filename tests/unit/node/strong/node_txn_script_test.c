@@ -37,7 +37,7 @@ static struct op script_about(enum script_step step, const char *key, enum edit_
     script_put_step(&steps, kind, number);
     script_put_part(&out, key, &steps);
     buffer_close(&steps);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return op;
 }
 
@@ -144,8 +144,8 @@ TEST(test_scripts_at_the_owner_see_different_times)
 
     buffer_init(&steps, 1000);
     assert_true(redis_step_put(&steps, EDIT_SCRIPT, false, args, 2));
-    op.type = TYPE_EDIT;
-    op.body = slice_of(steps.data, steps.size);
+    op.kv.update = UPDATE_EDIT;
+    op.kv.body = slice_of(steps.data, steps.size);
     for (unsigned i = 0; i < 12; i++)
         (void)net_ask(net, i % 3, &op);
     net_run(net, 1000);
@@ -206,7 +206,7 @@ TEST(test_a_read_only_script_can_ask_for_the_locks)
         (void)script_ask(net, 0, 1, &revisions[1]);
         assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
         op = script_end_of(revisions, false);
-        op.is_on = locks;
+        op.kv.txn.locks_reads = locks;
         assert_int_equal(net_do(net, 0, &op)->bodies[0][0], 0);
         assert_int_equal(script_ask(net, 0, 0, &revisions[0]), 6);
         (void)script_ask(net, 0, 1, &revisions[1]);
@@ -214,7 +214,7 @@ TEST(test_a_read_only_script_can_ask_for_the_locks)
         net_run(net, 20);
         assert_int_equal(net->reply.ticket == writer, !locks);
         op = script_end_of(revisions, false);
-        op.is_on = locks;
+        op.kv.txn.locks_reads = locks;
         reader = net_ask(net, 0, &op);
         net_run(net, 100);
         assert_true(net->answered[reader % NET_ANSWERS] && net->answered[writer % NET_ANSWERS]);
@@ -224,7 +224,7 @@ TEST(test_a_read_only_script_can_ask_for_the_locks)
         (void)script_ask(net, 0, 0, &revisions[0]);
         (void)script_ask(net, 0, 1, &revisions[1]);
         op = script_end_of(revisions, false);
-        op.is_on = true;
+        op.kv.txn.locks_reads = true;
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     }
     net_delete(net);

@@ -18,9 +18,9 @@ static struct slice steps(uint8_t *into, const struct edit_step *step, unsigned 
 static struct op all_of(const char *const *keys, unsigned count, const char *test, const char *text)
 {
     struct op op = {.kind = OP_UPDATE,
-                    .type = TYPE_TXN,
-                    .is_many = true,
-                    .shows = true,
+                    .kv.update = UPDATE_TXN,
+                    .kv.is_multi_row = true,
+                    .kv.returns_value = true,
                     .ns = slice_text(LOCKS)};
     struct edit_step step[2] = {{.kind = EDIT_IF_TEXT, .text = slice_text(test ? test : "")},
                                 {.kind = EDIT_SET, .text = slice_text(text)}};
@@ -29,12 +29,12 @@ static struct op all_of(const char *const *keys, unsigned count, const char *tes
 
     for (unsigned i = 0; i < count; i++) {
         bool is_tested = test && i == 0;
-        struct txn_part part = {.ns = op.ns, .key = slice_text(keys[i]), .type = TYPE_EDIT};
+        struct txn_part part = {.ns = op.ns, .key = slice_text(keys[i]), .type = UPDATE_EDIT};
 
         part.then = steps(into, step + !is_tested, 1 + is_tested);
         txn_part_put(&out, &part);
     }
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return op;
 }
 
@@ -70,8 +70,10 @@ TEST(test_a_key_is_named_once_and_keys_have_an_order)
     static const char *const twice[] = {"a", "b", "a"};
     struct net *net = strong_net(3);
     struct op op = all_of(twice, 3, NULL, "x"), other = all_of(KEYS, 3, NULL, "x");
-    struct txn_part part = {
-        .ns = slice_text("plain"), .key = slice_text("a"), .type = TYPE_EDIT, .then = other.body};
+    struct txn_part part = {.ns = slice_text("plain"),
+                            .key = slice_text("a"),
+                            .type = UPDATE_EDIT,
+                            .then = other.kv.body};
     struct edit_step get = {.kind = EDIT_GET};
     uint8_t into[256];
     struct writer out = writer_over(room, sizeof(room));
@@ -80,7 +82,7 @@ TEST(test_a_key_is_named_once_and_keys_have_an_order)
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_BAD);
     part.then = steps(into, &get, 1);
     txn_part_put(&out, &part);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_NO_ORDER);
     net_delete(net);
 }
@@ -250,9 +252,9 @@ static enum status read_many(struct net *net, unsigned count, const char *text)
         txn_part_put(&out,
                      &(struct txn_part){.ns = op.ns,
                                         .key = slice_text(KEYS[i]),
-                                        .type = TYPE_EDIT,
+                                        .type = UPDATE_EDIT,
                                         .then = steps(bytes, step, i == 0 && text[0] ? 2 : 1)});
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return net_do(net, 0, &op)->status;
 }
 
@@ -267,7 +269,7 @@ TEST(test_answers_that_are_too_large_together_change_nothing)
         struct op op = strong_op(OP_PUT, NULL);
 
         op.key = slice_text(KEYS[i]);
-        op.body = slice_of(large, sizeof(large));
+        op.kv.body = slice_of(large, sizeof(large));
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     }
     assert_int_equal(read_many(net, 3, ""), STATUS_TOO_LARGE);
@@ -310,7 +312,7 @@ TEST(test_the_most_keys_change_as_one)
     static uint8_t many[TXN_PARTS_MAX * 64];
     struct writer out = writer_over(many, sizeof(many));
     struct op op = all_of(KEYS, 1, NULL, "x");
-    struct reader in = reader_over(op.body);
+    struct reader in = reader_over(op.kv.body);
     struct txn_part part;
     struct net *net;
     ticket asked;
@@ -324,7 +326,7 @@ TEST(test_the_most_keys_change_as_one)
         part.key = slice_of(key, (size_t)snprintf(key, sizeof(key), "k%u", i));
         txn_part_put(&out, &part);
     }
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     asked = net_ask(net, 0, &op);
     for (unsigned s = 0; s < 15 && net->reply.ticket != asked; s++)
         net_run(net, 1000);

@@ -14,11 +14,11 @@ static const char *const SCRIPT_KEYS[] = {"a", "b"};
 NET_MAYBE struct op script_op(enum script_step step)
 {
     return (struct op){.kind = OP_UPDATE,
-                       .type = TYPE_TXN,
-                       .is_many = true,
-                       .shows = true,
+                       .kv.update = UPDATE_TXN,
+                       .kv.is_multi_row = true,
+                       .kv.returns_value = true,
                        .is_brief = true,
-                       .script = (uint8_t)step,
+                       .kv.txn.script = (uint8_t)step,
                        .ns = slice_text(LOCKS)};
 }
 
@@ -42,7 +42,7 @@ NET_MAYBE void script_put_part(struct writer *out, const char *key, const struct
 {
     struct txn_part part = {.ns = slice_text(LOCKS),
                             .key = slice_text(key),
-                            .type = TYPE_EDIT,
+                            .type = UPDATE_EDIT,
                             .then = slice_of(steps->data, steps->size)};
 
     txn_part_put(out, &part);
@@ -65,7 +65,7 @@ NET_MAYBE int64_t script_ask(struct net *net, unsigned peer, unsigned key, uint6
     script_put_step(&steps, EDIT_FORGET, 0);
     script_put_part(&out, SCRIPT_KEYS[key], &steps);
     buffer_close(&steps);
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     reply = net_do(net, peer, &op);
     assert_int_equal(reply->status, STATUS_OK);
     *revision = reply->revision;
@@ -92,7 +92,7 @@ NET_MAYBE struct op script_end_of(const uint64_t revisions[2], bool writes)
         script_put_part(&out, SCRIPT_KEYS[i], &steps);
         buffer_close(&steps);
     }
-    op.body = writer_done(&out);
+    op.kv.body = writer_done(&out);
     return op;
 }
 

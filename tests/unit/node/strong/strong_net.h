@@ -12,7 +12,7 @@ NET_MAYBE struct net *strong_net_of(unsigned count, uint8_t replicas)
     struct net *net = net_formed(count, replicas);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text(LOCKS),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 3000);
@@ -30,9 +30,9 @@ NET_MAYBE struct net *strong_net_wide(uint8_t replicas)
     struct net *net = net_formed(5, 3);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text(LOCKS),
-                    .space = {.set = SPACE_CONFLICT | SPACE_REPLICAS,
-                              .conflict = CONFLICT_STRONG,
-                              .replicas = replicas}};
+                    .space.settings = {.set = SPACE_CONFLICT | SPACE_REPLICAS,
+                                       .conflict = CONFLICT_STRONG,
+                                       .replicas = replicas}};
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     net_run(net, 3000);

@@ -28,10 +28,10 @@ NET_MAYBE struct table_told table_do_all(struct net *net, unsigned peer,
     for (unsigned i = 0; i < count; i++)
         table_ask_act(&ask, &acts[i]);
     table_ask_else(&ask);
-    op.type = TYPE_TABLE;
-    op.body = table_ask_end(&ask);
-    op.shows = true;
-    op.once = (struct dot){once ? 77 : 0, once};
+    op.kv.update = UPDATE_TABLE;
+    op.kv.body = table_ask_end(&ask);
+    op.kv.returns_value = true;
+    op.kv.once = (struct dot){once ? 77 : 0, once};
     told.status = net_do(net, peer, &op)->status;
     told.etag = net->reply.etag;
     if (told.status != STATUS_OK ||

@@ -73,8 +73,8 @@ static struct op leave(struct net *net)
     watch_run(net, 0, asker, 3000);
     net_put(net, 1, "a", "1");
     watch_run(net, 0, asker, 100);
-    op.cursor = watch_last(net, asker, "a")->cursor;
-    assert_true(op.cursor.stamp != 0);
+    op.watch.cursor = watch_last(net, asker, "a")->cursor;
+    assert_true(op.watch.cursor.stamp != 0);
     cancel.cancel.ticket = asker;
     net_step(net, &net->peers[0], &cancel);
     return op;
@@ -109,7 +109,7 @@ TEST(test_gaps_before_and_behind_a_cursor_add_up)
     net_run(net, 3000);
     asker = watch_ready(net, 1, &op);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 0);
-    op.cursor.missing = 1;
+    op.watch.cursor.missing = 1;
     asker = watch_ready(net, 1, &op);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     net_delete(net);
@@ -121,7 +121,7 @@ TEST(test_a_cursor_of_other_keys_or_too_old_is_a_reset)
     struct op op = leave(net), other = op;
     ticket asker;
 
-    other.prefix = slice_text("b");
+    other.watch.prefix = slice_text("b");
     asker = watch_ready(net, 1, &other);
     assert_int_equal(watch_told(net, 0, asker, WATCH_RESET, NULL), 1);
     for (unsigned i = 0; i < 5; i++)
@@ -138,7 +138,7 @@ TEST(test_a_new_strong_namespace_resets_no_watch)
     ticket asker = watch_ready(net, 0, &watch_all);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("db3"),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
 
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     net_put(net, 2, "a", "1");

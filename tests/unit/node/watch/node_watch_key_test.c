@@ -27,7 +27,7 @@ TEST(test_only_what_is_wanted)
     struct op op = watch_all, other = net_op(OP_PUT, "img/1", "x");
     ticket asker;
 
-    op.prefix = slice_text("img/");
+    op.watch.prefix = slice_text("img/");
     asker = watch_ready(net, 0, &op);
     other.ns = slice_text("m");
     (void)net_do(net, 1, &other);

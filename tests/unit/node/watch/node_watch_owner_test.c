@@ -67,7 +67,7 @@ TEST(test_expiry_is_told)
 
     for (unsigned i = 0; i < 3; i++)
         gc_on(net, i);
-    op.ttl_ms = 5000;
+    op.kv.ttl_ms = 5000;
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     asker = watch_ready(net, 0, &watch_all);
     assert_null(watch_last(net, asker, "a"));

@@ -34,7 +34,7 @@ TEST(test_deletes_and_siblings)
     assert_int_equal(watch_last(net, asker, "a")->reason, REASON_DELETED);
     net_put(net, 1, "b", "1");
     assert_int_equal(crdt_context_encode(&empty, &scope, &out), STATUS_OK);
-    beside.context = writer_done(&out); /* it has seen nothing, so it discards nothing */
+    beside.kv.context = writer_done(&out); /* it has seen nothing, so it discards nothing */
     (void)net_do(net, 2, &beside);
     watch_run(net, 0, asker, 100);
     assert_int_equal(watch_last(net, asker, "b")->event, WATCH_CONFLICT);
@@ -49,8 +49,8 @@ TEST(test_a_counter_is_no_conflict)
     struct op list = {.kind = OP_LIST, .ns = slice_text("n")};
     ticket asker = watch_ready(net, 0, &watch_all);
 
-    op.type = TYPE_COUNTER;
-    op.body = slice_of("\0\0\0\0\0\0\0\1", 8);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of("\0\0\0\0\0\0\0\1", 8);
     for (unsigned i = 0; i < 10; i++) {
         assert_int_equal(net_do(net, i % 5, &op)->status, STATUS_OK);
         watch_run(net, 0, asker, 100);
@@ -65,8 +65,10 @@ TEST(test_a_counter_is_no_conflict)
 TEST(test_members_are_told_as_their_set)
 {
     struct net *net = net_formed(3, 3);
-    struct op op = {
-        .kind = OP_UPDATE, .ns = slice_text("n"), .key = slice_of("s\0\3m", 4), .type = TYPE_VALUE};
+    struct op op = {.kind = OP_UPDATE,
+                    .ns = slice_text("n"),
+                    .key = slice_of("s\0\3m", 4),
+                    .kv.update = UPDATE_ADD};
     ticket asker = watch_ready(net, 0, &watch_all);
     unsigned before;
 
@@ -87,7 +89,7 @@ TEST(test_of_a_key_with_one_order_only_changes_are_told)
     struct net *net = net_formed(5, 3);
     struct op op = {.kind = OP_SPACE_PUT,
                     .ns = slice_text("n"),
-                    .space = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     ticket asker;
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);

@@ -63,7 +63,7 @@ TEST(test_a_cursor_stays_behind_what_was_not_told)
     net_run(net, 3000);
     watch_take(net, 0, first);
     net_run(net, 10);
-    op.cursor = net->told[net->told_count - 1].cursor;
+    op.watch.cursor = net->told[net->told_count - 1].cursor;
     cancel.cancel.ticket = first;
     net_step(net, &net->peers[0], &cancel);
     second = watch_ready(net, 1, &op);
@@ -85,8 +85,8 @@ static unsigned list_then_watch(struct net *net, const char *key, unsigned ms)
     ticket asker;
 
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-    watch.cursor = net->reply.cursor;
-    assert_true(watch.cursor.stamp > 0);
+    watch.watch.cursor = net->reply.cursor;
+    assert_true(watch.watch.cursor.stamp > 0);
     net_run(net, ms);
     net_put(net, 1, key, "1");
     asker = watch_ready(net, 2, &watch);
@@ -172,7 +172,7 @@ static void listed_then_waits(struct net *net, struct op *op)
     struct op list = net_op(OP_LIST, "", NULL);
 
     assert_int_equal(net_do(net, 2, &list)->status, STATUS_OK);
-    op->cursor = net->reply.cursor;
+    op->watch.cursor = net->reply.cursor;
     (void)net_ask(net, 2, op);
 }
 
