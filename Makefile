@@ -2,6 +2,7 @@
 #
 #   BUILD=dir    where everything built goes (build)         ROOMS="base wire ..."  rooms in libcore.a
 #   CC=gcc       compiler of the release build               ASAN_CC=clang          of the other one
+#   CC=aarch64-linux-gnu-gcc  cross-compiles (docs/how-to/install.md#cross-compile-for-arm64)
 #   SAN=1|0      tests with sanitizers, or on the release build
 #
 # $(BUILD)/lto/ is the programs that are shipped, optimised across files and compiled by the folder;
@@ -28,13 +29,20 @@ JOBS ?= $(shell nproc)
 ifeq ($(origin CC),default)
 CC := gcc
 endif
+ifeq ($(origin AR),default)
+AR := $(shell $(CC) -print-prog-name=ar)
+endif
+ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 
 CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table redis dns proxy h2 script node
 ROOMS ?= $(CORE_ROOMS)
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 
 # ---------------------------------------------------------------- flags
-WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wvla -Wformat=2 -Werror -Werror=format-security
+# `make check` and `make quick` set WERROR=-Werror. Every compilation saves its diagnostics beside its
+# output. With WERROR, only the files that had any are compiled again, so none is hidden by an earlier `make`.
+WARNINGS := -Wall -Wextra -Wconversion -Wshadow -Wvla -Wformat=2 $(WERROR) -Werror=format-security
+SAVE_WARNINGS = 2>$@.new; status=$$?; cat $@.new >&2; mv $@.new $@.warnings; exit $$status
 COMMON := -std=c11 -D_GNU_SOURCE -DGOSSAMER_VERSION='"$(VERSION)"' -Iinclude -Iproto -MMD -MP -g
 CC_release = $(CC)
 CC_lto = $(CC)
@@ -45,18 +53,21 @@ FLAGS_asan := -O1 -fsanitize=address,undefined -fno-sanitize-recover=all -fno-om
 UNIT_asan := -O0
 UNIT_release := -O2 -Wno-format-truncation
 # Tests are many programs, and lld links one in a third of the time.
-LLD := $(if $(shell command -v ld.lld),-fuse-ld=lld)
+LLD := $(if $(shell $(CC) -fuse-ld=lld -Wl,--version 2>/dev/null),-fuse-ld=lld)
 LINK_asan := $(LLD) -Wl,--as-needed -fsanitize=address,undefined
 # The functions of base are small and everywhere, so gcc optimises the programs across files. `make LTO=`
 # makes them of the ordinary objects, for quick links.
 LTO := $(if $(findstring gcc,$(notdir $(CC))),-flto)
+AR_lto = $(if $(LTO),--plugin $(dir $(shell $(CC) -print-prog-name=lto-wrapper))liblto_plugin.so)
 # gcc on x86-64 clears and copies structs by `rep stos` and `rep movs`, which take longer to begin than
 # a loop over vectors takes for a few hundred bytes.
 VECTORS := vector_loop:2048:noalign,libcall:-1:noalign
-STRUCTS := $(if $(findstring gcc,$(notdir $(CC))),$(if $(findstring x86_64,$(shell $(CC) -dumpmachine)), \
-	-mmemset-strategy=$(VECTORS) -mmemcpy-strategy=$(VECTORS)))
+STRUCTS_x86_64 := $(if $(findstring gcc,$(notdir $(CC))),-mmemset-strategy=$(VECTORS) -mmemcpy-strategy=$(VECTORS))
+CPU_x86_64 := -fcf-protection=full
+# char is unsigned on arm64 by default. Make it signed, as it is where the tests run.
+CPU_aarch64 := -mbranch-protection=standard -fsigned-char
 HARDENED := -D_FORTIFY_SOURCE=3 -fstack-protector-strong -fstack-clash-protection \
-	-fcf-protection=full -ftrivial-auto-var-init=zero -fPIE $(STRUCTS)
+	$(CPU_$(ARCHITECTURE)) -ftrivial-auto-var-init=zero -fPIE $(STRUCTS_$(ARCHITECTURE))
 # Lines for a backtrace. Where variables are is told by the build with sanitizers, and takes gcc long.
 FLAGS_release := -g1 -O2 $(HARDENED)
 FLAGS_lto := -g1 -O3 $(HARDENED) $(LTO)
@@ -132,7 +143,7 @@ $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
 	@echo "  CC    $(1) $$<"
 	@$$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(call extra_flags,$$<) \
-		$$(if $$(filter tests/unit/%,$$<),$$(UNIT_$(1))) -c $$< -o $$@
+		$$(if $$(filter tests/unit/%,$$<),$$(UNIT_$(1))) -c $$< -o $$@ $$(SAVE_WARNINGS)
 
 $(BUILD)/$(1)/obj/%.o: %.S $(wildcard src/ui/* src/edge/resp/*.lua) $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
@@ -159,8 +170,8 @@ $(BUILD)/$(1)/libtest.a: $$(LIBTEST_$(1)) $(BUILD)/$(1)/libtest.list
 $(BUILD)/$(1)/%.a:
 	@echo "  AR    $$@"
 	@rm -f $$@
-	@ar rcD $$@ $$(filter %.o,$$^)
-$(BUILD)/$(1)/flags.list: OBJECTS = $$(CC_$(1)) $$(COMMON) $$(WARNINGS) $$(FLAGS_$(1)) $$(UNIT_$(1))
+	@$$(AR) rcD $$(AR_$(1)) $$@ $$(filter %.o,$$^)
+$(BUILD)/$(1)/flags.list: OBJECTS = $$(CC_$(1)) $$(COMMON) $$(filter-out -Werror,$$(WARNINGS)) $$(FLAGS_$(1)) $$(UNIT_$(1))
 $(BUILD)/$(1)/libcore.list: OBJECTS = $$(LIBCORE_$(1))
 $(BUILD)/$(1)/libhost.list: OBJECTS = $$(LIBHOST_$(1))
 $(BUILD)/$(1)/libcli.list: OBJECTS = $$(LIBCLI_$(1))
@@ -199,7 +210,7 @@ $(BUILD)/lto/obj/$(1)/folder.c: FORCE
 $(BUILD)/lto/obj/$(1)/folder.o: $(BUILD)/lto/obj/$(1)/folder.c $(BUILD)/lto/flags.list
 	@echo "  CC    lto $(1)"
 	@$$(CC_lto) $$(COMMON) $$(WARNINGS) $$(FLAGS_lto) -iquote . -ffile-prefix-map=./= \
-		$$(call extra_flags,$(1)/) -c $$< -o $$@
+		$$(call extra_flags,$(1)/) -c $$< -o $$@ $$(SAVE_WARNINGS)
 $(BUILD)/lto/obj/$(1)/folder.ok: $(BUILD)/lto/obj/$(1)/folder.c $(wildcard $(1)/*.c)
 	@$$(CC_lto) $$(filter-out -M%,$$(COMMON)) -iquote . $$(call extra_flags,$(1)/) -fsyntax-only $$< && touch $$@
 endef
@@ -268,9 +279,22 @@ include $(wildcard src/client/rules.mk) $(wildcard tests/*/rules.mk configs/rule
 check-builds: $(CHECK_BUILDS)
 
 check_item = '$(1):$(or $(LIMIT_$(1)),600)=$(SELF) $(1)'
+check quick: export WERROR := -Werror
 check: deps ## everything; the last line is `N passed, N failed`
 	@$(RUN) -v $(foreach s,$(CHECK_BESIDE),-b $(call check_item,$(s))) \
 		'build:$(LIMIT_build)=$(SELF) -j$(JOBS) check-builds' $(foreach s,$(CHECK_STEPS),$(call check_item,$(s)))
+
+# tidy needs the release objects anyway, and tests run several times faster without sanitizers.
+.PHONY: quick quick-steps quick-builds
+quick: ## tidy, unit tests of changed modules and a short simulation; SINCE=commit
+	@changed=$$(tests/changed-modules $(SINCE)) && $(SELF) SAN=0 LTO= CHANGED="$$(echo $$changed)" quick-steps
+QUICK_MODULES := $(filter $(CHANGED),$(UNIT_ROOMS))
+quick-builds: $(BUILD)/release/simtest $(foreach m,$(QUICK_MODULES),$(UNIT_$(m)))
+quick-steps:
+	@echo 'changed modules: $(or $(QUICK_MODULES),none)'
+	@$(SELF) -j$(JOBS) quick-builds || { echo '0 passed, 1 failed'; false; }
+	@$(RUN) -j $(JOBS) $(call check_item,tidy) 'sim=$(BUILD)/release/simtest --seeds 1-20' \
+		$(foreach m,$(QUICK_MODULES),$(call unit_items,$(m),%))
 
 MISSING_TARGETS := $(filter-out $(PROVIDES),bench fuzz chaos soak mutants)
 $(MISSING_TARGETS):
@@ -295,4 +319,6 @@ clean: ## remove $(BUILD)
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-14s %s\n", $$1, $$2}' $(filter-out %.d,$(MAKEFILE_LIST))
 
--include $(shell find -H $(BUILD) \( -path $(BUILD)/roots -o -path $(BUILD)/old \) -prune -o -name '*.d' -type f -print 2>/dev/null)
+find_built = $(shell find -H $(BUILD) \( -path $(BUILD)/roots -o -path $(BUILD)/old \) -prune -o $(1) -type f -print 2>/dev/null)
+$(if $(WERROR),$(basename $(call find_built,-name '*.warnings' -size +0))): FORCE
+-include $(call find_built,-name '*.d')

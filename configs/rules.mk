@@ -3,7 +3,6 @@
 #   DEB_VERSION=        of the Debian package, if not that of the programs
 ETC := $(if $(filter /usr /usr/local,$(PREFIX)),/etc,$(PREFIX)/etc)
 DEB_VERSION ?= $(VERSION)
-ARCHITECTURE := $(shell uname -m)
 DEB := $(BUILD)/deb
 TAR := gossamer-$(VERSION)-linux-$(ARCHITECTURE)
 MANUAL := $(addprefix $(BUILD)/share/,gossamer.1 gossamerd.8 $(foreach s,bash zsh fish,complete.$(s) daemon.$(s)))

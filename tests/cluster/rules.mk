@@ -16,7 +16,7 @@ $(CLUSTER_TESTS): $(BUILD)/$(FLAVOR)/test/cluster/%: $(BUILD)/$(FLAVOR)/obj/test
 $(CLUSTER_SHIM): tests/cluster/eio_shim.c
 	@mkdir -p $(@D)
 	@echo "  CC    $@"
-	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl
+	@$(CC) -std=c11 -D_GNU_SOURCE $(WARNINGS) -O1 -fPIC -shared $< -o $@ -ldl $(SAVE_WARNINGS)
 
 .PHONY: cluster
 cluster: $(CLUSTER_TESTS) $(CLUSTER_SHIM) $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer all ## real daemons: kill, restart, partition, grow, faults
