@@ -42,7 +42,7 @@ static void bit_keep(struct redis_call *call, struct slice text)
         redis_put(call, REDIS_STRING, text);
 }
 
-static void bit_set(struct redis_call *call)
+void redis_cmd_setbit(struct redis_call *call)
 {
     struct slice text;
     int64_t offset, bit;
@@ -62,7 +62,7 @@ static void bit_set(struct redis_call *call)
     bit_keep(call, text);
 }
 
-static void bit_get(struct redis_call *call)
+void redis_cmd_getbit(struct redis_call *call)
 {
     int64_t offset;
 
@@ -121,7 +121,7 @@ static int bit_sum(unsigned byte)
     return (int)((byte & 15) + (byte >> 4));
 }
 
-static void bit_count(struct redis_call *call)
+void redis_cmd_bitcount(struct redis_call *call)
 {
     struct slice text = call->value->body;
     struct bit_part part;
@@ -149,7 +149,7 @@ static void bit_count(struct redis_call *call)
     reply_number(call, count);
 }
 
-static void bit_pos(struct redis_call *call)
+void redis_cmd_bitpos(struct redis_call *call)
 {
     struct slice text = call->value->body;
     uint8_t without;
@@ -302,7 +302,7 @@ static void bit_run_step(struct redis_call *call, const struct bit_step *step, s
     }
 }
 
-static void bit_field(struct redis_call *call)
+void redis_cmd_bitfield(struct redis_call *call)
 {
     bool only_reads = redis_word(call->args[0], "bitfield_ro"), writes = false;
     struct slice text = call->value->body;
@@ -342,13 +342,3 @@ static void bit_field(struct redis_call *call)
     if (writes)
         bit_keep(call, text);
 }
-
-const struct redis_command REDIS_BITS[] = {
-    {"bitcount", -2, 0, bit_count},
-    {"bitfield", -2, REDIS_WRITES, bit_field},
-    {"bitfield_ro", -2, 0, bit_field},
-    {"bitpos", -3, 0, bit_pos},
-    {"getbit", 3, 0, bit_get},
-    {"setbit", 4, REDIS_WRITES, bit_set},
-    {NULL, 0, 0, NULL},
-};

@@ -57,7 +57,7 @@ static struct earth_place geo_score_place(double score)
 /* --- one place, or some */
 
 /* GEOADD is ZADD with other arguments. */
-static void geo_add(struct redis_call *call)
+void redis_cmd_geoadd(struct redis_call *call)
 {
     const struct slice *args = call->args;
     uint32_t count = call->count, at = 2, into;
@@ -85,7 +85,7 @@ static void geo_add(struct redis_call *call)
     }
     call->args = as;
     call->count = into;
-    zset_zadd(call);
+    redis_cmd_zadd(call);
     call->args = args;
     call->count = count;
 }
@@ -98,7 +98,7 @@ static void geo_tell_distance(struct redis_call *call, double distance)
     reply_bulk(call, slice_text(text));
 }
 
-static void geo_dist(struct redis_call *call)
+void redis_cmd_geodist(struct redis_call *call)
 {
     struct redis_parts zset;
     double metres = 1, a, b;
@@ -134,7 +134,7 @@ static void geo_tell_place(struct redis_call *call, struct earth_place place)
     geo_tell_degrees(call, place.latitude);
 }
 
-static void geo_pos(struct redis_call *call)
+void redis_cmd_geopos(struct redis_call *call)
 {
     struct redis_parts zset;
     double score;
@@ -150,7 +150,7 @@ static void geo_pos(struct redis_call *call)
 }
 
 /* Geohashes of others go from pole to pole; 52 bits are ten letters, and they have eleven. */
-static void geo_hash(struct redis_call *call)
+void redis_cmd_geohash(struct redis_call *call)
 {
     static const char letters[] = "0123456789bcdefghjkmnpqrstuvwxyz";
     struct redis_parts zset;
@@ -475,7 +475,7 @@ static void geo_run(struct redis_call *call, struct geo_search *search, uint32_t
         geo_find(call, search);
 }
 
-static void geo_search(struct redis_call *call)
+void redis_cmd_geosearch(struct redis_call *call)
 {
     struct geo_search search = {.metres = 1, .has = geo_keeps(call)};
 
@@ -483,7 +483,7 @@ static void geo_search(struct redis_call *call)
         geo_run(call, &search, 2, false);
 }
 
-static void geo_radius(struct redis_call *call)
+void redis_cmd_georadius(struct redis_call *call)
 {
     struct geo_search search = {.metres = 1, .has = geo_keeps(call)};
 
@@ -492,7 +492,7 @@ static void geo_radius(struct redis_call *call)
         geo_run(call, &search, 6, true);
 }
 
-static void geo_radius_by_member(struct redis_call *call)
+void redis_cmd_georadiusbymember(struct redis_call *call)
 {
     struct geo_search search = {.metres = 1, .has = GEO_BY_RADIUS | geo_keeps(call)};
 
@@ -500,19 +500,3 @@ static void geo_radius_by_member(struct redis_call *call)
         (search.zset.seqs[0].count == 0 || geo_read_radius(call, 3, &search)))
         geo_run(call, &search, 5, true);
 }
-
-const struct redis_command REDIS_PLACES[] = {
-    {"geoadd", -5, REDIS_WRITES, geo_add},
-    {"geodist", -4, 0, geo_dist},
-    {"geohash", -2, 0, geo_hash},
-    {"geopos", -2, 0, geo_pos},
-    {"georadius", -6, 0, geo_radius},
-    {"georadius_ro", -6, 0, geo_radius},
-    {"georadiusbymember", -5, 0, geo_radius_by_member},
-    {"georadiusbymember_ro", -5, 0, geo_radius_by_member},
-    {"georadiusbymemberof", -5, 0, geo_radius_by_member},
-    {"georadiusof", -6, 0, geo_radius},
-    {"geosearch", -7, 0, geo_search},
-    {"geosearchof", -7, 0, geo_search},
-    {NULL, 0, 0, NULL},
-};

@@ -40,17 +40,17 @@ static void hash_set_all(struct redis_call *call, bool is_old)
         reply_number(call, count);
 }
 
-static void hash_set(struct redis_call *call)
+void redis_cmd_hset(struct redis_call *call)
 {
     hash_set_all(call, false);
 }
 
-static void hash_mset(struct redis_call *call)
+void redis_cmd_hmset(struct redis_call *call)
 {
     hash_set_all(call, true);
 }
 
-static void hash_setnx(struct redis_call *call)
+void redis_cmd_hsetnx(struct redis_call *call)
 {
     struct redis_parts hash;
     struct redis_at at;
@@ -99,22 +99,22 @@ static void hash_tell_is(struct redis_call *call, const struct slice *item)
     reply_number(call, item != NULL);
 }
 
-static void hash_get(struct redis_call *call)
+void redis_cmd_hget(struct redis_call *call)
 {
     hash_look(call, hash_tell);
 }
 
-static void hash_strlen(struct redis_call *call)
+void redis_cmd_hstrlen(struct redis_call *call)
 {
     hash_look(call, hash_tell_size);
 }
 
-static void hash_exists(struct redis_call *call)
+void redis_cmd_hexists(struct redis_call *call)
 {
     hash_look(call, hash_tell_is);
 }
 
-static void hash_len(struct redis_call *call)
+void redis_cmd_hlen(struct redis_call *call)
 {
     struct redis_parts hash;
 
@@ -122,7 +122,7 @@ static void hash_len(struct redis_call *call)
         reply_number(call, (int64_t)hash.seqs[0].count);
 }
 
-static void hash_del(struct redis_call *call)
+void redis_cmd_hdel(struct redis_call *call)
 {
     struct redis_parts hash;
     struct redis_at at;
@@ -162,34 +162,34 @@ static void hash_tell_all(struct redis_call *call, bool has_fields, bool has_ite
     }
 }
 
-static void hash_getall(struct redis_call *call)
+void redis_cmd_hgetall(struct redis_call *call)
 {
     hash_tell_all(call, true, true);
 }
 
-static void hash_keys(struct redis_call *call)
+void redis_cmd_hkeys(struct redis_call *call)
 {
     hash_tell_all(call, true, false);
 }
 
-static void hash_vals(struct redis_call *call)
+void redis_cmd_hvals(struct redis_call *call)
 {
     hash_tell_all(call, false, true);
 }
 
-static void hash_scan(struct redis_call *call)
+void redis_cmd_hscan(struct redis_call *call)
 {
     redis_scan(call, REDIS_HASH, reply_bulk);
 }
 
-static void hash_randfield(struct redis_call *call)
+void redis_cmd_hrandfield(struct redis_call *call)
 {
     redis_lot(call, REDIS_HASH, OPTION_WITHVALUES, reply_bulk);
 }
 
 /* --- numbers */
 
-static void hash_incrby(struct redis_call *call)
+void redis_cmd_hincrby(struct redis_call *call)
 {
     struct redis_parts hash;
     struct redis_at at;
@@ -210,7 +210,7 @@ static void hash_incrby(struct redis_call *call)
     reply_number(call, sum);
 }
 
-static void hash_incrbyfloat(struct redis_call *call)
+void redis_cmd_hincrbyfloat(struct redis_call *call)
 {
     struct redis_parts hash;
     struct redis_at at;
@@ -238,23 +238,3 @@ static void hash_incrbyfloat(struct redis_call *call)
     redis_close(call, &hash);
     reply_bulk(call, sum);
 }
-
-const struct redis_command REDIS_HASHES[] = {
-    {"hdel", -3, REDIS_WRITES, hash_del},
-    {"hexists", 3, 0, hash_exists},
-    {"hget", 3, 0, hash_get},
-    {"hgetall", 2, 0, hash_getall},
-    {"hincrby", 4, REDIS_WRITES, hash_incrby},
-    {"hincrbyfloat", 4, REDIS_WRITES, hash_incrbyfloat},
-    {"hkeys", 2, 0, hash_keys},
-    {"hlen", 2, 0, hash_len},
-    {"hmget", -3, 0, hash_get},
-    {"hmset", -4, REDIS_WRITES, hash_mset},
-    {"hrandfield", -2, 0, hash_randfield},
-    {"hscan", -3, 0, hash_scan},
-    {"hset", -4, REDIS_WRITES, hash_set},
-    {"hsetnx", 4, REDIS_WRITES, hash_setnx},
-    {"hstrlen", 3, 0, hash_strlen},
-    {"hvals", 2, 0, hash_vals},
-    {NULL, 0, 0, NULL},
-};

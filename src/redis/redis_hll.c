@@ -221,7 +221,7 @@ static int64_t hll_count(const struct hll *hll)
 
 /* --- commands */
 
-static void hll_pfadd(struct redis_call *call)
+void redis_cmd_pfadd(struct redis_call *call)
 {
     bool is_new = call->value->type == REDIS_NONE, is_changed = false;
     struct hll *hll = hll_open(call);
@@ -253,7 +253,7 @@ static bool hll_join(struct redis_call *call, struct hll *hll)
     return true;
 }
 
-static void hll_pfcount(struct redis_call *call)
+void redis_cmd_pfcount(struct redis_call *call)
 {
     struct hll *hll = hll_open(call);
 
@@ -261,7 +261,7 @@ static void hll_pfcount(struct redis_call *call)
         reply_number(call, hll_count(hll));
 }
 
-static void hll_pfjoin(struct redis_call *call)
+void redis_cmd_pfjoin(struct redis_call *call)
 {
     struct hll *hll = hll_open(call);
 
@@ -271,7 +271,7 @@ static void hll_pfjoin(struct redis_call *call)
     reply_text(call, "+OK\r\n");
 }
 
-static void hll_pftext(struct redis_call *call)
+void redis_cmd_pftext(struct redis_call *call)
 {
     if (!hll_open(call))
         return;
@@ -283,11 +283,3 @@ static void hll_pftext(struct redis_call *call)
 
 /* PFCOUNT and PFMERGE of several keys are made of the last three (programs.lua): the texts of the
  * other keys are arguments, '' where there is none. */
-const struct redis_command REDIS_HLLS[] = {
-    {"pfadd", -2, REDIS_WRITES, hll_pfadd},
-    {"pfcount", 2, 0, hll_pfcount},
-    {"pfjoin", -2, REDIS_WRITES, hll_pfjoin},
-    {"pfjoined", -2, 0, hll_pfcount},
-    {"pftext", 2, 0, hll_pftext},
-    {NULL, 0, 0, NULL},
-};

@@ -284,7 +284,7 @@ static bool join_open(struct join *join)
     return true;
 }
 
-static void join_joined(struct redis_call *call)
+void redis_cmd_joined(struct redis_call *call)
 {
     struct join join = {.call = call};
     uint64_t total = 0;
@@ -318,7 +318,7 @@ static void join_joined(struct redis_call *call)
 }
 
 /* Of a sorted set the first sequence is enough, which is a hash of scores. */
-static void join_joins(struct redis_call *call)
+void redis_cmd_joins(struct redis_call *call)
 {
     struct redis_value value = *call->value;
     struct redis_call aside = *call;
@@ -336,9 +336,3 @@ static void join_joins(struct redis_call *call)
     }
     redis_tell_dump(call, &value);
 }
-
-const struct redis_command REDIS_JOINS[] = {
-    {"joined", -5, 0, join_joined},
-    {"joins", 3, 0, join_joins},
-    {NULL, 0, 0, NULL},
-};

@@ -8,13 +8,13 @@ static bool key_is(const struct redis_call *call)
     return call->value->type != REDIS_NONE;
 }
 
-static void key_del(struct redis_call *call)
+void redis_cmd_del(struct redis_call *call)
 {
     reply_number(call, key_is(call));
     redis_drop(call);
 }
 
-static void key_exists(struct redis_call *call)
+void redis_cmd_exists(struct redis_call *call)
 {
     reply_number(call, key_is(call));
 }
@@ -24,7 +24,7 @@ static const char *const NAMES[REDIS_TYPES] = {
     [REDIS_HASH] = "hash",    [REDIS_ZSET] = "zset", [REDIS_STREAM] = "stream",
     [REDIS_STRING] = "string"};
 
-static void key_type(struct redis_call *call)
+void redis_cmd_type(struct redis_call *call)
 {
     reply_text(call, "+");
     reply_text(call, NAMES[call->value->type]);
@@ -81,27 +81,27 @@ static void key_expire_at(struct redis_call *call, unsigned unit)
     reply_number(call, 1);
 }
 
-static void key_expire(struct redis_call *call)
+void redis_cmd_expire(struct redis_call *call)
 {
     key_expire_at(call, OPTION_EX);
 }
 
-static void key_pexpire(struct redis_call *call)
+void redis_cmd_pexpire(struct redis_call *call)
 {
     key_expire_at(call, OPTION_PX);
 }
 
-static void key_expireat(struct redis_call *call)
+void redis_cmd_expireat(struct redis_call *call)
 {
     key_expire_at(call, OPTION_EXAT);
 }
 
-static void key_pexpireat(struct redis_call *call)
+void redis_cmd_pexpireat(struct redis_call *call)
 {
     key_expire_at(call, OPTION_PXAT);
 }
 
-static void key_persist(struct redis_call *call)
+void redis_cmd_persist(struct redis_call *call)
 {
     bool ends = key_is(call) && call->value->expires > 0;
 
@@ -123,22 +123,22 @@ static void key_tell_end(struct redis_call *call, uint64_t from, unsigned unit)
         reply_number(call, (int64_t)((ends > from ? ends - from : 0) + unit / 2) / unit);
 }
 
-static void key_ttl(struct redis_call *call)
+void redis_cmd_ttl(struct redis_call *call)
 {
     key_tell_end(call, call->edit->wall_ms, 1000);
 }
 
-static void key_pttl(struct redis_call *call)
+void redis_cmd_pttl(struct redis_call *call)
 {
     key_tell_end(call, call->edit->wall_ms, 1);
 }
 
-static void key_expiretime(struct redis_call *call)
+void redis_cmd_expiretime(struct redis_call *call)
 {
     key_tell_end(call, 0, 1000);
 }
 
-static void key_pexpiretime(struct redis_call *call)
+void redis_cmd_pexpiretime(struct redis_call *call)
 {
     key_tell_end(call, 0, 1);
 }
@@ -169,13 +169,13 @@ void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
     reply_bulk(call, slice_of(room, DUMP_SIZE + body.size));
 }
 
-static void key_dump(struct redis_call *call)
+void redis_cmd_dump(struct redis_call *call)
 {
     redis_tell_dump(call, call->value);
 }
 
 /* The same for peers that run scripts on copies: no page is read for that. */
-static void key_drafted(struct redis_call *call)
+void redis_cmd_drafted(struct redis_call *call)
 {
     const struct redis_value *value = call->value;
 
@@ -217,7 +217,7 @@ enum redis_type redis_dumped(const struct redis_call *call, struct slice *bytes)
     return type != REDIS_NONE && redis_is_sound(call, type, *bytes) ? type : REDIS_NONE;
 }
 
-static void key_restore(struct redis_call *call)
+void redis_cmd_restore(struct redis_call *call)
 {
     struct slice bytes = call->args[3];
     bool replaces = false, is_time = false;
@@ -303,7 +303,7 @@ static const char *key_encoding(struct redis_call *call)
     return "stream";
 }
 
-static void key_object(struct redis_call *call)
+void redis_cmd_object(struct redis_call *call)
 {
     static const char *const words[] = {"encoding", "refcount", "idletime", "freq"};
     char why[200] = "";
@@ -340,7 +340,7 @@ static void key_object(struct redis_call *call)
 }
 
 /* MEMORY USAGE key, as scripts ask for it: the bytes of the key and of what it holds. */
-static void key_memory(struct redis_call *call)
+void redis_cmd_memory(struct redis_call *call)
 {
     enum redis_type type = call->value->type;
     uint64_t size = call->args[2].size + call->value->body.size;
@@ -364,26 +364,3 @@ static void key_memory(struct redis_call *call)
     }
     reply_number(call, (int64_t)size);
 }
-
-const struct redis_command REDIS_KEYS[] = {
-    {"del", 2, REDIS_WRITES, key_del},
-    {"drafted", 2, 0, key_drafted},
-    {"dump", 2, 0, key_dump},
-    {"exists", 2, 0, key_exists},
-    {"expire", -3, REDIS_WRITES, key_expire},
-    {"expireat", -3, REDIS_WRITES, key_expireat},
-    {"expiretime", 2, 0, key_expiretime},
-    {"memory", -3, REDIS_KEY_2, key_memory},
-    {"object", -3, REDIS_KEY_2, key_object},
-    {"persist", 2, REDIS_WRITES, key_persist},
-    {"pexpire", -3, REDIS_WRITES, key_pexpire},
-    {"pexpireat", -3, REDIS_WRITES, key_pexpireat},
-    {"pexpiretime", 2, 0, key_pexpiretime},
-    {"pttl", 2, 0, key_pttl},
-    {"restore", -4, REDIS_WRITES, key_restore},
-    {"touch", 2, 0, key_exists},
-    {"ttl", 2, 0, key_ttl},
-    {"type", 2, 0, key_type},
-    {"unlink", 2, REDIS_WRITES, key_del},
-    {NULL, 0, 0, NULL},
-};

@@ -31,22 +31,22 @@ static void list_push(struct redis_call *call, bool is_right, bool is_old)
     reply_number(call, (int64_t)seq->count);
 }
 
-static void list_lpush(struct redis_call *call)
+void redis_cmd_lpush(struct redis_call *call)
 {
     list_push(call, false, false);
 }
 
-static void list_rpush(struct redis_call *call)
+void redis_cmd_rpush(struct redis_call *call)
 {
     list_push(call, true, false);
 }
 
-static void list_lpushx(struct redis_call *call)
+void redis_cmd_lpushx(struct redis_call *call)
 {
     list_push(call, false, true);
 }
 
-static void list_rpushx(struct redis_call *call)
+void redis_cmd_rpushx(struct redis_call *call)
 {
     list_push(call, true, true);
 }
@@ -95,19 +95,19 @@ static void list_pop(struct redis_call *call, bool is_right)
     redis_close(call, &list);
 }
 
-static void list_lpop(struct redis_call *call)
+void redis_cmd_lpop(struct redis_call *call)
 {
     list_pop(call, false);
 }
 
-static void list_rpop(struct redis_call *call)
+void redis_cmd_rpop(struct redis_call *call)
 {
     list_pop(call, true);
 }
 
 /* --- places */
 
-static void list_len(struct redis_call *call)
+void redis_cmd_llen(struct redis_call *call)
 {
     struct redis_parts list;
 
@@ -125,7 +125,7 @@ static bool list_at(const struct redis_seq *seq, int64_t index, struct redis_at 
     return redis_seq_read(seq, at);
 }
 
-static void list_index(struct redis_call *call)
+void redis_cmd_lindex(struct redis_call *call)
 {
     struct redis_parts list;
     struct redis_at at;
@@ -139,7 +139,7 @@ static void list_index(struct redis_call *call)
         reply_null(call);
 }
 
-static void list_set(struct redis_call *call)
+void redis_cmd_lset(struct redis_call *call)
 {
     struct redis_parts list;
     struct redis_at at;
@@ -182,7 +182,7 @@ static bool list_part(struct redis_call *call, struct redis_parts *list, uint64_
     return true;
 }
 
-static void list_range(struct redis_call *call)
+void redis_cmd_lrange(struct redis_call *call)
 {
     struct redis_parts list;
     struct redis_at at;
@@ -200,7 +200,7 @@ static void list_range(struct redis_call *call)
     }
 }
 
-static void list_trim(struct redis_call *call)
+void redis_cmd_ltrim(struct redis_call *call)
 {
     struct redis_parts list;
     struct redis_seq *seq = &list.seqs[0];
@@ -230,7 +230,7 @@ static bool list_step(const struct redis_seq *seq, struct redis_at *at, bool is_
     return redis_seq_read(seq, at);
 }
 
-static void list_insert(struct redis_call *call)
+void redis_cmd_linsert(struct redis_call *call)
 {
     bool is_after = redis_word(call->args[2], "after");
     struct redis_parts list;
@@ -256,7 +256,7 @@ static void list_insert(struct redis_call *call)
     reply_number(call, (int64_t)seq->count);
 }
 
-static void list_rem(struct redis_call *call)
+void redis_cmd_lrem(struct redis_call *call)
 {
     struct redis_parts list;
     struct redis_seq *seq = &list.seqs[0];
@@ -334,7 +334,7 @@ static uint64_t list_search(struct redis_call *call, const struct redis_seq *seq
     return matches;
 }
 
-static void list_pos(struct redis_call *call)
+void redis_cmd_lpos(struct redis_call *call)
 {
     struct list_search search = {.rank = 1, .count = -1};
     struct redis_parts list;
@@ -353,21 +353,3 @@ static void list_pos(struct redis_call *call)
     if (matches > 0)
         (void)list_search(call, &list.seqs[0], &search, true);
 }
-
-const struct redis_command REDIS_LISTS[] = {
-    {"lindex", 3, 0, list_index},
-    {"linsert", 5, REDIS_WRITES, list_insert},
-    {"llen", 2, 0, list_len},
-    {"lpop", -2, REDIS_WRITES, list_lpop},
-    {"lpos", -3, 0, list_pos},
-    {"lpush", -3, REDIS_WRITES, list_lpush},
-    {"lpushx", -3, REDIS_WRITES, list_lpushx},
-    {"lrange", 4, 0, list_range},
-    {"lrem", 4, REDIS_WRITES, list_rem},
-    {"lset", 4, REDIS_WRITES, list_set},
-    {"ltrim", 4, REDIS_WRITES, list_trim},
-    {"rpop", -2, REDIS_WRITES, list_rpop},
-    {"rpush", -3, REDIS_WRITES, list_rpush},
-    {"rpushx", -3, REDIS_WRITES, list_rpushx},
-    {NULL, 0, 0, NULL},
-};

@@ -42,19 +42,9 @@ uint64_t redis_call_measure(struct redis_call *call);
  * it asks for something else, and has changed nothing. */
 bool redis_script(struct redis_call *call);
 
-#define REDIS_WRITES 1u
-#define REDIS_KEY_2 2u /* the key is args[2]: XGROUP CREATE key */
-/* A row of the table in redis_table.c. Each group of commands has a list of its own. */
-struct redis_command {
-    const char *name;
-    int arity; /* arguments with the name; negative: at least so many */
-    unsigned does;
-    void (*run)(struct redis_call *call);
-};
-extern const struct redis_command REDIS_KEYS[], REDIS_STRINGS[], REDIS_HASHES[], REDIS_LISTS[],
-    REDIS_SETS[], REDIS_ZSETS[], REDIS_ZSET_RANGES[], REDIS_BITS[], REDIS_PLACES[], REDIS_HLLS[],
-    REDIS_JOINS[], REDIS_SORTS[], REDIS_TEXTS[], REDIS_STREAMS[], REDIS_STREAM_GROUPS[],
-    REDIS_STREAM_CLAIMS[], REDIS_STREAM_INFOS[];
+/* Declares the handler of every command. */
+#define HANDLER(name, arity, scope, form, handler) void handler(struct redis_call *call);
+#include "redis_commands.def"
 
 /* --- redis_value.c */
 /* redis_room returns uncleared bytes that live as long as the value. */
@@ -274,5 +264,7 @@ bool redis_double(struct slice text, double *number);
 uint64_t redis_draw(const struct redis_call *call, uint64_t turn, uint64_t bound);
 /* redis_word compares an argument with a word in lower case. */
 bool redis_word(struct slice text, const char *word);
+/* redis_word_compare orders the two as strcasecmp does. */
+int redis_word_compare(struct slice text, const char *word);
 
 #endif

@@ -6,7 +6,7 @@ static bool set_open(struct redis_call *call, struct redis_parts *parts)
     return redis_open(call, REDIS_SET, parts);
 }
 
-static void set_add(struct redis_call *call)
+void redis_cmd_sadd(struct redis_call *call)
 {
     struct redis_parts set;
     struct redis_at at;
@@ -25,7 +25,7 @@ static void set_add(struct redis_call *call)
     reply_number(call, count);
 }
 
-static void set_rem(struct redis_call *call)
+void redis_cmd_srem(struct redis_call *call)
 {
     struct redis_parts set;
     struct redis_at at;
@@ -44,7 +44,7 @@ static void set_rem(struct redis_call *call)
     reply_number(call, count);
 }
 
-static void set_is_member(struct redis_call *call)
+void redis_cmd_sismember(struct redis_call *call)
 {
     struct redis_parts set;
     struct redis_at at;
@@ -57,7 +57,7 @@ static void set_is_member(struct redis_call *call)
         reply_number(call, redis_seq_find(&set.seqs[0], call->args[i], &at));
 }
 
-static void set_members(struct redis_call *call)
+void redis_cmd_smembers(struct redis_call *call)
 {
     struct redis_parts set;
     struct redis_at at = {0};
@@ -69,7 +69,7 @@ static void set_members(struct redis_call *call)
         reply_bulk(call, at.key);
 }
 
-static void set_card(struct redis_call *call)
+void redis_cmd_scard(struct redis_call *call)
 {
     struct redis_parts set;
 
@@ -77,14 +77,14 @@ static void set_card(struct redis_call *call)
         reply_number(call, (int64_t)set.seqs[0].count);
 }
 
-static void set_scan(struct redis_call *call)
+void redis_cmd_sscan(struct redis_call *call)
 {
     redis_scan(call, REDIS_SET, NULL);
 }
 
 /* --- by lot */
 
-static void set_pop(struct redis_call *call)
+void redis_cmd_spop(struct redis_call *call)
 {
     struct redis_parts set;
     struct redis_at at;
@@ -118,23 +118,10 @@ static void set_pop(struct redis_call *call)
     redis_close(call, &set);
 }
 
-static void set_randmember(struct redis_call *call)
+void redis_cmd_srandmember(struct redis_call *call)
 {
     if (call->count > 3)
         reply_error(call, REPLY_SYNTAX);
     else
         redis_lot(call, REDIS_SET, 0, NULL);
 }
-
-const struct redis_command REDIS_SETS[] = {
-    {"sadd", -3, REDIS_WRITES, set_add},
-    {"scard", 2, 0, set_card},
-    {"sismember", 3, 0, set_is_member},
-    {"smembers", 2, 0, set_members},
-    {"smismember", -3, 0, set_is_member},
-    {"spop", -2, REDIS_WRITES, set_pop},
-    {"srandmember", -2, 0, set_randmember},
-    {"srem", -3, REDIS_WRITES, set_rem},
-    {"sscan", -3, 0, set_scan},
-    {NULL, 0, 0, NULL},
-};

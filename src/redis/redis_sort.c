@@ -145,7 +145,7 @@ static void sort_tell(struct redis_call *call, const struct sort *sort, uint64_t
         redis_aside_tell(call, aside);
 }
 
-static void sort_sorted(struct redis_call *call)
+void redis_cmd_sorted(struct redis_call *call)
 {
     struct sort sort = {.count = 0};
     uint64_t from, count;
@@ -164,8 +164,3 @@ static void sort_sorted(struct redis_call *call)
     count = sort.limit >= 0 && (uint64_t)sort.limit < count ? (uint64_t)sort.limit : count;
     sort_tell(call, &sort, from, count);
 }
-
-const struct redis_command REDIS_SORTS[] = {
-    {"sorted", -5, 0, sort_sorted},
-    {NULL, 0, 0, NULL},
-};

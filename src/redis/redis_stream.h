@@ -49,6 +49,13 @@ struct stream_pending {
     int64_t given, times; /* wall ms of the last time, and how often it was */
 };
 
+/* A subcommand of XGROUP or XINFO. A list of them ends with a NULL name. */
+struct stream_subcommand {
+    const char *name;
+    int arity; /* as in redis_commands.def */
+    void (*run)(struct redis_call *call);
+};
+
 /* --- redis_stream.c */
 /* stream_open takes the value apart; false: an error is replied. stream_close makes it the value
  * again. */
@@ -120,7 +127,8 @@ void stream_say_range(const struct stream *stream, const struct stream_range *ra
 /* stream_refuse replies an error with a name for each "%". stream_sub finds a subcommand and looks
  * whether it has as many arguments as it needs; NULL: an error is replied. */
 void stream_refuse(struct redis_call *call, const char *text, struct slice a, struct slice b);
-const struct redis_command *stream_sub(struct redis_call *call, const struct redis_command *subs);
+const struct stream_subcommand *stream_sub(struct redis_call *call,
+                                           const struct stream_subcommand *subs);
 void stream_refuse_sub(struct redis_call *call);
 
 /* --- redis_stream_group.c */

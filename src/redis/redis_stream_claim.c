@@ -98,7 +98,7 @@ static bool claim_options(struct redis_call *call, uint32_t index, struct claim 
     return true;
 }
 
-static void claim_claim(struct redis_call *call)
+void redis_cmd_xclaim(struct redis_call *call)
 {
     struct claim claim = {.times = -1, .given = -1};
     uint32_t end = 5;
@@ -171,7 +171,7 @@ static bool auto_next(const struct claim *claim, stream_id *id)
     return true;
 }
 
-static void claim_auto(struct redis_call *call)
+void redis_cmd_xautoclaim(struct redis_call *call)
 {
     struct claim claim = {.times = -1, .given = (int64_t)call->edit->wall_ms};
     int64_t most = 100, looks;
@@ -213,9 +213,3 @@ static void claim_auto(struct redis_call *call)
     if (taken_count > 0 || gone_count > 0)
         stream_close(&claim.stream);
 }
-
-const struct redis_command REDIS_STREAM_CLAIMS[] = {
-    {"xautoclaim", -6, REDIS_WRITES, claim_auto},
-    {"xclaim", -6, REDIS_WRITES, claim_claim},
-    {NULL, 0, 0, NULL},
-};

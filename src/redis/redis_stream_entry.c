@@ -93,7 +93,7 @@ static int64_t trim_make(struct stream *stream, const struct stream_trim *trim)
     return count;
 }
 
-static void entry_trim(struct redis_call *call)
+void redis_cmd_xtrim(struct redis_call *call)
 {
     struct stream_trim trim = {.limit = -1};
     struct stream stream;
@@ -190,7 +190,7 @@ static bool add_choose(const struct stream *stream, struct stream_add *add)
     return false;
 }
 
-static void entry_add(struct redis_call *call)
+void redis_cmd_xadd(struct redis_call *call)
 {
     struct stream_add add = {.trim.limit = -1};
     struct stream stream;
@@ -211,7 +211,7 @@ static void entry_add(struct redis_call *call)
 
 /* --- reading */
 
-static void entry_len(struct redis_call *call)
+void redis_cmd_xlen(struct redis_call *call)
 {
     struct stream stream;
 
@@ -246,18 +246,18 @@ static void entry_range_to(struct redis_call *call, bool is_back)
         stream_say_range(&stream, &range);
 }
 
-static void entry_range(struct redis_call *call)
+void redis_cmd_xrange(struct redis_call *call)
 {
     entry_range_to(call, false);
 }
 
-static void entry_revrange(struct redis_call *call)
+void redis_cmd_xrevrange(struct redis_call *call)
 {
     entry_range_to(call, true);
 }
 
 /* XLAST key: the last id that was ever there. */
-static void entry_last(struct redis_call *call)
+void redis_cmd_xlast(struct redis_call *call)
 {
     struct stream stream;
 
@@ -266,7 +266,7 @@ static void entry_last(struct redis_call *call)
 }
 
 /* XREADOF key [COUNT n] id: XREAD of one stream. */
-static void stream_tell_range(struct redis_call *call)
+void redis_cmd_xreadof(struct redis_call *call)
 {
     struct stream_range range = {.to = STREAM_ID_MAX};
     struct slice word = call->args[call->count - 1];
@@ -297,7 +297,7 @@ static void stream_tell_range(struct redis_call *call)
 
 /* --- the rest */
 
-static void entry_del(struct redis_call *call)
+void redis_cmd_xdel(struct redis_call *call)
 {
     struct stream stream;
     struct redis_at at;
@@ -348,7 +348,7 @@ static bool setid_read(struct redis_call *call, stream_id last, int64_t *added, 
     return true;
 }
 
-static void entry_setid(struct redis_call *call)
+void redis_cmd_xsetid(struct redis_call *call)
 {
     struct stream stream;
     int64_t added = -1;
@@ -377,16 +377,3 @@ static void entry_setid(struct redis_call *call)
     stream_close(&stream);
     reply_text(call, "+OK\r\n");
 }
-
-const struct redis_command REDIS_STREAMS[] = {
-    {"xadd", -5, REDIS_WRITES, entry_add},
-    {"xdel", -3, REDIS_WRITES, entry_del},
-    {"xlast", 2, 0, entry_last},
-    {"xlen", 2, 0, entry_len},
-    {"xrange", -4, 0, entry_range},
-    {"xreadof", -3, 0, stream_tell_range},
-    {"xrevrange", -4, 0, entry_revrange},
-    {"xsetid", -3, REDIS_WRITES, entry_setid},
-    {"xtrim", -4, REDIS_WRITES, entry_trim},
-    {NULL, 0, 0, NULL},
-};

@@ -183,17 +183,17 @@ static void group_delconsumer(struct redis_call *call)
     reply_number(call, (int64_t)count);
 }
 
-static void group_group(struct redis_call *call)
+void redis_cmd_xgroup(struct redis_call *call)
 {
-    static const struct redis_command subs[] = {
-        {"create", -5, 0, group_create},
-        {"createconsumer", 5, 0, group_createconsumer},
-        {"delconsumer", 5, 0, group_delconsumer},
-        {"destroy", 4, 0, group_destroy},
-        {"setid", -5, 0, group_setid},
-        {NULL, 0, 0, NULL},
+    static const struct stream_subcommand subs[] = {
+        {"create", -5, group_create},
+        {"createconsumer", 5, group_createconsumer},
+        {"delconsumer", 5, group_delconsumer},
+        {"destroy", 4, group_destroy},
+        {"setid", -5, group_setid},
+        {NULL, 0, NULL},
     };
-    const struct redis_command *sub = stream_sub(call, subs);
+    const struct stream_subcommand *sub = stream_sub(call, subs);
 
     if (sub)
         sub->run(call);
@@ -290,7 +290,7 @@ static bool read_options(struct redis_call *call, struct group_read *read)
     return true;
 }
 
-static void group_readgroup(struct redis_call *call)
+void redis_cmd_xreadgroupof(struct redis_call *call)
 {
     struct slice word = call->args[call->count - 1];
     stream_id from = STREAM_ID_MAX;
@@ -331,7 +331,7 @@ static void group_readgroup(struct redis_call *call)
 
 /* --- what is pending */
 
-static void group_ack(struct redis_call *call)
+void redis_cmd_xack(struct redis_call *call)
 {
     struct stream_group group;
     struct stream stream;
@@ -459,7 +459,7 @@ static bool pending_read(struct redis_call *call, struct pending_search *search,
     return true;
 }
 
-static void group_pending(struct redis_call *call)
+void redis_cmd_xpending(struct redis_call *call)
 {
     struct pending_search search = {.idle = 0};
     struct stream_consumer consumer;
@@ -492,12 +492,3 @@ static void group_pending(struct redis_call *call)
     reply_list(call, pending_list(call, &stream, &search, false));
     (void)pending_list(call, &stream, &search, true);
 }
-
-const struct redis_command REDIS_STREAM_GROUPS[] = {
-    {"xack", -4, REDIS_WRITES, group_ack},
-    {"xgroup", -2, REDIS_WRITES | REDIS_KEY_2, group_group},
-    {"xnews", -5, 0, group_readgroup},
-    {"xpending", -3, 0, group_pending},
-    {"xreadgroupof", -5, REDIS_WRITES, group_readgroup},
-    {NULL, 0, 0, NULL},
-};

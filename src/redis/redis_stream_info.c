@@ -267,21 +267,16 @@ static void info_stream(struct redis_call *call)
         info_short(&info);
 }
 
-static void info_info(struct redis_call *call)
+void redis_cmd_xinfo(struct redis_call *call)
 {
-    static const struct redis_command subs[] = {
-        {"consumers", 4, 0, info_consumers},
-        {"groups", 3, 0, info_groups},
-        {"stream", -3, 0, info_stream},
-        {NULL, 0, 0, NULL},
+    static const struct stream_subcommand subs[] = {
+        {"consumers", 4, info_consumers},
+        {"groups", 3, info_groups},
+        {"stream", -3, info_stream},
+        {NULL, 0, NULL},
     };
-    const struct redis_command *sub = stream_sub(call, subs);
+    const struct stream_subcommand *sub = stream_sub(call, subs);
 
     if (sub)
         sub->run(call);
 }
-
-const struct redis_command REDIS_STREAM_INFOS[] = {
-    {"xinfo", -2, REDIS_KEY_2, info_info},
-    {NULL, 0, 0, NULL},
-};

@@ -206,9 +206,10 @@ void stream_refuse_sub(struct redis_call *call)
                   call->args[1], say_upper(call));
 }
 
-const struct redis_command *stream_sub(struct redis_call *call, const struct redis_command *subs)
+const struct stream_subcommand *stream_sub(struct redis_call *call,
+                                           const struct stream_subcommand *subs)
 {
-    const struct redis_command *sub = subs;
+    const struct stream_subcommand *sub = subs;
 
     while (sub->name && !redis_word(call->args[1], sub->name))
         sub++;

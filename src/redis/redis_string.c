@@ -18,13 +18,13 @@ static void string_tell(struct redis_call *call)
         reply_null(call);
 }
 
-static void string_get(struct redis_call *call)
+void redis_cmd_get(struct redis_call *call)
 {
     if (redis_is(call, REDIS_STRING))
         string_tell(call);
 }
 
-static void string_strlen(struct redis_call *call)
+void redis_cmd_strlen(struct redis_call *call)
 {
     struct slice text;
 
@@ -32,7 +32,7 @@ static void string_strlen(struct redis_call *call)
         reply_number(call, (int64_t)text.size);
 }
 
-static void string_getrange(struct redis_call *call)
+void redis_cmd_getrange(struct redis_call *call)
 {
     struct slice text;
     int64_t from, to, size;
@@ -86,7 +86,7 @@ static bool string_set_options(struct redis_call *call, unsigned *has, uint64_t 
     return true;
 }
 
-static void string_set(struct redis_call *call)
+void redis_cmd_set(struct redis_call *call)
 {
     bool is_there = call->value->type != REDIS_NONE, is_barred;
     uint64_t when = 0, before = call->value->expires;
@@ -119,17 +119,17 @@ static void string_set_for(struct redis_call *call, unsigned unit)
     reply_text(call, "+OK\r\n");
 }
 
-static void string_setex(struct redis_call *call)
+void redis_cmd_setex(struct redis_call *call)
 {
     string_set_for(call, OPTION_EX);
 }
 
-static void string_psetex(struct redis_call *call)
+void redis_cmd_psetex(struct redis_call *call)
 {
     string_set_for(call, OPTION_PX);
 }
 
-static void string_setnx(struct redis_call *call)
+void redis_cmd_setnx(struct redis_call *call)
 {
     bool is_there = call->value->type != REDIS_NONE;
 
@@ -138,7 +138,7 @@ static void string_setnx(struct redis_call *call)
     reply_number(call, !is_there);
 }
 
-static void string_getset(struct redis_call *call)
+void redis_cmd_getset(struct redis_call *call)
 {
     if (!redis_is(call, REDIS_STRING))
         return;
@@ -146,7 +146,7 @@ static void string_getset(struct redis_call *call)
     string_store(call, call->args[2], 0);
 }
 
-static void string_getdel(struct redis_call *call)
+void redis_cmd_getdel(struct redis_call *call)
 {
     if (!redis_is(call, REDIS_STRING))
         return;
@@ -154,7 +154,7 @@ static void string_getdel(struct redis_call *call)
     redis_drop(call);
 }
 
-static void string_getex(struct redis_call *call)
+void redis_cmd_getex(struct redis_call *call)
 {
     unsigned bit = call->count > 2 ? redis_option(call->args[2]) : OPTION_KEEPTTL;
     uint64_t when = 0;
@@ -197,7 +197,7 @@ uint8_t *redis_own_text(struct redis_call *call, uint64_t size, struct slice *te
     return room;
 }
 
-static void string_append(struct redis_call *call)
+void redis_cmd_append(struct redis_call *call)
 {
     size_t size = call->value->body.size;
     struct slice text;
@@ -212,7 +212,7 @@ static void string_append(struct redis_call *call)
     reply_number(call, (int64_t)text.size);
 }
 
-static void string_setrange(struct redis_call *call)
+void redis_cmd_setrange(struct redis_call *call)
 {
     struct slice text, part = call->args[3];
     int64_t from;
@@ -225,7 +225,7 @@ static void string_setrange(struct redis_call *call)
         return;
     }
     if (part.size == 0) {
-        string_strlen(call);
+        redis_cmd_strlen(call);
         return;
     }
     room = redis_own_text(call, (uint64_t)from + part.size, &text);
@@ -257,17 +257,17 @@ static void string_count(struct redis_call *call, int64_t number)
     reply_number(call, sum);
 }
 
-static void string_incr(struct redis_call *call)
+void redis_cmd_incr(struct redis_call *call)
 {
     string_count(call, 1);
 }
 
-static void string_decr(struct redis_call *call)
+void redis_cmd_decr(struct redis_call *call)
 {
     string_count(call, -1);
 }
 
-static void string_incrby(struct redis_call *call)
+void redis_cmd_incrby(struct redis_call *call)
 {
     int64_t number;
 
@@ -275,7 +275,7 @@ static void string_incrby(struct redis_call *call)
         string_count(call, number);
 }
 
-static void string_decrby(struct redis_call *call)
+void redis_cmd_decrby(struct redis_call *call)
 {
     int64_t number;
 
@@ -287,7 +287,7 @@ static void string_decrby(struct redis_call *call)
         string_count(call, -number);
 }
 
-static void string_incrbyfloat(struct redis_call *call)
+void redis_cmd_incrbyfloat(struct redis_call *call)
 {
     struct slice text, sum;
     const char *why;
@@ -304,25 +304,3 @@ static void string_incrbyfloat(struct redis_call *call)
     redis_put(call, REDIS_STRING, sum);
     reply_bulk(call, sum);
 }
-
-const struct redis_command REDIS_STRINGS[] = {
-    {"append", 3, REDIS_WRITES, string_append},
-    {"decr", 2, REDIS_WRITES, string_decr},
-    {"decrby", 3, REDIS_WRITES, string_decrby},
-    {"get", 2, 0, string_get},
-    {"getdel", 2, REDIS_WRITES, string_getdel},
-    {"getex", -2, REDIS_WRITES, string_getex},
-    {"getrange", 4, 0, string_getrange},
-    {"getset", 3, REDIS_WRITES, string_getset},
-    {"incr", 2, REDIS_WRITES, string_incr},
-    {"incrby", 3, REDIS_WRITES, string_incrby},
-    {"incrbyfloat", 3, REDIS_WRITES, string_incrbyfloat},
-    {"psetex", 4, REDIS_WRITES, string_psetex},
-    {"set", -3, REDIS_WRITES, string_set},
-    {"setex", 4, REDIS_WRITES, string_setex},
-    {"setnx", 3, REDIS_WRITES, string_setnx},
-    {"setrange", 4, REDIS_WRITES, string_setrange},
-    {"strlen", 2, 0, string_strlen},
-    {"substr", 4, 0, string_getrange},
-    {NULL, 0, 0, NULL},
-};

@@ -1,28 +1,47 @@
 /* redis_table.c: finding a command and carrying it out. */
+#include <stdlib.h>
+
 #include "redis_room.h"
 
 #define ARGS_MAX 1048576u
 
-static const struct redis_command *const TABLES[] = {
-    REDIS_KEYS,    REDIS_STRINGS,       REDIS_HASHES,        REDIS_LISTS,        REDIS_SETS,
-    REDIS_ZSETS,   REDIS_ZSET_RANGES,   REDIS_BITS,          REDIS_PLACES,       REDIS_HLLS,
-    REDIS_STREAMS, REDIS_STREAM_GROUPS, REDIS_STREAM_CLAIMS, REDIS_STREAM_INFOS, REDIS_JOINS,
-    REDIS_SORTS,   REDIS_TEXTS};
+/* The words of redis_commands.def that matter here. */
+enum { SCOPE_READ, SCOPE_WRITE };
+enum { KEY_1, KEY_2, EACH_KEY, READ_PART };
+
+/* A command that the owner of its key executes. */
+struct redis_command {
+    const char *name;
+    int arity;   /* number of arguments, the name included; -n means at least n */
+    uint8_t key; /* index of the argument that is the key */
+    bool writes;
+    void (*run)(struct redis_call *call);
+};
+
+static const struct redis_command COMMANDS[] = {
+#define HANDLER(name, arity, scope, form, handler)                                                 \
+    {name, form == EACH_KEY ? 2 : arity, form == KEY_2 ? 2 : 1,                                    \
+     scope == SCOPE_WRITE && form != READ_PART, handler},
+#include "redis_commands.def"
+};
+
+static int table_compare(const void *name, const void *command)
+{
+    return redis_word_compare(*(const struct slice *)name,
+                              ((const struct redis_command *)command)->name);
+}
 
 static const struct redis_command *table_find(struct slice name)
 {
-    for (size_t i = 0; i < sizeof TABLES / sizeof TABLES[0]; i++)
-        for (const struct redis_command *command = TABLES[i]; command->name; command++)
-            if (redis_word(name, command->name))
-                return command;
-    return NULL;
+    return bsearch(&name, COMMANDS, sizeof COMMANDS / sizeof *COMMANDS, sizeof *COMMANDS,
+                   table_compare);
 }
 
 unsigned redis_key_at(struct slice name)
 {
     const struct redis_command *command = table_find(name);
 
-    return !command ? 0 : command->does & REDIS_KEY_2 ? 2 : 1;
+    return command ? command->key : 0;
 }
 
 void redis_call_put(struct writer *out, const struct slice *args, uint32_t count)
@@ -75,7 +94,7 @@ bool redis_writes(struct slice name)
 {
     const struct redis_command *command = table_find(name);
 
-    return command && (command->does & REDIS_WRITES);
+    return command && command->writes;
 }
 
 bool redis_call_writes(struct slice text)
@@ -101,12 +120,13 @@ void redis_call_make(struct redis_call *call)
 {
     const struct redis_command *command = table_find(call->args[0]);
 
-    call->changes += command && (command->does & REDIS_WRITES);
+    call->changes += command && command->writes;
     if (!command)
         reply_error(call,
                     "ERR the peer that stores this key does not support the command: upgrade it");
-    else if (command->arity > 0 ? call->count != (uint32_t)command->arity
-                                : call->count < (uint32_t)-command->arity)
+    else if (call->count <= command->key ||
+             (command->arity > 0 ? call->count != (uint32_t)command->arity
+                                 : call->count < (uint32_t)-command->arity))
         reply_error(call, "ERR wrong number of arguments");
     else
         command->run(call);

@@ -4,7 +4,7 @@
 
 /* --- BITJOINED key word text ... */
 
-static void text_join(struct redis_call *call)
+void redis_cmd_bitjoined(struct redis_call *call)
 {
     bool is_not = redis_word(call->args[2], "not"), is_and = redis_word(call->args[2], "and");
     bool is_or = redis_word(call->args[2], "or");
@@ -160,7 +160,7 @@ static void common_tell_places(struct redis_call *call, const struct common *com
     reply_number(call, common->size);
 }
 
-static void text_common(struct redis_call *call)
+void redis_cmd_lcsof(struct redis_call *call)
 {
     struct common common = {.a = call->args[2], .b = call->args[3]};
 
@@ -179,9 +179,3 @@ static void text_common(struct redis_call *call)
     else
         common_tell_text(call, &common);
 }
-
-const struct redis_command REDIS_TEXTS[] = {
-    {"bitjoined", -4, 0, text_join},
-    {"lcsof", -4, 0, text_common},
-    {NULL, 0, 0, NULL},
-};

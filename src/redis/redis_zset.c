@@ -273,19 +273,19 @@ static void zset_add(struct redis_call *call, unsigned has)
         reply_null(call);
 }
 
-void zset_zadd(struct redis_call *call)
+void redis_cmd_zadd(struct redis_call *call)
 {
     zset_add(call, 0);
 }
 
-static void zset_incrby(struct redis_call *call)
+void redis_cmd_zincrby(struct redis_call *call)
 {
     zset_add(call, OPTION_INCR);
 }
 
 /* --- one member, or some */
 
-static void zset_rem(struct redis_call *call)
+void redis_cmd_zrem(struct redis_call *call)
 {
     struct redis_parts zset;
     int64_t count = 0;
@@ -299,7 +299,7 @@ static void zset_rem(struct redis_call *call)
     reply_number(call, count);
 }
 
-static void zset_tell_score(struct redis_call *call)
+void redis_cmd_zscore(struct redis_call *call)
 {
     struct redis_parts zset;
     double score;
@@ -315,7 +315,7 @@ static void zset_tell_score(struct redis_call *call)
             reply_null(call);
 }
 
-static void zset_card(struct redis_call *call)
+void redis_cmd_zcard(struct redis_call *call)
 {
     struct redis_parts zset;
 
@@ -341,12 +341,12 @@ static void zset_tell_rank(struct redis_call *call, bool is_reverse)
     reply_number(call, (int64_t)(is_reverse ? zset.seqs[1].count - 1 - rank : rank));
 }
 
-static void zset_rank(struct redis_call *call)
+void redis_cmd_zrank(struct redis_call *call)
 {
     zset_tell_rank(call, false);
 }
 
-static void zset_revrank(struct redis_call *call)
+void redis_cmd_zrevrank(struct redis_call *call)
 {
     zset_tell_rank(call, true);
 }
@@ -386,12 +386,12 @@ static void zset_pop(struct redis_call *call, bool is_last)
         redis_close(call, &zset);
 }
 
-static void zset_popmin(struct redis_call *call)
+void redis_cmd_zpopmin(struct redis_call *call)
 {
     zset_pop(call, false);
 }
 
-static void zset_popmax(struct redis_call *call)
+void redis_cmd_zpopmax(struct redis_call *call)
 {
     zset_pop(call, true);
 }
@@ -401,7 +401,7 @@ static void zset_tell_item(struct redis_call *call, struct slice item)
     reply_double(call, zset_score(bytes_load_u64(item.data)));
 }
 
-static void zset_randmember(struct redis_call *call)
+void redis_cmd_zrandmember(struct redis_call *call)
 {
     redis_lot(call, REDIS_ZSET, OPTION_WITHSCORES, zset_tell_item);
 }
@@ -422,23 +422,7 @@ static void zset_tell_text(struct redis_call *call, struct slice item)
     call->is_resp3 = is_resp3;
 }
 
-static void zset_scan(struct redis_call *call)
+void redis_cmd_zscan(struct redis_call *call)
 {
     redis_scan(call, REDIS_ZSET, zset_tell_text);
 }
-
-const struct redis_command REDIS_ZSETS[] = {
-    {"zadd", -4, REDIS_WRITES, zset_zadd},
-    {"zcard", 2, 0, zset_card},
-    {"zincrby", 4, REDIS_WRITES, zset_incrby},
-    {"zmscore", -3, 0, zset_tell_score},
-    {"zpopmax", -2, REDIS_WRITES, zset_popmax},
-    {"zpopmin", -2, REDIS_WRITES, zset_popmin},
-    {"zrandmember", -2, 0, zset_randmember},
-    {"zrank", 3, 0, zset_rank},
-    {"zrem", -3, REDIS_WRITES, zset_rem},
-    {"zrevrank", 3, 0, zset_revrank},
-    {"zscan", -3, 0, zset_scan},
-    {"zscore", 3, 0, zset_tell_score},
-    {NULL, 0, 0, NULL},
-};

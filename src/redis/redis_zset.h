@@ -37,8 +37,6 @@ void zset_take_span(struct redis_parts *zset, const struct zset_span *span);
  * an empty set of entries, all members of which differ, and sorts them. */
 void zset_sort(struct zset_entry *entries, uint64_t count);
 void zset_fill(struct redis_parts *zset, struct zset_entry *entries, uint64_t count);
-/* zset_zadd is ZADD. */
-void zset_zadd(struct redis_call *call);
 
 /* --- redis_zset_range.c */
 /* zset_between finds the entries whose score is, as zset_order makes it, `from` or more, and less

@@ -317,32 +317,32 @@ static void range_run(struct redis_call *call, enum range_by by, enum range_way 
         range_tell(call, &zset, &span, range.is_reverse, has.has_scores);
 }
 
-static void range_any(struct redis_call *call)
+void redis_cmd_zrange(struct redis_call *call)
 {
     range_run(call, BY_ANYTHING, WAY_ANY);
 }
 
-static void range_reverse(struct redis_call *call)
+void redis_cmd_zrevrange(struct redis_call *call)
 {
     range_run(call, BY_RANK, WAY_DOWN);
 }
 
-static void range_by_score(struct redis_call *call)
+void redis_cmd_zrangebyscore(struct redis_call *call)
 {
     range_run(call, BY_SCORE, WAY_UP);
 }
 
-static void range_reverse_by_score(struct redis_call *call)
+void redis_cmd_zrevrangebyscore(struct redis_call *call)
 {
     range_run(call, BY_SCORE, WAY_DOWN);
 }
 
-static void range_by_name(struct redis_call *call)
+void redis_cmd_zrangebylex(struct redis_call *call)
 {
     range_run(call, BY_NAME, WAY_UP);
 }
 
-static void range_reverse_by_name(struct redis_call *call)
+void redis_cmd_zrevrangebylex(struct redis_call *call)
 {
     range_run(call, BY_NAME, WAY_DOWN);
 }
@@ -370,43 +370,27 @@ static void range_count(struct redis_call *call, enum range_by by, bool removes)
     redis_close(call, &zset);
 }
 
-static void range_count_scores(struct redis_call *call)
+void redis_cmd_zcount(struct redis_call *call)
 {
     range_count(call, BY_SCORE, false);
 }
 
-static void range_count_names(struct redis_call *call)
+void redis_cmd_zlexcount(struct redis_call *call)
 {
     range_count(call, BY_NAME, false);
 }
 
-static void range_remove_ranks(struct redis_call *call)
+void redis_cmd_zremrangebyrank(struct redis_call *call)
 {
     range_count(call, BY_RANK, true);
 }
 
-static void range_remove_scores(struct redis_call *call)
+void redis_cmd_zremrangebyscore(struct redis_call *call)
 {
     range_count(call, BY_SCORE, true);
 }
 
-static void range_remove_names(struct redis_call *call)
+void redis_cmd_zremrangebylex(struct redis_call *call)
 {
     range_count(call, BY_NAME, true);
 }
-
-const struct redis_command REDIS_ZSET_RANGES[] = {
-    {"zcount", 4, 0, range_count_scores},
-    {"zlexcount", 4, 0, range_count_names},
-    {"zrange", -4, 0, range_any},
-    {"zrangebylex", -4, 0, range_by_name},
-    {"zrangebyscore", -4, 0, range_by_score},
-    {"zranged", -4, 0, range_any}, /* ZRANGESTORE is made of it (edge/resp/programs.lua) */
-    {"zremrangebylex", 4, REDIS_WRITES, range_remove_names},
-    {"zremrangebyrank", 4, REDIS_WRITES, range_remove_ranks},
-    {"zremrangebyscore", 4, REDIS_WRITES, range_remove_scores},
-    {"zrevrange", -4, 0, range_reverse},
-    {"zrevrangebylex", -4, 0, range_reverse_by_name},
-    {"zrevrangebyscore", -4, 0, range_reverse_by_score},
-    {NULL, 0, 0, NULL},
-};

@@ -1,14 +1,13 @@
-/* resp_table.c: the commands. What they are called with, who may use them, how they become ops and
- * replies, what COMMAND tells, what is counted and what docs/reference/redis.md lists: all from
- * these rows.
- */
+/* resp_table.c: the front end's command table, generated from proto/redis_commands.def. This file
+ * looks commands up, counts them for /metrics and describes them for COMMAND. */
 #include <strings.h>
 
 #include "glob.h"
 #include "resp.h"
 
 static const struct resp_command RESP_COMMANDS[] = {
-#include "resp_commands.def"
+#define COMMAND(...) {__VA_ARGS__},
+#include "redis_commands.def"
 };
 
 #define RESP_COMMAND_COUNT (sizeof RESP_COMMANDS / sizeof RESP_COMMANDS[0])
