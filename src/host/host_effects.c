@@ -1,11 +1,10 @@
 /* host_effects.c: what the node asks for, done. One line per effect. */
 #include "checks/host_check.h"
-#include "checks/host_services.h"
+#include "core/host_flow.h"
 #include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
 #include "host_loop.h"
-#include "host_order.h"
 #include "net/host_conn.h"
 #include "net/host_link.h"
 #include "net/host_resolve.h"
@@ -92,10 +91,8 @@ static void host_reply(struct host *host, const struct effect *effect)
         host->node_metrics = *node_metrics(host->node);
         host_gauges(host);
     }
-    if (host_services_told(host->services, effect->reply.ticket, effect->reply.result) ||
-        host_order_told(host->order, effect->reply.ticket, effect->reply.result))
-        return;
-    host_http_reply(host->http, effect->reply.ticket, effect->reply.result);
+    if (!host_flow_reply(host, effect->reply.ticket, effect->reply.result))
+        host_http_reply(host->http, effect->reply.ticket, effect->reply.result);
 }
 
 static void host_read_range(struct host *host, const struct effect *effect)

@@ -17,7 +17,5 @@ void host_order_look(struct host_order *order);
 /* host_order_is_due tells whether a namespace may still get one order: until then no command may
  * use it. */
 bool host_order_is_due(const struct host_order *order, struct slice ns);
-/* host_order_told takes the answer to our own request; false: somebody else asked. */
-bool host_order_told(struct host_order *order, ticket asked, const struct result *result);
 
 #endif

@@ -12,6 +12,7 @@
 #include "checks/host_otlp.h"
 #include "checks/host_scale.h"
 #include "checks/host_services.h"
+#include "core/host_flow.h"
 #include "core/host_room.h"
 #include "field.h"
 #include "hash.h"
@@ -275,6 +276,7 @@ static void host_end(struct host *host)
     host_checks_close(host->checks);
     host_scale_close(host->scale);
     host_otlp_close(host->otlp);
+    host_flow_close(host);
     host_services_close(host->services);
     host_order_close(host->order);
     host_udp_close(host->udp);

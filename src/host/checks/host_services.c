@@ -15,6 +15,7 @@
 
 #include "bytes.h"
 #include "catalog.h"
+#include "core/host_flow.h"
 #include "core/host_room.h"
 #include "ensure.h"
 #include "hash.h"
@@ -23,9 +24,8 @@
 #include "os/host_file_decode.h"
 
 #define FILE_SIZE_MAX (1u << 20)
-#define TICKET_OURS (UINT64_C(1) << 63) /* those of clients count from 1 */
-#define READY_S .05                     /* between two looks whether the peer takes them */
-#define FILE_META "gossamer-file"       /* as edge_services_read notes it */
+#define READY_S .05               /* between two looks whether the peer takes them */
+#define FILE_META "gossamer-file" /* as edge_services_read notes it */
 
 /* An instance that a file names, or with an empty id a file that is not understood. */
 struct told {
@@ -38,7 +38,7 @@ struct host_services {
     ev_timer timer; /* until the peer takes registrations */
     struct told *told;
     uint32_t count, capacity;
-    uint32_t turn; /* how often the files were read; of a ticket */
+    uint32_t turn; /* how often the files were read */
     bool is_trial; /* nothing is registered */
     bool is_wrong; /* some file has a mistake */
     const char *file;
@@ -364,21 +364,40 @@ static bool services_directory(struct host_services *services)
 
 /* --- what the peer has */
 
+/* One registration or removal in flight. All those of one reading run concurrently. */
+struct services_change {
+    struct flow flow;
+    uint32_t turn, index; /* in `told` of that reading; UINT32_MAX for a removal */
+};
+
+static void services_done(struct flow *flow, const struct result *result)
+{
+    struct services_change *change = (struct services_change *)flow;
+    struct host_services *services = flow->context;
+
+    if (result && result->status != STATUS_OK && change->turn == services->turn)
+        host_log(&services->host->log, LEVEL_ERROR, "services.dir: %s: %s (reload to retry)",
+                 change->index < services->count ? services->told[change->index].file
+                                                 : "an instance whose file was removed",
+                 status_text(result->status));
+    free(change);
+}
+
 static void services_ask(struct host_services *services, enum service_step step, struct slice id,
                          uint32_t index)
 {
-    struct event event = {.kind = EVENT_REQUEST};
-    struct op *op = &event.request.op;
+    struct services_change *change = malloc(sizeof *change);
+    struct op op = {.kind = OP_SERVICE};
 
-    event.request.ticket = TICKET_OURS | (uint64_t)(services->turn & 0x7fffffff) << 32 | index;
-    op->kind = OP_SERVICE;
-    op->service.step = step;
-    op->service.id = id;
+    ensure(change);
+    op.service.step = step;
+    op.service.id = id;
     if (step == SERVICE_PUT)
-        op->service.record = blob_slice(services->told[index].record);
+        op.service.record = blob_slice(services->told[index].record);
     else
-        op->service.peer = slice_of(services->host->log.peer.text, services->host->log.peer.size);
-    host_step(services->host, &event);
+        op.service.peer = slice_of(services->host->log.peer.text, services->host->log.peer.size);
+    *change = (struct services_change){{.op = op, .context = services}, services->turn, index};
+    host_flow_run(services->host, &change->flow, services_done);
 }
 
 /* Whether the file of an instance still names it, or is not understood. */
@@ -476,22 +495,6 @@ bool host_services_check(struct host *host)
 const char *host_services_problem(const struct host_services *services)
 {
     return services ? services->problem : "";
-}
-
-bool host_services_told(struct host_services *services, ticket asked, const struct result *result)
-{
-    uint32_t index = (uint32_t)asked;
-    const char *file = "an instance whose file was removed";
-
-    if (!(asked & TICKET_OURS))
-        return false;
-    if (result->status == STATUS_OK || (asked >> 32 & 0x7fffffff) != (services->turn & 0x7fffffff))
-        return true;
-    if (index < services->count)
-        file = services->told[index].file;
-    host_log(&services->host->log, LEVEL_ERROR, "services.dir: %s: %s (reload to retry)", file,
-             status_text(result->status));
-    return true;
 }
 
 void host_services_trace(struct host *host, uint64_t name)

@@ -22,7 +22,5 @@ const char *host_services_problem(const struct host_services *services);
 /* host_services_trace logs how an instance is, by its catalog_name: whoever checked it found news.
  */
 void host_services_trace(struct host *host, uint64_t name);
-/* host_services_told takes the answer to one of our own requests; false: a client asked. */
-bool host_services_told(struct host_services *services, ticket asked, const struct result *result);
 
 #endif

@@ -40,6 +40,7 @@ struct host_dns;
 struct host_proxy;
 struct host_resolve;
 struct host_checks;
+struct host_flow;
 struct host_services;
 struct host_order;
 struct host_otlp;
@@ -74,6 +75,8 @@ struct host {
     struct host_tls *certs;       /* of the proxy; NULL likewise */
     struct host_resolve *resolve; /* the lookup of the seeds; NULL: none is running */
     struct host_checks *checks;
+    struct host_flow *flows; /* those that the daemon itself runs */
+    uint64_t flow_serial;    /* counts their ops */
     struct host_services *services;
     struct host_order *order; /* NULL: namespaces of Redis clients stay as they are */
     struct host_scale *scale; /* NULL: nobody is to be called */

@@ -2,7 +2,8 @@
 #ifndef GOSSAMER_TESTS_EDGE_LOCK_CORE_H
 #define GOSSAMER_TESTS_EDGE_LOCK_CORE_H
 
-#include "edge_table_core.h"
+#include "edge_client.h"
+#include "table_core.h"
 
 /* Ends a lease that nobody renews. */
 static inline void core_expire(struct table_core *core, uint64_t token)

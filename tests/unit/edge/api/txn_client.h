@@ -2,7 +2,8 @@
 #ifndef TEST_EDGE_TXN_CLIENT_H
 #define TEST_EDGE_TXN_CLIENT_H
 
-#include "edge_table_core.h"
+#include "edge_client.h"
+#include "table_core.h"
 
 struct txn {
     struct client client;

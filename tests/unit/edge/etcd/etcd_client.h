@@ -3,7 +3,8 @@
 #ifndef GOSSAMER_TESTS_ETCD_CLIENT_H
 #define GOSSAMER_TESTS_ETCD_CLIENT_H
 
-#include "edge_table_core.h"
+#include "edge_client.h"
+#include "table_core.h"
 
 struct etcd {
     struct client client;

@@ -1,4 +1,5 @@
 /* host_order_test.c: who makes the namespace of Redis clients strong, and when it stays. */
+#include "core/host_flow.h"
 #include "host_order.h"
 #include "host_world.h"
 
@@ -19,8 +20,8 @@ static void answer(struct node *node, const struct event *event, struct effects 
     assert_int_equal(event->request.op.condition, CONDITION_ABSENT);
     asked++;
     world_is_ordered = answered == STATUS_OK || asked == rival;
-    assert_false(host_order_told(world.order, 7, &result)); /* a client's */
-    assert_true(host_order_told(world.order, event->request.ticket, &result));
+    assert_false(host_flow_reply(&world, 7, &result)); /* a client's */
+    assert_true(host_flow_reply(&world, event->request.ticket, &result));
 }
 
 /* Asks until it is decided, at most `tries` times; no clock is waited for. */

@@ -3,6 +3,7 @@
 
 #include "hash.h"
 #include "checks/host_services.h"
+#include "core/host_flow.h"
 #include "host_world.h"
 
 static char directory[SCRATCH_SIZE + 16];
@@ -35,7 +36,7 @@ static void answer(struct node *node, const struct event *event, struct effects 
     }
     if (answered == STATUS_OK)
         assert_int_equal(catalog_take(world_catalog, &told), STATUS_OK);
-    assert_true(host_services_told(world.services, event->request.ticket, &result));
+    assert_true(host_flow_reply(&world, event->request.ticket, &result));
 }
 
 static void put(const char *name, const char *text)
@@ -257,11 +258,4 @@ TEST_WITH(test_what_was_refused_is_tried_again, services_open, services_close)
     answered = STATUS_OK;
     expect("put web");
     expect("");
-}
-
-TEST_WITH(test_answers_to_clients_are_not_ours, services_open, services_close)
-{
-    const struct result result = {.kind = OP_SERVICE};
-
-    assert_false(host_services_told(world.services, 8193, &result));
 }

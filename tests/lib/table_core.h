@@ -1,9 +1,9 @@
-/* edge_table_core.h: a core that knows one table, for tests of what is made of tables: it does what
- * requests ask for, one after the other, as owners who agree do (node_strong_table.c). */
-#ifndef GOSSAMER_TESTS_EDGE_TABLE_CORE_H
-#define GOSSAMER_TESTS_EDGE_TABLE_CORE_H
+/* table_core.h: a stub of the node that stores one table. It applies requests one after the other,
+ * as the owners of a strong key do. */
+#ifndef GOSSAMER_TEST_TABLE_CORE_H
+#define GOSSAMER_TEST_TABLE_CORE_H
 
-#include "edge_client.h"
+#include "test.h"
 #include "table.h"
 
 struct table_core {

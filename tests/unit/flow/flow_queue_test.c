@@ -1,0 +1,72 @@
+/* flow_queue_test.c: which entries of a table hold the lock. */
+#include "flow_driver.h"
+
+/* Adds an entry and abandons the flow. */
+static uint64_t enqueue(uint32_t limit)
+{
+    struct flow_lock lock = {.limit = limit, .ttl_ms = 1000};
+
+    flow_lock_acquire(&lock, &BASE);
+    (void)step(&lock.flow, 0);
+    assert_int_equal(lock.status, STATUS_OK);
+    return lock.token;
+}
+
+TEST_ANEW(test_the_first_entries_hold_the_lock)
+{
+    uint64_t first = enqueue(2), second = enqueue(2);
+
+    enqueue(2);
+    assert_int_equal(queue.count, 3);
+    assert_int_equal(queue.holders, 2);
+    assert_int_equal(queue.entries[0].token, first);
+    release(first);
+    assert_int_equal(queue.count, 2);
+    assert_int_equal(queue.holders, 2);
+    assert_int_equal(queue.entries[0].token, second);
+}
+
+/* Such an entry is about to be released. No waiter may pass it, because its client may become the
+ * first in the queue, and so a holder. */
+TEST_ANEW(test_an_entry_with_another_limit_blocks_later_ones)
+{
+    uint64_t first = enqueue(1), second = enqueue(3);
+
+    enqueue(1);
+    assert_int_equal(queue.holders, 1);
+    release(first);
+    assert_int_equal(queue.holders, 1);
+    assert_int_equal(queue.entries[0].token, second);
+    release(second);
+    assert_int_equal(queue.holders, 1);
+}
+
+TEST_ANEW(test_a_table_with_other_entries_is_not_a_lock)
+{
+    struct table_act put = {
+        .verb = TABLE_PUT, .range.from = slice_text("name"), .value = slice_text("value")};
+    struct flow_lock lock = {0};
+    struct table_ask request;
+    uint8_t buffer[256];
+
+    table_ask_begin(&request, buffer, sizeof buffer);
+    table_ask_then(&request);
+    table_ask_act(&request, &put);
+    table_ask_else(&request);
+    (void)table_core_change(&core, table_ask_end(&request));
+    flow_lock_observe(&lock, &BASE);
+    assert_false(waits(&lock, 0));
+    assert_int_equal(lock.outcome, LOCK_FAILED);
+    assert_int_equal(lock.status, STATUS_TYPE);
+}
+
+TEST_ANEW(test_a_queue_may_be_full)
+{
+    struct flow_lock lock = {0};
+
+    for (unsigned i = 0; i < TABLE_ENTRIES_MAX; i++)
+        enqueue(1);
+    assert_false(acquire(&lock));
+    assert_int_equal(lock.outcome, LOCK_FAILED);
+    assert_int_equal(lock.status, STATUS_TOO_LARGE);
+}
