@@ -1,102 +1,130 @@
-/* script.h: the scripts that Redis clients send (EVAL), run as Redis 7 runs them: the same Lua, the
- * same functions, the same errors. Whoever starts one also answers its commands, at once or after
- * asking other machines:
+/* script.h: the Lua interpreter for the scripts that Redis clients send with EVAL. It has the same
+ * Lua version, library functions and error messages as Redis 7 (docs/internals/scripts.md).
  *
- *   struct script *script = script_new(&input, &bounds);
- *   enum script_state state = script_go(script, SLICE_NONE);
+ * This module does not execute Redis commands. When a script calls one, the script is suspended and
+ * the caller supplies the reply, either immediately or after a request to other peers:
  *
- *   while (state == SCRIPT_CALLS)
- *       state = script_go(script, reply_to(script_call(script, &count), count));
- *   say(script_reply(script));
+ *   struct script *script = script_new(&input, &limits);
+ *   enum script_state state = script_resume(script, SLICE_NONE);
+ *
+ *   while (state == SCRIPT_CALLING) {
+ *       const struct slice *args = script_call(script, &count);
+ *
+ *       state = script_resume(script, execute(args, count));
+ *   }
+ *   send_to_client(script_reply(script));
  *   script_delete(script);
  *
- * A script knows its input and nothing else: equal input and equal replies make equal commands. It
- * waits where it stands, also inside of pcall, an iterator, a comparison of table.sort or a
- * coroutine, and can be deleted at any time (docs/internals/scripts.md). */
+ * A script can be suspended anywhere, even inside pcall, an iterator, a comparison function of
+ * table.sort or a coroutine, and it can be deleted while it is suspended. Scripts are
+ * deterministic: the same input and the same replies always produce the same commands.
+ *
+ * This interface uses the following terms:
+ *
+ *   script       One execution of a Lua program, with its own Lua state and C stack.
+ *   instruction  One instruction of the Lua virtual machine. About 100 run in a microsecond.
+ *   work         An estimate of CPU time in units of about 10 ns, used instead of a clock. It
+ *                covers instructions, library functions and the script's Redis commands.
+ *   time slice   The work that all scripts together may do in one iteration of the event loop.
+ *   code cache   Bytecode and initialized Lua states from earlier scripts, which let a script with
+ *                the same text start faster. It is not the script cache that EVALSHA reads. */
 #ifndef GOSSAMER_SCRIPT_H
 #define GOSSAMER_SCRIPT_H
 
 #include "types.h"
 
+/* The reason why script_resume returned. */
 enum script_state {
-    SCRIPT_DONE,  /* script_reply says what it returned, or which error ended it */
-    SCRIPT_CALLS, /* script_call is a command that it wants the reply to */
-    SCRIPT_OVER,  /* it was stopped beyond a bound; script_reply names the bound */
-    /* It has used up its time slice. Let other work run, then call script_go with SLICE_NONE. */
+    /* The script has finished. script_reply returns its result or the error that it raised. */
+    SCRIPT_DONE,
+    /* The script is waiting for the reply to the command that script_call returns. */
+    SCRIPT_CALLS,
+    /* The script exceeded a limit. script_reply returns an error that names the limit. */
+    SCRIPT_OVER,
+    /* The time slice is used up. Let other work run, then call script_resume with SLICE_NONE. */
     SCRIPT_PAUSED,
 };
 
-/* Units of work, about 10 ns each, that scripts do together before they pause. */
+/* The length of the time slice, in units of work. */
 #define SCRIPT_SLICE 200000u
-/* A script that can pause may do this many units of work for each instruction of its bound. Any
- * other script may do one. */
+/* The work limit of a script that can pause is its instruction limit times this factor. The work
+ * limit of any other script equals its instruction limit. */
 #define SCRIPT_WORK_FACTOR 5u
 
+/* A script that exceeds one of these limits is aborted. */
 struct script_bounds {
-    uint64_t instructions; /* of Lua's machine, which does about 100 in a microsecond */
-    size_t memory;         /* bytes, also what is not collected yet; 65,536 are taken at first */
+    /* The maximum number of instructions. It also determines the work limit. */
+    uint64_t instructions;
+    /* The maximum memory in bytes, including uncollected garbage. Every script needs 64 KiB. */
+    size_t memory;
 };
 
-/* What scripts of the same text need not do again. Its owner passes it to each; one for all. */
+/* A code cache. Any number of scripts can share one. */
 struct script_texts;
-/* script_texts_new makes one that keeps at most `max` bytes. NULL: no memory. */
+/* Creates a code cache that keeps at most `max` bytes of bytecode and script text. The initialized
+ * Lua states do not count toward `max`. Returns NULL if memory runs out. */
 struct script_texts *script_texts_new(size_t max);
-/* script_texts_delete frees it; scripts that run do not need it any more. NULL is none. */
-void script_texts_delete(struct script_texts *texts);
+/* Frees a code cache, which may be NULL. Scripts that were started with it can continue to run. */
+void script_texts_delete(struct script_texts *cache);
 
-/* Nothing of it is needed once script_new has returned. */
+/* Describes the script to run. Except for `slice_work`, nothing that this structure points to needs
+ * to remain valid after script_new has returned. */
 struct script_input {
-    struct slice text;
-    const struct slice *keys, *args; /* KEYS and ARGV */
+    struct slice text;               /* This is the Lua source code. */
+    const struct slice *keys, *args; /* These become the Lua arrays KEYS and ARGV. */
     uint32_t key_count, arg_count;
-    uint64_t seed;              /* of math.random */
-    uint64_t wall_ms;           /* when it begins; os.clock counts on from there */
-    bool is_read_only;          /* EVAL_RO: see script_is_read_only */
-    struct script_texts *texts; /* NULL: none */
-    bool is_resp3;              /* its reply is for a client that has said HELLO 3 */
-    /* Clients know no text of it: errors are told without the place. redis.tell(command, ...) ends
-     * it and is its reply, byte for byte; after redis.list(n) the reply is a list of n such. */
+    uint64_t seed;     /* This seeds math.random. */
+    uint64_t wall_ms;  /* os.clock starts at this time and advances with the instruction count. */
+    bool is_read_only; /* The client used EVAL_RO or EVALSHA_RO; see script_is_read_only. */
+    struct script_texts *texts; /* If this is NULL, nothing is cached. */
+    bool is_resp3;              /* The script's own reply is encoded in RESP3 instead of RESP2. */
+    /* The script is part of Gossamer and implements a command, so its error messages omit the
+     * script's hash and line number. It has two more functions. redis.tell(command, ...) finishes
+     * the script with that command's reply, unchanged. After redis.list(n), the script instead
+     * finishes with an array of the replies to the next n calls of redis.tell. */
     bool is_ours;
-    /* NULL: it never pauses. Otherwise it adds its work to this counter, which must outlive it, and
-     * pauses beyond SCRIPT_SLICE. The owner resets the counter in each loop iteration. */
+    /* The counter of the work done in the current time slice, or NULL if the script must never
+     * pause. The script adds its work to the counter and pauses when the counter exceeds
+     * SCRIPT_SLICE. The counter must outlive the script; reset it in each loop iteration. */
     uint64_t *slice_work;
 };
 
 struct script;
 
-/* script_new compiles the text and runs none of it. If the text is invalid, script_reply returns
- * Redis' error at once and the first script_go ends; otherwise the reply is empty. NULL: no memory.
- */
-struct script *script_new(const struct script_input *input, const struct script_bounds *bounds);
-/* script_go lets it run until it wants something or ends. `reply`: SLICE_NONE at first, then the
- * whole reply to its last command as RESP2 or RESP3; the bytes are not needed afterwards. Once it
- * has ended nothing happens. */
+/* Creates a script and compiles its text, but does not run it. Returns NULL if memory runs out. If
+ * compilation fails, script_reply returns the error immediately and the first script_resume
+ * finishes the script. Otherwise script_reply returns an empty slice for now. */
+struct script *script_new(const struct script_input *input, const struct script_bounds *limits);
+/* Runs the script until it calls a command, pauses, finishes or is aborted. After SCRIPT_CALLING,
+ * `reply` is the command's complete reply in RESP2 or RESP3, and is needed only during this call.
+ * Otherwise pass SLICE_NONE. If the script has finished or was aborted, only returns its state. */
 enum script_state script_go(struct script *script, struct slice reply);
-/* script_spend adds work that the caller did for the script's last command. It counts when the
- * script resumes. */
+/* Charges the script for the work that the caller did to execute its last command. The work limit
+ * is checked after the script resumes. */
 void script_spend(struct script *script, uint64_t work);
-/* script_allow raises its bound on work, but not that on instructions. */
+/* Raises the script's work limit by `work`. The instruction limit does not change. */
 void script_allow(struct script *script, uint64_t work);
-/* script_call returns the command and its arguments, at least one; they live until script_go. A
- * command that does not exist, or that scripts may not use, is answered with an error like any. */
+/* Returns the command that the script is waiting for, as an array of the name and the arguments,
+ * and stores the array's length, at least 1, in `count`. The array is valid until the next
+ * script_resume. To reject an unknown or forbidden command, resume with an error reply. */
 const struct slice *script_call(const struct script *script, uint32_t *count);
-/* script_call_is_resp3 tells how that command is to be answered: as for a client that has said
- * HELLO 3 (redis.setresp), or as for any other. */
+/* Returns true if the script expects the reply to that command in RESP3, as it does after
+ * redis.setresp(3), and false if it expects RESP2. */
 bool script_call_is_resp3(const struct script *script);
-/* script_call_is_ignored returns whether the script discards the reply to that command, unless it
- * is an error: the call is a statement of its own. */
+/* Returns true if the script discards the reply to that command unless it is an error. This is the
+ * case when the call is a Lua statement by itself. */
 bool script_call_is_ignored(const struct script *script);
-/* script_is_read_only tells whether commands that write are to be refused: the input says so, or
- * the script's own first line (#!lua flags=no-writes). */
+/* Returns true if the caller must reject the script's write commands, because the input has
+ * `is_read_only` set or the script's first line declares `#!lua flags=no-writes`. */
 bool script_is_read_only(const struct script *script);
-/* script_reply returns its reply as bytes for the client, once it has ended; they live as long as
- * the script. */
+/* Returns the encoded reply for the client, once the script has finished or was aborted. The bytes
+ * are valid until script_delete. */
 struct slice script_reply(const struct script *script);
-/* script_is_over returns whether it was stopped at a bound. */
+/* Returns true if the script was aborted because it exceeded a limit. */
 bool script_is_over(const struct script *script);
-/* script_size returns the bytes of memory that it holds, without its stack. */
+/* Returns the number of bytes of memory that the script holds, not counting its C stack. */
 size_t script_size(const struct script *script);
-/* script_delete frees it, ended or not. NULL is none. */
+/* Frees a script in any state. `script` may be NULL. */
 void script_delete(struct script *script);
 
 #endif

@@ -1,205 +1,265 @@
-/* table.h: a value of a strong namespace that holds many entries, which change together: what etcd
- * keeps in a cluster, one key of ours keeps in a row (docs/internals/tables.md). Locks, elections,
- * transactions and the listener for etcd's clients are requests to a table. Pure functions over
- * plain structs: a request and the old value make the new value and a reply.
+/* table.h: a table is a small ordered key-value store, with etcd's data model, that is stored as
+ * the value of a single key in a strong namespace (docs/internals/tables.md). Because it is one
+ * value, any number of its entries can change atomically. Locks, elections, table transactions and
+ * the etcd API are built on tables.
  *
- *   request   tests | acts if all hold | acts if not
- *   value     leases | entries by name | the latest events
- *   reply     which acts were done, at which revision, and a result for each
+ * The functions are pure: they compute the new table and a reply from the old table and a request.
+ * Decoding does not copy, so every decoded slice points into the bytes that it was decoded from.
  *
- * Slices point into the bytes they were read from. */
+ * This interface uses the following terms:
+ *
+ *   entry      A name and a value in a table. etcd calls the name a key.
+ *   revision   A number that identifies a change to a table. Later changes have larger revisions.
+ *   lease      A time limit that a client must keep renewing. Entries can be attached to a lease,
+ *              and are deleted when it expires or is revoked.
+ *   event      The record that an entry was written or deleted. A table keeps its latest events so
+ *              that watchers can be sent every change in order.
+ *   condition  A comparison of one field of some entries with a constant.
+ *   operation  A read or write of entries or of a lease; "op" in identifiers.
+ *   request    A list of conditions and two lists of operations, like a transaction in etcd. The
+ *              "then" branch runs if all conditions hold, and the "else" branch runs otherwise.
+ *   reply      The outcome of a request, a revision, and a result for each operation that ran.
+ *
+ * Peers exchange requests and replies, so the numbers that are encoded in them must not change. */
 #ifndef GOSSAMER_TABLE_H
 #define GOSSAMER_TABLE_H
 
 #include "bytes.h"
 
-#define TABLE_ENTRIES_MAX 1000u          /* each change writes all of them */
-#define TABLE_LEASES_MAX 1000u           /* likewise */
-#define TABLE_SIZE_MAX (256u << 10)      /* bytes of names and values; likewise */
-#define TABLE_NAME_MAX 1024u             /* bytes */
-#define TABLE_ACTS_MAX 128u              /* of one request; so many does etcd take */
-#define TABLE_EVENTS_MAX 256u            /* remembered for watchers */
-#define TABLE_EVENTS_SIZE (64u << 10)    /* bytes of values that only watchers need */
-#define TABLE_REPLY_MAX (1u << 20)       /* bytes */
-#define TABLE_TTL_MIN_MS 1000u           /* a lease is renewed three times in that */
-#define TABLE_TTL_MAX_MS (86400000u * 7) /* of a lease */
-
+/* Every change rewrites the whole table, so these limit its number of entries, its number of
+ * leases, and the total bytes of its names and values. */
+#define TABLE_ENTRIES_MAX 1000u
+#define TABLE_LEASES_MAX 1000u
+#define TABLE_SIZE_MAX (256u << 10)
+/* The maximum length of an entry's name, in bytes. */
+#define TABLE_NAME_MAX 1024u
+/* The maximum length of each of the three lists in a request. etcd has the same default limit. */
+#define TABLE_ACTS_MAX 128u
+/* A stored table keeps at most this many events, and at most this many bytes of the overwritten or
+ * deleted values in them. */
+#define TABLE_EVENTS_MAX 256u
+#define TABLE_EVENTS_SIZE (64u << 10)
+/* The maximum size of an encoded reply, in bytes. */
+#define TABLE_REPLY_MAX (1u << 20)
+/* The shortest and the longest time to live (TTL) of a lease. */
+#define TABLE_TTL_MIN_MS 1000u
+#define TABLE_TTL_MAX_MS (86400000u * 7)
+/* The length of a name that TABLE_SEQUENTIAL generates, in bytes. */
 #define TABLE_MADE_SIZE 16u
 
 struct table_entry {
     struct slice name, value;
-    uint64_t created, changed; /* revisions of the table */
-    uint64_t lease;            /* it goes with this one; 0: none */
-    uint32_t version;          /* writes since it came into being */
+    uint64_t created, changed; /* These are the revisions of its first and its latest write. */
+    uint64_t lease;            /* The entry is attached to the lease with this id; 0 means none. */
+    uint32_t version;          /* This counts the writes to the entry, starting at 1. */
 };
 
-/* Who holds one says again and again that he is there. An owner of the key that has not heard of a
- * renewal for the whole time ends it (node/strong/node_strong_lease.c), and its entries go. */
+/* This module has no clock and never expires a lease. An owner of the table's key that sees no
+ * renewal for a whole TTL revokes the lease with a request (docs/internals/tables.md#leases). */
 struct table_lease {
     uint64_t id;
-    uint64_t renewed; /* revision of the last renewal */
+    uint64_t renewed; /* The lease was last granted or renewed at this revision. */
     uint32_t ttl_ms;
-    uint32_t elapsed_ms; /* since the last renewal; not stored: the owner fills it in */
+    /* The time since the last renewal. It is not stored; the caller sets it after table_read. */
+    uint32_t elapsed_ms;
 };
 
 struct table_event {
-    struct table_entry entry; /* as it was written; of a delete: as it was before */
+    struct table_entry entry; /* This is the entry after a write, or before a deletion. */
     uint64_t revision;
     bool is_delete;
 };
 
+/* A decoded table. The arrays have spare capacity, because limits are checked after a change. */
 struct table {
-    uint64_t floor;  /* all events after this revision are known */
-    uint64_t latest; /* revision of its last change; whoever read the value says it */
+    /* All events after this revision are present. Earlier ones may have been discarded. */
+    uint64_t floor;
+    /* The revision of the last change. It is not stored; the caller sets it after table_read. */
+    uint64_t latest;
     uint32_t entry_count, lease_count, event_count;
-    size_t size;                                       /* bytes of all names and values */
-    uint8_t made[TABLE_MADE_SIZE];                     /* the name that a request made */
-    struct table_entry entries[TABLE_ENTRIES_MAX + 1]; /* names ascending */
-    struct table_lease leases[TABLE_LEASES_MAX + 1];   /* in no order */
-    /* Oldest first; a request may add as many as there are entries, and two for each act. */
+    size_t size; /* This is the total number of bytes in the names and values of the entries. */
+    /* The buffer for the name that TABLE_SEQUENTIAL generates during a request. */
+    uint8_t made[TABLE_MADE_SIZE];
+    struct table_entry entries[TABLE_ENTRIES_MAX + 1]; /* The entries are sorted by name. */
+    struct table_lease leases[TABLE_LEASES_MAX + 1];   /* The leases are unordered. */
+    /* The events, oldest first. One request can add an event for each existing entry, by deleting
+     * it, and two more for each operation. */
     struct table_event events[TABLE_EVENTS_MAX + TABLE_ENTRIES_MAX + 2 * TABLE_ACTS_MAX];
 };
 
-/* --- the value (table.c) */
+/* --- Encoding and searching a table (table.c) */
 
-/* table_read takes a value apart; no bytes are the empty table. False: it is none. */
+/* Decodes a table. An empty slice is an empty table. Returns false if the bytes are malformed. */
 bool table_read(struct slice value, struct table *table);
-/* table_write writes the value, at most table_room bytes; it forgets events beyond the bounds. */
+/* Discards the oldest events until the rest are within TABLE_EVENTS_MAX and TABLE_EVENTS_SIZE, and
+ * returns an upper bound on the size of the encoded table. */
 size_t table_room(struct table *table);
+/* Discards the same events and encodes the table. `out` must have table_encoded_max bytes free. */
 void table_write(struct table *table, struct writer *out);
-/* table_weight returns the bytes of a value that its leases and entries take, without events. */
+/* Returns the size in bytes of an encoded table without its events. Quotas count this size. */
 size_t table_weight(struct slice value);
-/* table_is_lock tells whether a value is a lock that somebody holds
- * (docs/internals/tables.md#locks): an entry hangs on the lease of the request that made it, and
- * has its name. */
+/* Returns true if an encoded table is a lock that is being held (docs/internals/tables.md#locks).
+ * That is the case if TABLE_SEQUENTIAL generated both the name and the lease of its first entry. */
 bool table_is_lock(struct slice value);
-/* table_find returns the place of the first entry not below `name`; `is_there`: it has that name.
- */
-uint32_t table_find(const struct table *table, struct slice name, bool *is_there);
-/* table_lease_find returns a lease; NULL: it has ended. */
+/* Returns the index of the first entry whose name is not less than `name`, or `entry_count` if
+ * there is none. Sets `is_found` to whether that entry has exactly this name. */
+uint32_t table_find(const struct table *table, struct slice name, bool *is_found);
+/* Returns the lease with this id, or NULL if the table has no such lease. */
 struct table_lease *table_lease_find(struct table *table, uint64_t id);
 
-/* --- requests (table_request.c) */
+/* --- Building and validating requests (table_request.c) */
 
-/* Names from `from` to before `to`. `to` empty: `from` alone; one zero byte: there is no end. */
+/* The names from `from`, inclusive, to `to`, exclusive. As in etcd, an empty `to` selects only the
+ * name `from`, and a `to` that is a single zero byte means that there is no upper bound. */
 struct table_range {
     struct slice from, to;
 };
-/* table_range_of makes the range of all names that begin with `prefix`; `room` holds what `to`
- * points at: TABLE_NAME_MAX bytes. */
-struct table_range table_range_of(struct slice prefix, uint8_t *room);
-/* table_range_has tells whether a name is in a range. */
+/* Returns the range of all names that begin with `prefix`. The range points into `prefix` and into
+ * `buffer`, which must have space for TABLE_NAME_MAX bytes. */
+struct table_range table_range_of(struct slice prefix, uint8_t *buffer);
+/* Returns true if the name is in the range. */
 bool table_range_has(const struct table_range *range, struct slice name);
 
+/* The field of struct table_entry that a condition compares, and the comparison operator. */
 enum table_field { TABLE_VALUE, TABLE_CREATED, TABLE_CHANGED, TABLE_VERSION, TABLE_LEASE };
 enum table_relation { TABLE_EQUAL, TABLE_NOT_EQUAL, TABLE_LESS, TABLE_GREATER };
 
-/* Holds if it does for each entry of the range. Where there is none all numbers are 0, and no value
- * is like any. */
+/* A condition holds if the comparison is true for every entry in the range. If the range has no
+ * entries, a numeric field is taken to be 0, and every comparison of TABLE_VALUE is false. */
 struct table_test {
     struct table_range range;
     enum table_field field;
     enum table_relation relation;
-    uint64_t number;    /* what the field is compared with */
-    struct slice value; /* the same for VALUE */
+    uint64_t number;    /* A numeric field is compared with this number. */
+    struct slice value; /* TABLE_VALUE is compared with these bytes. */
 };
 
+/* The kinds of operation. The names in backquotes are fields of struct table_op. */
 enum table_verb {
-    TABLE_GET,    /* entries of a range */
-    TABLE_PUT,    /* `range.from` gets `value` and `lease` */
-    TABLE_DELETE, /* a range */
-    TABLE_GRANT,  /* a lease of `ttl_ms`; one that is there gets that time, and is renewed */
-    TABLE_RENEW,  /* a lease */
-    TABLE_REVOKE, /* a lease ends, and its entries go; `number` not 0: unless it was renewed since
-                     that revision */
-    TABLE_REMAINING, /* returns the time that a lease has left */
+    TABLE_GET,       /* Returns the entries in `range`. */
+    TABLE_PUT,       /* Writes the entry named `range.from`, with `value` and `lease`. */
+    TABLE_DELETE,    /* Deletes the entries in `range`. */
+    TABLE_GRANT,     /* Creates `lease` with `ttl_ms`, or renews it with that TTL if it exists. */
+    TABLE_RENEW,     /* Renews `lease`. */
+    TABLE_REVOKE,    /* Deletes `lease` and the entries that are attached to it. */
+    TABLE_REMAINING, /* Returns the time that is left until `lease` expires. */
 };
-#define TABLE_OLD 1u         /* PUT, DELETE: the entries as they were are wanted */
-#define TABLE_KEEP_VALUE 2u  /* PUT: only the lease changes */
-#define TABLE_KEEP_LEASE 4u  /* PUT: only the value does */
-#define TABLE_COUNT_ONLY 8u  /* GET: no entries */
-#define TABLE_NAMES_ONLY 16u /* GET: no values */
-/* PUT, GRANT: the revision of this very request is the lease, and where a PUT names no entry also
- * its name, as 16 hexadecimal digits. So whoever came first is the first, and one number finds
- * both. */
+
+/* The flags of an operation. */
+#define TABLE_OLD 1u         /* PUT and DELETE return the entries as they were before. */
+#define TABLE_KEEP_VALUE 2u  /* PUT keeps the value of an existing entry. */
+#define TABLE_KEEP_LEASE 4u  /* PUT keeps the lease of an existing entry. */
+#define TABLE_COUNT_ONLY 8u  /* GET counts the entries but does not return them. */
+#define TABLE_NAMES_ONLY 16u /* GET returns the entries without their values. */
+/* PUT and GRANT use the revision of the request as the lease id. A PUT with an empty name also uses
+ * it as the name, in 16 hexadecimal digits. Like ZooKeeper's sequential nodes, such entries sort in
+ * order of creation, and one number identifies both the entry and its lease. */
 #define TABLE_MADE 32u
 
+/* An operation. Its kind determines which of the other fields are used. */
 struct table_act {
     enum table_verb verb;
     uint8_t flags;
-    uint32_t limit; /* GET: entries wanted; 0: all */
+    uint32_t limit; /* GET returns at most this many entries; 0 means all of them. */
     uint32_t ttl_ms;
-    uint64_t lease, number;
+    uint64_t lease;
+    /* If this is not 0, REVOKE takes effect only if the lease was last renewed at this revision. */
+    uint64_t number;
     struct table_range range;
     struct slice value;
 };
 
-/* A request is written part by part: tests, table_ask_then, acts, table_ask_else, acts,
- * table_ask_end. `out` is full when it was too small. */
+/* Encodes a request. Call the functions below in this order:
+ *
+ *   begin, if (once per condition), then, op (once per operation), else, op (likewise), end
+ *
+ * `then` and `else` are required even if a branch is empty. If the buffer is too small,
+ * `out.is_full` is set and the request must not be used. */
 struct table_ask {
     struct writer out;
-    size_t count_at; /* where the number of the present part stands */
-    uint16_t count;
+    size_t count_at; /* The length of the current list is stored at this offset in `out`. */
+    uint16_t count;  /* The current list has this many items so far. */
 };
-void table_ask_begin(struct table_ask *ask, void *room, size_t size);
-void table_ask_test(struct table_ask *ask, const struct table_test *test);
-void table_ask_then(struct table_ask *ask);
-void table_ask_else(struct table_ask *ask);
-void table_ask_act(struct table_ask *ask, const struct table_act *act);
-struct slice table_ask_end(struct table_ask *ask);
+/* Starts a request in a buffer of `size` bytes. */
+void table_ask_begin(struct table_ask *builder, void *buffer, size_t size);
+/* Appends a condition. */
+void table_ask_test(struct table_ask *builder, const struct table_test *condition);
+/* Ends the conditions and starts the "then" branch. */
+void table_ask_then(struct table_ask *builder);
+/* Ends the "then" branch and starts the "else" branch. */
+void table_ask_else(struct table_ask *builder);
+/* Appends an operation to the current branch. */
+void table_ask_act(struct table_ask *builder, const struct table_act *op);
+/* Returns the encoded request, which points into the buffer. */
+struct slice table_ask_end(struct table_ask *builder);
 
-/* table_made_name writes the name that TABLE_MADE gives at a revision: TABLE_MADE_SIZE bytes. */
-struct slice table_made_name(uint64_t revision, uint8_t *into);
+/* Returns the name that TABLE_SEQUENTIAL generates at a revision. The name is written to `buffer`,
+ * which must have space for TABLE_SEQUENTIAL_SIZE bytes. */
+struct slice table_made_name(uint64_t revision, uint8_t *buffer);
 
-/* table_request_is_sound tells whether bytes from outside are a request within the bounds. */
+/* Returns true if the bytes, which may be untrusted, are a well-formed request whose lists, names
+ * and TTLs are within the limits. */
 bool table_request_is_sound(struct slice request);
-/* table_request_part makes a request of one part of another, which is sound: of its tests, or of
- * acts that are done whatever the tests say. `out` has room for as many bytes as it has. */
+/* The three lists of a request. */
 enum table_part { TABLE_TESTS, TABLE_THEN_ACTS, TABLE_ELSE_ACTS };
+/* Writes and returns a request that consists of one list of a valid request: either its conditions
+ * with two empty branches, or one of its branches as the "then" branch of a request without
+ * conditions. `out` must have `request.size` bytes free. */
 struct slice table_request_part(struct slice request, enum table_part part, struct writer *out);
 
-/* --- what comes of them (table_change.c) */
+/* --- Executing requests and decoding replies (table_change.c) */
 
+/* The outcome of a request. Only TABLE_ELSE and TABLE_THEN come with results. */
 enum table_end {
-    TABLE_ELSE,       /* some test failed, and the second acts were done */
-    TABLE_THEN,       /* all held */
-    TABLE_LEASE_GONE, /* nothing was done: a lease that it names has ended */
-    TABLE_FULL,       /* nothing was done: there would be too much in the table, or in the reply */
-    TABLE_REPEATED,   /* it was done before; the results are not known any more */
+    TABLE_ELSE,       /* A condition was false, and the "else" branch ran. */
+    TABLE_THEN,       /* All conditions held, and the "then" branch ran. */
+    TABLE_LEASE_GONE, /* The request was rejected: a PUT specified a lease that does not exist. */
+    TABLE_FULL,       /* The request was rejected: the table or the reply would be too large. */
+    TABLE_REPEATED,   /* The request is a retry of one that ran; its results were not kept. */
 };
 
-/* table_change does what a request asks for as `revision`, and writes the reply, at most
- * table_reply_room bytes. Where no entry changes the reply tells `latest`: the next change may get
- * that number, and renewals are no news to anybody. True: the table has changed, and is to be
- * written. */
+/* Returns the size of the reply buffer to pass to table_change, at most TABLE_REPLY_MAX. A request
+ * whose reply does not fit in the buffer is rejected with TABLE_FULL. */
 size_t table_reply_room(const struct table *table, struct slice request);
+/* Executes a valid request as the change with the given revision, and appends the reply. Returns
+ * true if the table changed and must be stored. A rejected request returns false but may leave
+ * `table` partly modified, so the caller must discard it. New entries point into `request`.
+ *
+ * The reply reports `revision` if an entry was written or deleted, or if this is the table's first
+ * change. Otherwise it reports `table->latest`: a later change could still be given `revision`, and
+ * watchers are not notified of renewals. */
 bool table_change(struct table *table, struct slice request, uint64_t revision,
                   struct writer *reply);
-/* table_reply_again writes the reply to a request that was done before; `is_then` says which way.
- */
+/* A buffer of this many bytes is large enough for table_reply_repeated. */
 #define TABLE_AGAIN_ROOM 16u
+/* Writes the TABLE_REPEATED reply to a retry of a request that already ran at `revision`. `is_then`
+ * specifies whether its "then" branch ran. */
 void table_reply_again(uint64_t revision, bool is_then, struct writer *reply);
 
-/* A reply that is read result by result, and each of these entry by entry. */
+/* A reply that is being decoded. Call table_reply_open first, and then table_reply_result `count`
+ * times. After each result, call table_reply_entry once for each entry in that result. */
 struct table_reply {
     enum table_end end;
-    bool is_then;      /* REPEATED: which acts were done */
-    uint64_t revision; /* of the table after them */
-    uint16_t count;    /* results */
+    bool is_then;      /* The "then" branch ran. This is also set for TABLE_REPEATED. */
+    uint64_t revision; /* This is the table's revision after the request; see table_change. */
+    uint16_t count;    /* The reply contains this many results. */
     struct reader in;
 };
+/* The result of one operation. */
 struct table_result {
     enum table_verb verb;
-    bool is_missing; /* RENEW, REVOKE: there is no such lease */
-    uint32_t ttl_ms; /* GRANT, RENEW, REMAINING */
-    uint64_t lease;  /* same */
-    uint32_t total;  /* GET, DELETE: entries in the range */
-    uint32_t count;  /* of them in the result */
+    /* RENEW, REVOKE or REMAINING did not find the lease, or `renewed` did not match. */
+    bool is_missing;
+    uint32_t ttl_ms; /* GRANT and RENEW return the lease's TTL; REMAINING returns the time left. */
+    uint64_t lease;  /* Every operation on a lease returns the lease's id. */
+    uint32_t total;  /* GET, PUT and DELETE found this many existing entries. */
+    uint32_t count;  /* This many of those entries follow the result. */
 };
-/* table_reply_open reads the beginning; false: it is none. The next ones are called as often as
- * there are results, and entries in each. */
+/* Decodes the header of a reply. Returns false if it is malformed. */
 bool table_reply_open(struct slice bytes, struct table_reply *reply);
+/* Decodes the next result. Returns false if the reply is truncated. */
 bool table_reply_result(struct table_reply *reply, struct table_result *result);
+/* Decodes the next entry of the current result. Returns false if the reply is truncated. */
 bool table_reply_entry(struct table_reply *reply, struct table_entry *entry);
 
 #endif
