@@ -1,40 +1,40 @@
-/* edit.h: changes of one value that are made as one, in the words that clients and owners share: a
- * list of steps, and an answer to each (redis_edit.c). What Redis' clients ask of a key with one
- * order becomes such a list: INCR one step, a transaction as many as it has commands. */
+/* edit.h: the format of an atomic change to one strong key. A change is a list of steps, and its
+ * result is a list of answers. A single command such as INCR is one step, and MULTI has a step for
+ * each command. The key's proposer runs the steps through the value type (value_type.h). */
 #ifndef GOSSAMER_EDIT_H
 #define GOSSAMER_EDIT_H
 
 #include "bytes.h"
 
-/* Numbers are on the wire. GET, SET and IF_TEXT are about a string. */
+/* The numbers are on the wire. GET, SET and IF_TEXT work on plain values. */
 enum edit_kind {
-    EDIT_GET = 1,    /* answers the value, or nothing */
-    EDIT_SET = 2,    /* `text` takes its place; with AFTER it ends after `number` ms */
-    EDIT_DELETE = 3, /* 1, or 0 where nothing was; with AFTER its tombstone stays `number` ms */
-    /* Conditions: where one does not hold it answers STOP, and nothing behind it is done. */
-    EDIT_IF_TEXT = 4,     /* it is `text` */
-    EDIT_IF_THERE = 5,    /* there is one; with NX: there is none */
-    EDIT_IF_REVISION = 6, /* it was last changed by this revision, 0: never */
-    /* Redis' (redis.h). They answer the reply as a text: */
-    EDIT_CALL = 7,   /* the command `text`; `number` seeds its random choices, unless it is 0 */
-    EDIT_SCRIPT = 8, /* the script `text`; ELSE if it is about more than this key */
-    EDIT_FORGET = 9, /* what was changed up to here is not: only the answers were wanted */
-    EDIT_CLOCK = 10, /* from here on it is `number` wall ms, by which lots are drawn too */
-    /* A condition: the command before it replied `text`; with NX: anything but an error. Else what
-       was changed up to here is not. */
+    EDIT_GET = 1,    /* Answers with the value, or NOTHING. */
+    EDIT_SET = 2,    /* Sets the value to `text`. With TTL it expires after `number` ms. */
+    EDIT_DELETE = 3, /* Answers 1, or 0 if absent. With TTL the tombstone stays `number` ms. */
+    /* Conditions. A false one answers STOP, and the remaining steps are skipped. */
+    EDIT_IF_TEXT = 4,     /* The value equals `text`. */
+    EDIT_IF_THERE = 5,    /* The key exists. With NX: it does not. */
+    EDIT_IF_REVISION = 6, /* The key's revision is `number`; 0 if it was never written. */
+    /* Commands of the value type. The answer is the text of their reply. */
+    EDIT_CALL = 7,   /* Runs the command `text`. Unless 0, `number` seeds its random choices. */
+    EDIT_SCRIPT = 8, /* Runs the script `text`. Answers NOT_LOCAL if it needs other keys. */
+    EDIT_FORGET = 9, /* Discards the changes so far, and keeps their answers. */
+    EDIT_CLOCK = 10, /* Sets the wall clock and the random seed to `number` ms. */
+    /* A condition: the previous command replied `text`, or with NX anything but an error. If it is
+     * false, the changes so far are discarded. */
     EDIT_IF_SAID = 11,
     EDIT_KINDS = 12,
 };
 
 #define EDIT_HOLD_MS 60000u /* for which WATCH keeps the tombstone of an absent key */
 
-#define EDIT_NUMBER_AT 3 /* where the number of a step begins */
-#define EDIT_FLAGS_AT 2  /* byte of a step that has these: */
-#define EDIT_QUIET 1u    /* nobody wants the answer */
+#define EDIT_NUMBER_AT 3 /* offset of the number in an encoded step */
+#define EDIT_FLAGS_AT 2  /* offset of the following flags */
+#define EDIT_QUIET 1u    /* omit the answer */
 #define EDIT_NX 2u
 #define EDIT_AFTER 4u
-#define EDIT_RESP3 8u /* the client speaks the newer protocol */
-/* With EDIT_IF_SAID: a status or a score matches `text` of any type that has the same value. */
+#define EDIT_RESP3 8u /* reply in RESP3 */
+/* With EDIT_IF_REPLY: a status or a score matches `text` of any type that has the same value. */
 #define EDIT_BY_VALUE 16u
 
 struct edit_step {
@@ -48,8 +48,8 @@ enum edit_answer_kind {
     ANSWER_NOTHING,
     ANSWER_NUMBER,
     ANSWER_TEXT,
-    ANSWER_STOP, /* a condition does not hold */
-    ANSWER_ELSE, /* this owner alone cannot say */
+    ANSWER_STOP, /* a condition is false */
+    ANSWER_ELSE, /* the script must run at the client's peer */
     ANSWER_KINDS,
 };
 struct edit_answer {
@@ -58,10 +58,10 @@ struct edit_answer {
     struct slice text;
 };
 
-#define EDIT_STEP_SIZE 15 /* bytes of one beside its text */
+#define EDIT_STEP_SIZE 15 /* bytes of an encoded step without its text */
 #define EDIT_ANSWER_SIZE 9
 
-/* edit_put appends a step, edit_take reads the next one: until reader_left is 0 or is_bad. */
+/* edit_put appends a step. edit_take reads the next one; stop when reader_left is 0 or is_bad. */
 void edit_put(struct writer *out, const struct edit_step *step);
 struct edit_step edit_take(struct reader *in);
 /* edit_put_answer and edit_take_answer do the same with answers. */

@@ -12,6 +12,7 @@
 #include "request/node_request.h"
 #include "strong/node_strong.h"
 #include "service/node_service.h"
+#include "redis.h"
 
 #define SERIAL_SHIFT 24 /* 40 bits drawn leave 500 years at 65,000 requests a second */
 
@@ -256,6 +257,7 @@ enum status node_new(struct node **made, const struct node_config *config,
         node->config.balance = BALANCE_HCL;
     node->ports = *ports;
     node->above = &node_above;
+    node->value_type = &redis_value_type;
     node->keyring = *config->keyring;
     node->key_state->saved_stamp = node->keyring.stamp;
     node->key_state->saved_by = node->keyring.by;

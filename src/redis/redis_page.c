@@ -13,8 +13,6 @@
 #include "ensure.h"
 #include "redis_room.h"
 
-#define PAGE_MARK "\0\0P" /* between the key and its name, in that of its row */
-#define PAGE_MARK_SIZE 3u
 #define PAGE_FULL_MIN 4096u   /* bytes; else twice inside_max, unless one box has more */
 #define PAGE_FULL_MAX 262144u /* the same of very many pages */
 #define PAGE_GROWS 512u       /* for each page there is */
@@ -24,26 +22,6 @@
 #define VOID_SHARE 64u                     /* so many void bytes of a page count as a loose one */
 #define BOX_HEAD_SIZE 16u                  /* bytes of the value for a box in a page */
 #define PAGE_HEAD_SIZE (REDIS_PAGE_NAME + 4u)
-
-struct slice redis_page_row(struct slice key, const uint8_t *name, uint8_t room[REDIS_PAGE_ROW_MAX])
-{
-    struct writer out = writer_over(room, REDIS_PAGE_ROW_MAX);
-
-    write_slice(&out, key);
-    write_bytes(&out, PAGE_MARK, PAGE_MARK_SIZE);
-    write_bytes(&out, name, REDIS_PAGE_NAME);
-    return writer_done(&out);
-}
-
-const uint8_t *redis_page_of_row(struct slice row)
-{
-    const uint8_t *mark = row.size > 0 ? memchr(row.data, 0, row.size) : NULL;
-
-    return mark && row.data + row.size - mark == PAGE_MARK_SIZE + REDIS_PAGE_NAME &&
-                   memcmp(mark, PAGE_MARK, PAGE_MARK_SIZE) == 0
-               ? mark + PAGE_MARK_SIZE
-               : NULL;
-}
 
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf)
 {

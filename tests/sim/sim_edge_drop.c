@@ -1,5 +1,5 @@
 /* sim_edge_drop.c: Redis clients write and read three keys together, while one client deletes them
- * along with a large value. That deletion has no record (src/node/strong/node_txn_drop.c).
+ * along with a large value. That deletion has no record (node_strong_participant.c).
  *
  *   F13 no client sees a part of a large deletion, unless the deletion fails
  *

@@ -1,5 +1,5 @@
 /* sim_pages.c: a long list in profile `strong`, whose pieces lie beside its value in pages
- * (node_strong_pages.c), under the same faults. Clients push items that are all different at its
+ * (node_chunk.c), under the same faults. Clients push items that are all different at its
  * end, pop them at its beginning, and read all of it. Some push and pop by scripts, on drafts.
  *
  *   G1  nobody pops an item twice, or one that was refused

@@ -6,6 +6,7 @@
 #define GOSSAMER_NODE_CORE_H
 
 #include "node_state.h"
+#include "node_value.h"
 
 /* --- node_core.c */
 

@@ -232,7 +232,8 @@ struct node {
     struct node_channels *channels;
     struct node_events *events;
     struct node_hot *hot;
-    struct script_texts *texts; /* owned: scripts that have run, in Lua's own form; NULL: none */
+    const struct value_ops *value_type; /* the state machine of strong keys */
+    void *value_cache;                  /* owned: value_call.cache */
     struct node_strong *strong; /* owned: rounds on keys with one order; NULL: there was none */
     struct node_txns *txns;     /* owned: changes of several keys as one; NULL: there was none */
     struct node_leases *leases; /* owned: of tables we own; NULL: there was none */

@@ -2,7 +2,6 @@
  * (docs/internals/order.md): a name for each change, one owner who runs the rounds, and reads that
  * end in one. The rounds are in strong/node_strong.c. */
 #include "node_request_impl.h"
-#include "redis.h"
 #include "txn.h"
 
 /* Tells whether a change is one that owners can agree on: of one value, by a majority. */
@@ -89,12 +88,6 @@ void node_order_note(struct node *node, struct node_task *task, const struct quo
     task->coord.first.lock = order.lock;
 }
 
-static bool order_is_paged(const struct crdt_object *object)
-{
-    return object->value_count == 1 && object->values[0].kind == CRDT_REDIS &&
-           redis_is_paged(object->values[0].body);
-}
-
 /* Tells whether a read has to end in a round: owners show different versions, none as yet, one
  * whose time is up, one that a transaction is about to replace, or one that is read with its pages.
  * The check for orphaned chunks always does. */
@@ -109,6 +102,6 @@ bool node_order_is_open(struct node *node, const struct node_task *task,
     return !done->is_settled || task->kind == TASK_RECORD ||
            (crdt_object_decode(done->object, object) == STATUS_OK &&
             (crdt_order_is_locked(object) || crdt_order_is_before(object) ||
-             order_is_paged(object) ||
+             node_value_has_chunks(node, object) ||
              (!crdt_object_is_dead(object, 0) && crdt_object_is_dead(object, node_wall_ms(node)))));
 }

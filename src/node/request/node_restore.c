@@ -10,7 +10,6 @@
 #include "rows.h"
 #include "node_request_impl.h"
 #include "move/node_move.h"
-#include "redis.h"
 #include "table.h"
 #include "txn.h"
 
@@ -31,8 +30,8 @@ static bool restore_has_pages(struct node *node, const struct row *row)
 {
     struct crdt_object *object = &node->object_b;
 
-    return crdt_object_decode(row->object, object) == STATUS_OK && object->value_count == 1 &&
-           object->values[0].kind == CRDT_REDIS && redis_is_paged(object->values[0].body);
+    return crdt_object_decode(row->object, object) == STATUS_OK &&
+           node_value_has_chunks(node, object);
 }
 
 static struct row restore_row_at(const struct node_task *task, uint32_t offset)

@@ -1,27 +1,27 @@
-/* node_strong_lease.c: when a lease of a table ends (docs/internals/tables.md#leases).
+/* node_strong_lease.c: expires the leases of tables (docs/internals/tables.md#leases).
  *
- *   holder    renews at t0 --.                                       t0 + ttl: he stops
+ *   holder    renews at t0 --.                                       t0 + ttl: it stops
  *   register                  '-> version n, with renewal r                       |
- *   owner                          sees r at t1 > t0 ........ t1 + ttl + drift: "ends, if still r"
+ *   owner                          sees r at t1 > t0 ........ t1 + ttl + drift: "revoke if still r"
  *
- * A renewal is a change of the table, so all owners see it, and each counts from then on by its own
- * steady clock. Whoever is done first proposes that the lease ends unless it was renewed since,
- * which is one more change. So it takes a majority to end one, no clock has to be right, and a peer
- * that stood still or has just started gives the holder more time, never less.
+ * A renewal is a change of the table, so every owner sees it and times it on its own monotonic
+ * clock. The first owner whose timer runs out proposes to revoke the lease unless it was renewed.
+ * So expiry needs a majority but no correct wall clock, and a peer that has stalled or restarted
+ * can only give the holder more time. The same timers find abandoned transaction records.
  *
- * What an owner has seen is in memory only: at a start it looks at each row (node_recount.c), after
- * a good stop at those of partitions that had leases then (node_sums.c). */
+ * The timers are in memory only. After a crash a peer rebuilds them from all rows (node_recount.c),
+ * and after a clean stop from the partitions that had leases (node_sums.c). */
 #include <stdlib.h>
 
 #include "node_strong_impl.h"
 #include "table.h"
 
-#define LEASE_TABLES_MAX 262144u /* with leases, of one peer: 2 MB of heap, and 150 bytes each */
-#define LEASE_DRIFT 15u /* per thousand: more than steady clocks run apart, for holders' sake */
-#define LEASE_RANK_US INSTANT_MS(250) /* the owner behind the first one waits so much longer */
-#define LEASE_AGAIN_US INSTANT_S(1)   /* after a proposal; perhaps nobody took it */
-#define LEASE_TRY_US INSTANT_S(5)
-#define LEASE_RECORD_US INSTANT_S(5) /* a transaction that is not over by then is ended */
+#define LEASE_TABLES_MAX 262144u      /* per peer: 2 MB of heap, and 150 bytes for each */
+#define LEASE_DRIFT 15u               /* per thousand: an upper bound on the drift between clocks */
+#define LEASE_RANK_US INSTANT_MS(250) /* each further owner waits this much longer */
+#define LEASE_RETRY_US INSTANT_S(1)   /* in case a proposal has failed */
+#define LEASE_PROPOSAL_US INSTANT_S(5)
+#define LEASE_RECORD_US INSTANT_S(5) /* then a transaction is recovered */
 
 struct lease_seen {
     uint64_t id, renewed;
@@ -32,14 +32,14 @@ struct lease_seen {
 /* A table with leases that this peer owns, or has owned. */
 struct lease_table {
     struct heap_node in_due;
-    bool is_record; /* no table: what is left of a transaction */
+    bool is_record; /* a transaction record instead of a table */
     struct blob *row_key;
     uint32_t count;
     struct lease_seen leases[];
 };
 
 struct node_leases {
-    struct node_timer timer; /* of the first that is due */
+    struct node_timer timer; /* for the earliest entry of `due` */
     struct heap due;
     struct map tables; /* row key -> lease_table */
 };
@@ -92,7 +92,7 @@ void node_leases_close(struct node *node)
     node->leases = NULL;
 }
 
-static instant lease_end(const struct node *node, const struct lease_seen *lease)
+static instant lease_expiry(const struct node *node, const struct lease_seen *lease)
 {
     uint64_t ttl = INSTANT_MS(lease->ttl_ms);
     uint64_t drift = node->config.clock_drift ? node->config.clock_drift : LEASE_DRIFT;
@@ -119,8 +119,8 @@ static struct lease_table *lease_note(const struct node *node, const struct tabl
     return seen;
 }
 
-/* The same of a value; NULL: it has none. No part of who calls this for every write: a table is 200
- * KB, and each page of a stack is touched when a function begins. */
+/* Does the same for an encoded table, and returns NULL if it has no leases. It is not inlined, to
+ * keep the 200 KB table out of the caller, which runs for every write. */
 static __attribute__((noinline)) struct lease_table *
 lease_read(const struct node *node, struct slice value, const struct lease_table *before)
 {
@@ -130,7 +130,7 @@ lease_read(const struct node *node, struct slice value, const struct lease_table
                                                               : NULL;
 }
 
-/* Tells whether a row is the record of a transaction, without a look at what it holds. */
+/* Returns whether a row key is that of a transaction record. */
 static bool lease_is_record(const struct node *node, struct slice row_key)
 {
     struct slice ns, key;
@@ -169,7 +169,8 @@ void node_leases_seen(struct node *node, struct slice row_key, const struct crdt
         seen = NULL;
     }
     for (uint32_t i = 0; seen && i < seen->count; i++)
-        due = lease_end(node, &seen->leases[i]) < due ? lease_end(node, &seen->leases[i]) : due;
+        due =
+            lease_expiry(node, &seen->leases[i]) < due ? lease_expiry(node, &seen->leases[i]) : due;
     if (seen)
         heap_set(&node->leases->due, &seen->in_due, due);
     lease_wake(node);
@@ -207,7 +208,7 @@ void node_leases_mark(struct node *node, uint8_t *partitions)
         }
 }
 
-/* Asks the owners to end leases. Nobody waits for the answer: the next version of the row tells. */
+/* Proposes to revoke leases. No task waits for the reply: the next version of the row shows it. */
 static void lease_propose(struct node *node, struct slice row_key, struct slice request)
 {
     struct op op = {
@@ -222,12 +223,12 @@ static void lease_propose(struct node *node, struct slice row_key, struct slice 
         return;
     }
     task->is_cancelled = true;
-    task->deadline = node->now + LEASE_TRY_US;
+    task->deadline = node->now + LEASE_PROPOSAL_US;
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
     node_task_begin(node, task);
 }
 
-/* Which of the owners of a row we are; -1: none. */
+/* Returns this peer's position among the owners of a row, or -1. */
 static int lease_rank(struct node *node, struct slice row_key)
 {
     struct place_owners owners;
@@ -240,7 +241,7 @@ static int lease_rank(struct node *node, struct slice row_key)
     return place_owners_find(&owners, node->self);
 }
 
-/* A transaction should have been over for long. */
+/* Starts recovery for a transaction record that should have been deleted long ago. */
 static void lease_record(struct node *node, struct lease_table *record, int rank)
 {
     struct blob *row_key = blob_take(record->row_key);
@@ -252,25 +253,25 @@ static void lease_record(struct node *node, struct lease_table *record, int rank
     } else {
         heap_set(&node->leases->due, &record->in_due, node->now + LEASE_RECORD_US);
         if (store_key_split(blob_slice(row_key), &prefix, &ns, &key) == STATUS_OK)
-            node_txn_left(node, ns, key);
+            node_txn_recover_record(node, ns, key);
     }
     blob_drop(&row_key);
 }
 
-/* The time of a table's first lease is up. Each that is over ends, unless it was renewed. */
+/* A table's earliest lease is due. Proposes to revoke each expired lease unless it was renewed. */
 static void lease_due(struct node *node, struct lease_table *table)
 {
     struct blob *row_key = blob_take(table->row_key);
     int rank = lease_rank(node, blob_slice(row_key));
-    instant next = node->now + LEASE_AGAIN_US;
+    instant next = node->now + LEASE_RETRY_US;
     struct table_ask ask;
-    uint8_t room[64 * TABLE_ACTS_MAX];
+    uint8_t buffer[64 * TABLE_ACTS_MAX];
 
-    table_ask_begin(&ask, room, sizeof(room));
+    table_ask_begin(&ask, buffer, sizeof(buffer));
     table_ask_then(&ask);
     for (uint32_t i = 0; i < table->count; i++) {
         const struct lease_seen *lease = &table->leases[i];
-        instant end = lease_end(node, lease) + (uint64_t)rank * LEASE_RANK_US;
+        instant end = lease_expiry(node, lease) + (uint64_t)rank * LEASE_RANK_US;
         struct table_act act = {.verb = TABLE_REVOKE, .lease = lease->id, .number = lease->renewed};
 
         if (end > node->now)
@@ -281,7 +282,7 @@ static void lease_due(struct node *node, struct lease_table *table)
     heap_set(&node->leases->due, &table->in_due, next);
     if (rank < 0) {
         lease_forget(node, table);
-    } else if (ask.count > 0) { /* which writes the row, perhaps at once: `table` is another then */
+    } else if (ask.count > 0) { /* the proposal may write the row at once, and so free `table` */
         metric_add(&node->metrics, METRIC_LEASES_ENDED, ask.count);
         node->lease_ended = node->now;
         table_ask_else(&ask);

@@ -5,21 +5,21 @@
  * they are proposed when too few replicas have space for them. */
 #include "node_strong_impl.h"
 #include "quota/node_quota.h"
-#include "redis.h"
 #include "table.h"
 
 /* The bytes of a value as clients see it: with its chunks, without the history of a table. */
-static uint64_t space_weight(const struct crdt_value *value)
+static uint64_t space_weight(const struct node *node, const struct crdt_value *value)
 {
-    if (value->kind == CRDT_REDIS)
-        return redis_weight(value->body);
+    if (value->kind == node->value_type->kind)
+        return node->value_type->weight(value->body);
     return value->kind == CRDT_TABLE && value->body.size > 0 ? table_weight(value->body)
                                                              : value->body.size;
 }
 
 /* Returns whether a change stores new data. Deleting, removing elements and setting a time to live
  * do not; replacing a value by another of the same size does. */
-static bool space_adds_data(const struct crdt_object *before, const struct crdt_object *after)
+static bool space_adds_data(const struct node *node, const struct crdt_object *before,
+                            const struct crdt_object *after)
 {
     const struct crdt_value *old = before->values, *new = after->values;
 
@@ -28,8 +28,8 @@ static bool space_adds_data(const struct crdt_object *before, const struct crdt_
     if (before->value_count == 0 || old->kind == CRDT_TOMBSTONE)
         return true;
     if (new->kind == CRDT_TABLE) /* leases are renewed and revoked without a change of size */
-        return space_weight(new) > space_weight(old);
-    return space_weight(new) >= space_weight(old) &&
+        return space_weight(node, new) > space_weight(node, old);
+    return space_weight(node, new) >= space_weight(node, old) &&
            !(slice_equal(new->body, old->body) && slice_equal(new->meta, old->meta));
 }
 
@@ -68,7 +68,7 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
                                const struct crdt_object *before, const struct crdt_object *after)
 {
     const struct task_round *round = &node_strong_round(node, task)->round;
-    bool adds_data = space_adds_data(before, after);
+    bool adds_data = space_adds_data(node, before, after);
     enum status status = STATUS_OK;
 
     if (round->is_read_only || (adds_data && (round->is_full || space_lacks_quorum(node, task))))
@@ -102,11 +102,11 @@ bool node_strong_has_client(const struct node_task *round)
 
 bool node_strong_only_reads(struct node *node, const struct node_task *round)
 {
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(round->hash_prefix, round->op.ns, round->op.key, room);
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row_key = store_key_obj(round->hash_prefix, round->op.ns, round->op.key, buffer);
 
     return round->round.is_full && round->round.tries >= TRIES_MAX &&
-           (round->round.tries - TRIES_MAX) % 2 == 0 && node_strong_votes(node, round) &&
+           (round->round.tries - TRIES_MAX) % 2 == 0 && node_strong_may_vote(node, round) &&
            !store_pending_get(node->pending, row_key);
 }
 

@@ -13,41 +13,42 @@ struct node_strong *node_strong_state(struct node *node)
 
 uint64_t node_strong_row_id(const struct node *node, const struct node_task *task)
 {
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    return node_gc_row_id(node, strong_key(task, room));
+    return node_gc_row_id(node, strong_key(task, buffer));
 }
 
-struct strong_held *node_strong_held(struct node *node, const struct node_task *round,
-                                     uint64_t *row)
+struct strong_chosen *node_strong_chosen(struct node *node, const struct node_task *round,
+                                         uint64_t *row)
 {
     *row = node_strong_row_id(node, round);
-    return &node->strong->held[*row % HELD];
+    return &node->strong->chosen[*row % CHOSEN_SLOTS];
 }
 
-void node_strong_hold(struct node *node, const struct node_task *task, uint64_t version,
-                      uint64_t layout)
+void node_strong_set_chosen(struct node *node, const struct node_task *task, uint64_t version,
+                            uint64_t layout)
 {
     uint64_t row;
-    struct strong_held *held = node_strong_state(node) ? node_strong_held(node, task, &row) : NULL;
+    struct strong_chosen *chosen =
+        node_strong_state(node) ? node_strong_chosen(node, task, &row) : NULL;
 
-    if (held)
-        *held = (struct strong_held){row, version, layout};
+    if (chosen)
+        *chosen = (struct strong_chosen){row, version, layout};
 }
 
-struct strong_writers *node_strong_writers(struct node *node)
+struct strong_proposers *node_strong_proposers(struct node *node)
 {
-    return node_strong_state(node) ? &node->strong->writers : NULL;
+    return node_strong_state(node) ? &node->strong->proposers : NULL;
 }
 
 struct node_task *node_strong_round(const struct node *node, const struct node_task *task)
 {
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    return map_get(&node->strong->rounds, strong_key(task, room));
+    return map_get(&node->strong->rounds, strong_key(task, buffer));
 }
 
-bool node_strong_votes(struct node *node, const struct node_task *task)
+bool node_strong_may_vote(struct node *node, const struct node_task *task)
 {
     return !node_lacks_prefix(node, task->hash_prefix) && !node_task_is_quarantined(node, task);
 }

@@ -1,33 +1,33 @@
-/* node_strong_table.c: changes of a table (table.h) by the owner that proposes them. A request is
- * one change of the key like any other: a row holds the whole table. */
+/* node_strong_table.c: applies a request to a table (table.h). One row holds the whole table, so
+ * the request is an ordinary change of one key. */
 #include "node_strong_impl.h"
 #include "table.h"
 
-void node_strong_table_again(struct node_task *task, const struct crdt_once *known)
+void node_strong_table_replay(struct node_task *task, const struct crdt_once *known)
 {
-    uint8_t room[32];
-    struct writer reply = writer_over(room, sizeof(room));
+    uint8_t buffer[32];
+    struct writer reply = writer_over(buffer, sizeof(buffer));
 
     table_reply_again(known->revision, known->is_created, &reply);
-    node_strong_answer(task, writer_done(&reply), known->revision);
+    node_task_answer(task, writer_done(&reply), known->revision);
 }
 
-/* Locks leave nothing behind: their entries hang on leases. Whoever watches other entries wants to
- * hear that the last one went, so such a table stays, empty. */
-static bool table_is_over(const struct table *table)
+/* An empty table is deleted if its last entry belonged to a lease, as those of locks do. Otherwise
+ * it stays, because watchers must learn that the last entry was removed. */
+static bool table_is_disposable(const struct table *table)
 {
     return table->entry_count == 0 && table->lease_count == 0 &&
            (table->event_count == 0 || table->events[table->event_count - 1].entry.lease != 0);
 }
 
-/* Writes a table; nothing of one that is over, but that its revisions go on. */
+/* Writes a table, or a tombstone for a disposable one so that its revisions keep increasing. */
 static enum status table_put(struct node *node, const struct node_task *task,
                              struct crdt_object *object, struct table *table)
 {
     const struct dot *dot = &task->coord.next;
     struct crdt_value value = {.kind = CRDT_TOMBSTONE};
 
-    if (!table_is_over(table)) {
+    if (!table_is_disposable(table)) {
         struct writer out = effects_writer(node->fx, table_room(table));
 
         table_write(table, &out);
@@ -35,7 +35,7 @@ static enum status table_put(struct node *node, const struct node_task *task,
         value.body = writer_done(&out);
         value.body_size = (uint32_t)value.body.size;
     }
-    if (task->coord.is_quiet) { /* the value that clients see is the one that was there */
+    if (task->coord.is_quiet) { /* clients see no change, so the revision stays */
         value.actor = object->values[0].actor;
         value.stamp = object->values[0].stamp;
         object->values[0] = value;
@@ -49,7 +49,7 @@ enum status node_strong_table(struct node *node, struct node_task *task, struct 
     SCRATCH struct table table;
     unsigned types = crdt_object_types(object);
     uint64_t revision = task->coord.next.stamp;
-    struct table_reply told;
+    struct table_reply parsed;
     struct writer reply;
     uint32_t events;
     bool is_changed;
@@ -59,16 +59,17 @@ enum status node_strong_table(struct node *node, struct node_task *task, struct 
     if (!table_read(types ? object->values[0].body : SLICE_NONE, &table))
         return STATUS_CORRUPT;
     table.latest = crdt_object_stamp_max(object);
-    if (!types) /* of what there was before only the end is known, or (1) not even that */
+    if (!types) /* only the revision of the deletion is known, or not even that if it is 1 */
         table.floor = table.latest > 1 ? table.latest : revision - 1;
     node_leases_elapsed(node, task, &table);
     events = table.event_count;
     reply = effects_writer(node->fx, table_reply_room(&table, task->op.kv.body));
     is_changed = table_change(&table, task->op.kv.body, revision, &reply);
-    task->coord.is_quiet = types && table.event_count == events && !table_is_over(&table);
-    task->coord.is_created = table_reply_open(writer_done(&reply), &told) && told.end == TABLE_THEN;
-    if (told.end == TABLE_FULL)
+    task->coord.is_quiet = types && table.event_count == events && !table_is_disposable(&table);
+    task->coord.is_created =
+        table_reply_open(writer_done(&reply), &parsed) && parsed.end == TABLE_THEN;
+    if (parsed.end == TABLE_FULL)
         metric_add(&node->metrics, METRIC_TABLES_FULL, 1);
-    node_strong_answer(task, writer_done(&reply), told.revision ? told.revision : revision);
+    node_task_answer(task, writer_done(&reply), parsed.revision ? parsed.revision : revision);
     return is_changed ? table_put(node, task, object, &table) : STATUS_NOT_MODIFIED;
 }

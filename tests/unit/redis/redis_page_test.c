@@ -2,7 +2,7 @@
  * folder show, in which every piece is a page. */
 #include "redis_call.h"
 
-#define INSIDE 32768u /* as node_strong_pages.c has it */
+#define INSIDE 32768u /* as node_chunk.c has it */
 
 static struct slice named[20000];
 static uint32_t named_count;

@@ -50,14 +50,14 @@ TEST(test_a_promise_outlives_the_process)
     struct node_task task = absent_task(node, "new");
     uint64_t ballot = absent_ballot(net);
 
-    assert_true(node_strong_absent(node, &task) < ballot);
-    assert_true(node_strong_remembers(node, &task, ballot));
-    assert_int_equal(node_strong_absent(node, &task), ballot);
+    assert_true(node_strong_absent_promised(node, &task) < ballot);
+    assert_true(node_strong_absent_promise(node, &task, ballot));
+    assert_int_equal(node_strong_absent_promised(node, &task), ballot);
     for (unsigned i = 0; i < 2; i++) { /* the second start knows what was before the first */
         net_kill(net, 0);
         net_boot(net, 0);
         net_run(net, 100);
-        assert_true(node_strong_absent(net->peers[0].node, &task) > ballot);
+        assert_true(node_strong_absent_promised(net->peers[0].node, &task) > ballot);
     }
     net_run(net, 3000);
     assert_int_equal(strong_do(net, 1, OP_PUT, "v")->status, STATUS_OK);
@@ -71,12 +71,12 @@ TEST(test_what_the_disk_does_not_cover_goes_into_the_row)
     struct node_task task = absent_task(node, "k");
     struct op op = strong_op(OP_PUT, "v");
 
-    assert_false(node_strong_remembers(node, &task, node->promised_synced));
-    assert_true(node_strong_remembers(node, &task, absent_ballot(net)));
+    assert_false(node_strong_absent_promise(node, &task, node->promised_synced));
+    assert_true(node_strong_absent_promise(node, &task, absent_ballot(net)));
     net->peers[0].is_held = true;
     (void)net_ask(net, 1, &op); /* its row is on the way to the disk */
     net_run(net, 200);
-    assert_false(node_strong_remembers(node, &task, node->promised_synced - BALLOT));
+    assert_false(node_strong_absent_promise(node, &task, node->promised_synced - BALLOT));
     net->peers[0].is_held = false;
     net_delete(net);
 }
@@ -95,17 +95,18 @@ TEST(test_rows_that_share_a_place)
         (void)snprintf(names[count], sizeof(names[count]), "%u", i);
         tasks[count] = absent_task(node, names[count]);
         if (count == 0)
-            place = node_strong_row_id(node, &tasks[0]) % ABSENT;
-        count += node_strong_row_id(node, &tasks[count]) % ABSENT == place;
+            place = node_strong_row_id(node, &tasks[0]) % ABSENT_SLOTS;
+        count += node_strong_row_id(node, &tasks[count]) % ABSENT_SLOTS == place;
     }
-    assert_true(node_strong_remembers(node, &tasks[0], ballot + 2 * BALLOT));
-    assert_true(node_strong_absent(node, &tasks[1]) < ballot);
-    assert_true(node_strong_remembers(node, &tasks[1], ballot + BALLOT));
-    assert_int_equal(node_strong_absent(node, &tasks[0]), ballot + 2 * BALLOT);
-    assert_int_equal(node_strong_absent(node, &tasks[1]), ballot + BALLOT);
-    assert_true(node_strong_remembers(node, &tasks[2], ballot + 3 * BALLOT));
-    assert_int_equal(node_strong_absent(node, &tasks[2]), ballot + 3 * BALLOT);
-    assert_int_equal(node_strong_absent(node, &tasks[0]), ballot + 2 * BALLOT);
-    assert_in_range(node_strong_absent(node, &tasks[1]), ballot + BALLOT, ballot + 2 * BALLOT);
+    assert_true(node_strong_absent_promise(node, &tasks[0], ballot + 2 * BALLOT));
+    assert_true(node_strong_absent_promised(node, &tasks[1]) < ballot);
+    assert_true(node_strong_absent_promise(node, &tasks[1], ballot + BALLOT));
+    assert_int_equal(node_strong_absent_promised(node, &tasks[0]), ballot + 2 * BALLOT);
+    assert_int_equal(node_strong_absent_promised(node, &tasks[1]), ballot + BALLOT);
+    assert_true(node_strong_absent_promise(node, &tasks[2], ballot + 3 * BALLOT));
+    assert_int_equal(node_strong_absent_promised(node, &tasks[2]), ballot + 3 * BALLOT);
+    assert_int_equal(node_strong_absent_promised(node, &tasks[0]), ballot + 2 * BALLOT);
+    assert_in_range(node_strong_absent_promised(node, &tasks[1]), ballot + BALLOT,
+                    ballot + 2 * BALLOT);
     net_delete(net);
 }

@@ -1,0 +1,71 @@
+/* value_type.h: the state machine of a strong key. Consensus, chunks and transactions treat values
+ * and commands as opaque bytes, and use this interface for everything that depends on their
+ * meaning. src/redis implements it.
+ *
+ * A change is a list of steps (edit.h), among which are the commands of the type. All functions are
+ * deterministic and do no I/O, so a transaction can try a change first and apply it later. */
+#ifndef GOSSAMER_VALUE_TYPE_H
+#define GOSSAMER_VALUE_TYPE_H
+
+#include "chunk.h"
+#include "date.h"
+#include "edit.h"
+#include "status.h"
+
+struct crdt_object;
+struct dot;
+
+#define REDIS_SHOWN_MAX (1u << 20) /* bytes of a chunked value that a plain read returns */
+#define REDIS_DRAFT_MAX (1u << 20) /* bytes of a value of which a working copy is made */
+
+/* All that a change may depend on, apart from the value. */
+struct value_call {
+    struct slice steps;
+    struct redis_pages *chunks; /* NULL: the value is never split into chunks */
+    uint64_t wall_ms;
+    struct date_clock *clock; /* the time that commands report; NULL: they report `wall_ms` */
+    uint64_t default_expiry;  /* wall ms, for a new value without a time to live; 0: never */
+    uint64_t seed;            /* for random choices */
+    void **cache;             /* belongs to the type, and is NULL at first; it changes no result */
+    /* Returns memory that lives as long as the object, and never NULL. */
+    void *(*alloc)(void *context, size_t size);
+    void *context;
+};
+
+/* A `body` is that of a value of this `kind`, or empty. */
+struct value_ops {
+    uint8_t kind; /* enum crdt_kind. The commands also work on plain values (CRDT_VALUE). */
+
+    /* Returns whether the steps are well-formed. The other functions require that. */
+    bool (*is_valid)(struct slice steps);
+    bool (*is_read_only)(struct slice steps);
+    /* Applies all steps to an object of at most one value, as one write under `dot`, and appends
+     * their answers. The object changes only if the result is OK.
+     *   NOT_MODIFIED  the steps were answered and changed nothing
+     *   COLD          a chunk is not in memory: fetch it and call again
+     *   TYPE          the value has another type
+     *   TOO_LARGE     the answers do not fit
+     * Other results are those of crdt_object_write. */
+    enum status (*apply)(struct crdt_object *object, const struct dot *dot,
+                         const struct value_call *call, struct buffer *answers);
+    /* Returns the size of a value's contents, including its chunks. */
+    uint64_t (*weight)(struct slice body);
+
+    bool (*has_chunks)(struct slice body);
+    void (*list_chunks)(struct slice body, void (*visit)(void *context, const uint8_t *name),
+                        void *context);
+    /* Replaces `body` by an equal one without chunks. Returns OK, COLD, or TOO_LARGE if it would
+     * exceed `size_max`. */
+    enum status (*inline_chunks)(const struct value_call *call, struct slice *body,
+                                 size_t size_max);
+
+    /* Appends read-only steps whose answers describe the whole key. False: they do not fit. */
+    bool (*put_export)(struct buffer *steps, struct slice key);
+    /* Builds `object` from those answers. Returns false if the value could not be exported. */
+    bool (*import)(struct crdt_object *object, const struct dot *dot, const struct value_call *call,
+                   struct slice key, struct slice answers);
+
+    void (*free_cache)(void *cache);
+};
+
+#endif

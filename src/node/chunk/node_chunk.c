@@ -1,0 +1,584 @@
+/* node_chunk.c: reads, writes, caches and deletes chunks (node_chunk.h). A push onto a list of
+ * 100,000 elements rewrites the small root, and only occasionally a chunk.
+ *
+ *   a change misses a chunk ---> fetch it from the owners ---> apply the change again
+ *   a change creates chunks ---> write each to a quorum -----> propose the root
+ *   the root is chosen --------> delete the chunks that it no longer lists
+ *
+ * Each transfer is an ordinary read, write or delete of the chunk's row, in a task of its own. */
+#include <stdlib.h>
+
+#include "node_chunk.h"
+#include "request/node_request.h"
+
+#define CHUNKS_INLINE_MAX 32768u /* bytes that are stored in the root itself */
+#define CHUNKS_IN_FLIGHT 32u     /* for one key, to leave tasks for others */
+#define DELETES_IN_FLIGHT 16u
+#define DELETES_SIZE_MAX (16u << 20) /* bytes of the queue of deletions */
+#define CHUNK_TIMEOUT_US INSTANT_S(2)
+#define CHUNKS_CACHED 256u                    /* for all keys together */
+#define CHUNK_TASK_DELETE UINT32_MAX          /* task->chunk of a task that deletes a chunk */
+#define CHUNK_TASK_PREFETCH (UINT32_MAX - 2u) /* reads one into the cache */
+#define CHUNK_TASK_CHECK (UINT32_MAX - 1u)    /* checks whether the root lists some */
+
+enum chunk_state {
+    CHUNK_MISSING,  /* is not in memory, and will be fetched */
+    CHUNK_LOADED,   /* is kept for the waiting tasks */
+    CHUNK_NEW,      /* was created by a change */
+    CHUNK_STORED,   /* is new, and a quorum has it */
+    CHUNK_REPLACED, /* is not listed in the root that is being written */
+};
+
+struct chunk_entry {
+    uint8_t name[REDIS_PAGE_NAME];
+    enum chunk_state state;
+    struct blob *bytes;
+};
+
+/* The chunks that a round uses. */
+struct strong_pages {
+    struct chunk_entry *all;
+    uint32_t count, capacity;
+    uint32_t last;              /* index of the last hit; chunks are mostly read in order */
+    uint32_t next, in_flight;   /* the next one to request; open requests */
+    enum chunk_state requested; /* the state of those that are being transferred */
+    enum status status;         /* why one failed */
+    bool is_running;
+};
+
+/* --- the chunks of a round */
+
+static struct strong_pages *chunks_of(struct node_task *round)
+{
+    if (!round->round.pages)
+        round->round.pages = calloc(1, sizeof(struct strong_pages));
+    ensure(round->round.pages);
+    return round->round.pages;
+}
+
+static struct chunk_entry *chunks_find(struct strong_pages *chunks, const uint8_t *name)
+{
+    for (uint32_t i = 0; chunks && i < chunks->count; i++) {
+        uint32_t at = (chunks->last + i) % chunks->count;
+
+        if (memcmp(chunks->all[at].name, name, REDIS_PAGE_NAME) != 0)
+            continue;
+        chunks->last = at;
+        return &chunks->all[at];
+    }
+    return NULL;
+}
+
+static struct chunk_entry *chunks_add(struct strong_pages *chunks, const uint8_t *name,
+                                      enum chunk_state state)
+{
+    struct chunk_entry *chunk;
+
+    if (chunks->count == chunks->capacity) {
+        chunks->capacity = 2 * chunks->capacity + 16;
+        chunks->all = realloc(chunks->all, chunks->capacity * sizeof *chunks->all);
+        ensure(chunks->all);
+    }
+    chunk = &chunks->all[chunks->count++];
+    *chunk = (struct chunk_entry){.state = state};
+    memcpy(chunk->name, name, REDIS_PAGE_NAME);
+    return chunk;
+}
+
+void node_chunks_free(struct node_task *round)
+{
+    struct strong_pages *chunks = round->round.pages;
+
+    for (uint32_t i = 0; chunks && i < chunks->count; i++)
+        blob_drop(&chunks->all[i].bytes);
+    free(chunks ? chunks->all : NULL);
+    free(chunks);
+    round->round.pages = NULL;
+}
+
+/* --- the cache. Finding a position in a large value reads many chunks, whose rows would otherwise
+ * be decoded and verified each time. */
+
+struct strong_kept {
+    struct chunk_entry chunks[CHUNKS_CACHED]; /* by hash of the name */
+};
+
+static struct chunk_entry *cache_slot(struct node *node, const uint8_t *name)
+{
+    if (!node->kept) {
+        node->kept = calloc(1, sizeof(*node->kept));
+        ensure(node->kept);
+    }
+    return &node->kept->chunks[hash_xxh64(0, name, REDIS_PAGE_NAME) % CHUNKS_CACHED];
+}
+
+static void cache_put(struct node *node, const uint8_t *name, struct blob *bytes)
+{
+    struct chunk_entry *slot = cache_slot(node, name);
+
+    blob_drop(&slot->bytes);
+    memcpy(slot->name, name, REDIS_PAGE_NAME);
+    slot->bytes = blob_take(bytes);
+}
+
+static void cache_close(struct node *node)
+{
+    for (uint32_t i = 0; node->kept && i < CHUNKS_CACHED; i++)
+        blob_drop(&node->kept->chunks[i].bytes);
+    free(node->kept);
+    node->kept = NULL;
+}
+
+/* --- the chunk store of a round */
+
+/* Finds the contents of a chunk in its encoded row. */
+static bool chunk_decode(struct slice bytes, struct slice *body)
+{
+    SCRATCH struct crdt_object object;
+
+    if (crdt_object_decode(bytes, &object) != STATUS_OK)
+        return false;
+    for (uint16_t i = 0; i < object.value_count; i++) /* a restore may have raced with a delete */
+        if (object.values[i].kind == CRDT_VALUE) {
+            *body = object.values[i].body;
+            return true;
+        }
+    return false;
+}
+
+struct chunk_context {
+    struct node *node;
+    struct node_task *round;
+};
+
+struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slice ns,
+                            struct slice key, const uint8_t *name)
+{
+    const struct chunk_entry *kept = cache_slot(node, name);
+    uint8_t row[REDIS_PAGE_ROW_MAX], buffer[STORE_KEY_SIZE_MAX];
+    struct slice object, bytes;
+    struct blob *chunk = NULL;
+
+    if (kept->bytes && memcmp(kept->name, name, REDIS_PAGE_NAME) == 0)
+        return blob_take(kept->bytes);
+    if (node_row_get(node, store_key_obj(hash_prefix, ns, redis_page_row(key, name, row), buffer),
+                     true, &object) == STATUS_OK &&
+        chunk_decode(object, &bytes) && (chunk = blob_copy(bytes)))
+        cache_put(node, name, chunk);
+    return chunk;
+}
+
+static bool chunk_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
+{
+    const struct chunk_context *reader = context;
+    struct node_task *round = reader->round;
+    struct chunk_entry *chunk = chunks_find(round->round.pages, name);
+
+    if (!chunk) {
+        chunk = chunks_add(chunks_of(round), name, CHUNK_MISSING);
+        chunk->bytes =
+            node_chunk_get(reader->node, round->hash_prefix, round->op.ns, round->op.key, name);
+        chunk->state = chunk->bytes ? CHUNK_LOADED : CHUNK_MISSING;
+    }
+    *bytes = chunk->bytes ? blob_slice(chunk->bytes) : SLICE_NONE;
+    return chunk->bytes != NULL;
+}
+
+static void chunk_write(void *context, struct slice bytes, uint8_t name[REDIS_PAGE_NAME])
+{
+    const struct chunk_context *reader = context;
+    struct node *node = reader->node;
+    struct blob *chunk = blob_copy(bytes);
+
+    bytes_store_u64(name, node->actor);
+    bytes_store_u64(name + 8, node_stamp(node));
+    chunks_add(chunks_of(reader->round), name, CHUNK_NEW)->bytes = chunk;
+    cache_put(node, name, chunk);
+}
+
+struct redis_pages *node_chunks_store(struct node *node, struct node_task *round)
+{
+    struct redis_pages *chunks = effects_alloc(node->fx, sizeof *chunks);
+    struct chunk_context *reader = effects_alloc(node->fx, sizeof *reader);
+
+    *reader = (struct chunk_context){node, round};
+    *chunks = (struct redis_pages){
+        .read = chunk_read,
+        .write = chunk_write,
+        .context = reader,
+        .inside_max = node->config.pages_inside ? node->config.pages_inside : CHUNKS_INLINE_MAX};
+    return chunks;
+}
+
+/* --- the chunks that a root lists */
+
+/* A hash set of chunk names. */
+struct chunk_names {
+    const uint8_t **slots; /* NULL while the names are being counted */
+    uint32_t count, mask;
+};
+
+static const uint8_t **names_slot(const struct chunk_names *names, const uint8_t *name)
+{
+    uint64_t at = bytes_load_u64(name + 8); /* a timestamp, so they all differ */
+
+    for (at *= 0x9e3779b97f4a7c15u, at >>= 32;; at++) {
+        const uint8_t **slot = &names->slots[at & names->mask];
+
+        if (!*slot || memcmp(*slot, name, REDIS_PAGE_NAME) == 0)
+            return slot;
+    }
+}
+
+static void names_add(void *context, const uint8_t *name)
+{
+    struct chunk_names *names = context;
+
+    names->count++;
+    if (names->slots)
+        *names_slot(names, name) = name;
+}
+
+static struct chunk_names names_of(struct node *node, const struct crdt_object *object)
+{
+    struct chunk_names names = {.mask = 1};
+
+    node->value_type->list_chunks(node_value_body(node, object), names_add, &names);
+    while (names.mask < 2 * names.count)
+        names.mask = 2 * names.mask + 1;
+    names.slots = effects_alloc(node->fx, (names.mask + 1) * sizeof *names.slots);
+    node->value_type->list_chunks(node_value_body(node, object), names_add, &names);
+    return names;
+}
+
+/* --- deleting */
+
+/* The queue of chunks that are to be deleted. */
+struct strong_going {
+    struct buffer names; /* n x (hash prefix u64 | length u8 | ns | length u16 | row name) */
+    size_t at;           /* the entries before this are deleted or in flight */
+    uint32_t in_flight;
+    bool is_running;
+};
+
+static struct strong_going *deletions_of(struct node *node)
+{
+    if (!node->going) {
+        node->going = calloc(1, sizeof(*node->going));
+        ensure(node->going);
+        buffer_init(&node->going->names, DELETES_SIZE_MAX);
+    }
+    return node->going;
+}
+
+void node_chunks_close(struct node *node)
+{
+    cache_close(node);
+    if (node->going)
+        buffer_close(&node->going->names);
+    free(node->going);
+    node->going = NULL;
+}
+
+/* Starts a task for one operation. Returns false if no task is free. */
+static bool chunk_task(struct node *node, const struct op *op, uint64_t hash_prefix, uint64_t round,
+                       uint32_t chunk)
+{
+    struct node_task *child = node_task_new(node, TASK_RECORD);
+
+    if (!child || !node_task_keep(child, op)) {
+        if (child)
+            node_task_end(node, child);
+        return false;
+    }
+    child->page = chunk;
+    child->may_use_reserve = round != 0 && node_task_find(node, round)->may_use_reserve;
+    child->request = round;
+    child->hash_prefix = hash_prefix;
+    child->deadline = node->now + CHUNK_TIMEOUT_US;
+    heap_set(&node->timers, &child->timer.in_timers, child->deadline + INSTANT_MS(50));
+    node_task_begin(node, child);
+    return true;
+}
+
+/* Deletes queued chunks, a few at a time. */
+static void deletions_run(struct node *node)
+{
+    struct strong_going *deletions = deletions_of(node);
+
+    if (deletions->is_running)
+        return;
+    deletions->is_running = true;
+    while (deletions->at < deletions->names.size && deletions->in_flight < DELETES_IN_FLIGHT) {
+        struct reader in = {
+            .data = deletions->names.data, .size = deletions->names.size, .at = deletions->at};
+        struct op op = {.kind = OP_DELETE,
+                        .consistency = CONSISTENCY_QUORUM,
+                        .sloppy = SLOPPY_NO,
+                        .is_brief = true};
+        uint64_t hash_prefix = read_u64(&in);
+
+        op.ns = read_slice(&in, read_u8(&in));
+        op.key = read_slice(&in, read_u16(&in));
+        deletions->in_flight++;
+        if (!chunk_task(node, &op, hash_prefix, 0, CHUNK_TASK_DELETE)) {
+            /* If no delete would resume this loop, the rest are left as orphans. */
+            if (--deletions->in_flight == 0)
+                deletions->at = deletions->names.size;
+            break;
+        }
+        deletions->at = in.at;
+    }
+    deletions->is_running = false;
+    if (deletions->at == deletions->names.size) {
+        buffer_clear(&deletions->names, deletions->names.max);
+        deletions->at = 0;
+    }
+}
+
+static void deletions_add(struct node *node, const struct node_task *round, const uint8_t *name)
+{
+    struct buffer *names = &deletions_of(node)->names;
+    uint8_t row[REDIS_PAGE_ROW_MAX];
+    struct slice key = redis_page_row(round->op.key, name, row);
+    size_t size = 11 + round->op.ns.size + key.size;
+    struct writer out = writer_over(buffer_reserve(names, size), size);
+
+    if (!out.data)
+        return; /* it will be found as an orphan */
+    write_u64(&out, round->hash_prefix);
+    write_u8(&out, (uint8_t)round->op.ns.size);
+    write_slice(&out, round->op.ns);
+    write_u16(&out, (uint16_t)key.size);
+    write_slice(&out, key);
+    names->size += size;
+}
+
+/* --- checking suspected orphans */
+
+void node_chunks_check(struct node *node, const struct op *suspects, uint64_t hash_prefix)
+{
+    struct op op = *suspects;
+
+    op.kind = OP_GET;
+    op.consistency = CONSISTENCY_QUORUM;
+    op.is_brief = true;
+    (void)chunk_task(node, &op, hash_prefix, 0, CHUNK_TASK_CHECK); /* else a later GC round does */
+}
+
+/* A round has rewritten the root. The rounds that created the suspects had lower ballots, so they
+ * are preempted: no later version can list a suspect that this one does not. */
+static void chunks_checked(struct node *node, struct node_task *child,
+                           const struct node_outcome *outcome)
+{
+    SCRATCH struct crdt_object object;
+    struct chunk_names names;
+
+    if ((outcome->status == STATUS_OK || outcome->status == STATUS_MISSING) &&
+        crdt_object_decode(outcome->object, &object) == STATUS_OK) {
+        names = names_of(node, &object);
+        for (size_t at = 0; at < child->op.kv.body.size; at += REDIS_PAGE_NAME)
+            if (!*names_slot(&names, child->op.kv.body.data + at))
+                deletions_add(node, child, child->op.kv.body.data + at);
+    }
+    node_task_end(node, child);
+    deletions_run(node);
+}
+
+/* --- fetching and writing */
+
+void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name)
+{
+    uint8_t row[REDIS_PAGE_ROW_MAX];
+    struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true, .ns = ns};
+
+    op.key = redis_page_row(key, name, row);
+    op.kv.body = slice_of(name, REDIS_PAGE_NAME);
+    (void)chunk_task(node, &op, node_key_prefix(node, ns, key), 0, CHUNK_TASK_PREFETCH);
+}
+
+static bool chunk_request(struct node *node, struct node_task *round, struct chunk_entry *chunk)
+{
+    uint8_t row[REDIS_PAGE_ROW_MAX];
+    struct op op = {.kind = chunk->state == CHUNK_MISSING ? OP_GET : OP_PUT,
+                    .consistency = CONSISTENCY_QUORUM,
+                    .sloppy = SLOPPY_NO,
+                    .kv.ttl_ms = CRDT_EXPIRES_MAX, /* as long as the value names it */
+                    .ns = round->op.ns,
+                    .key = redis_page_row(round->op.key, chunk->name, row),
+                    .is_brief = true};
+
+    if (op.kind == OP_PUT)
+        op.kv.body = blob_slice(chunk->bytes);
+    round->round.pages->in_flight++;
+    if (chunk_task(node, &op, round->hash_prefix, round->id,
+                   (uint32_t)(chunk - round->round.pages->all) + 1))
+        return true;
+    round->round.pages->in_flight--;
+    return false;
+}
+
+/* Starts as many transfers as allowed, and returns whether any is in flight. A transfer that
+ * finishes at once re-enters this function; the outer loop then continues. */
+static bool chunks_run(struct node *node, struct node_task *round)
+{
+    struct strong_pages *chunks = round->round.pages;
+
+    if (chunks->is_running)
+        return true;
+    chunks->is_running = true;
+    while (chunks->next < chunks->count && chunks->in_flight < CHUNKS_IN_FLIGHT &&
+           chunks->status == STATUS_OK) {
+        struct chunk_entry *chunk = &chunks->all[chunks->next++];
+
+        if (chunk->state == chunks->requested && !chunk_request(node, round, chunk))
+            chunks->status = STATUS_OVERLOAD;
+    }
+    chunks->is_running = false;
+    return chunks->in_flight > 0;
+}
+
+static enum chunks_progress chunks_begin(struct node *node, struct node_task *round,
+                                         enum chunk_state requested)
+{
+    struct strong_pages *chunks = round->round.pages;
+    uint32_t first = 0;
+
+    while (chunks && first < chunks->count && chunks->all[first].state != requested)
+        first++;
+    if (!chunks || first == chunks->count)
+        return CHUNKS_NONE;
+    chunks->requested = requested;
+    chunks->next = first;
+    chunks->in_flight = 0;
+    chunks->status = STATUS_OK;
+    node_task_go(round, STEP_READ);
+    return chunks_run(node, round) ? CHUNKS_PENDING : CHUNKS_DONE;
+}
+
+enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round)
+{
+    return chunks_begin(node, round, CHUNK_MISSING);
+}
+
+enum chunks_progress node_chunks_write(struct node *node, struct node_task *round)
+{
+    return chunks_begin(node, round, CHUNK_NEW);
+}
+
+enum status node_chunks_status(const struct node_task *round)
+{
+    return round->round.pages->status;
+}
+
+/* A result for an abandoned attempt finds no round, and is ignored. */
+struct node_task *node_chunk_done(struct node *node, struct node_task *child,
+                                  const struct node_outcome *outcome)
+{
+    struct node_task *round = node_task_find(node, child->request);
+    struct strong_pages *chunks = round ? round->round.pages : NULL;
+    struct chunk_entry *chunk = chunks ? &chunks->all[child->page - 1] : NULL;
+    enum status status = outcome->status;
+    struct slice body;
+
+    if (child->page == CHUNK_TASK_CHECK) {
+        chunks_checked(node, child, outcome);
+        return NULL;
+    }
+    if (child->page == CHUNK_TASK_DELETE) {
+        node_task_end(node, child);
+        deletions_of(node)->in_flight--;
+        deletions_run(node);
+        return NULL;
+    }
+    if (child->page == CHUNK_TASK_PREFETCH && status == STATUS_OK &&
+        chunk_decode(outcome->object, &body)) {
+        struct blob *bytes = blob_copy(body);
+
+        cache_put(node, child->op.kv.body.data, bytes);
+        blob_drop(&bytes);
+    }
+    if (chunk && chunk->state == CHUNK_MISSING && status == STATUS_OK) {
+        status = chunk_decode(outcome->object, &body) ? STATUS_OK : STATUS_MISSING;
+        chunk->bytes = status == STATUS_OK ? blob_copy(body) : NULL;
+    }
+    node_task_end(node, child);
+    if (!chunk)
+        return NULL;
+    if (status == STATUS_OK)
+        chunk->state = chunk->state == CHUNK_MISSING ? CHUNK_LOADED : CHUNK_STORED;
+    else
+        chunks->status = status;
+    chunks->in_flight--;
+    return chunks_run(node, round) ? NULL : round;
+}
+
+/* --- replacing a root */
+
+struct chunk_change {
+    struct node_task *round;
+    struct chunk_names now;
+};
+
+static void change_note_replaced(void *context, const uint8_t *name)
+{
+    const struct chunk_change *change = context;
+
+    if (!*names_slot(&change->now, name))
+        (void)chunks_add(chunks_of(change->round), name, CHUNK_REPLACED);
+}
+
+void node_chunks_compare(struct node *node, struct node_task *round,
+                         const struct crdt_object *before, const struct crdt_object *now)
+{
+    struct strong_pages *chunks = round->round.pages;
+    struct chunk_change change = {.round = round};
+
+    if (!chunks && !node_value_has_chunks(node, before))
+        return;
+    change.now = names_of(node, now);
+    for (uint32_t i = 0; chunks && i < chunks->count; i++)
+        if (chunks->all[i].state == CHUNK_NEW && !*names_slot(&change.now, chunks->all[i].name))
+            chunks->all[i].state = CHUNK_LOADED; /* a later change in the batch has replaced it */
+    node->value_type->list_chunks(node_value_body(node, before), change_note_replaced, &change);
+}
+
+/* --- the end of a round */
+
+bool node_chunks_are_old(const struct node *node, const struct node_task *round)
+{
+    const struct strong_pages *chunks = round->round.pages;
+
+    for (uint32_t i = 0; chunks && i < chunks->count; i++)
+        if (chunks->all[i].state == CHUNK_STORED)
+            return node->wall_ms >=
+                   crdt_stamp_ms(bytes_load_u64(chunks->all[i].name + 8)) + PAGE_YOUNG_MS / 2;
+    return false;
+}
+
+void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_outcome outcome)
+{
+    struct strong_pages *chunks = round->round.pages;
+    uint32_t kept = 0;
+
+    for (uint32_t i = 0; chunks && i < chunks->count; i++) {
+        struct chunk_entry *chunk = &chunks->all[i];
+        bool is_new = chunk->state == CHUNK_NEW || chunk->state == CHUNK_STORED;
+
+        if (is_new || chunk->state == CHUNK_REPLACED)
+            node_orphans_possible(node, round->hash_prefix);
+        if (outcome == CHUNKS_CHOSEN ? chunk->state == CHUNK_REPLACED
+                                     : outcome == CHUNKS_NOT_SENT && is_new)
+            deletions_add(node, round, chunk->name);
+        if (outcome != CHUNKS_CHOSEN &&
+            (chunk->state == CHUNK_LOADED || chunk->state == CHUNK_MISSING))
+            chunks->all[kept++] = *chunk;
+        else
+            blob_drop(&chunk->bytes);
+    }
+    if (chunks)
+        chunks->count = kept;
+    if (kept == 0)
+        node_chunks_free(round);
+    deletions_run(node);
+}

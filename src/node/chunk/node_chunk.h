@@ -1,0 +1,75 @@
+/* node_chunk.h: stores the chunks of large values, and deletes them when no value lists them
+ * (docs/internals/order.md#large-values). It works for any value type (value_type.h).
+ *
+ *   chunk    An immutable piece of a value, stored in a row of its own (chunk.h). Its name is never
+ *            reused, so the row needs no consensus: any copy is correct.
+ *   root     The row of the key itself. It lists the chunks, and changes only in a Paxos round.
+ *   orphan   A chunk that its root does not list, left by a crash or a failed delete.
+ *
+ * A Paxos round keeps a set of the chunks that it uses, and calls this module in the order below.
+ * New chunks reach a quorum before the root that lists them, and old ones are deleted after a
+ * quorum has accepted a root without them. So all chunks of the latest root exist, and a reader
+ * that misses a chunk has an outdated root. */
+#ifndef GOSSAMER_NODE_CHUNK_H
+#define GOSSAMER_NODE_CHUNK_H
+
+#include "core/node_core.h"
+
+/* --- node_chunk.c: the chunks of a Paxos round */
+
+enum chunks_progress {
+    CHUNKS_NONE,    /* there is nothing to transfer */
+    CHUNKS_PENDING, /* node_chunk_done will return the round */
+    CHUNKS_DONE,    /* node_chunks_status has the result */
+};
+
+/* What became of the root that lists the new chunks. */
+enum chunks_outcome {
+    CHUNKS_CHOSEN,   /* a quorum has accepted it */
+    CHUNKS_NOT_SENT, /* no acceptor has seen it */
+    CHUNKS_UNKNOWN,  /* some acceptors may have it */
+};
+
+/* Returns the store through which the value type reads and creates the round's chunks. */
+struct redis_pages *node_chunks_store(struct node *node, struct node_task *round);
+/* Reads the chunks that the value type has missed from their owners. */
+enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round);
+/* Notes which chunks of the root `before` are not in the root that replaces it. */
+void node_chunks_compare(struct node *node, struct node_task *round,
+                         const struct crdt_object *before, const struct crdt_object *now);
+/* Writes each new chunk to a quorum. */
+enum chunks_progress node_chunks_write(struct node *node, struct node_task *round);
+/* Handles the result of a task on one chunk, and ends the task. Returns the round if it can
+ * continue now, and otherwise NULL. */
+struct node_task *node_chunk_done(struct node *node, struct node_task *child,
+                                  const struct node_outcome *outcome);
+enum status node_chunks_status(const struct node_task *round);
+/* Returns whether the new chunks were created so long ago that they may have been deleted. */
+bool node_chunks_are_old(const struct node *node, const struct node_task *round);
+/* Ends an attempt of the round, and deletes the chunks that are certain to be unused. */
+void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_outcome outcome);
+void node_chunks_free(struct node_task *round);
+
+/* --- node_chunk.c: outside a round */
+
+/* Returns a reference to a chunk, or NULL if it is not in this peer's memory. */
+struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slice ns,
+                            struct slice key, const uint8_t *name);
+/* Starts to read a chunk, so that node_chunk_get will find it. */
+void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name);
+/* Deletes those chunks named in suspects->kv.body that the root suspects->key does not list. */
+void node_chunks_check(struct node *node, const struct op *suspects, uint64_t hash_prefix);
+void node_chunks_close(struct node *node);
+
+/* --- node_chunk_orphans.c */
+
+/* Schedules a search for orphans in the partition of a key. */
+void node_orphans_possible(struct node *node, uint64_t hash_prefix);
+/* Does so if a row that was written, counted after a start, or scrubbed is a chunk. */
+void node_orphans_seen(struct node *node, struct slice row_key, const struct crdt_object *object);
+/* Searches consecutive rows that a GC round has read for orphans. `kept` carries the last root to
+ * the next call; the caller owns it. */
+void node_orphans_scan(struct node *node, const struct store_row *rows, uint32_t count,
+                       struct blob **kept);
+
+#endif

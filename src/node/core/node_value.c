@@ -1,0 +1,55 @@
+/* node_value.c: helpers for working with values through the node's value type (value_type.h). */
+#include "node_core.h"
+
+struct blob *node_object_blob(const struct crdt_object *object)
+{
+    struct blob *bytes = blob_new(crdt_object_size(object));
+    struct writer out = writer_over(bytes ? bytes->data : NULL, bytes ? bytes->size : 0);
+
+    if (bytes && crdt_object_encode(object, &out) != STATUS_OK)
+        ensure_unreachable();
+    return bytes;
+}
+
+void node_task_answer(struct node_task *task, struct slice answers, uint64_t revision)
+{
+    SCRATCH struct crdt_object shown;
+    struct crdt_value value = {.kind = CRDT_VALUE, .body = answers};
+
+    crdt_object_clear(&shown);
+    if (crdt_object_write(&shown, NULL, CRDT_SHOWN_ACTOR, revision, &value) != STATUS_OK)
+        ensure_unreachable(); /* answers have a bound */
+    blob_drop(&task->object);
+    task->object = node_object_blob(&shown);
+}
+
+struct slice node_value_body(const struct node *node, const struct crdt_object *object)
+{
+    return object->value_count == 1 && object->values[0].kind == node->value_type->kind
+               ? object->values[0].body
+               : SLICE_NONE;
+}
+
+bool node_value_has_chunks(const struct node *node, const struct crdt_object *object)
+{
+    return node->value_type->has_chunks(node_value_body(node, object));
+}
+
+static void *value_alloc(void *effects, size_t size)
+{
+    return effects_writer(effects, size).data;
+}
+
+struct value_call node_value_call(struct node *node, uint64_t wall_ms)
+{
+    return (struct value_call){
+        .wall_ms = wall_ms, .cache = &node->value_cache, .alloc = value_alloc, .context = node->fx};
+}
+
+uint64_t node_value_expiry(const struct node *node, struct slice ns, uint64_t wall_ms)
+{
+    struct space_settings settings;
+
+    node_space_settings(node, ns, &settings);
+    return settings.ttl_ms > 0 ? wall_ms + settings.ttl_ms : 0;
+}

@@ -1,0 +1,103 @@
+/* node_strong_handover.c: chooses the proposer of a key. Normally that is its first owner, so that
+ * proposers do not compete. But if every peer is an owner, most changes would be forwarded for no
+ * reason. So the ballot of a key with a single entry peer E is handed over:
+ *
+ *   E --change--> F          F, the first owner, proposes it
+ *   E --change--> F          again from E, with no other change in between
+ *   E <--reply, ballot-- F   F stops using its ballot, and E continues under it
+ *   E --accept--> all        the acceptors now forward changes of the key to E
+ *
+ * Only one peer has the ballot at a time, and E continues from F's chosen version, so no prepare is
+ * needed. If the reply is lost or a change still reaches F, then F prepares as usual and keeps the
+ * key: a peer that sees a second move forwards all changes to the first owner. This state is only
+ * a hint, and may be lost. */
+#include "node_strong_impl.h"
+
+#define MOVES_MAX 2u /* one handover, and the final move back */
+
+static struct strong_proposer *handover_slot(struct node *node, const struct node_task *task)
+{
+    struct strong_proposers *proposers = node_strong_proposers(node);
+    uint64_t row = node_strong_row_id(node, task);
+    struct strong_proposer *slot = proposers ? &proposers->keys[row % PROPOSER_SLOTS] : NULL;
+
+    if (slot && slot->row != row)
+        *slot = (struct strong_proposer){.row = row};
+    return slot;
+}
+
+uint64_t node_strong_writer(struct node *node, const struct node_task *task)
+{
+    const struct strong_proposer *slot = handover_slot(node, task);
+
+    return slot && slot->moves < MOVES_MAX ? slot->peer : 0;
+}
+
+void node_strong_note_proposer(struct node *node, const struct node_task *task, uint64_t peer)
+{
+    struct strong_proposer *slot = handover_slot(node, task);
+
+    if (!slot)
+        return;
+    if (slot->peer && slot->peer != peer && slot->moves < MOVES_MAX)
+        slot->moves++;
+    slot->peer = peer;
+}
+
+/* Competing proposers preempt each other until one is left alone for a whole attempt. Slow disks
+ * make attempts long, and each attempt slows them further. So the backoff grows with that time. */
+uint64_t node_strong_contended(struct node *node, const struct node_task *round)
+{
+    struct strong_proposer *slot = handover_slot(node, round);
+
+    if (slot)
+        slot->moves = MOVES_MAX;
+    return round->round.tries * (node->now - round->started);
+}
+
+/* Returns the peer that forwarded all changes of the batch, or 0 if there is no such peer. */
+static uint64_t handover_entry_peer(const struct node_task *round)
+{
+    uint64_t entry_peer = 0;
+
+    list_for_each (&round->round.working, link) {
+        const struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (task->kind != TASK_OP || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
+            (entry_peer && task->origin != entry_peer))
+            return 0;
+        entry_peer = task->origin;
+    }
+    return entry_peer;
+}
+
+bool node_strong_hand_over(struct node *node, struct node_task *round)
+{
+    struct strong_proposer *slot = handover_slot(node, round);
+    uint64_t entry_peer = handover_entry_peer(round), before = slot ? slot->entry_peer : 0;
+    struct place_owners owners;
+
+    if (slot)
+        slot->entry_peer = entry_peer;
+    if (!entry_peer || entry_peer != before || slot->moves > 0 ||
+        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.barred))
+        return false;
+    place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
+    if (!node_forward_all_own(node, &owners) || place_owners_find(&owners, entry_peer) < 0)
+        return false;
+    node_strong_note_proposer(node, round, entry_peer);
+    list_for_each (&round->round.working, link) {
+        struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        task->coord.given = round->round.version;
+        task->coord.given_in = round->round.layout;
+    }
+    return true;
+}
+
+void node_strong_given(struct node *node, const struct node_task *task, uint64_t version,
+                       uint64_t layout)
+{
+    node_strong_set_chosen(node, task, version, layout);
+    node_strong_note_proposer(node, task, node->self);
+}

@@ -1,0 +1,571 @@
+/* node_strong_proposer.c: the proposer of CASPaxos. The functions follow the path of a request.
+ *
+ *   LOAD the local row --this peer's last version is chosen: skip the prepare phase--.
+ *    |                                                                               v
+ *    '-> PROMISE (locally) -> PREPARE (a quorum) -> PREPARED: apply the changes -> ACCEPT -> reply
+ *
+ * If a phase fails, the round backs off and starts again with a higher ballot. If no change has
+ * any effect and the prepare phase was skipped, CONFIRM replaces ACCEPT: a quorum must still have
+ * the same version. A large value may add FETCH_CHUNKS before the changes are applied, and
+ * STORE_CHUNKS and CHUNKS_STORED before ACCEPT.
+ *
+ * Each key has at most one round at this peer. Requests that arrive meanwhile wait, and form the
+ * batch of the next version. The phases use the quorums and messages of ordinary reads and writes.
+ *
+ * Only rounds write the rows of strong keys. Even a repair is a round, because copying a version
+ * that one acceptor holds would make it look chosen. */
+#include <stdlib.h>
+
+#include "node_strong_impl.h"
+
+#define ATTEMPT_US INSTANT_S(2)        /* timeout of one attempt */
+#define PAUSE_MAX 6u                   /* doublings of the backoff */
+#define BLOCKED_US INSTANT_MS(50)      /* how often a locked key is checked */
+#define PARKED_US INSTANT_MS(500)      /* the same if tasks only wait for a change */
+#define BALLOT_LEFT CRDT_ONCE_MAX + 1u /* versions that one batch may use */
+
+static void round_start(struct node *node, struct node_task *round);
+static void round_prepare(struct node *node, struct node_task *round, const struct hash16 *before);
+static void round_query(struct node *node, struct node_task *round, enum round_phase phase);
+static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before);
+static void round_chunks_done(struct node *node, struct node_task *round);
+static void round_accept(struct node *node, struct node_task *round, const struct hash16 *before);
+static void round_retry(struct node *node, struct node_task *round, enum status status);
+static void round_end(struct node *node, struct node_task *round);
+static void round_idle(struct node *node, struct node_task *round);
+
+/* --- a request joins a round */
+
+void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor)
+{
+    struct node_strong *strong = node_strong_state(node);
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row_key = strong_key(task, buffer);
+    struct op op = {
+        .kind = OP_PUT, .consistency = CONSISTENCY_QUORUM, .ns = task->op.ns, .key = task->op.key};
+    struct node_task *round = strong ? map_get(&strong->rounds, row_key) : NULL;
+    bool is_new = !round, has_memory = strong && (task->memory || node_task_keep(task, &task->op));
+
+    if (has_memory && is_new && (round = node_task_new(node, TASK_ROUND))) {
+        list_init(&round->round.waiting);
+        list_init(&round->round.working);
+        list_init(&round->round.barred);
+        list_init(&round->round.parked);
+        round->hash_prefix = task->hash_prefix;
+        if (!node_task_keep(round, &op) || map_put(&strong->rounds, row_key, round) != STATUS_OK) {
+            node_task_end(node, round);
+            round = NULL;
+        }
+    }
+    if (!has_memory || !round) {
+        if (node_task_runs(task))
+            node_task_fail(node, task, STATUS_OVERLOAD);
+        else
+            node_replica_stored(node, task, STATUS_OVERLOAD);
+        return;
+    }
+    if (floor > round->round.above)
+        round->round.above = floor;
+    node_task_go(task, STEP_ROUND);
+    list_push_back(&round->round.waiting, &task->in_load);
+    if (is_new || round->round.phase == ROUND_BARRED)
+        round_start(node, round);
+}
+
+void node_strong_agree(struct node *node, struct node_task *task)
+{
+    node_strong_enqueue(node, task, 0);
+}
+
+/* Starts an attempt by loading the local row, if any task is waiting. */
+static void round_start(struct node *node, struct node_task *round)
+{
+    struct place_owners owners;
+    struct list *link;
+
+    ensure(list_is_empty(&round->round.working));
+    if (list_is_empty(&round->round.waiting)) {
+        round_idle(node, round);
+        return;
+    }
+    place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
+    if (place_owners_find(&owners, node->self) < 0) {
+        struct list left;
+
+        node_strong_unblock(round);
+        node_strong_unpark(round, true);
+        list_take_all(&left, &round->round.waiting);
+        round_end(node, round);
+        while ((link = list_pop_front(&left))) {
+            struct node_task *task = list_entry(link, struct node_task, in_load);
+
+            if (node_task_runs(task))
+                node_task_begin(node, task); /* this peer no longer owns the key */
+            else
+                node_replica_stored(node, task, STATUS_LAYOUT);
+        }
+        return;
+    }
+    heap_remove(&node->timers, &round->timer.in_timers);
+    node_task_number(node, round); /* so that late replies to the last attempt are ignored */
+    round->started = node->now;
+    round->deadline = node->now + ATTEMPT_US;
+    round->round.phase = ROUND_LOOK;
+    round->round.is_unpromised = round->round.is_read_only = false;
+    node_task_go(round, STEP_START);
+    node_task_load(node, round);
+}
+
+void node_strong_again(struct node *node, struct node_task *round)
+{
+    node_strong_unblock(round);
+    node_strong_unpark(round, true);
+    round_start(node, round);
+}
+
+/* --- the local row decides the next phase */
+
+/* Returns whether the local version is one that this peer got chosen. A peer with an outdated GC
+ * epoch cannot skip the promises, because it takes the epoch for its write from them. */
+static bool round_can_skip_prepare(struct node *node, struct node_task *round)
+{
+    uint64_t row, version = crdt_order_version(&node->object_a);
+    const struct strong_chosen *chosen = node_strong_chosen(node, round, &row);
+
+    if (version == 0 || chosen->row != row || chosen->version != version ||
+        !node_strong_may_vote(node, round) || chosen->layout != place_layout(node->place) ||
+        crdt_order_promised(&node->object_a) != crdt_order_ballot(version) ||
+        crdt_order_ballot(version + BALLOT_LEFT) != crdt_order_ballot(version))
+        return false;
+    if (sync_is_outdated(node->sync, place_partition(node->place, round->hash_prefix)))
+        return false;
+    round->round.version = version;
+    round->round.ballot = crdt_order_ballot(version);
+    round->round.layout = chosen->layout;
+    round->gc = node_gc_number(node, round->hash_prefix);
+    return true;
+}
+
+/* Returns forwarded changes that another owner should propose by now. False: there are none. */
+static bool round_hand_back(struct node *node, struct node_task *round)
+{
+    struct list *link, back;
+
+    list_init(&back);
+    list_for_each_safe (&round->round.waiting, waiting) {
+        struct node_task *task = list_entry(waiting, struct node_task, in_load);
+
+        if (node_task_runs(task) && node_forward_returns(node, task)) {
+            list_remove(waiting);
+            list_push_back(&back, waiting);
+        }
+    }
+    if (list_is_empty(&back))
+        return false;
+    while ((link = list_pop_front(&back))) {
+        struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (task->kind == TASK_OP)
+            node_task_fail(node, task, STATUS_NOT_OWNER); /* its entry peer sends it again */
+        else
+            node_task_begin(node, task);
+    }
+    return true;
+}
+
+static uint8_t round_batch_size(const struct node_task *round)
+{
+    uint8_t count = 0;
+
+    list_for_each (&round->round.working, link)
+        count++;
+    return count;
+}
+
+void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,
+                          struct slice row)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct hash16 before;
+    bool is_found = node_coord_found(node, round, strong_key(round, buffer),
+                                     status == STATUS_OK ? &row : NULL, &before);
+
+    if ((status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) ||
+        node_gc_is_purging(node, round->hash_prefix)) {
+        round_retry(node, round, STATUS_LAYOUT);
+    } else if (round->round.phase == ROUND_LOOK && is_found &&
+               round_can_skip_prepare(node, round)) {
+        blob_drop(&round->object);
+        round->object = blob_copy(row);
+        round_apply(node, round, &before);
+    } else if (round->round.phase == ROUND_LOOK && is_found && status != STATUS_CORRUPT &&
+               node_strong_only_reads(node, round)) {
+        round->round.is_read_only = true;
+        round->round.version = crdt_order_version(&node->object_a);
+        round->gc = node_gc_number(node, round->hash_prefix);
+        blob_drop(&round->object);
+        round->object = blob_copy(row);
+        round_apply(node, round, &before);
+    } else if (round->round.phase == ROUND_LOOK && round_hand_back(node, round)) {
+        round_start(node, round); /* for the remaining tasks */
+    } else if (round->round.phase == ROUND_LOOK) {
+        round_prepare(node, round, &before);
+    } else if (node_strong_promised(node, round) > round->round.ballot) {
+        round_retry(node, round, STATUS_CONFLICT);
+    } else if (round->gc < node_gc_number(node, round->hash_prefix)) {
+        round_retry(node, round, STATUS_LAYOUT); /* the version may predate a GC round */
+    } else if (round->round.phase == ROUND_PAGED &&
+               (round_batch_size(round) < round->round.changes ||
+                node_chunks_are_old(node, round))) {
+        round_retry(node, round, STATUS_LAYOUT); /* a task has failed, or the chunks are old */
+    } else if (round->round.phase == ROUND_PAGED) {
+        if (crdt_object_decode(blob_slice(round->object), &node->object_b) != STATUS_OK)
+            ensure_unreachable(); /* node_strong_apply */
+        round_accept(node, round, &before);
+    } else {
+        round_apply(node, round, &before);
+    }
+}
+
+/* --- prepare */
+
+/* Phase 1. Chooses a ballot above all known ones, promises it locally, and then asks the others. */
+static void round_prepare(struct node *node, struct node_task *round, const struct hash16 *before)
+{
+    struct crdt_object *ours = &node->object_a;
+    uint64_t floor = node_strong_promised(node, round), stamp;
+    bool is_absent;
+
+    floor = floor > round->round.above ? floor : round->round.above;
+    stamp = crdt_clock_next(&node->clock, node->wall_ms, floor);
+    round->round.ballot = crdt_stamp_of(crdt_stamp_ms(stamp) + 1) |
+                          ((node->self ^ node->actor) & 15) * CRDT_BALLOT_VERSIONS;
+    round->round.above = round->round.version = round->round.ballot;
+    round->gc = node_gc_number(node, round->hash_prefix);
+    blob_drop(&round->object);
+    if (!node_strong_may_vote(node, round)) {
+        round_query(node, round, ROUND_READ);
+        return;
+    }
+    is_absent = ours->entry_count == 0;
+    crdt_order_promise(ours, round->round.ballot);
+    round->object = node_object_blob(ours);
+    if (is_absent && round->object &&
+        node_strong_absent_promise(node, round, round->round.ballot)) {
+        round_query(node, round, ROUND_READ);
+        return;
+    }
+    round->round.phase = ROUND_PROMISE;
+    node_task_go(round, STEP_COMMIT);
+
+    enum status status =
+        round->object ? node_write_object(node, round, blob_slice(round->object), ours, before)
+                      : STATUS_MEMORY;
+
+    if (status != STATUS_OK)
+        round_retry(node, round, status);
+}
+
+static void round_request(struct node *node, struct node_task *round,
+                          struct quorum_request *request, struct quorum_owner owners[SET_MAX])
+{
+    node_coord_request(node, round, request, owners);
+    request->object = blob_slice(round->object);
+    request->is_local_counted = node_strong_may_vote(node, round);
+}
+
+/* Reads the row from a quorum. ROUND_PREPARE also asks for promises. ROUND_CONFIRM only checks that
+ * no other proposer has written a later version. */
+static void round_query(struct node *node, struct node_task *round, enum round_phase phase)
+{
+    struct quorum_owner owners[SET_MAX];
+    struct quorum_request request;
+    enum status status;
+
+    round_request(node, round, &request, owners);
+    node_balance_order(node, round, &request, owners);
+    request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
+    request.is_local_counted &= !round->round.is_unpromised;
+    request.ballot = phase == ROUND_READ ? round->round.ballot : 0;
+    round->round.layout = request.layout;
+    round->round.phase = phase;
+    node_task_go(round, STEP_READ);
+    status = quorum_get(node->quorum, node->now, &request);
+    if (status != STATUS_OK)
+        round_retry(node, round, status);
+}
+
+/* --- apply and accept */
+
+/* Applies the waiting changes to `round->object`. Missing chunks are fetched, and new ones are
+ * stored, before the version is sent. */
+static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before)
+{
+    bool is_new = node_strong_apply(node, round);
+    enum chunks_progress progress;
+
+    if (!is_new && !list_is_empty(&round->round.working)) {
+        round_query(node, round, ROUND_CHECK);
+        return;
+    }
+    if (is_new && round->round.is_read_only) {
+        round_retry(node, round, STATUS_NO_SPACE); /* it has no ballot */
+        return;
+    }
+    round->round.phase = is_new ? ROUND_PAGES : ROUND_FETCH;
+    round->round.changes = round_batch_size(round);
+    round->may_use_reserve = node_strong_may_use_reserve(round);
+    progress = is_new ? node_chunks_write(node, round) : node_chunks_fetch(node, round);
+    if (progress == CHUNKS_DONE)
+        round_chunks_done(node, round);
+    else if (progress == CHUNKS_NONE && is_new)
+        round_accept(node, round, before);
+    else if (progress == CHUNKS_NONE)
+        round_start(node, round);
+}
+
+/* Continues after the round's chunks have been fetched or stored, or one of them has failed. */
+static void round_chunks_done(struct node *node, struct node_task *round)
+{
+    enum status status = node_chunks_status(round);
+    uint64_t row;
+
+    if (status == STATUS_MISSING) { /* a later version has replaced the chunk */
+        node_strong_chosen(node, round, &row)->row = 0;
+        status = STATUS_CORRUPT;
+    }
+    if (status != STATUS_OK) {
+        round_retry(node, round, status);
+    } else if (round->round.phase == ROUND_FETCH) {
+        round_start(node, round);
+    } else {
+        round->round.phase = ROUND_PAGED;
+        round->deadline = node->now + ATTEMPT_US;
+        node_task_load(node, round);
+    }
+}
+
+void node_strong_page(struct node *node, struct node_task *child,
+                      const struct node_outcome *outcome)
+{
+    struct node_task *round = node_chunk_done(node, child, outcome);
+
+    if (round)
+        round_chunks_done(node, round);
+}
+
+/* Phase 2. Sends the new version to all acceptors, including this peer. */
+static void round_accept(struct node *node, struct node_task *round, const struct hash16 *before)
+{
+    struct quorum_owner owners[SET_MAX];
+    struct quorum_request request;
+    enum status status;
+
+    round_request(node, round, &request, owners);
+    round->round.phase = ROUND_WRITE;
+    node_task_go(round, STEP_WRITE);
+    status = request.layout != round->round.layout ? STATUS_LAYOUT
+                                                   : quorum_put(node->quorum, node->now, &request);
+    if (status != STATUS_OK) {
+        round_retry(node, round, status);
+        return;
+    }
+    list_for_each (&round->round.working, link)
+        if (node_task_runs(list_entry(link, struct node_task, in_load)))
+            list_entry(link, struct node_task, in_load)->coord.is_sent = true;
+    status = node_write_object(node, round, blob_slice(round->object), &node->object_b, before);
+    if (status != STATUS_OK)
+        quorum_stored(node->quorum, node->now, round->id, status);
+}
+
+void node_proposer_stored(struct node *node, struct node_task *round, enum status status)
+{
+    if (round->round.phase == ROUND_WRITE) {
+        if (status == STATUS_OK && !node_strong_may_vote(node, round))
+            status = STATUS_RECOVERING;
+        quorum_stored(node->quorum, node->now, round->id, status);
+    } else if (status == STATUS_OK) {
+        round_query(node, round, ROUND_READ);
+    } else if (status == STATUS_NO_SPACE && node_strong_has_client(round)) {
+        round->round.is_unpromised = true; /* a quorum of the other replicas is enough */
+        blob_drop(&round->object);
+        round_query(node, round, ROUND_READ);
+    } else {
+        round_retry(node, round, status);
+    }
+}
+
+/* --- a quorum has responded */
+
+/* Returns whether a quorum holds the version that the batch has read, and no later one. */
+static bool round_is_confirmed(struct node *node, const struct node_task *round,
+                               const struct quorum_output *done)
+{
+    struct crdt_object *latest = &node->object_a;
+
+    return done->is_settled && crdt_object_decode(done->object, latest) == STATUS_OK &&
+           crdt_order_version(latest) == round->round.version;
+}
+
+/* Two proposers can choose ballots in the same millisecond. The later one then takes a new ballot,
+ * so that the millisecond and the count alone order a key's versions: Consul's indexes use them. */
+static bool round_is_tied(struct node *node, const struct node_task *round, struct slice latest)
+{
+    return crdt_object_decode(latest, &node->object_a) == STATUS_OK &&
+           crdt_stamp_ms(crdt_order_version(&node->object_a)) == crdt_stamp_ms(round->round.ballot);
+}
+
+void node_strong_done(struct node *node, struct node_task *round, const struct quorum_output *done)
+{
+    uint64_t row;
+    struct strong_chosen *chosen = node_strong_chosen(node, round, &row);
+
+    if (done->status != STATUS_OK || node->now >= round->deadline) {
+        if (chosen->row == row)
+            chosen->row = 0;
+        round_retry(node, round, done->status == STATUS_OK ? STATUS_DEADLINE : done->status);
+    } else if (round->round.phase == ROUND_CHECK && !round_is_confirmed(node, round, done)) {
+        chosen->row = 0;
+        round_retry(node, round, STATUS_CONFLICT);
+    } else if (round->round.phase == ROUND_READ && round_is_tied(node, round, done->object)) {
+        round_retry(node, round, STATUS_CONFLICT);
+    } else if (round->round.phase == ROUND_READ) {
+        round->gc = done->gc;
+        blob_drop(&round->object);
+        round->object = blob_copy(done->object);
+        round->round.phase = ROUND_BASE;
+        node_task_load(node, round);
+    } else {
+        if (round->round.phase == ROUND_WRITE) {
+            *chosen = (struct strong_chosen){row, round->round.version, round->round.layout};
+            node_strong_note_proposer(node, round, node->self);
+            if (node_strong_hand_over(node, round))
+                chosen->row = 0;
+        }
+        node_chunks_finish(node, round, CHUNKS_CHOSEN);
+        round->round.tries = 0;
+        round->round.is_full = false;
+        node_strong_reply(node, round, done);
+        round_start(node, round);
+    }
+}
+
+/* --- retrying and finishing */
+
+/* An attempt has failed, and some acceptors may have its version. After TRIES_MAX retries, changes
+ * that were never sent fail. The others are retried until they time out; their names keep them from
+ * being applied twice. */
+static void round_retry(struct node *node, struct node_task *round, enum status status)
+{
+    uint64_t pause = INSTANT_MS(1)
+                     << (round->round.tries < PAUSE_MAX ? round->round.tries : PAUSE_MAX);
+    struct list *link, failed;
+
+    list_init(&failed);
+    while ((link = round->round.working.prev) != &round->round.working) {
+        list_remove(link);
+        list_push_front(&round->round.waiting, link);
+    }
+    round->round.tries++;
+    if (status == STATUS_UNREACHABLE && round->round.is_unpromised)
+        status = STATUS_NO_SPACE;
+    round->round.is_full = status == STATUS_NO_SPACE;
+    node_chunks_finish(node, round,
+                       round->round.phase == ROUND_WRITE ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
+    if (status == STATUS_CONFLICT)
+        pause += instant_min(node_strong_contended(node, round), ATTEMPT_US);
+    list_for_each_safe (&round->round.waiting, waiting) {
+        struct node_task *task = list_entry(waiting, struct node_task, in_load);
+
+        if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT &&
+            status != STATUS_LAYOUT && !(node_task_runs(task) && task->coord.is_sent)) {
+            list_remove(waiting);
+            list_push_back(&failed, waiting);
+        }
+    }
+    if (list_is_empty(&round->round.waiting))
+        round->round.tries = 0; /* tasks that come later get attempts of their own */
+    round->deadline = node->now + pause + ATTEMPT_US;
+    node_task_pause_for(node, round, prng_below(&node->prng, pause) + 1);
+    while ((link = list_pop_front(&failed))) {
+        struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (node_task_runs(task))
+            node_task_fail(node, task, status);
+        else
+            node_strong_copy_failed(node, task, status);
+    }
+}
+
+static void round_end(struct node *node, struct node_task *round)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+
+    ensure(list_is_empty(&round->round.waiting) && list_is_empty(&round->round.working) &&
+           list_is_empty(&round->round.barred) && list_is_empty(&round->round.parked));
+    (void)map_remove(&node->strong->rounds, strong_key(round, buffer));
+    node_chunks_free(round);
+    node_task_end(node, round);
+}
+
+/* Returns how long the round may sleep before a parked task times out. */
+static uint64_t round_park_time(const struct node *node, const struct node_task *round)
+{
+    uint64_t pause = PARKED_US;
+
+    list_for_each (&round->round.parked, link) {
+        instant until = list_entry(link, struct node_task, in_load)->coord.parked;
+
+        pause = until > node->now + pause ? pause : until > node->now ? until - node->now : 1;
+    }
+    return pause;
+}
+
+/* No task is ready. Ends the round, or pauses it if tasks wait for a lock or a change. Starts
+ * recovery if the lock seems abandoned. */
+static void round_idle(struct node *node, struct node_task *round)
+{
+    struct slice ns = effects_copy(node->fx, round->op.ns);
+    struct slice key = effects_copy(node->fx, round->op.key);
+    struct dot holder = round->round.bar;
+    bool is_unused = list_is_empty(&round->round.barred) && list_is_empty(&round->round.parked);
+    bool is_stuck =
+        holder.stamp != 0 &&
+        node_txn_is_stuck(node, &holder, is_unused ? 0 : node->now - round->round.barred_since);
+
+    if (is_unused) {
+        round_end(node, round);
+    } else if (list_is_empty(&round->round.barred)) {
+        uint64_t pause = round_park_time(node, round);
+
+        round->round.phase = ROUND_BARRED;
+        round->deadline = node->now + pause + ATTEMPT_US;
+        node_task_pause_for(node, round, pause);
+        return;
+    } else {
+        round->round.phase = ROUND_BARRED;
+        round->round.barred_since = is_stuck ? node->now : round->round.barred_since;
+        round->deadline = node->now + BLOCKED_US + ATTEMPT_US;
+        node_task_pause_for(node, round, BLOCKED_US);
+    }
+    if (is_stuck)
+        node_txn_recover(node, &holder, ns, key);
+}
+
+void node_strong_close(struct node *node)
+{
+    const struct map_entry *at = NULL;
+    void *round;
+
+    while (node->strong && (at = map_next(&node->strong->rounds, at, NULL, &round)))
+        node_chunks_free(round);
+    if (node->strong)
+        map_close(&node->strong->rounds);
+    node_chunks_close(node);
+    node->value_type->free_cache(node->value_cache);
+    node->value_cache = NULL;
+    free(node->strong);
+    free(node->absent);
+    node->strong = NULL;
+    node->absent = NULL;
+}

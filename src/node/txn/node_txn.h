@@ -1,0 +1,60 @@
+/* node_txn.h: changes several strong keys atomically, by two-phase commit
+ * (docs/internals/transactions.md). It works for any value type (value_type.h).
+ *
+ *   coordinator    The peer that runs a transaction: it locks every key, commits, and then applies
+ *                  the changes, which unlocks the keys. This module is the coordinator.
+ *   participant    A key of the transaction. Its lock is part of its replicated state.
+ *   record         A separate key that stores the decision to commit or abort. The first decision
+ *                  written to it is final.
+ *   name           The unique id of a transaction, which its locks carry. It locates the record.
+ *   recovery       Another peer finishes a transaction whose coordinator has failed.
+ *   script         An interactive, optimistic transaction (docs/internals/scripts.md). It runs on
+ *                  working copies, and is validated when its keys are locked.
+ *   working copy   This peer's private copy of a key, with the uncommitted changes of scripts.
+ *
+ * The coordinator sends each message (txn.h) as an ordinary update of one key, and so never calls
+ * node/strong. There, node_strong_participant.c handles the message inside a Paxos round, and the
+ * proposer calls this module when a lock seems abandoned. */
+#ifndef GOSSAMER_NODE_TXN_H
+#define GOSSAMER_NODE_TXN_H
+
+#include "core/node_core.h"
+#include "txn.h"
+
+#define TXN_RECORD_NAME 32u /* hexadecimal digits in the key of a record */
+
+/* --- node_txn_coordinator.c */
+
+/* Starts the transaction that a client has requested. */
+void node_txn_begin(struct node *node, struct node_task *task);
+/* Handles the response of a participant or of the record. `part` is the index of the key. */
+void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
+                    const struct node_outcome *outcome);
+/* Handles the timeout of a task that belongs to a transaction or a script. */
+void node_txn_expired(struct node *node, struct node_task *task);
+void node_txns_close(struct node *node);
+
+/* --- node_txn_script.c */
+
+/* Handles a query or the commit of a script (enum script_step). */
+void node_script_begin(struct node *node, struct node_task *task);
+
+/* --- node_txn_state.c */
+
+/* Adds to the default timeout of a request the time for its `keys`, and for waiting behind the
+ * transactions of other peers on a slow network. A timeout that the client has set stays. */
+void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys);
+
+/* --- node_txn_recovery.c */
+
+/* Returns whether a transaction should be recovered after its lock has blocked a request for
+ * `waited_us`. */
+bool node_txn_is_stuck(struct node *node, const struct dot *name, uint64_t waited_us);
+/* Reports that a lock has blocked a large deletion. Its holder soon counts as stuck. */
+void node_txn_wound(struct node *node, const struct dot *holder, uint64_t waited_us);
+/* Applies a transaction if it has committed. Otherwise aborts it, and unlocks the given key. */
+void node_txn_recover(struct node *node, const struct dot *name, struct slice ns, struct slice key);
+/* Recovers the transaction whose record is stored under the given key. */
+void node_txn_recover_record(struct node *node, struct slice ns, struct slice key);
+
+#endif

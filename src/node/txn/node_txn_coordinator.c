@@ -1,0 +1,592 @@
+/* node_txn_coordinator.c: the coordinator of two-phase commit. The functions follow the path of a
+ * transaction. In each phase it sends a message to every key, and waits for all responses.
+ *
+ *   LOCK every key --all locked--> COMMIT the record --> APPLY at every key --> reply
+ *    ^   |                           |
+ *    |   | a key is busy             '--a peer has aborted it--> UNLOCK all, start again
+ *    |   v
+ *   BACK_OFF
+ *
+ * All locks are requested in parallel. If some keys are busy, the coordinator waits for the first
+ * of them in key order, keeps the locks before it, and releases those after it. Then it requests
+ * the others again. This prevents deadlock and starvation, and transactions that need the same keys
+ * wait for one of them instead of each. */
+#include <stdlib.h>
+
+#include "node_txn_impl.h"
+
+#define IN_FLIGHT_MAX 64u   /* messages of one transaction */
+#define IN_FLIGHT_IDLE 512u /* if few tasks are in use; they share a disk commit */
+#define READ_PASSES_MAX 5u  /* then a read-only transaction takes locks */
+
+/* The message that each phase sends. */
+static const enum txn_step STEPS[] = {
+    [PHASE_READ] = TXN_LOOK,     [PHASE_LOCK] = TXN_TRY, [PHASE_BACK_OFF] = TXN_UNLOCK,
+    [PHASE_COMMIT] = TXN_COMMIT, [PHASE_APPLY] = TXN_DO, [PHASE_UNLOCK] = TXN_UNLOCK,
+    [PHASE_RECOVER] = TXN_ABORT, [PHASE_WAIT] = TXN_WAIT};
+
+static void txn_run(struct node *node, struct node_txn *txn);
+static bool txn_can_send(const struct node *node, const struct node_txn *txn);
+static void txn_send_next(struct node *node, struct node_txn *txn);
+static bool txn_next_phase(struct node *node, struct node_txn *txn);
+static bool txn_set_reply(struct node *node, struct node_txn *txn);
+static void txn_finish_client(struct node *node, struct node_txn *txn, enum status status,
+                              enum outcome unless_ok);
+
+/* --- starting */
+
+static void txn_enter(struct node_txn *txn, enum txn_phase phase)
+{
+    txn->phase = phase;
+    txn->next = 0;
+    txn->answers_size = 0;
+}
+
+/* Starts an attempt under a new name, so that late messages of the last one have no effect. */
+static void txn_start(struct node *node, struct node_txn *txn)
+{
+    node_txn_name(node, txn);
+    txn->wall_ms = node_wall_ms(node);
+    txn->has_conflict = txn->may_lose_lock = false;
+    for (uint32_t i = 0; i < txn->count; i++) {
+        txn->keys[i].is_requested = txn->keys[i].is_locked = false;
+        blob_drop(&txn->keys[i].answer); /* a read may be outdated when the key is locked */
+    }
+    txn->is_then = true;
+    txn->busy = node_txn_hot(node, txn);
+    txn_enter(txn, txn->busy < txn->count ? PHASE_BACK_OFF : PHASE_LOCK);
+    txn->next = txn->busy < txn->count ? txn->busy : 0;
+}
+
+/* Starts the transactions that have left the queue. One may finish at once and admit the next. That
+ * is left to the outermost call, so the stack does not grow with the queue. */
+static void txn_start_ready(struct node *node)
+{
+    struct list *link;
+
+    if (node->txns->is_starting)
+        return;
+    node->txns->is_starting = true;
+    while ((link = list_pop_front(&node->txns->ready)))
+        node_txn_start(node, list_entry(link, struct node_txn, in_queue));
+    node->txns->is_starting = false;
+}
+
+void node_txn_begin(struct node *node, struct node_task *task)
+{
+    enum status error = STATUS_OVERLOAD;
+    struct node_txn *txn = NULL;
+
+    if (task->op.kv.body.size > VALUE_SIZE_MAX - TXN_RECORD_FIXED)
+        error = STATUS_TOO_LARGE;
+    else if (node_txn_has_capacity(node))
+        txn = node_txn_new(node, node_txn_with_idempotency(node, task), &error);
+    if (!txn) {
+        node_finish(node, task,
+                    &(struct node_outcome){.status = error, .outcome = OUTCOME_NOT_STORED});
+        return;
+    }
+    node_task_go(task, STEP_GROUP);
+    node_txn_allow(node, task, txn->count);
+    task->txn = txn->number;
+    txn->client = task;
+    txn->is_delete = task->op.kv.txn.is_drop;
+    if (task->op.wait_ms || node_txn_is_read_only(node, txn)) {
+        txn_start(node, txn);
+        node_txn_enter(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_READ);
+        return;
+    }
+    node_txn_enqueue(node, txn);
+    txn_start_ready(node);
+}
+
+void node_txn_start(struct node *node, struct node_txn *txn)
+{
+    txn_start(node, txn);
+    txn_run(node, txn);
+}
+
+void node_txn_start_read(struct node *node, struct node_txn *txn)
+{
+    txn_start(node, txn); /* even reads carry a name */
+    node_txn_enter(node, txn, PHASE_READ);
+}
+
+void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phase)
+{
+    txn_enter(txn, phase);
+    txn_run(node, txn);
+}
+
+/* Sends messages and advances through the phases until a response is outstanding. A response that
+ * arrives at once re-enters this function; the outer loop then continues. */
+static void txn_run(struct node *node, struct node_txn *txn)
+{
+    if (txn->is_running)
+        return;
+    txn->is_running = true;
+    do
+        while (txn_can_send(node, txn))
+            txn_send_next(node, txn);
+    while (txn->in_flight == 0 && txn_next_phase(node, txn));
+    txn->is_running = false;
+    if (txn->in_flight > 0 || txn->phase == PHASE_RERUN)
+        return;
+    if (txn->phase != PHASE_QUEUED) {
+        txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED); /* if it still waits */
+        if (txn->purpose == FOR_SCRIPTS)
+            node_script_ended(node, txn);
+        node_txn_dequeue(node, txn);
+    }
+    txn_start_ready(node);
+}
+
+/* --- sending the messages of a phase */
+
+/* Returns whether another message should be sent now. */
+static bool txn_can_send(const struct node *node, const struct node_txn *txn)
+{
+    bool is_idle = !txn->is_delete && pool_used(&node->tasks) < node->tasks.capacity / 8;
+    uint32_t most = is_idle ? IN_FLIGHT_IDLE : IN_FLIGHT_MAX;
+    bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_RECOVER;
+
+    if (txn->phase == PHASE_RERUN || txn->phase == PHASE_QUEUED ||
+        (txn->phase == PHASE_READ && txn->status != STATUS_OK))
+        return false;
+    return txn->next < (is_record ? 1 : txn->count) && txn->in_flight < most &&
+           !(txn->phase == PHASE_LOCK && (txn->has_conflict || txn->status != STATUS_OK));
+}
+
+/* Returns whether a key needs no message in this phase. */
+static bool txn_skips(const struct node_txn *txn, const struct txn_key *key)
+{
+    bool is_unlocking = txn->phase == PHASE_UNLOCK ||
+                        (txn->phase == PHASE_BACK_OFF && key != &txn->keys[txn->busy]);
+
+    return (is_unlocking && !key->is_requested) || (txn->phase == PHASE_LOCK && key->is_locked);
+}
+
+/* Marks a request for a lock as part of a large deletion. The mark is an `other` branch that no
+ * client can send and that changes nothing. */
+static void txn_mark_delete(struct node *node, struct txn_ask *message)
+{
+    struct writer out = effects_writer(node->fx, EDIT_STEP_SIZE);
+
+    edit_put(&out, &(struct edit_step){.kind = EDIT_FORGET});
+    message->step = TXN_TAKE;
+    message->other = writer_done(&out);
+}
+
+/* Adds the steps of a key to a message that locks it or applies the change. */
+static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn_key *key,
+                             struct txn_ask *message)
+{
+    message->then = key->part.then;
+    message->other = key->part.other;
+    key->is_requested = true;
+    if (txn->is_delete && txn->phase != PHASE_APPLY)
+        txn_mark_delete(node, message);
+    if (txn->purpose != FOR_SCRIPTS || txn->phase == PHASE_APPLY)
+        return;
+    message->then = node_copy_lock_steps(node, txn, (uint32_t)(key - txn->keys));
+    if (message->then.size == 0)
+        txn->status = STATUS_OVERLOAD; /* no memory for the steps */
+}
+
+static void txn_send_next(struct node *node, struct node_txn *txn)
+{
+    struct txn_key *key = &txn->keys[txn->next++];
+    struct txn_ask message = {.step = STEPS[txn->phase],
+                              .name = txn->name,
+                              .wall_ms = txn->wall_ms,
+                              .is_then = txn->is_then,
+                              .type = key->part.type};
+
+    if (txn_skips(txn, key))
+        return;
+    if (txn->phase == PHASE_BACK_OFF && key == &txn->keys[txn->busy])
+        message.step = TXN_TAKE;
+    if (txn->phase == PHASE_READ || txn->phase == PHASE_WAIT)
+        message.then = key->part.then;
+    if (message.step == TXN_TRY || message.step == TXN_TAKE || message.step == TXN_DO)
+        txn_put_branches(node, txn, key, &message);
+    if (txn->phase == PHASE_WAIT && txn->client)
+        message.wall_ms = txn->client->op.wait_ms;
+    if (txn->phase == PHASE_WAIT && txn->client)
+        message.is_then = txn->client->op.kv.txn.will_take;
+    if (txn->phase == PHASE_COMMIT)
+        message.then = node_txn_record_value(node, txn);
+    if (txn->status == STATUS_OK || txn->phase >= PHASE_COMMIT)
+        if (!node_txn_send(node, txn, (uint32_t)(key - txn->keys), &message) &&
+            txn->phase != PHASE_UNLOCK && txn->status == STATUS_OK)
+            txn->status = STATUS_OVERLOAD;
+}
+
+/* --- receiving the responses */
+
+static void txn_locked(struct node *node, struct node_txn *txn, struct txn_key *key,
+                       enum txn_response response, struct reader *in)
+{
+    uint32_t position = (uint32_t)(key - txn->keys);
+
+    if (response == TXN_BUSY) {
+        key->is_requested = false;
+        txn->busy = txn->has_conflict && txn->busy < position ? txn->busy : position;
+        txn->has_conflict = true;
+        return;
+    }
+    key->is_locked = true;
+    if (response == TXN_DELETED) {
+        key->holds = true;
+        key->answer = blob_copy(read_slice(in, reader_left(in)));
+        txn->status = key->answer ? txn->status : STATUS_OVERLOAD;
+        return;
+    }
+    key->holds = read_u8(in) != 0;
+    key->error[1] = status_from_wire(read_u8(in));
+    key->error[0] = status_from_wire(read_u8(in));
+    key->sizes[1] = read_u32(in);
+    key->sizes[0] = read_u32(in);
+    if (txn->purpose == FOR_SCRIPTS)
+        blob_drop(&key->answer);
+    if (txn->purpose == FOR_SCRIPTS && !key->holds)
+        key->answer = blob_copy(read_slice(in, reader_left(in)));
+    if (key->holds || !node_txn_is_idempotency(&key->part))
+        return;
+    key->holds = true; /* it does not choose the branch */
+    if (txn->client && !txn->is_repeated) {
+        txn->is_repeated = true;
+        txn->status = node_txn_repeated(node, txn->client->op.kv.body,
+                                        read_slice(in, reader_left(in)), &txn->was_then);
+    }
+}
+
+/* Handles the response to unlocking a key during PHASE_BACK_OFF. */
+static void txn_unlocked(struct node_txn *txn, struct txn_key *key, enum status status)
+{
+    key->is_locked = false;
+    key->is_requested = status != STATUS_OK;
+    txn->may_lose_lock |= status != STATUS_OK; /* the unlock may still take effect */
+}
+
+static void txn_keep_answer(struct txn_key *key, struct reader *in)
+{
+    blob_drop(&key->answer); /* from an earlier pass */
+    key->answer = blob_copy(read_slice(in, reader_left(in)));
+}
+
+static void txn_value_read(struct node_txn *txn, struct txn_key *key, struct reader *in,
+                           uint64_t absence)
+{
+    bool holds = read_u8(in) != 0;
+    uint64_t revision = read_u64(in) + 1;
+
+    txn->is_then &= holds;
+    txn->has_changed |= key->observed != revision;
+    txn->is_unproven |=
+        revision <= 2 && txn->count > 1 && (key->absence != absence || absence == 1);
+    key->observed = revision;
+    key->absence = absence;
+    txn->answers_size += 4 + reader_left(in);
+    if (txn->purpose == FOR_CLIENT && txn->answers_size >= VALUE_SIZE_MAX)
+        txn->status = STATUS_TOO_LARGE;
+    txn_keep_answer(key, in);
+}
+
+/* Recovery has found a commit record. Applies the transaction that it contains. */
+static void txn_redo(struct node *node, const struct node_txn *stuck, struct reader *in)
+{
+    bool is_then = read_u8(in) != 0;
+    uint64_t wall_ms = read_u64(in);
+    enum status error;
+    struct node_txn *txn = node_txn_new(node, read_slice(in, reader_left(in)), &error);
+
+    if (!txn)
+        return;
+    txn->phase = PHASE_APPLY;
+    txn->name = stuck->name;
+    txn->is_then = is_then;
+    txn->wall_ms = wall_ms;
+    txn_run(node, txn);
+}
+
+static void txn_decided(struct node *node, struct node_txn *txn, enum txn_response response,
+                        struct reader *in)
+{
+    if (txn->phase == PHASE_RECOVER && response == TXN_COMMITTED) {
+        if (!node_txn_is_recovering(node, &txn->name, NULL))
+            txn_redo(node, txn, in);
+        txn->keys[0].is_requested = false;
+    } else if (txn->phase == PHASE_COMMIT && response != TXN_COMMITTED) {
+        txn->has_conflict = true;
+        txn->name_floor = read_u64(in);
+    }
+}
+
+void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
+                    const struct node_outcome *outcome)
+{
+    struct node_txn *txn = node_txn_find(node, number);
+    SCRATCH struct crdt_object decoded;
+    struct txn_key *key;
+    struct reader in;
+    enum txn_response response;
+
+    if (!txn)
+        return;
+    ensure(txn->in_flight > 0 && part < txn->count);
+    txn->in_flight--;
+    key = &txn->keys[part];
+    if (txn->phase == PHASE_UNLOCK) {
+        txn_run(node, txn); /* if unlocking failed, a waiter will start recovery */
+        return;
+    }
+    if (txn->phase == PHASE_BACK_OFF && part != txn->busy) {
+        txn_unlocked(txn, key, outcome->status);
+        txn_run(node, txn);
+        return;
+    }
+    if (outcome->status != STATUS_OK ||
+        crdt_object_decode(outcome->object, &decoded) != STATUS_OK || decoded.value_count == 0) {
+        if (txn->status == STATUS_OK)
+            txn->status = outcome->status == STATUS_OK ? STATUS_CORRUPT : outcome->status;
+        txn->is_unknown |= txn->phase == PHASE_COMMIT && outcome->outcome != OUTCOME_NOT_STORED;
+        txn_run(node, txn);
+        return;
+    }
+    if (txn->phase == PHASE_WAIT) {
+        for (uint32_t i = 0; i < txn->count && node->txns->copies; i++)
+            node_copy_evict(node, txn->keys[i].part.ns, txn->keys[i].part.key);
+        if (txn->client)
+            node_task_answer(txn->client, SLICE_NONE, txn->name.stamp);
+        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+        txn_run(node, txn);
+        return;
+    }
+    in = reader_over(decoded.values[0].body);
+    response = (enum txn_response)read_u8(&in);
+    if (txn->phase == PHASE_READ)
+        txn_value_read(txn, key, &in, decoded.values[0].stamp);
+    else if (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF)
+        txn_locked(node, txn, key, response, &in);
+    else if (txn->phase == PHASE_COMMIT || txn->phase == PHASE_RECOVER)
+        txn_decided(node, txn, response, &in);
+    else if (response == TXN_APPLIED && !(txn->is_delete && key->answer))
+        txn_keep_answer(key, &in);
+    else if (response != TXN_APPLIED && txn->is_delete)
+        txn->status = STATUS_CONFLICT; /* a waiter has broken the lock */
+    if (txn->is_delete && txn->client)
+        node_txn_renew(node, txn->client);
+    if (txn->phase == PHASE_APPLY)
+        key->observed = outcome->revision;
+    txn_run(node, txn);
+}
+
+/* --- choosing the next phase */
+
+/* Chooses the branch from the votes of all keys, and checks that every key can apply it. */
+static void txn_count_votes(struct node_txn *txn)
+{
+    size_t size = 0;
+
+    txn->is_then = true;
+    for (uint32_t i = 0; i < txn->count; i++)
+        txn->is_then &= txn->keys[i].holds;
+    for (uint32_t i = 0; i < txn->count && txn->status == STATUS_OK; i++) {
+        size += 4 + txn->keys[i].sizes[txn->is_then];
+        txn->status = txn->purpose == FOR_CLIENT && size >= VALUE_SIZE_MAX
+                          ? STATUS_TOO_LARGE
+                          : txn->keys[i].error[txn->is_then];
+    }
+}
+
+/* All requests for locks have been answered. Decides whether to commit, back off or abort. */
+static void txn_locks_done(struct node *node, struct node_txn *txn)
+{
+    bool is_committed = txn->is_repeated && txn->status == STATUS_OK;
+
+    if (txn->status == STATUS_OK && txn->has_conflict && !is_committed) {
+        txn->has_conflict = false;
+        node_txn_note_contention(node, txn);
+        txn_enter(txn, PHASE_BACK_OFF);
+        txn->next = txn->busy;
+        return;
+    }
+    if (txn->status == STATUS_OK && !is_committed)
+        txn_count_votes(txn);
+    if (txn->purpose == FOR_SCRIPTS && txn->status == STATUS_OK && !txn->is_then) {
+        node_script_rerun(node, txn);
+        return;
+    }
+    txn_enter(txn, txn->status != STATUS_OK || is_committed ? PHASE_UNLOCK
+                   : txn->is_delete                         ? PHASE_APPLY
+                                                            : PHASE_COMMIT);
+    if (is_committed) {
+        uint8_t reply = (uint8_t)(TXN_REPEATED | txn->was_then);
+
+        node_task_answer(txn->client, slice_of(&reply, 1), txn->name.stamp);
+        txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+    } else if (txn->status != STATUS_OK) {
+        txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED);
+    }
+}
+
+/* A read takes no locks: if two passes agree, all keys had these values at the moment between them.
+ * A script's first pass is its working copies, unless it read an absent key. Returns false if the
+ * transaction has finished. */
+static bool txn_reads_done(struct node *node, struct node_txn *txn)
+{
+    bool is_unproven = txn->is_unproven;
+
+    txn->is_unproven = false;
+    if (txn->purpose == FOR_VALIDATION && txn->status == STATUS_OK && is_unproven &&
+        !txn->has_changed && txn->passes++ == 0) {
+        txn_enter(txn, PHASE_READ);
+        return true;
+    }
+    txn->has_changed |= is_unproven;
+    if (txn->purpose != FOR_CLIENT) {
+        node_script_read_done(node, txn);
+        return false;
+    }
+    if (txn->status != STATUS_OK) {
+        txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED);
+        return false;
+    }
+    if (!txn->has_changed) {
+        if (txn_set_reply(node, txn))
+            txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+        return false;
+    }
+    if (!txn->client)
+        return false;
+    /* Writers keep changing a key, so it takes the locks before its time runs out. */
+    if (++txn->passes > READ_PASSES_MAX ||
+        (txn->passes > 1 &&
+         node->now > txn->client->started + (txn->client->deadline - txn->client->started) / 4)) {
+        node_txn_renew(node, txn->client);
+        node_txn_enqueue(node, txn);
+        return false;
+    }
+    txn->has_changed = false;
+    txn->is_then = true;
+    txn_enter(txn, PHASE_READ);
+    return true;
+}
+
+/* Returns whether a client still waits for the transaction. */
+static bool txn_is_wanted(const struct node_txn *txn)
+{
+    list_for_each (&txn->scripts, link)
+        if (list_entry(link, struct txn_script, in_list)->task)
+            return true;
+    return txn->client != NULL;
+}
+
+/* All responses of a phase have arrived. Enters the next phase, or returns false if there is
+ * none. */
+static bool txn_next_phase(struct node *node, struct node_txn *txn)
+{
+    switch (txn->phase) {
+    case PHASE_READ:
+        return txn_reads_done(node, txn);
+    case PHASE_LOCK:
+        txn_locks_done(node, txn);
+        return true;
+    case PHASE_BACK_OFF: /* after a failed unlock, the name cannot be used again */
+        txn_enter(txn, txn->status == STATUS_OK && !txn->may_lose_lock ? PHASE_LOCK : PHASE_UNLOCK);
+        return true;
+    case PHASE_COMMIT:
+        if (txn->is_unknown) { /* recovery will find out */
+            txn_finish_client(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);
+            return false;
+        }
+        if (txn->status != STATUS_OK)
+            txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED);
+        txn_enter(txn, txn->status == STATUS_OK && !txn->has_conflict ? PHASE_APPLY : PHASE_UNLOCK);
+        return true;
+    case PHASE_APPLY:
+        metric_add(&node->metrics, METRIC_TXNS, txn->client || txn->purpose == FOR_SCRIPTS);
+        if (txn->status == STATUS_OK && !txn->is_delete)
+            node_txn_delete_record(node, txn);
+        if (txn->status != STATUS_OK && txn->is_delete)
+            return false;
+        if (txn_set_reply(node, txn))
+            txn_finish_client(node, txn, STATUS_OK, OUTCOME_NONE);
+        else
+            txn_finish_client(node, txn, STATUS_DEADLINE, OUTCOME_UNKNOWN);
+        return false;
+    case PHASE_UNLOCK:
+        if (!txn_is_wanted(txn) || txn->status != STATUS_OK)
+            return false;
+        txn_start(node, txn);
+        return true;
+    case PHASE_RECOVER:
+        txn_enter(txn, PHASE_UNLOCK);
+        return txn->status == STATUS_OK;
+    case PHASE_QUEUED:
+    case PHASE_RERUN:
+    case PHASE_WAIT:
+        return false;
+    }
+    ensure_unreachable();
+}
+
+/* --- replying to the client */
+
+static bool txn_set_reply(struct node *node, struct node_txn *txn)
+{
+    struct slice reply = txn->client ? node_txn_reply(node, txn) : SLICE_NONE;
+
+    if (reply.size > 0)
+        node_task_answer(txn->client, reply, txn->name.stamp);
+    return reply.size > 0;
+}
+
+static void txn_finish_client(struct node *node, struct node_txn *txn, enum status status,
+                              enum outcome unless_ok)
+{
+    struct node_task *client = txn->client;
+    struct node_outcome outcome = {.status = status};
+
+    if (!client)
+        return;
+    if (status == STATUS_OK)
+        outcome.object = blob_slice(client->object);
+    else
+        outcome.outcome = txn->is_delete ? OUTCOME_UNKNOWN : unless_ok;
+    txn->client = NULL;
+    client->txn = 0;
+    node_finish(node, client, &outcome);
+}
+
+void node_txn_expired(struct node *node, struct node_task *task)
+{
+    struct node_txn *txn = node_txn_find(node, task->txn);
+    bool is_undecided;
+
+    if (node->txns->copies && node_script_expired(node, task))
+        return;
+    is_undecided = txn->phase <= PHASE_BACK_OFF || txn->phase == PHASE_UNLOCK;
+    if (node_txn_extend(node, task, txn->phase == PHASE_COMMIT || txn->phase == PHASE_APPLY))
+        return;
+    if (is_undecided)
+        txn->status = STATUS_DEADLINE; /* it unlocks its keys when they have responded */
+    txn_finish_client(node, txn, STATUS_DEADLINE,
+                      is_undecided ? OUTCOME_NOT_STORED : OUTCOME_UNKNOWN);
+    if (txn->phase == PHASE_QUEUED) {
+        list_remove(&txn->in_queue);
+        node_txn_free(node, txn);
+    }
+}
+
+void node_txns_close(struct node *node)
+{
+    if (node_working_copies(node))
+        node_working_copies_close(node);
+    for (uint32_t i = 0; node->txns && i < TXNS_MAX; i++)
+        if (node->txns->all[i])
+            node_txn_free(node, node->txns->all[i]);
+    free(node->txns);
+    node->txns = NULL;
+}

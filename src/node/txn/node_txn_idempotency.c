@@ -1,0 +1,97 @@
+/* node_txn_idempotency.c: commits a transaction with an Idempotency-Key at most once. The
+ * transaction gets one more key, named after the Idempotency-Key, which it creates only if that
+ * does not exist. A retry finds the result of the first attempt in that key's value. */
+#include "field.h"
+#include "node_txn_impl.h"
+
+#define IDEMPOTENCY_TTL_MS 600000                    /* as in node_idempotency.c */
+#define IDEMPOTENCY_SIZE (1 + sizeof(struct hash16)) /* then u8 | hash of the request */
+
+bool node_txn_is_idempotency(const struct txn_part *part)
+{
+    return txn_is_record(part->ns);
+}
+
+/* Returns the step that sets the key. `buffer` has IDEMPOTENCY_SIZE bytes, for the value. */
+static struct edit_step idempotency_step(bool is_then, uint8_t *buffer)
+{
+    buffer[0] = is_then;
+    return (struct edit_step){.kind = EDIT_SET,
+                              .flags = EDIT_AFTER | EDIT_QUIET,
+                              .number = IDEMPOTENCY_TTL_MS,
+                              .text = slice_of(buffer, IDEMPOTENCY_SIZE)};
+}
+
+/* Returns whether a peer of an older version may have stored an idempotency key that has not
+ * expired yet. A peer that has just restarted may have been the last one to be upgraded. */
+static bool idempotency_may_be_older(const struct node *node)
+{
+    uint64_t ttl = INSTANT_MS(IDEMPOTENCY_TTL_MS);
+
+    return (node->older_at != 0 && node->now - node->older_at < ttl) ||
+           (node->boot_counter > 1 && node->now - node->started < ttl);
+}
+
+/* Older peers keep all idempotency keys in `_txn`. A request whose key belongs elsewhere checks and
+ * writes it there too, unless that quorum is down and there has been no recent upgrade. */
+static bool idempotency_needs_default(struct node *node, struct slice key)
+{
+    struct txn_owners owners = node_txn_owners(node, txn_record_space(0), key);
+
+    return owners.reachable >= owners.quorum || idempotency_may_be_older(node);
+}
+
+struct slice node_txn_with_idempotency(struct node *node, struct node_task *task)
+{
+    const struct edit_step before = {.kind = EDIT_GET};
+    const struct edit_step fresh = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
+    struct slice request = task->op.kv.body;
+    struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
+    uint8_t value[2][IDEMPOTENCY_SIZE], steps[2][3 * EDIT_STEP_SIZE + IDEMPOTENCY_SIZE];
+    char name[5 + 2 * sizeof(struct hash16)] = "once-"; /* longer than the name of a record */
+    struct txn_part part = {.ns = slice_text(TXN_SPACE), .type = UPDATE_EDIT};
+    struct writer out;
+    uint8_t replicas;
+
+    if (task->op.idempotency.size == 0)
+        return request;
+    replicas = node_txn_replicas(node, request);
+    node_idempotency_name(node, task);
+    field_put_hex(task->op.idempotency.data, sizeof(struct hash16), name + 5);
+    part.key = slice_of(name, sizeof(name));
+    for (unsigned side = 0; side < 2; side++) {
+        struct edit_step set = idempotency_step(side == 0, value[side]);
+
+        memcpy(value[side] + 1, hash.bytes, sizeof(hash.bytes));
+        out = writer_over(steps[side], sizeof(steps[side]));
+        if (side == 0) {
+            edit_put(&out, &before);
+            edit_put(&out, &fresh);
+        }
+        edit_put(&out, &set);
+        *(side == 0 ? &part.then : &part.other) = writer_done(&out);
+    }
+    task->op.idempotency = SLICE_NONE; /* the record of an ordinary write is not needed */
+    out = effects_writer(node->fx, request.size + 2 * txn_part_size(&part) + 1);
+    write_slice(&out, request);
+    if (replicas == 0 || idempotency_needs_default(node, part.key))
+        txn_part_put(&out, &part);
+    part.ns = txn_record_space(replicas);
+    if (replicas > 0)
+        txn_part_put(&out, &part);
+    return writer_done(&out);
+}
+
+enum status node_txn_repeated(struct node *node, struct slice request, struct slice answers,
+                              bool *is_then)
+{
+    struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
+    struct reader in = reader_over(answers);
+    struct edit_answer first = edit_take_answer(&in);
+
+    if (first.kind != ANSWER_TEXT || first.text.size != IDEMPOTENCY_SIZE)
+        return STATUS_CORRUPT;
+    *is_then = first.text.data[0];
+    return memcmp(first.text.data + 1, hash.bytes, sizeof(hash.bytes)) == 0 ? STATUS_OK
+                                                                            : STATUS_MISMATCH;
+}

@@ -1,0 +1,100 @@
+/* node_txn_record.c: where the record of a transaction is stored (docs/internals/transactions.md).
+ *
+ * A peer that finds a locked key knows only the transaction's name, so the name says where the
+ * record is. A plain name means the namespace `_txn`, which has the cluster's number of replicas.
+ * A marked name has an odd timestamp, and its actor ends in NAME_MARK and a number of replicas: the
+ * record is in `_txn1` to `_txn7`. Clocks issue odd timestamps only above one from the far future.
+ * To a peer that was downgraded, a marked name is an ordinary one, which it can abort safely. */
+#include "field.h"
+#include "node_txn_impl.h"
+
+#define NAME_SUFFIX UINT64_C(0xffff) /* the bits of the actor that a marked name replaces */
+#define NAME_MARK UINT64_C(0x5ad0)
+#define NAME_REPLICAS UINT64_C(7)
+#define NAME_TRIES 16u /* to find a name whose record has a quorum */
+
+_Static_assert(REPLICAS_MAX <= NAME_REPLICAS, "a name holds a number of replicas");
+
+static bool name_is_marked(const struct dot *name)
+{
+    return name->stamp & 1 && (name->actor & NAME_SUFFIX & ~NAME_REPLICAS) == NAME_MARK;
+}
+
+bool node_txn_is_from(const struct dot *name, uint64_t actor)
+{
+    uint64_t ignored = name_is_marked(name) ? NAME_SUFFIX : 0;
+
+    return (name->actor | ignored) == (actor | ignored);
+}
+
+struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME])
+{
+    uint8_t bytes[TXN_RECORD_NAME / 2];
+    uint64_t replicas = name_is_marked(name) ? name->actor & NAME_REPLICAS : 0;
+
+    bytes_store_u64(bytes, name->actor);
+    bytes_store_u64(bytes + 8, name->stamp);
+    field_put_hex(bytes, sizeof(bytes), key);
+    return (struct txn_part){.ns = txn_record_space((uint8_t)replicas),
+                             .key = slice_of(key, TXN_RECORD_NAME)};
+}
+
+uint8_t node_txn_replicas(const struct node *node, struct slice request)
+{
+    struct reader in = reader_over(request);
+    struct txn_part part;
+    unsigned most = 0;
+
+    while (txn_part_take(&in, &part)) {
+        unsigned class = node_class(node, part.ns);
+
+        most = class > most ? class : most;
+    }
+    /* An older peer would look for the record in `_txn`, and abort a committed transaction. The
+     * versions of peers in other cells are not known. */
+    return most > node->founding.replicas && node_cell_depth(node) == 0 &&
+                   node_all_have(node, FEATURE_TXN_REPLICAS)
+               ? (uint8_t)most
+               : 0;
+}
+
+struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct slice key)
+{
+    uint64_t prefix = node_key_prefix(node, ns, key);
+    struct txn_owners count = {0};
+    struct place_owners owners;
+
+    if (!node->place || !node_key_is_in_cell(node, prefix))
+        return count;
+    place_owners(node->place, place_partition(node->place, prefix), &owners);
+    count.quorum = owners.base_count > 0 ? (uint8_t)(owners.base_count / 2 + 1) : 0;
+    for (uint8_t i = 0; i < owners.base_count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+
+        if (id8 == node->self || node_peer_is_reachable(node, id8))
+            count.reachable++;
+    }
+    return count;
+}
+
+void node_txn_name(struct node *node, struct node_txn *txn)
+{
+    uint8_t replicas = node_txn_replicas(node, blob_slice(txn->request));
+
+    for (unsigned tries = 0; tries < NAME_TRIES; tries++) {
+        uint64_t name_floor = txn->name_floor > node->named ? txn->name_floor : node->named;
+        char key[TXN_RECORD_NAME];
+        struct txn_owners owners;
+        struct txn_part record;
+
+        node->named = crdt_clock_next(&node->clock, node->wall_ms, name_floor);
+        txn->name = (struct dot){node->actor, node->named};
+        if (replicas > 0)
+            txn->name =
+                (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | replicas, node->named | 1};
+        record = node_txn_record(&txn->name, key);
+        owners = node_txn_owners(node, record.ns, record.key);
+        if (owners.reachable >= owners.quorum)
+            return;
+    }
+}

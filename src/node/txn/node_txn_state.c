@@ -1,0 +1,305 @@
+/* node_txn_state.c: the transactions that this peer coordinates: their memory, their timeouts and
+ * their messages. Each message is an ordinary update of one key, in a task of its own. */
+#include <stdlib.h>
+
+#include "node_txn_impl.h"
+
+#define TXNS_FOR_CLIENTS (TXNS_MAX - 256u) /* the rest is for recovery */
+#define HOT_KEY_US INSTANT_S(1)            /* a contended key is locked first for this long */
+#define BACKGROUND_US INSTANT_S(5)         /* timeout of messages without a client */
+#define KEY_US INSTANT_MS(1)               /* added to a client's timeout for each key */
+#define TXN_RTTS 12u      /* round trips of a transaction that meets another one, with a margin */
+#define CONTENDERS_MAX 8u /* peers whose transactions one is expected to wait for */
+#define RTT_MAX_US INSTANT_MS(250) /* anything longer is a stall, not a distance */
+#define RTT_AGE_US INSTANT_S(1)    /* for which the largest round trip time is cached */
+#define PENDING_US INSTANT_S(10)   /* that a Redis client waits for an outcome */
+#define EXTEND_US INSTANT_S(1)     /* added at a time */
+
+struct node_txns *node_txns(struct node *node)
+{
+    if (!node->txns && (node->txns = calloc(1, sizeof(*node->txns))))
+        list_init(&node->txns->ready);
+    return node->txns;
+}
+
+static int txn_key_compare(const void *a, const void *b)
+{
+    const struct txn_part *one = &((const struct txn_key *)a)->part;
+    const struct txn_part *other = &((const struct txn_key *)b)->part;
+    int order = slice_compare(one->ns, other->ns);
+
+    return order != 0 ? order : slice_compare(one->key, other->key);
+}
+
+/* Splits the request into sorted keys. Returns false if it is malformed or names a key twice. */
+static bool txn_parse(struct node_txn *txn)
+{
+    struct reader in = reader_over(blob_slice(txn->request));
+
+    for (uint32_t i = 0; i < txn->count; i++) {
+        struct txn_part *part = &txn->keys[i].part;
+
+        txn->keys[i].position = i;
+        if (!txn_part_take(&in, part) || !store_name_is_sound(part->key) ||
+            store_name_is_element(part->key) ||
+            !node_update_is_part(part->type, part->then, part->other))
+            return false;
+    }
+    qsort(txn->keys, txn->count, sizeof(*txn->keys), txn_key_compare);
+    for (uint32_t i = 1; i < txn->count; i++)
+        if (txn_key_compare(&txn->keys[i - 1], &txn->keys[i]) == 0)
+            return false;
+    return true;
+}
+
+void node_txn_free(struct node *node, struct node_txn *txn)
+{
+    for (uint32_t i = 0; i < txn->count; i++)
+        blob_drop(&txn->keys[i].answer);
+    blob_drop(&txn->request);
+    node->txns->all[txn->number % TXNS_MAX] = NULL;
+    node->txns->count--;
+    free(txn);
+}
+
+struct node_txn *node_txn_new(struct node *node, struct slice request, enum status *error)
+{
+    uint32_t count = txn_count(request);
+    struct node_txns *txns = node_txns(node);
+    struct node_txn *txn;
+
+    *error = count == 0 ? STATUS_BAD : STATUS_OVERLOAD;
+    if (count == 0 || !txns || txns->count == TXNS_MAX)
+        return NULL;
+    txn = calloc(1, sizeof(*txn) + count * sizeof(*txn->keys));
+    if (!txn)
+        return NULL;
+    do
+        txn->number = ++txns->serial;
+    while (txns->all[txn->number % TXNS_MAX]);
+    txns->all[txn->number % TXNS_MAX] = txn;
+    txns->count++;
+    list_init(&txn->scripts);
+    list_init(&txn->queue);
+    list_init(&txn->in_queue);
+    txn->request = blob_copy(request);
+    txn->count = count;
+    if (txn->request && txn_parse(txn))
+        return txn;
+    *error = txn->request ? STATUS_BAD : STATUS_OVERLOAD;
+    node_txn_free(node, txn);
+    return NULL;
+}
+
+bool node_txn_refill(struct node_txn *txn, struct slice request)
+{
+    struct blob *next = request.size > 0 ? blob_copy(request) : NULL;
+
+    if (!next)
+        return false;
+    ensure(txn_count(request) == txn->count);
+    blob_drop(&txn->request);
+    txn->request = next;
+    return txn_parse(txn); /* the keys keep their indexes */
+}
+
+struct node_txn *node_txn_find(const struct node *node, uint64_t number)
+{
+    struct node_txn *txn = node->txns ? node->txns->all[number % TXNS_MAX] : NULL;
+
+    return txn && txn->number == number ? txn : NULL;
+}
+
+/* --- times. The constants are for a LAN; these functions add what a slower network needs. */
+
+uint64_t node_txn_latency(struct node *node)
+{
+    struct node_txns *txns = node->txns;
+
+    if (node->now < txns->rtt_until)
+        return TXN_RTTS * txns->rtt_us;
+    txns->rtt_until = node->now + RTT_AGE_US;
+    txns->rtt_us = 0;
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        const struct swim_view *view = swim_at(node->swim, i);
+        /* One probe that was answered after a pause raises the deviation more than the mean. */
+        uint64_t steady = view->rtt_us > view->rtt_var_us ? view->rtt_us - view->rtt_var_us : 0;
+
+        if (view->rank == RANK_ALIVE && steady > txns->rtt_us)
+            txns->rtt_us = instant_min(steady, RTT_MAX_US);
+    }
+    return TXN_RTTS * txns->rtt_us;
+}
+
+/* The network's part of the time in which every peer commits one transaction on a key. */
+uint64_t node_txn_slack(struct node *node)
+{
+    uint32_t peers = swim_count(node->swim);
+
+    return node_txn_latency(node) * (peers < CONTENDERS_MAX ? peers : CONTENDERS_MAX);
+}
+
+/* Moves a client's deadline, but never back, and not beyond the limit for any request. */
+static void txn_postpone(struct node *node, struct node_task *task, instant deadline)
+{
+    deadline = instant_min(deadline, task->started + INSTANT_MS(REQUEST_TIMEOUT_MAX_MS));
+    if (deadline <= task->deadline)
+        return;
+    heap_set(&node->timers, &task->timer.in_timers,
+             task->timer.in_timers.when + (deadline - task->deadline));
+    task->deadline = deadline;
+}
+
+void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys)
+{
+    if (task->op.timeout_ms == 0 && node_txns(node))
+        txn_postpone(node, task, task->deadline + keys * KEY_US + node_txn_slack(node));
+}
+
+void node_txn_renew(struct node *node, struct node_task *task)
+{
+    if (task->op.timeout_ms == 0 && !task->is_cancelled)
+        txn_postpone(node, task,
+                     node->now + INSTANT_MS(node->config.request_timeout_ms) +
+                         node_txn_find(node, task->txn)->count * KEY_US + node_txn_slack(node));
+}
+
+bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
+{
+    bool has_stalled = node->woke != 0 && node->now < node->woke + EXTEND_US;
+
+    if (!task->op.is_brief || task->op.timeout_ms > 0 || task->is_cancelled ||
+        !(has_stalled ||
+          (is_pending && node->now < task->started + PENDING_US + node_txn_slack(node))))
+        return false;
+    task->deadline = node->now + (has_stalled ? 2 * EXTEND_US : EXTEND_US);
+    heap_set(&node->timers, &task->timer.in_timers, task->deadline);
+    return true;
+}
+
+/* --- messages */
+
+bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
+                   const struct txn_ask *message)
+{
+    bool is_record = message->step == TXN_COMMIT || message->step == TXN_ABORT;
+    char name[TXN_RECORD_NAME];
+    struct txn_part part = is_record ? node_txn_record(&txn->name, name) : txn->keys[position].part;
+    bool is_for_client = txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF);
+    struct node_task *child;
+    struct writer out =
+        effects_writer(node->fx, TXN_ASK_SIZE + message->then.size + message->other.size);
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_TXN,
+                    .kv.returns_value = true,
+                    .is_brief = true,
+                    .ns = part.ns,
+                    .key = part.key};
+
+    txn_ask_put(&out, message);
+    op.kv.body = writer_done(&out);
+    child = node_own_task(node, &op,
+                          is_for_client ? txn->client->deadline
+                                        : node->now + BACKGROUND_US + node_txn_slack(node));
+    if (!child)
+        return false;
+    child->txn = txn->number;
+    child->txn_part = position;
+    txn->in_flight++;
+    node_task_begin(node, child);
+    return true;
+}
+
+struct slice node_txn_record_value(struct node *node, const struct node_txn *txn)
+{
+    struct writer out = effects_writer(node->fx, TXN_RECORD_FIXED + txn->request->size);
+
+    write_u8(&out, txn->is_then);
+    write_u64(&out, txn->wall_ms);
+    write_slice(&out, blob_slice(txn->request));
+    return writer_done(&out);
+}
+
+struct slice node_txn_reply(struct node *node, const struct node_txn *txn)
+{
+    struct blob **answers = effects_alloc(node->fx, txn->count * sizeof(struct blob *));
+    uint32_t count = txn->count;
+    size_t size = 1;
+    struct writer out;
+
+    for (uint32_t i = 0; i < txn->count; i++) {
+        count -= node_txn_is_idempotency(&txn->keys[i].part); /* these parts come last */
+        if (node_txn_is_idempotency(&txn->keys[i].part))
+            continue;
+        if (!txn->keys[i].answer)
+            return SLICE_NONE;
+        answers[txn->keys[i].position] = txn->keys[i].answer;
+        size += 4 + txn->keys[i].answer->size;
+    }
+    if (size > VALUE_SIZE_MAX) /* a random reply is longer than when it was tried */
+        return SLICE_NONE;
+    out = effects_writer(node->fx, size);
+    write_u8(&out, txn->is_then);
+    for (uint32_t i = 0; i < count; i++)
+        txn_answer_put(&out, blob_slice(answers[i]));
+    return writer_done(&out);
+}
+
+void node_txn_delete_record(struct node *node, const struct node_txn *txn)
+{
+    char name[TXN_RECORD_NAME];
+    struct txn_part record = node_txn_record(&txn->name, name);
+    struct op op = {.kind = OP_DELETE, .is_brief = true, .ns = record.ns, .key = record.key};
+    struct node_task *task =
+        node_own_task(node, &op, node->now + BACKGROUND_US + node_txn_latency(node));
+
+    if (!task)
+        return; /* the record's owners will start recovery */
+    task->is_cancelled = true;
+    node_task_begin(node, task);
+}
+
+bool node_txn_has_capacity(const struct node *node)
+{
+    return !node->txns || node->txns->count < TXNS_FOR_CLIENTS;
+}
+
+static uint64_t txn_hash(const struct txn_key *key)
+{
+    return hash_xxh64(0, key->part.key.data, key->part.key.size);
+}
+
+/* Of two contended keys the earlier one stays the hot key. A transaction that began with the later
+ * one would have to release it again, and would hold up the owner of the earlier one meanwhile. */
+void node_txn_note_contention(struct node *node, const struct node_txn *txn)
+{
+    uint32_t hot = node_txn_hot(node, txn);
+
+    node->txns->hot = txn_hash(&txn->keys[hot < txn->busy ? hot : txn->busy]);
+    node->txns->contended_at = node->now;
+}
+
+uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
+{
+    uint32_t position = 0;
+
+    if (node->txns->contended_at == 0 ||
+        node->now - node->txns->contended_at > HOT_KEY_US + node_txn_slack(node))
+        return txn->count;
+    while (position < txn->count && txn_hash(&txn->keys[position]) != node->txns->hot)
+        position++;
+    return position;
+}
+
+bool node_txn_is_read_only(const struct node *node, const struct node_txn *txn)
+{
+    bool is_reading = true;
+
+    for (uint32_t i = 0; i < txn->count && is_reading; i++) {
+        const struct txn_part *part = &txn->keys[i].part;
+
+        is_reading = part->type == UPDATE_EDIT && part->then.size > 0 && part->other.size == 0 &&
+                     node->value_type->is_read_only(part->then);
+    }
+    return is_reading;
+}
