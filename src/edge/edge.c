@@ -1,7 +1,33 @@
-/* edge.c: what all connections of one peer share: settings, the date, the counters. */
+/* edge.c: the table of listeners, and the life of a peer's front end. */
 #include <stdlib.h>
-#include "api/edge_api.h"
-#include "resp/edge_resp.h"
+#include "conn/edge_conn.h"
+
+extern const struct edge_protocol http_protocol;
+#define LISTENER(NAME, text, symbol, ...) extern const struct edge_protocol symbol;
+#define HTTP_LISTENER(NAME, text, symbol, ...) extern const struct edge_routes symbol;
+#include "listeners.def"
+#undef LISTENER
+#undef HTTP_LISTENER
+
+static const char HTTP_PLAINTEXT_ERROR[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n"
+                                           "Content-Type: text/plain\r\nContent-Length: 35\r\n\r\n"
+                                           "This port speaks TLS: use https://\n";
+
+static const struct edge_listener LISTENERS[LISTENER_COUNT] = {
+#define LISTENER(NAME, text, symbol, ...) {.name = text, .protocol = &symbol, __VA_ARGS__},
+#define HTTP_LISTENER(NAME, text, symbol, ...)                                                     \
+    LISTENER(NAME, text, http_protocol, .routes = &symbol, .scheme = "http",                       \
+             .plaintext_error = HTTP_PLAINTEXT_ERROR, __VA_ARGS__)
+#include "listeners.def"
+#undef LISTENER
+#undef HTTP_LISTENER
+};
+
+const struct edge_listener *edge_listener(enum edge_listener_id id)
+{
+    ensure(id < LISTENER_COUNT);
+    return &LISTENERS[id];
+}
 
 static void edge_config_complete(struct edge_config *config)
 {
@@ -15,6 +41,8 @@ static void edge_config_complete(struct edge_config *config)
         config->pipeline_max = EDGE_PIPELINE_MAX;
     if (config->value_max > VALUE_SIZE_MAX)
         config->value_max = VALUE_SIZE_MAX;
+    if (!config->args_max)
+        config->args_max = RESP_ARGS_MAX;
     if (!config->resp_ns)
         config->resp_ns = "default";
     if (!config->etcd_ns)
@@ -27,49 +55,39 @@ static void edge_config_complete(struct edge_config *config)
 
 struct edge *edge_new(const struct edge_config *config)
 {
-    struct edge *edge = calloc(1, sizeof *edge);
-    struct writer writer;
+    struct edge *edge = calloc(1, sizeof *edge + LISTENER_COUNT * sizeof edge->states[0]);
 
     if (!edge)
         return NULL;
     edge->config = *config;
     edge_config_complete(&edge->config);
-    if (edge->config.args_max == 0)
-        edge->config.args_max = RESP_ARGS_MAX;
-    list_init(&edge->redis);
-    edge->slow_us = RESP_SLOW_US;
-    edge->slow_max = RESP_SLOW_MAX;
-    edge->put_counts = resp_counts_put;
-    edge->find_command = resp_command_find;
-    if (config->resp_notify)
-        (void)resp_notify_read(slice_text(config->resp_notify), &edge->notify);
-    edge->traces.slow_us = INSTANT_NEVER;
     prng_init(&edge->prng, config->seed);
-    date_http(0, edge->date);
-    writer = writer_over(edge->common, sizeof edge->common);
-    write_slice(&writer, slice_text("\r\nX-Content-Type-Options: nosniff\r\nGossamer-Served-By: "));
-    write_bytes(&writer, config->name.text, config->name.size);
-    write_slice(&writer, slice_text("\r\n"));
-    edge->common_size = writer.size;
+    edge->listeners = LISTENERS;
+    edge->listener_count = LISTENER_COUNT;
+    for (unsigned i = 0; i < LISTENER_COUNT; i++) {
+        const struct edge_protocol *protocol = LISTENERS[i].protocol;
+
+        if (protocol->start && !(edge->states[i] = protocol->start(edge, &LISTENERS[i]))) {
+            edge_delete(edge);
+            return NULL;
+        }
+    }
     return edge;
 }
 
 void edge_delete(struct edge *edge)
 {
-    if (edge) {
-        resp_scripts_close(edge);
-        resp_slow_close(edge);
-        free(edge->args);
+    if (!edge)
+        return;
+    for (unsigned i = 0; i < LISTENER_COUNT; i++) {
+        if (edge->states[i] && LISTENERS[i].protocol->stop)
+            LISTENERS[i].protocol->stop(edge);
+        free(edge->states[i]);
     }
-    for (unsigned i = 0; edge && i < RESP_CURSORS_MAX; i++)
-        buffer_close(&edge->cursors[i].key);
-    for (uint32_t i = 0; edge && i < edge->spare_count; i++) {
-        struct edge_ring ring = {.slots = edge->spares[i].slots,
-                                 .capacity = edge->spares[i].capacity};
-
+    for (uint32_t i = 0; i < edge->spare_count; i++) {
         buffer_close(&edge->spares[i].input);
         buffer_close(&edge->spares[i].output);
-        edge_ring_close(&ring);
+        edge_ring_close(&edge->spares[i].ring);
     }
     free(edge);
 }
@@ -86,13 +104,9 @@ void edge_set_wall(struct edge *edge, uint64_t wall_ms)
 
 void edge_set_wall_us(struct edge *edge, uint64_t wall_us)
 {
-    uint64_t wall_ms = wall_us / 1000;
-
-    edge->clock.wall_us = wall_us;
-    if (edge->wall_ms / 1000 != wall_ms / 1000)
-        date_http(wall_ms, edge->date);
-    edge->wall_ms = wall_ms;
-    edge->script_work = 0;
+    edge->wall_us = wall_us;
+    edge->wall_ms = wall_us / 1000;
+    edge->work = 0;
     if (!edge->born_ms)
-        edge->born_ms = wall_ms;
+        edge->born_ms = edge->wall_ms;
 }

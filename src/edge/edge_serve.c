@@ -14,9 +14,9 @@
 /* --- order */
 
 /* Returns whether a request in flight only reads a key of a namespace that is not strong. */
-static bool serve_is_weak_read(const struct edge_conn *conn, const struct edge_slot *slot)
+static bool serve_is_weak_read(const struct edge_conn *conn, const struct http_slot *slot)
 {
-    return slot->kind == OP_GET && !conn->site && !slot->again && slot->ns.size > 0 &&
+    return slot->kind == OP_GET && !http_conn(conn)->site && !slot->again && slot->ns.size > 0 &&
            !edge_is_strong(conn->edge, slot->ns);
 }
 
@@ -32,9 +32,9 @@ static bool serve_is_held(const struct edge_conn *conn)
     is_safe =
         slice_has_prefix(next, slice_text("GET ")) || slice_has_prefix(next, slice_text("HEAD "));
     for (uint32_t i = conn->ring.head; is_safe && i != conn->ring.tail; i++) {
-        const struct edge_slot *slot = edge_ring_at(&conn->ring, i);
+        const struct http_slot *slot = http_slot_at(&conn->ring, i);
 
-        is_safe = slot->state == SLOT_DONE || serve_is_weak_read(conn, slot);
+        is_safe = slot->base.state == SLOT_DONE || serve_is_weak_read(conn, slot);
     }
     return !is_safe;
 }
@@ -61,7 +61,7 @@ static size_t serve_room(const struct result *result)
 
 static void serve_reply(struct edge_conn *conn, uint32_t number, const struct result *result)
 {
-    struct edge_slot *slot = edge_ring_at(&conn->ring, number);
+    struct http_slot *slot = http_slot_at(&conn->ring, number);
     struct edge_answer answer;
     bool is_traced;
 
@@ -69,7 +69,7 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
     if (!conn->is_stream && serve_is_held(conn))
         conn->since = conn->now; /* the wait was not the client's fault */
     if (slot->is_begun && conn->output.size - conn->sent > EDGE_WATCH_HIGH) {
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return;
     }
     if (edge_since_told(&conn->ring, slot, result)) {
@@ -94,29 +94,38 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
 
 /* --- heads */
 
+static void serve_drop_chunked(struct edge_conn *conn)
+{
+    if (http_conn(conn)->chunked)
+        edge_body_close(http_conn(conn)->chunked);
+    free(http_conn(conn)->chunked);
+    http_conn(conn)->chunked = NULL;
+}
+
 /* One empty line before the request line is skipped (RFC 9112 section 2.2). False: wait. */
 static bool serve_skip_line(struct edge_conn *conn)
 {
     struct slice bytes = edge_conn_unread(conn);
 
-    if (conn->is_line_skipped || conn->scan.at || !bytes.size || bytes.data[0] != '\r')
+    if (http_conn(conn)->is_line_skipped || http_conn(conn)->scan.at || !bytes.size ||
+        bytes.data[0] != '\r')
         return bytes.size > 0;
     if (bytes.size < 2)
         return false;
     if (bytes.data[1] != '\n')
         return true; /* the scan refuses it */
-    conn->is_line_skipped = true;
+    http_conn(conn)->is_line_skipped = true;
     conn->start += 2;
     return bytes.size > 2;
 }
 
-static bool serve_finish_op(struct edge_conn *conn, struct edge_slot *slot, struct slice body)
+static bool serve_finish_op(struct edge_conn *conn, struct http_slot *slot, struct slice body)
 {
     struct edge_call call = {.edge = conn->edge,
                              .slot = slot,
                              .route = slot->route,
-                             .site = conn->site,
-                             .op = &conn->op,
+                             .site = http_conn(conn)->site,
+                             .op = &http_conn(conn)->op,
                              .fault = &conn->edge->fault,
                              .is_loopback = conn->is_loopback,
                              .is_trusted = conn->is_trusted};
@@ -127,7 +136,7 @@ static bool serve_finish_op(struct edge_conn *conn, struct edge_slot *slot, stru
 /* The request's body is complete (or it has none): the op is ready, or refused after all. */
 static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
 {
-    struct edge_slot *slot = edge_ring_at(&conn->ring, conn->number);
+    struct http_slot *slot = http_slot_at(&conn->ring, conn->number);
 
     conn->phase = slot->is_last ? PHASE_CLOSED : PHASE_HEAD;
     conn->since = conn->now;
@@ -135,25 +144,26 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
         edge_conn_refuse(conn, conn->number, &conn->edge->fault, false);
         return STEP_AGAIN;
     }
-    if (slot->is_stream && conn->is_ended) { /* a stream would never notice that the client left */
+    if (slot->is_stream &&
+        http_conn(conn)->is_ended) { /* a stream would never notice that the client left */
         conn->ring.tail--;
         edge_conn_close(conn);
         return STEP_WAIT;
     }
     if (slot->is_batch)
         return edge_batch_begin(conn, body);
-    if (conn->edge->traces.left && --conn->edge->traces.left == 0)
+    if (http_peer(conn->edge)->traces.left && --http_peer(conn->edge)->traces.left == 0)
         edge_trace_draw(conn->edge, slot);
-    conn->op.trace = slot->trace;
-    slot->is_patient = slot->is_stream || op_may_wait(&conn->op);
-    slot->kind = conn->op.kind;
-    slot->state = SLOT_OPEN;
+    http_conn(conn)->op.trace = slot->trace;
+    slot->is_patient = slot->is_stream || op_may_wait(&http_conn(conn)->op);
+    slot->kind = http_conn(conn)->op.kind;
+    slot->base.state = SLOT_OPEN;
     slot->asked = conn->now;
     conn->is_stream = slot->is_stream;
     conn->ring.open++;
-    if (edge_since_ask(slot, &conn->op))
+    if (edge_since_ask(slot, &http_conn(conn)->op))
         return STEP_OUT;
-    edge_conn_cut(conn);
+    edge_conn_abort(conn);
     return STEP_AGAIN;
 }
 
@@ -164,8 +174,9 @@ static void serve_continue(struct edge_conn *conn, const struct edge_head *head)
         return;
     if (edge_conn_unread(conn).size >= (head->is_chunked ? 1 : head->length))
         return;
-    conn->wants_continue = true;
+    http_conn(conn)->wants_continue = true;
     edge_conn_flush(conn);
+    edge_conn_continue(conn);
 }
 
 static bool serve_begin_body(struct edge_conn *conn, const struct edge_head *head,
@@ -174,16 +185,17 @@ static bool serve_begin_body(struct edge_conn *conn, const struct edge_head *hea
     uint64_t max = conn->edge->config.value_max;
 
     conn->phase = PHASE_BODY;
-    conn->is_discarding = is_discarding;
-    conn->body_left = conn->body_size = head->length;
+    http_conn(conn)->is_discarding = is_discarding;
+    http_conn(conn)->body_left = http_conn(conn)->body_size = head->length;
     if (!head->is_chunked)
         return true;
-    if (!is_discarding && edge_ring_at(&conn->ring, conn->number)->route->body_max)
-        max = edge_ring_at(&conn->ring, conn->number)->route->body_max;
-    conn->chunked = calloc(1, sizeof *conn->chunked);
-    if (conn->chunked)
-        edge_body_begin(conn->chunked, &conn->edge->parser, max, !is_discarding);
-    return conn->chunked != NULL;
+    if (!is_discarding && http_slot_at(&conn->ring, conn->number)->route->body_max)
+        max = http_slot_at(&conn->ring, conn->number)->route->body_max;
+    http_conn(conn)->chunked = calloc(1, sizeof *http_conn(conn)->chunked);
+    if (http_conn(conn)->chunked)
+        edge_body_begin(http_conn(conn)->chunked, &http_peer(conn->edge)->parser, max,
+                        !is_discarding);
+    return http_conn(conn)->chunked != NULL;
 }
 
 /* Goes on behind a head that was answered at once, by a problem or by this room itself. */
@@ -194,38 +206,38 @@ static void serve_answered(struct edge_conn *conn, const struct edge_head *head,
     if (is_last)
         edge_conn_close(conn); /* whether the body follows is the client's guess */
     else if ((head->is_chunked || head->length) && !serve_begin_body(conn, head, true))
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
 }
 
 static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
 {
-    struct edge_head *head = &conn->edge->head;
+    struct edge_head *head = &http_peer(conn->edge)->head;
     bool has_body = head->is_chunked || head->length, is_last;
     struct edge_fault *fault = &conn->edge->fault;
     struct edge_call call = {.edge = conn->edge,
                              .head = head,
-                             .site = conn->site,
-                             .op = &conn->op,
+                             .site = http_conn(conn)->site,
+                             .op = &http_conn(conn)->op,
                              .fault = fault,
-                             .crowd = conn->crowd,
+                             .limit_reason = conn->limit_reason,
                              .is_loopback = conn->is_loopback,
                              .is_trusted = conn->is_trusted};
     enum edge_verdict verdict;
 
-    call.slot = edge_ring_push(&conn->ring, &conn->number);
-    conn->op = (struct op){.kind = OP_GET};
-    if (!call.slot || !buffer_reserve(&call.slot->text, 3 * head_size + 256)) {
-        edge_conn_cut(conn);
+    call.slot = (struct http_slot *)edge_ring_push(&conn->ring, &conn->number);
+    http_conn(conn)->op = (struct op){.kind = OP_GET};
+    if (!call.slot || !buffer_reserve(&call.slot->base.text, 3 * head_size + 256)) {
+        edge_conn_abort(conn);
         return STEP_AGAIN;
     }
     verdict = edge_call_begin(&call);
-    is_last = head->is_closing || conn->crowd ||
+    is_last = head->is_closing || conn->limit_reason ||
               (verdict != VERDICT_OP && has_body && head->seen[EDGE_FIELD_EXPECT]);
     call.slot->is_last = is_last;
-    edge_conn_drop_chunked(conn);
+    serve_drop_chunked(conn);
     conn->start += head_size;
-    conn->scan = (struct edge_scan){0};
-    conn->is_line_skipped = false;
+    http_conn(conn)->scan = (struct edge_scan){0};
+    http_conn(conn)->is_line_skipped = false;
     conn->since = conn->now;
     if (verdict == VERDICT_OP && !has_body)
         return serve_complete(conn, SLICE_NONE);
@@ -234,7 +246,7 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
         return STEP_AGAIN;
     }
     if (verdict == VERDICT_OP)
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
     else if (verdict == VERDICT_LOCAL)
         serve_local(conn, conn->number);
     else
@@ -245,22 +257,23 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
 
 static enum edge_step serve_step_head(struct edge_conn *conn)
 {
-    struct edge_head *head = &conn->edge->head;
+    struct edge_head *head = &http_peer(conn->edge)->head;
     struct slice bytes;
     enum status status;
 
     if (!serve_skip_line(conn))
         return STEP_WAIT;
     bytes = edge_conn_unread(conn);
-    if (conn->scan.at == 0 && edge_head_again(head, &conn->scan, bytes))
-        return serve_request(conn, conn->scan.at);
-    status = edge_scan_feed(&conn->scan, bytes.data, bytes.size);
+    if (http_conn(conn)->scan.at == 0 && edge_head_again(head, &http_conn(conn)->scan, bytes))
+        return serve_request(conn, http_conn(conn)->scan.at);
+    status = edge_scan_feed(&http_conn(conn)->scan, bytes.data, bytes.size);
     if (status == STATUS_INCOMPLETE)
         return STEP_WAIT;
     if (status != STATUS_OK)
-        return edge_conn_reject(conn, conn->scan.problem, conn->scan.detail);
-    bytes.size = conn->scan.at;
-    if (edge_head_parse(head, &conn->scan, bytes, &conn->edge->parser) != STATUS_OK)
+        return edge_conn_reject(conn, http_conn(conn)->scan.problem, http_conn(conn)->scan.detail);
+    bytes.size = http_conn(conn)->scan.at;
+    if (edge_head_parse(head, &http_conn(conn)->scan, bytes, &http_peer(conn->edge)->parser) !=
+        STATUS_OK)
         return edge_conn_reject(conn, head->problem, head->detail);
     return serve_request(conn, bytes.size);
 }
@@ -271,19 +284,21 @@ static enum edge_step serve_step_chunked(struct edge_conn *conn)
 {
     struct edge_fault fault;
     size_t used;
-    enum status status = edge_body_feed(conn->chunked, edge_conn_unread(conn), &used);
+    enum status status = edge_body_feed(http_conn(conn)->chunked, edge_conn_unread(conn), &used);
 
     conn->start += used;
     if (status == STATUS_INCOMPLETE)
         return STEP_WAIT;
-    if (status == STATUS_OK && conn->is_discarding)
+    if (status == STATUS_OK && http_conn(conn)->is_discarding)
         conn->phase = PHASE_HEAD;
     else if (status == STATUS_OK)
-        return serve_complete(conn, slice_of(conn->chunked->bytes.data, conn->chunked->bytes.size));
-    else if (conn->is_discarding)
+        return serve_complete(conn, slice_of(http_conn(conn)->chunked->bytes.data,
+                                             http_conn(conn)->chunked->bytes.size));
+    else if (http_conn(conn)->is_discarding)
         edge_conn_close(conn);
     else {
-        edge_fault_set(&fault, conn->chunked->problem, conn->chunked->detail, NULL);
+        edge_fault_set(&fault, http_conn(conn)->chunked->problem, http_conn(conn)->chunked->detail,
+                       NULL);
         edge_conn_refuse(conn, conn->number, &fault, true);
     }
     return STEP_AGAIN;
@@ -293,22 +308,24 @@ static enum edge_step serve_step_body(struct edge_conn *conn)
 {
     struct slice bytes = edge_conn_unread(conn);
 
-    if (conn->chunked)
+    if (http_conn(conn)->chunked)
         return serve_step_chunked(conn);
-    if (conn->is_discarding) {
-        size_t skipped = bytes.size < conn->body_left ? bytes.size : (size_t)conn->body_left;
+    if (http_conn(conn)->is_discarding) {
+        size_t skipped = bytes.size < http_conn(conn)->body_left
+                             ? bytes.size
+                             : (size_t)http_conn(conn)->body_left;
 
         conn->start += skipped;
-        conn->body_left -= skipped;
-        if (conn->body_left)
+        http_conn(conn)->body_left -= skipped;
+        if (http_conn(conn)->body_left)
             return STEP_WAIT;
         conn->phase = PHASE_HEAD;
         conn->since = conn->now;
         return STEP_AGAIN;
     }
-    if (bytes.size < conn->body_left)
+    if (bytes.size < http_conn(conn)->body_left)
         return STEP_WAIT;
-    bytes.size = (size_t)conn->body_left;
+    bytes.size = (size_t)http_conn(conn)->body_left;
     conn->start += bytes.size;
     return serve_complete(conn, bytes);
 }
@@ -319,17 +336,17 @@ static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
     if (edge_since_next(&conn->ring, op, slot))
         return true;
-    while (conn->phase != PHASE_CLOSED && edge_conn_has_room(conn)) {
+    while (conn->phase != PHASE_CLOSED && edge_conn_has_capacity(conn)) {
         enum edge_step step = conn->phase == PHASE_HEAD   ? serve_step_head(conn)
                               : conn->phase == PHASE_BODY ? serve_step_body(conn)
                                                           : edge_batch_step(conn);
 
-        if (step == STEP_WAIT && conn->is_ended && conn->phase <= PHASE_BODY)
+        if (step == STEP_WAIT && http_conn(conn)->is_ended && conn->phase <= PHASE_BODY)
             serve_end(conn);
         if (step == STEP_WAIT)
             return false;
         if (step == STEP_OUT) {
-            *op = conn->op;
+            *op = http_conn(conn)->op;
             *slot = conn->number;
             return true;
         }
@@ -342,10 +359,11 @@ static bool serve_wants_read(const struct edge_conn *conn)
     size_t ahead = conn->edge->config.value_max;
 
     /* A route that takes more than a value has said so before its body was begun. */
-    if (conn->phase == PHASE_BODY && !conn->is_discarding && conn->body_left > ahead)
-        ahead = conn->body_left;
-    return conn->phase != PHASE_BATCH && !conn->is_ended &&
-           (conn->is_stream || edge_conn_has_room(conn)) &&
+    if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding &&
+        http_conn(conn)->body_left > ahead)
+        ahead = http_conn(conn)->body_left;
+    return conn->phase != PHASE_BATCH && !http_conn(conn)->is_ended &&
+           (conn->is_stream || edge_conn_has_capacity(conn)) &&
            conn->input.size - conn->start < EDGE_HEAD_MAX + ahead + EDGE_INPUT_SLACK;
 }
 
@@ -354,23 +372,24 @@ static bool serve_wants_read(const struct edge_conn *conn)
 static void serve_end(struct edge_conn *conn)
 {
     if (serve_is_held(conn)) {
-        conn->is_ended = true; /* requests that have arrived are still answered */
+        http_conn(conn)->is_ended = true; /* requests that have arrived are still answered */
         return;
     }
     if (conn->phase == PHASE_BATCH) {
-        edge_batch_close(conn->batch);
+        edge_batch_close(http_conn(conn)->batch);
         return;
     }
-    if (conn->phase == PHASE_BODY && !conn->is_discarding)
+    if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding)
         conn->ring.tail--; /* it will never be complete, so it is never answered */
     edge_conn_close(conn);
 }
 
 static uint64_t serve_received(const struct edge_conn *conn)
 {
-    if (conn->chunked)
-        return conn->chunked->size;
-    return conn->is_discarding ? conn->body_size - conn->body_left : conn->input.size - conn->start;
+    if (http_conn(conn)->chunked)
+        return http_conn(conn)->chunked->size;
+    return http_conn(conn)->is_discarding ? http_conn(conn)->body_size - http_conn(conn)->body_left
+                                          : conn->input.size - conn->start;
 }
 
 /* A head has a deadline; a body must keep up a rate after its grace. */
@@ -392,7 +411,7 @@ static void serve_beat(struct edge_conn *conn)
     struct edge_answer answer;
 
     conn->since = conn->now;
-    if (!edge_ring_at(&conn->ring, number)->is_begun || edge_ring_at(&conn->ring, number)->is_mute)
+    if (!http_slot_at(&conn->ring, number)->is_begun || http_slot_at(&conn->ring, number)->is_mute)
         return;
     edge_conn_answer(conn, number, &answer, 0);
     edge_stream_beat(&answer);
@@ -408,7 +427,7 @@ static void serve_expire(struct edge_conn *conn)
     } else if (conn->phase == PHASE_HEAD && conn->start < conn->input.size) {
         edge_conn_reject(conn, PROBLEM_REQUEST_TIMEOUT,
                          "the request headers did not arrive in time");
-    } else if (conn->phase == PHASE_BODY && !conn->is_discarding) {
+    } else if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding) {
         edge_fault_set(&fault, PROBLEM_REQUEST_TIMEOUT,
                        "the body arrived at less than 1000 bytes per second", NULL);
         edge_conn_refuse(conn, conn->number, &fault, true);
@@ -417,26 +436,71 @@ static void serve_expire(struct edge_conn *conn)
     }
 }
 
-/* --- the door */
+/* --- state */
 
-struct edge_conn *edge_conn_new(struct edge *edge, bool is_loopback, instant now)
+static void *serve_start(struct edge *edge, const struct edge_listener *listener)
 {
-    static const struct edge_protocol http = {.next = serve_next,
-                                              .reply = serve_reply,
-                                              .end = serve_end,
-                                              .deadline = serve_deadline,
-                                              .expire = serve_expire,
-                                              .wants_read = serve_wants_read,
-                                              .is_held = serve_is_held};
-    struct edge_conn *conn = edge_conn_open(edge, &http, now);
+    struct http_peer *peer = calloc(1, listener->routes->state_size);
+    struct writer writer;
 
-    if (conn)
-        conn->is_loopback = is_loopback;
-    return conn;
+    if (!peer || listener->routes != &edge_api_routes)
+        return peer;
+    peer->traces.slow_us = INSTANT_NEVER;
+    date_http(0, peer->date);
+    writer = writer_over(peer->common, sizeof peer->common);
+    write_slice(&writer, slice_text("\r\nX-Content-Type-Options: nosniff\r\nGossamer-Served-By: "));
+    write_bytes(&writer, edge->config.name.text, edge->config.name.size);
+    write_slice(&writer, slice_text("\r\n"));
+    peer->common_size = writer.size;
+    return peer;
 }
 
-void edge_conn_delete(struct edge_conn *conn)
+static bool serve_open(struct edge_conn *conn)
 {
-    edge_batch_delete(conn->batch);
-    edge_conn_free(conn);
+    if (conn->listener->routes != &edge_api_routes)
+        http_conn(conn)->site = conn->listener->routes;
+    return true;
 }
+
+static void serve_close(struct edge_conn *conn)
+{
+    edge_batch_delete(http_conn(conn)->batch);
+    serve_drop_chunked(conn);
+}
+
+static void serve_release(struct edge_slot *base)
+{
+    struct http_slot *slot = (struct http_slot *)base;
+
+    free(slot->write);
+    free(slot->asked_for);
+}
+
+static size_t serve_partial(const struct edge_conn *conn)
+{
+    return conn->phase == PHASE_BODY && http_conn(conn)->chunked
+               ? http_conn(conn)->chunked->bytes.size
+               : 0;
+}
+
+static size_t serve_held(const struct edge_conn *conn)
+{
+    return (http_conn(conn)->chunked ? http_conn(conn)->chunked->bytes.size : 0) +
+           (http_conn(conn)->batch ? http_conn(conn)->body_size : 0);
+}
+
+const struct edge_protocol http_protocol = {.conn_size = sizeof(struct http_conn),
+                                            .slot_size = sizeof(struct http_slot),
+                                            .next = serve_next,
+                                            .reply = serve_reply,
+                                            .end = serve_end,
+                                            .wants_read = serve_wants_read,
+                                            .deadline = serve_deadline,
+                                            .expire = serve_expire,
+                                            .start = serve_start,
+                                            .open = serve_open,
+                                            .close = serve_close,
+                                            .release = serve_release,
+                                            .is_blocked = serve_is_held,
+                                            .partial = serve_partial,
+                                            .held = serve_held};

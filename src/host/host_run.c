@@ -167,15 +167,10 @@ static void host_tell(struct host *host, const struct host_sockets *sockets)
     host_log(&host->log, LEVEL_INFO, "store %s, data directory %s",
              is_memory ? "memory (not persistent)" : "rocksdb", host->directory.path);
     host_tell_mesh(host, sockets);
-    for (unsigned i = 0; i < sockets->http_count; i++) {
-        static const char *const schemes[2][2] = {{"http", "https"}, {"redis", "rediss"}};
-        enum host_speech speech = sockets->http_speech[i];
-        const char *scheme =
-            schemes[speech == SPEECH_RESP][host_bind_has_tls(host->config, speech)];
-
+    for (unsigned i = 0; i < sockets->http_count; i++)
         host_log(&host->log, LEVEL_INFO, "listening for clients at %s (%s.listen)",
-                 host_bind_text(&sockets->http_at[i], scheme, text), host_bind_room(speech));
-    }
+                 host_bind_url(sockets, i, host->config, text),
+                 edge_listener(sockets->http_listener[i])->name);
     for (unsigned i = 0; i < sockets->dns_count; i++)
         host_log(&host->log, LEVEL_INFO,
                  "serving DNS at %s for .%s, UDP and TCP (dns.listen, dns.domain)",

@@ -311,7 +311,7 @@ static uint8_t host_log2(uint64_t power)
 static uint16_t host_http_port(const struct host_sockets *sockets)
 {
     for (unsigned i = 0; i < sockets->http_count; i++)
-        if (!sockets->http_is_unix[i] && sockets->http_speech[i] == SPEECH_HTTP)
+        if (!sockets->http_is_unix[i] && sockets->http_listener[i] == LISTENER_HTTP)
             return sockets->http_at[i].address.port;
     return 0;
 }
@@ -392,20 +392,17 @@ void host_setup_running(struct host *host)
     host->log.level = (enum trace_level)host_number(host, SETTING_LOG_LEVEL);
 }
 
-/* Other peers tell clients of etcd and Redis where this one listens (src/edge/http/edge_member.c).
- */
-static void host_tag_listener(const struct host_sockets *sockets, enum host_speech speech,
-                              const char *scheme, struct writer *out)
+/* Advertises the first TCP socket of a listener to other peers (src/edge/conn/edge_peer.c). */
+static void host_tag_listener(const struct host *host, const struct host_sockets *sockets,
+                              enum edge_listener_id listener, struct writer *out)
 {
-    char tag[16 + 128];
+    const char *name = edge_listener(listener)->tag;
+    char tag[16 + 128], url[128];
 
-    for (unsigned i = 0; i < sockets->http_count; i++) {
-        char url[128];
-
-        if (sockets->http_speech[i] != speech || sockets->http_is_unix[i])
+    for (unsigned i = 0; name && i < sockets->http_count; i++) {
+        if (sockets->http_listener[i] != listener || sockets->http_is_unix[i])
             continue;
-        snprintf(tag, sizeof tag, "%s=%s", speech == SPEECH_ETCD ? "etcd" : "redis",
-                 host_bind_text(&sockets->http_at[i], scheme, url));
+        snprintf(tag, sizeof tag, "%s=%s", name, host_bind_url(sockets, i, host->config, url));
         if (out->size + strlen(tag) + 1 > TAGS_SIZE_MAX)
             return; /* clients know this peer by their configuration only */
         write_u8(out, (uint8_t)strlen(tag));
@@ -423,9 +420,8 @@ static struct slice host_setup_tags(struct host *host, const struct host_sockets
         write_u8(&out, (uint8_t)strlen(tags->items[i]));
         write_slice(&out, slice_text(tags->items[i]));
     }
-    host_tag_listener(sockets, SPEECH_ETCD,
-                      host_bind_has_tls(host->config, SPEECH_ETCD) ? "https" : "http", &out);
-    host_tag_listener(sockets, SPEECH_RESP, "redis", &out);
+    for (unsigned i = LISTENER_COUNT; i > 0; i--)
+        host_tag_listener(host, sockets, (enum edge_listener_id)(i - 1), &out);
     return writer_done(&out);
 }
 

@@ -86,7 +86,7 @@ static struct buffer fuzz_run(struct slice bytes, size_t split, bool is_loopback
     config.name = label_make(slice_text("peer-1"));
     config.metrics[0] = &metrics;
     edge = edge_new(&config);
-    conn = edge_conn_new(edge, is_loopback, 0);
+    conn = edge_conn_new(edge, LISTENER_HTTP, is_loopback, 0);
     ensure(edge && conn);
     fuzz_feed(conn, slice_of(bytes.data, split));
     fuzz_feed(conn, slice_of(bytes.data + split, bytes.size - split));

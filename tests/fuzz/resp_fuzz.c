@@ -99,8 +99,8 @@ static struct buffer fuzz_run(struct slice bytes, size_t split)
     config.name = label_make(slice_text("peer-1"));
     config.metrics[0] = &metrics;
     edge = edge_new(&config);
-    conn = edge_conn_new(edge, true, 0);
-    ensure(edge && conn && edge_conn_speak_resp(conn));
+    conn = edge_conn_new(edge, LISTENER_RESP, true, 0);
+    ensure(edge && conn);
     fuzz_feed(conn, slice_of(bytes.data, split));
     fuzz_feed(conn, slice_of(bytes.data + split, bytes.size - split));
     output = edge_conn_output(conn);

@@ -331,7 +331,7 @@ static void run_open(struct corpus_run *run, const struct corpus_case *c, bool i
     buffer_init(&run->last, VALUE_SIZE_MAX);
     run->edge = edge_new(&config);
     edge_set_wall(run->edge, 1795257600000);
-    run->conn = edge_conn_new(run->edge, !c->is_remote, 0);
+    run->conn = edge_conn_new(run->edge, LISTENER_HTTP, !c->is_remote, 0);
 }
 
 /* In reverse order the pump waits for the end of the input, as a slow core would. */

@@ -126,6 +126,10 @@ static struct slice conn_arrived(struct front *front, struct front_pipe *pipe)
 
 struct front_conn *front_conn_open(struct front_client *client, struct sim_node *peer)
 {
+    static const enum edge_listener_id listeners[] = {[FRONT_RESP] = LISTENER_RESP,
+                                                      [FRONT_HTTP] = LISTENER_HTTP,
+                                                      [FRONT_CONSUL] = LISTENER_CONSUL,
+                                                      [FRONT_ETCD] = LISTENER_ETCD};
     struct front *front = client->front;
     struct front_conn *conn = front->net->conns;
     enum front_protocol protocol = client->workload->protocol;
@@ -137,13 +141,9 @@ struct front_conn *front_conn_open(struct front_client *client, struct sim_node 
         .front = front, .peer = peer, .client = client, .wake_at = INSTANT_NEVER};
     buffer_init(&conn->up.bytes, 1u << 24);
     buffer_init(&conn->down.bytes, 1u << 24);
-    conn->edge = edge_conn_new(conn_edge_of(front, peer), true, sim_mono(front->sim, peer));
-    if (!conn->edge || (protocol == FRONT_RESP && !edge_conn_speak_resp(conn->edge)))
-        ensure_unreachable();
-    if (protocol == FRONT_CONSUL)
-        edge_conn_speak_consul(conn->edge);
-    if (protocol == FRONT_ETCD)
-        edge_conn_speak_etcd(conn->edge);
+    conn->edge = edge_conn_new(conn_edge_of(front, peer), listeners[protocol], true,
+                               sim_mono(front->sim, peer));
+    ensure(conn->edge);
     return conn;
 }
 

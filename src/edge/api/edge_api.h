@@ -4,6 +4,9 @@
 
 #include "http/edge_http.h"
 
+/* The routes of Gossamer's own API (edge_route.c). */
+extern const struct edge_routes edge_api_routes;
+
 /* --- edge_call.c */
 /* edge_call_begin decides from the head; afterwards the head is not needed any more. */
 enum edge_verdict edge_call_begin(struct edge_call *call);
@@ -20,20 +23,17 @@ void edge_batch_delete(struct edge_batch *batch);
 
 /* --- edge_traces.c */
 /* edge_trace_draw: this request is sampled; the next one is chosen. */
-void edge_trace_draw(struct edge *edge, struct edge_slot *slot);
+void edge_trace_draw(struct edge *edge, struct http_slot *slot);
 /* edge_trace_is_due tells whether an answer that is about to be rendered belongs to a trace;
  * edge_trace_keep remembers it afterwards. */
 static inline bool edge_trace_is_due(const struct edge_answer *answer)
 {
-    const struct edge_slot *slot = answer->slot;
+    const struct http_slot *slot = answer->slot;
 
     return slot->asked && !slot->is_patient &&
-           (slot->has_trace || answer->now - slot->asked >= answer->edge->traces.slow_us);
+           (slot->has_trace ||
+            answer->now - slot->asked >= http_peer(answer->edge)->traces.slow_us);
 }
 void edge_trace_keep(const struct edge_answer *answer, const struct result *result);
-
-/* --- edge_crdt_body.c */
-/* edge_type_text names a type: "counter"; "value" for bytes of /v1/kv. */
-const char *edge_type_text(unsigned type);
 
 #endif

@@ -28,7 +28,7 @@ static bool edge_backup_after(struct edge_call *call)
     if (!edge_query_get(call, "after", &after))
         return true;
     if (after.size <= strlen(CURSOR) || !slice_has_prefix(after, slice_text(CURSOR)) ||
-        !edge_base64_decode(&call->slot->text,
+        !edge_base64_decode(&call->slot->base.text,
                             slice_of(after.data + strlen(CURSOR), after.size - strlen(CURSOR)),
                             &bytes))
         return false;

@@ -137,8 +137,8 @@ void edge_batch_delete(struct edge_batch *batch)
 /* Takes over what the head and the body said. False: no memory. */
 static bool batch_keep(struct edge_batch *batch, struct edge_conn *conn, struct slice body)
 {
-    const struct edge_slot *slot = edge_ring_at(&conn->ring, conn->number);
-    struct slice once = conn->op.idempotency, token = slot->filter;
+    const struct http_slot *slot = http_slot_at(&conn->ring, conn->number);
+    struct slice once = http_conn(conn)->op.idempotency, token = slot->filter;
 
     batch->is_last = slot->is_last;
     batch->is_http10 = slot->is_http10;
@@ -147,9 +147,9 @@ static bool batch_keep(struct edge_batch *batch, struct edge_conn *conn, struct 
     batch->wants_msgpack = slot->wants_msgpack;
     batch->trace = slot->trace;
     batch->asked = conn->now;
-    batch->consistency = conn->op.consistency;
-    batch->sloppy = conn->op.sloppy;
-    batch->timeout_ms = conn->op.timeout_ms;
+    batch->consistency = http_conn(conn)->op.consistency;
+    batch->sloppy = http_conn(conn)->op.sloppy;
+    batch->timeout_ms = http_conn(conn)->op.timeout_ms;
     batch->deadline = instant_add(
         conn->now, INSTANT_MS(batch->timeout_ms ? batch->timeout_ms : REQUEST_TIMEOUT_MAX_MS));
     buffer_init(&batch->body, BATCH_SIZE_MAX);
@@ -168,7 +168,7 @@ static bool batch_keep(struct edge_batch *batch, struct edge_conn *conn, struct 
 static enum edge_problem batch_read_all(struct edge_batch *batch, struct edge_conn *conn,
                                         struct slice body)
 {
-    bool is_packed = edge_ring_at(&conn->ring, conn->number)->sends_msgpack;
+    bool is_packed = http_slot_at(&conn->ring, conn->number)->sends_msgpack;
     enum status status = STATUS_OK;
     enum edge_problem problem;
     struct buffer text;
@@ -203,12 +203,12 @@ enum edge_step edge_batch_begin(struct edge_conn *conn, struct slice body)
                 : "out of memory for the batch",
             NULL);
         edge_batch_delete(batch);
-        edge_ring_at(&conn->ring, conn->number)->is_batch = false;
+        http_slot_at(&conn->ring, conn->number)->is_batch = false;
         edge_conn_refuse(conn, conn->number, &fault, false);
         return STEP_AGAIN;
     }
-    edge_batch_delete(conn->batch);
-    conn->batch = batch;
+    edge_batch_delete(http_conn(conn)->batch);
+    http_conn(conn)->batch = batch;
     conn->phase = PHASE_BATCH;
     edge_conn_answer(conn, conn->number, &answer, 0);
     edge_stream_head(&answer, NULL,
@@ -227,30 +227,30 @@ void edge_batch_close(struct edge_batch *batch)
 static enum edge_step batch_end(struct edge_conn *conn)
 {
     struct edge_answer answer;
-    struct edge_slot *slot = edge_ring_push(&conn->ring, &conn->number);
+    struct http_slot *slot = (struct http_slot *)edge_ring_push(&conn->ring, &conn->number);
 
     if (!slot) {
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return STEP_AGAIN;
     }
-    slot->is_http10 = conn->batch->is_http10;
-    slot->asked = conn->batch->asked;
+    slot->is_http10 = http_conn(conn)->batch->is_http10;
+    slot->asked = http_conn(conn)->batch->asked;
     edge_conn_answer(conn, conn->number, &answer, 0);
-    if (!conn->batch->wants_msgpack)
+    if (!http_conn(conn)->batch->wants_msgpack)
         edge_stream_chunk(&answer, slice_text("]}\n"));
     if (!slot->is_http10) {
         EDGE_PUT(&answer.out, "0\r\n");
-        if (conn->batch->is_timed)
+        if (http_conn(conn)->batch->is_timed)
             edge_trace_times(&answer, NULL);
         EDGE_PUT(&answer.out, "\r\n");
     }
     conn->phase = PHASE_HEAD;
     conn->since = conn->now;
-    if (conn->batch->is_last)
+    if (http_conn(conn)->batch->is_last)
         edge_conn_close(conn);
     edge_conn_finish(conn, &answer, false);
-    edge_batch_delete(conn->batch);
-    conn->batch = NULL;
+    edge_batch_delete(http_conn(conn)->batch);
+    http_conn(conn)->batch = NULL;
     return STEP_AGAIN;
 }
 
@@ -296,7 +296,7 @@ static const struct batch_verb *batch_verb(struct edge_call *call, json_t *op)
 static bool batch_target(struct edge_call *call, const json_t *op, const struct batch_verb *verb,
                          struct buffer *target)
 {
-    struct edge_head *head = &call->edge->head;
+    struct edge_head *head = &http_peer(call->edge)->head;
     struct slice ns = batch_text(op, "ns"), ttl = batch_text(op, "ttl");
     struct edge_out out;
     size_t path;
@@ -316,7 +316,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
         edge_put_escaped(&out, ttl);
     }
     if (!edge_out_end(&out, 0) ||
-        !buffer_reserve(&call->slot->text, 3 * (target->size + CONTEXT_SIZE_MAX + 1024))) {
+        !buffer_reserve(&call->slot->base.text, 3 * (target->size + CONTEXT_SIZE_MAX + 1024))) {
         (void)edge_call_fault(call, PROBLEM_URI_TOO_LONG, "a key may have at most 1024 bytes");
         return false;
     }
@@ -329,7 +329,7 @@ static bool batch_target(struct edge_call *call, const json_t *op, const struct 
 static bool batch_fields(struct edge_call *call, const struct edge_batch *batch,
                          char once[EDGE_MADE_KEY_SIZE])
 {
-    struct edge_head *head = &call->edge->head;
+    struct edge_head *head = &http_peer(call->edge)->head;
     struct slice type = batch_text(batch->op, "type"), context = batch_text(batch->op, "context");
     uint8_t name[IDEMPOTENCY_SIZE_MAX + 4];
     struct writer out = writer_over(name, sizeof name);
@@ -382,14 +382,14 @@ static bool batch_data(struct edge_call *call, struct edge_batch *batch, struct 
 }
 
 /* Runs the present operation through the door of its route. False: call->fault. */
-static bool batch_call(struct edge_conn *conn, struct edge_slot *slot)
+static bool batch_call(struct edge_conn *conn, struct http_slot *slot)
 {
-    struct edge_batch *batch = conn->batch;
-    struct edge_head *head = &conn->edge->head;
+    struct edge_batch *batch = http_conn(conn)->batch;
+    struct edge_head *head = &http_peer(conn->edge)->head;
     struct edge_call call = {.edge = conn->edge,
                              .slot = slot,
                              .head = head,
-                             .op = &conn->op,
+                             .op = &http_conn(conn)->op,
                              .fault = &conn->edge->fault,
                              .is_loopback = conn->is_loopback,
                              .is_trusted = conn->is_trusted};
@@ -402,7 +402,7 @@ static bool batch_call(struct edge_conn *conn, struct edge_slot *slot)
     if (!verb)
         return false;
     *head = (struct edge_head){.method = verb->method};
-    conn->op = (struct op){.kind = OP_GET};
+    http_conn(conn)->op = (struct op){.kind = OP_GET};
     buffer_init(&target, EDGE_HEAD_MAX);
     is_good = batch_target(&call, batch->op, verb, &target) && batch_fields(&call, batch, once);
     if (is_good)
@@ -417,24 +417,24 @@ static bool batch_call(struct edge_conn *conn, struct edge_slot *slot)
 /* Gives the present operation what the batch says for all. False: its time is over. */
 static bool batch_timed(struct edge_conn *conn)
 {
-    const struct edge_batch *batch = conn->batch;
+    const struct edge_batch *batch = http_conn(conn)->batch;
 
-    conn->op.consistency = batch->consistency;
-    conn->op.sloppy = batch->sloppy;
+    http_conn(conn)->op.consistency = batch->consistency;
+    http_conn(conn)->op.sloppy = batch->sloppy;
     if (instant_is_due(batch->deadline, conn->now)) {
         edge_fault_set(&conn->edge->fault, PROBLEM_QUORUM_TIMEOUT,
                        "the batch timed out before this operation started", NULL);
         return false;
     }
     if (batch->timeout_ms)
-        conn->op.timeout_ms = (uint32_t)((batch->deadline - conn->now) / 1000 + 1);
+        http_conn(conn)->op.timeout_ms = (uint32_t)((batch->deadline - conn->now) / 1000 + 1);
     return true;
 }
 
 /* Takes the next operation off the list. False: it is no JSON, fault tells. */
 static bool batch_read(struct edge_conn *conn)
 {
-    struct edge_batch *batch = conn->batch;
+    struct edge_batch *batch = http_conn(conn)->batch;
     struct edge_call call = {.edge = conn->edge, .fault = &conn->edge->fault};
     struct slice body = slice_of(batch->body.data, batch->body.size);
     size_t start;
@@ -454,17 +454,18 @@ static bool batch_read(struct edge_conn *conn)
  * too many values are not sent yet. */
 static bool batch_waits(const struct edge_conn *conn)
 {
-    struct slice ns = batch_text(conn->batch->op, "ns"), key = batch_text(conn->batch->op, "key");
+    struct slice ns = batch_text(http_conn(conn)->batch->op, "ns"),
+                 key = batch_text(http_conn(conn)->batch->op, "key");
 
     if (conn->ring.open > 0 && ns.size <= NS_SIZE_MAX && edge_is_strong(conn->edge, ns))
         return true;
-    if (slice_equal(batch_text(conn->batch->op, "op"), slice_text("get")) &&
+    if (slice_equal(batch_text(http_conn(conn)->batch->op, "op"), slice_text("get")) &&
         edge_ring_count(&conn->ring) >= BATCH_READS_MAX)
         return true;
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
-        const struct edge_slot *slot = edge_ring_at(&conn->ring, i);
+        const struct http_slot *slot = http_slot_at(&conn->ring, i);
 
-        if (slot->part && slot->state == SLOT_OPEN &&
+        if (slot->part && slot->base.state == SLOT_OPEN &&
             (edge_is_strong(conn->edge, slot->ns) ||
              (slice_equal(slot->key, key) && slice_equal(slot->ns, ns))))
             return true;
@@ -475,8 +476,8 @@ static bool batch_waits(const struct edge_conn *conn)
 enum edge_step edge_batch_step(struct edge_conn *conn)
 {
     static const struct edge_route route = {.pattern = "/v1/batch", .reply = edge_batch_reply};
-    struct edge_batch *batch = conn->batch;
-    struct edge_slot *slot;
+    struct edge_batch *batch = http_conn(conn)->batch;
+    struct http_slot *slot;
     bool is_good = true;
 
     if (batch->is_out) {
@@ -490,9 +491,9 @@ enum edge_step edge_batch_step(struct edge_conn *conn)
         is_good = batch_read(conn);
     if (is_good && batch_waits(conn))
         return STEP_WAIT;
-    slot = edge_ring_push(&conn->ring, &conn->number);
+    slot = (struct http_slot *)edge_ring_push(&conn->ring, &conn->number);
     if (!slot) {
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return STEP_AGAIN;
     }
     slot->part = batch->count;
@@ -507,9 +508,9 @@ enum edge_step edge_batch_step(struct edge_conn *conn)
         return STEP_AGAIN;
     }
     slot->route = &route;
-    conn->op.trace = batch->trace;
-    slot->kind = conn->op.kind;
-    slot->state = SLOT_OPEN;
+    http_conn(conn)->op.trace = batch->trace;
+    slot->kind = http_conn(conn)->op.kind;
+    slot->base.state = SLOT_OPEN;
     conn->ring.open++;
     return STEP_OUT;
 }

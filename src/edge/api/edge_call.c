@@ -25,8 +25,8 @@ static bool edge_call_expects(const struct edge_call *call)
 /* Whoever looks after a peer is heard when it is full, too. */
 static bool edge_call_has_place(const struct edge_call *call)
 {
-    return !call->crowd || (call->route && (call->route->scope == SCOPE_NONE ||
-                                            call->route->scope == SCOPE_METRICS));
+    return !call->limit_reason || (call->route && (call->route->scope == SCOPE_NONE ||
+                                                   call->route->scope == SCOPE_METRICS));
 }
 
 enum edge_verdict edge_call_begin(struct edge_call *call)
@@ -57,7 +57,7 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
     verdict = edge_route_call(call);
     if (!edge_call_has_place(call)) {
         metric_add(call->edge->config.metrics[0], METRIC_REJECTED, 1);
-        return edge_call_fault(call, PROBLEM_OVERLOADED, call->crowd);
+        return edge_call_fault(call, PROBLEM_OVERLOADED, call->limit_reason);
     }
     if (head->length <= edge_call_body_max(call))
         return verdict;

@@ -81,7 +81,7 @@ static void edge_cluster_tags(struct edge_call *call)
         const struct slice parts[] = {slice_of(&spelled, 1), name, slice_text("="), param->value};
 
         if (tags->size == 0)
-            tags->data = call->slot->text.data + call->slot->text.size;
+            tags->data = call->slot->base.text.data + call->slot->base.text.size;
         for (unsigned k = 0; k < (spelled ? 4u : 1u); k++)
             tags->size += edge_call_copy(call, parts[k]).size;
     }
@@ -228,7 +228,7 @@ static enum edge_verdict edge_cluster_list(struct edge_call *call, struct slice 
 {
     json_t *json = edge_json_read(call, body);
     const json_t *items = json_object_get(json, name);
-    struct buffer *list = &call->slot->echo;
+    struct buffer *list = &call->slot->base.body;
     bool is_good = json_is_array(items) && json_array_size(items) <= SEEDS_MAX &&
                    json_array_size(items) >= count_min;
     const char *field;
@@ -262,7 +262,7 @@ static bool edge_cluster_invite(struct edge_call *call, struct slice body)
 {
     json_t *json = edge_json_read(call, body);
     const json_t *token = json_object_get(json, "token");
-    struct buffer *text = &call->slot->echo;
+    struct buffer *text = &call->slot->base.body;
     bool is_invite = json_is_string(token) && json_object_size(json) == 1 &&
                      json_string_length(token) <= EDGE_TOKEN_MAX &&
                      strncmp(json_string_value(token), "gossamer_", 9) == 0 &&

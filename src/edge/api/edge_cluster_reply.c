@@ -155,7 +155,7 @@ static bool edge_tag_is_among(struct slice tag, struct slice tags)
 }
 
 /* Tells whether a member is of the state and the zone, and has the tags, that were asked for. */
-static bool edge_member_is_wanted(const struct edge_slot *slot, const struct result_member *member)
+static bool edge_member_is_wanted(const struct http_slot *slot, const struct result_member *member)
 {
     struct slice state = slot->filter, zone = slot->key;
     struct reader tags = reader_over(slot->prefix);

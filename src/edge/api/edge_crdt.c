@@ -79,7 +79,7 @@ static enum edge_verdict crdt_op(struct edge_changes *changes)
 
 enum edge_verdict edge_crdt_post(struct edge_call *call)
 {
-    struct edge_changes changes = {.call = call, .list = &call->slot->echo};
+    struct edge_changes changes = {.call = call, .list = &call->slot->base.body};
     int choice = edge_query_choice(call, "return", "body");
 
     edge_kv_kind(call, OP_UPDATE);
@@ -95,7 +95,7 @@ enum edge_verdict edge_crdt_post(struct edge_call *call)
 
 static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
 {
-    struct edge_changes changes = {.call = call, .list = &call->slot->echo};
+    struct edge_changes changes = {.call = call, .list = &call->slot->base.body};
     json_t *json;
     bool is_good;
 
@@ -131,10 +131,11 @@ static bool crdt_cursor(struct edge_call *call)
     bool has_next = edge_query_get(call, "next", &next);
     bool has_start = edge_query_get(call, "start_after", &start);
 
-    if (has_next && (next.size <= 3 || memcmp(next.data, "n2.", 3) != 0 ||
-                     !edge_base64_decode(&call->slot->text, slice_of(next.data + 3, next.size - 3),
-                                         &call->op->collection.after) ||
-                     call->op->collection.after.size > PATH_SIZE_MAX))
+    if (has_next &&
+        (next.size <= 3 || memcmp(next.data, "n2.", 3) != 0 ||
+         !edge_base64_decode(&call->slot->base.text, slice_of(next.data + 3, next.size - 3),
+                             &call->op->collection.after) ||
+         call->op->collection.after.size > PATH_SIZE_MAX))
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "the parameter `next` must be the cursor from the previous page");
     else if (has_start && (start.size == 0 || start.size > KEY_SIZE_MAX || !edge_is_utf8(start)))
@@ -154,7 +155,7 @@ static bool crdt_cursor(struct edge_call *call)
 static bool crdt_place(struct edge_call *call, enum value_type type, struct slice text,
                        struct slice *name)
 {
-    struct buffer *echo = &call->slot->echo;
+    struct buffer *echo = &call->slot->base.body;
     uint8_t zero = 0, kind = (uint8_t)type;
     bool is_member = type == TYPE_SET;
 
@@ -219,7 +220,7 @@ enum edge_verdict edge_crdt_delete(struct edge_call *call)
         return VERDICT_FAULT;
     call->op->kv.is_multi_row = true; /* what is in a set or map goes first */
     if (!edge_query_get(call, "type", &name)) {
-        edge_spare_locks(call->op);
+        edge_protect_locks(call->op);
         return VERDICT_OP;
     }
     if (edge_type_find(name) == TYPE_COUNT)

@@ -4,31 +4,10 @@
 #include <string.h>
 #include "edge_crdt.h"
 
-static const char *const EDGE_TYPES[TYPE_COUNT] = {
-    [0] = "value",
-    [TYPE_VALUE] = "value",
-    [TYPE_TOMBSTONE] = "tombstone",
-    [TYPE_SET] = "set",
-    [TYPE_MAP] = "map",
-    [TYPE_COUNTER] = "counter",
-    [TYPE_FLAG] = "flag",
-    [TYPE_REGISTER] = "register",
-    [TYPE_MVREGISTER] = "mvregister",
-    [TYPE_HLL] = "hll",
-    [TYPE_END] = "type that can expire",
-    [TYPE_TABLE] = "table",
-    [TYPE_REDIS] = "value of Redis clients",
-};
-
-const char *edge_type_text(unsigned type)
-{
-    return type < TYPE_COUNT && EDGE_TYPES[type] ? EDGE_TYPES[type] : "unknown";
-}
-
 unsigned edge_type_find(struct slice name)
 {
     for (unsigned i = TYPE_VALUE; i <= TYPE_HLL; i++)
-        if (i != TYPE_TOMBSTONE && slice_equal(name, slice_text(EDGE_TYPES[i])))
+        if (i != TYPE_TOMBSTONE && slice_equal(name, slice_text(edge_type_text(i))))
             return i;
     return TYPE_COUNT;
 }

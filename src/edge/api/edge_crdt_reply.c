@@ -191,7 +191,7 @@ static void crdt_point(struct edge_fault *fault, unsigned types, const char *ns)
 void edge_crdt_mismatch(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
-    const struct edge_slot *slot = answer->slot;
+    const struct http_slot *slot = answer->slot;
     char ns[NS_SIZE_MAX + 1];
     const char *held = "value";
     unsigned types = result->types;

@@ -93,27 +93,25 @@ void edge_debug_gossip_reply(struct edge_answer *answer, const struct result *re
 
 /* --- connections */
 
-enum debug_protocol { HTTP, HTTPS, REDIS, PROTOCOLS };
-
 struct debug_clients {
-    json_t *list;
-    uint32_t counts[PROTOCOLS], count;
+    json_t *list, *counts; /* `counts` has a number for each protocol */
+    uint32_t count;
 };
 
 static void debug_client(void *visitor, const struct edge_client *client)
 {
-    static const char *const names[] = {[HTTP] = "http", [HTTPS] = "https", [REDIS] = "redis"};
-    enum debug_protocol protocol = client->is_resp ? REDIS : client->is_tls ? HTTPS : HTTP;
+    const char *protocol =
+        client->listener->routes && client->is_tls ? "https" : client->listener->scheme;
     struct debug_clients *clients = visitor;
-    json_t *shown;
+    json_t *shown, *count = json_object_get(clients->counts, protocol);
 
-    clients->counts[protocol]++;
+    (void)json_integer_set(count, json_integer_value(count) + 1);
     if (clients->count++ >= CLIENTS_SHOWN_MAX)
         return;
     shown = json_object();
     edge_json_put(shown, "from",
                   client->from.family ? edge_json_address(&client->from) : json_string("unix"));
-    edge_json_put(shown, "protocol", json_string(names[protocol]));
+    edge_json_put(shown, "protocol", json_string(protocol));
     edge_json_put(shown, "age_s", edge_json_number(client->age_ms / 1000));
     edge_json_put(shown, "requests", edge_json_number(client->requests));
     edge_json_put(shown, "open", json_integer(client->open));
@@ -122,29 +120,19 @@ static void debug_client(void *visitor, const struct edge_client *client)
     (void)json_array_append_new(clients->list, shown);
 }
 
-void edge_conn_show(const struct edge_conn *conn, struct edge_client *client)
-{
-    client->is_resp = conn->resp != NULL;
-    client->requests = conn->ring.tail;
-    client->open = conn->ring.open;
-    client->unread = conn->input.size - conn->start;
-    if (conn->phase == PHASE_BODY && conn->chunked)
-        client->unread += conn->chunked->bytes.size;
-    client->unsent = conn->output.size - conn->sent;
-}
-
 void edge_debug_clients_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct edge_config *config = &answer->edge->config;
-    struct debug_clients clients = {.list = json_array()};
+    struct debug_clients clients = {.list = json_array(),
+                                    .counts = json_pack("{s:i,s:i}", "http", 0, "https", 0)};
     json_t *body = debug_body(answer);
 
+    for (uint32_t i = 0; i < answer->edge->listener_count; i++)
+        edge_json_put(clients.counts, answer->edge->listeners[i].scheme, json_integer(0));
     if (config->clients)
         config->clients(config->context, debug_client, &clients);
     edge_json_put(body, "count", json_integer(clients.count));
-    edge_json_put(body, "http", json_integer(clients.counts[HTTP]));
-    edge_json_put(body, "https", json_integer(clients.counts[HTTPS]));
-    edge_json_put(body, "redis", json_integer(clients.counts[REDIS]));
+    (void)json_object_update_new(body, clients.counts);
     edge_json_put(body, "connections", clients.list);
     edge_json_reply(answer, 200, result, body);
 }

@@ -84,7 +84,7 @@ bool edge_fence_parse(struct edge_call *call)
 }
 
 /* The lock was read: the write is next, if the token holds it. */
-static bool fence_again(struct edge_slot *slot, const struct result *result)
+static bool fence_again(struct http_slot *slot, const struct result *result)
 {
     SCRATCH struct lock_list list;
     struct fence *fence = slot->asked_for;
@@ -109,14 +109,14 @@ static bool fence_again(struct edge_slot *slot, const struct result *result)
 
 enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdict)
 {
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
     struct fence *fence = slot->asked_for;
     struct op *op = call->op;
 
     if (!fence || verdict != VERDICT_OP)
         return verdict;
     if (op->kind == OP_PUT) /* the input moves on; what others send is in there already */
-        op->kv.body = slice_of(slot->echo.data, slot->echo.size);
+        op->kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     fence->has_condition = op->condition || op->kv.context.size;
     if (!edge_slot_again(slot, op))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");

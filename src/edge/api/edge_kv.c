@@ -28,7 +28,7 @@ void edge_kv_kind(struct edge_call *call, enum op_kind kind)
 /* Namespace and key of the path, and what all requests for one key share. */
 bool edge_kv_target(struct edge_call *call)
 {
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
 
     if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
         !edge_path_key(call, call->parts[1], &slot->key) || !edge_kv_common(call) ||
@@ -146,14 +146,14 @@ enum edge_verdict edge_kv_delete(struct edge_call *call)
     edge_since_parse(call);
     if (!edge_kv_target(call) || !edge_kv_context(call) || !edge_fence_parse(call))
         return VERDICT_FAULT;
-    edge_spare_locks(call->op);
+    edge_protect_locks(call->op);
     return VERDICT_OP;
 }
 
 enum edge_verdict edge_kv_post(struct edge_call *call)
 {
     char key[EDGE_MADE_KEY_SIZE];
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
 
     edge_kv_kind(call, OP_PUT);
     if (!edge_path_ns(call, call->parts[0], &slot->ns) || !edge_kv_common(call) ||
@@ -175,7 +175,7 @@ enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body)
     call->op->kv.body = body;
     call->slot->body_size = body.size;
     if ((call->slot->is_echo || call->slot->unmodified || call->slot->asked_for) &&
-        !buffer_append(&call->slot->echo, body.data, body.size))
+        !buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a copy of the body");
     return edge_fence_ask(call, VERDICT_OP);
 }
@@ -195,14 +195,14 @@ static bool edge_kv_next(struct edge_call *call, struct slice next)
         !edge_cursor_read(call, slice_of(dot + 1, next.size - end - 1), &call->op->list.cursor))
         return false;
     /* Last, because edge_kv_cursor appends to it. */
-    return edge_base64_decode(&call->slot->text, slice_of(next.data + 3, end - 3),
+    return edge_base64_decode(&call->slot->base.text, slice_of(next.data + 3, end - 3),
                               &call->op->list.after);
 }
 
 /* The last key that may begin with op->after takes its place. */
 static bool edge_kv_behind(struct edge_call *call)
 {
-    uint8_t *room = buffer_reserve(&call->slot->echo, KEY_SIZE_MAX);
+    uint8_t *room = buffer_reserve(&call->slot->base.body, KEY_SIZE_MAX);
     struct slice prefix = call->op->list.after;
 
     if (!room) {
@@ -243,7 +243,7 @@ static bool edge_kv_cursor(struct edge_call *call)
 
 enum edge_verdict edge_kv_list(struct edge_call *call)
 {
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
     struct op *op = call->op;
     int values = edge_query_choice(call, "values", "true false");
 

@@ -266,7 +266,7 @@ static void edge_kv_all(struct edge_answer *answer, const struct result *result)
 
 /* --- the two replies */
 
-static const struct result_value *edge_kv_pick(const struct edge_slot *slot,
+static const struct result_value *edge_kv_pick(const struct http_slot *slot,
                                                const struct result *result)
 {
     if (slot->form != FORM_ONE)
@@ -310,7 +310,7 @@ static void edge_kv_missing(struct edge_answer *answer, const struct result *res
 
 /* What the conditions say of the value that would be sent: OK, NOT_MODIFIED or PRECONDITION. Those
  * about entity tags were looked at by the core, and count more than dates. */
-static enum status edge_kv_condition(const struct edge_slot *slot, enum status status,
+static enum status edge_kv_condition(const struct http_slot *slot, enum status status,
                                      const struct result_value *value)
 {
     if (status == STATUS_PRECONDITION || edge_since_fails(slot, value))
@@ -360,7 +360,7 @@ void edge_kv_reply_read(struct edge_answer *answer, const struct result *result)
 
 static void edge_kv_location(struct edge_answer *answer)
 {
-    const struct edge_slot *slot = answer->slot;
+    const struct http_slot *slot = answer->slot;
 
     if (slot->prefix.size == 0)
         return;
@@ -373,7 +373,7 @@ static void edge_kv_location(struct edge_answer *answer)
 
 void edge_kv_reply_write(struct edge_answer *answer, const struct result *result)
 {
-    const struct edge_slot *slot = answer->slot;
+    const struct http_slot *slot = answer->slot;
     bool is_created = slot->kind == OP_PUT && (result->is_created || slot->prefix.size);
     bool has_echo = slot->is_echo && slot->kind == OP_PUT;
 
@@ -401,7 +401,7 @@ void edge_kv_reply_write(struct edge_answer *answer, const struct result *result
     else
         edge_answer_no_store(answer);
     if (has_echo)
-        edge_answer_body(answer, slice_of(slot->echo.data, slot->echo.size));
+        edge_answer_body(answer, slice_of(slot->base.body.data, slot->base.body.size));
     else if (answer->status == 204)
         edge_answer_empty(answer);
     else

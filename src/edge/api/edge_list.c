@@ -48,7 +48,7 @@ static void edge_list_cursor(struct edge_out *out, const struct list_page *page)
 }
 
 /* The prefix a key is folded into; empty: none. */
-static struct slice list_fold(const struct edge_slot *slot, struct slice key)
+static struct slice list_fold(const struct http_slot *slot, struct slice key)
 {
     size_t start = slot->prefix.size, mark = slot->filter.size;
     const uint8_t *hit = mark && key.size > start
@@ -71,7 +71,7 @@ static void list_put_prefix(struct list_page *page, struct slice prefix)
     json_decref(named);
 }
 
-static void list_fill(struct list_page *page, const struct edge_slot *slot,
+static void list_fill(struct list_page *page, const struct http_slot *slot,
                       const struct result *result)
 {
     for (uint32_t i = 0; i < result->list.item_count; i++) {
@@ -99,7 +99,7 @@ static void list_fill(struct list_page *page, const struct edge_slot *slot,
 static void edge_list_link(struct edge_answer *answer, const struct list_page *page)
 {
     struct edge_out *out = &answer->out;
-    const struct edge_slot *slot = answer->slot;
+    const struct http_slot *slot = answer->slot;
     uint8_t room[KEY_SIZE_MAX];
 
     EDGE_PUT(out, "Link: </v1/kv/");

@@ -26,7 +26,7 @@ struct edge_traffic edge_load_put(const struct edge *edge, const struct catalog_
     if (config->traffic) {
         traffic = config->traffic(config->context, catalog_name(instance->home, instance->id));
         edge_json_put(object, "open_requests", json_integer(traffic.open));
-        edge_json_put(object, "requests_per_second", json_integer(traffic.pace));
+        edge_json_put(object, "requests_per_second", json_integer(traffic.rate));
     }
     edge_json_put(object, "load", edge_load_json(instance->load));
     return traffic;
@@ -64,7 +64,7 @@ static json_t *load_json(const struct edge *edge, struct slice name, const char 
         edge_json_put(object, "draining", json_boolean(instance->flags & SERVICE_DRAINING));
         traffic = edge_load_put(edge, instance, object);
         all.open += traffic.open;
-        all.pace += traffic.pace;
+        all.rate += traffic.rate;
         (void)json_array_append_new(instances, object);
     }
     edge_json_put(body, "name", edge_json_text(name));
@@ -75,7 +75,7 @@ static json_t *load_json(const struct edge *edge, struct slice name, const char 
     if (edge->config.traffic) {
         edge_json_put(body, "open_requests", json_integer(all.open));
         edge_json_put(body, "waiting_requests", json_integer(load_waiting(&edge->config, name)));
-        edge_json_put(body, "requests_per_second", json_integer(all.pace));
+        edge_json_put(body, "requests_per_second", json_integer(all.rate));
     }
     edge_json_put(body, "instances", instances);
     return body;

@@ -6,7 +6,7 @@
 void *lock_begin(struct edge_call *call, size_t size)
 {
     static const uint32_t timeouts[2] = {10, REQUEST_TIMEOUT_MAX_MS};
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
 
     if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
         !edge_path_key(call, call->parts[1], &slot->key) ||

@@ -25,7 +25,7 @@ static enum edge_verdict keep_begin(struct edge_call *call)
 }
 
 /* The place is known: it gets the words. */
-static bool keep_again(struct edge_slot *slot, const struct result *result)
+static bool keep_again(struct http_slot *slot, const struct result *result)
 {
     SCRATCH struct lock_list list;
     struct keep *keep = slot->asked_for;

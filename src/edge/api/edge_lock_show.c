@@ -33,7 +33,7 @@ static bool show_is_known(const struct show *show, uint64_t tag)
 }
 
 /* Waits for the next change of the table, or until there is one. */
-static bool show_wait(struct edge_slot *slot, const struct result *result)
+static bool show_wait(struct http_slot *slot, const struct result *result)
 {
     struct show *show = slot->asked_for;
     instant end = instant_add(slot->asked, INSTANT_MS(show->wait_ms));
@@ -49,7 +49,7 @@ static bool show_wait(struct edge_slot *slot, const struct result *result)
     return edge_slot_again(slot, &op);
 }
 
-static bool show_again(struct edge_slot *slot, const struct result *result)
+static bool show_again(struct http_slot *slot, const struct result *result)
 {
     SCRATCH struct lock_list list;
     struct show *show = slot->asked_for;

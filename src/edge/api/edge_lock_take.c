@@ -40,7 +40,7 @@ struct take {
 
 /* --- what is asked next */
 
-static bool take_ask(struct edge_slot *slot, enum take_turn turn, struct op *op)
+static bool take_ask(struct http_slot *slot, enum take_turn turn, struct op *op)
 {
     struct take *take = slot->asked_for;
 
@@ -57,7 +57,7 @@ static bool take_ask(struct edge_slot *slot, enum take_turn turn, struct op *op)
     return false;
 }
 
-static bool take_join(struct edge_slot *slot)
+static bool take_join(struct http_slot *slot)
 {
     struct take *take = slot->asked_for;
     struct op op = take->op;
@@ -66,7 +66,7 @@ static bool take_join(struct edge_slot *slot)
     return take_ask(slot, TAKE_JOIN, &op);
 }
 
-static bool take_renew(struct edge_slot *slot, uint64_t token, uint64_t spare)
+static bool take_renew(struct http_slot *slot, uint64_t token, uint64_t spare)
 {
     struct take *take = slot->asked_for;
     struct op op = take->op;
@@ -77,7 +77,7 @@ static bool take_renew(struct edge_slot *slot, uint64_t token, uint64_t spare)
     return take_ask(slot, TAKE_RENEW, &op);
 }
 
-static bool take_leave(struct edge_slot *slot, enum take_end end)
+static bool take_leave(struct http_slot *slot, enum take_end end)
 {
     struct take *take = slot->asked_for;
     struct op op = take->op;
@@ -87,7 +87,7 @@ static bool take_leave(struct edge_slot *slot, enum take_end end)
     return take_ask(slot, TAKE_LEAVE, &op);
 }
 
-static bool take_look(struct edge_slot *slot, uint64_t etag, instant until)
+static bool take_look(struct http_slot *slot, uint64_t etag, instant until)
 {
     struct op op = ((struct take *)slot->asked_for)->op;
 
@@ -110,7 +110,7 @@ static const struct lock_place *take_place(const struct take *take, const struct
 }
 
 /* It is not the client's turn. */
-static bool take_waits(struct edge_slot *slot, uint64_t etag)
+static bool take_waits(struct http_slot *slot, uint64_t etag)
 {
     struct take *take = slot->asked_for;
     instant end = instant_add(slot->asked, INSTANT_MS(take->wait_ms));
@@ -128,7 +128,7 @@ static bool take_waits(struct edge_slot *slot, uint64_t etag)
     return take_look(slot, etag, instant_min(end, due));
 }
 
-static bool take_judge(struct edge_slot *slot, const struct lock_list *list, uint64_t etag)
+static bool take_judge(struct http_slot *slot, const struct lock_list *list, uint64_t etag)
 {
     struct take *take = slot->asked_for;
     const struct lock_place *place;
@@ -157,7 +157,7 @@ static bool take_judge(struct edge_slot *slot, const struct lock_list *list, uin
     return take_waits(slot, etag);
 }
 
-static bool take_again(struct edge_slot *slot, const struct result *result)
+static bool take_again(struct http_slot *slot, const struct result *result)
 {
     SCRATCH struct lock_list list;
     struct take *take = slot->asked_for;

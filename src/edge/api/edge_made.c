@@ -17,15 +17,17 @@ static void edge_key_spell(uint64_t high, uint64_t low, char *key)
  * that the keys of one peer rise. 128 bits are 26 digits of 5 bits. */
 void edge_made_key(struct edge *edge, char *key)
 {
-    if (edge->wall_ms > edge->made_ms) {
-        edge->made_ms = edge->wall_ms;
-        edge->made[0] = prng_next(&edge->prng) & 0x7fff; /* the top bit is room to grow */
-        edge->made[1] = prng_next(&edge->prng);
+    if (edge->wall_ms > http_peer(edge)->made_ms) {
+        http_peer(edge)->made_ms = edge->wall_ms;
+        http_peer(edge)->made[0] =
+            prng_next(&edge->prng) & 0x7fff; /* the top bit is room to grow */
+        http_peer(edge)->made[1] = prng_next(&edge->prng);
     } else {
-        edge->made[1] += 1 + prng_below(&edge->prng, UINT32_MAX);
-        edge->made[0] += edge->made[1] <= UINT32_MAX; /* it ran over */
+        http_peer(edge)->made[1] += 1 + prng_below(&edge->prng, UINT32_MAX);
+        http_peer(edge)->made[0] += http_peer(edge)->made[1] <= UINT32_MAX; /* it ran over */
     }
-    edge_key_spell(edge->made_ms << 16 | (edge->made[0] & 0xffff), edge->made[1], key);
+    edge_key_spell(http_peer(edge)->made_ms << 16 | (http_peer(edge)->made[0] & 0xffff),
+                   http_peer(edge)->made[1], key);
 }
 
 void edge_same_key(struct slice idempotency, char *key)

@@ -209,7 +209,9 @@ void edge_metrics_reply(struct edge_answer *answer, const struct result *result)
     edge_out_begin(&out, &text, 8192);
     edge_metrics_put(&out, &answer->edge->config);
     edge_metrics_services(&out, &answer->edge->config);
-    answer->edge->put_counts(&out, answer->edge);
+    for (uint32_t i = 0; i < answer->edge->listener_count; i++)
+        if (answer->edge->listeners[i].protocol->put_metrics)
+            answer->edge->listeners[i].protocol->put_metrics(&out, answer->edge);
     buffer_init(&open, 1u << 20);
     if (edge_out_end(&out, 0) && wanted.size) {
         edge_out_begin(&out, &open, text.size + 16);

@@ -88,7 +88,7 @@ static json_t *otlp_hop(const struct edge_traced *kept, unsigned at)
 
 char *edge_traces_otlp(const struct edge *edge, uint64_t *from)
 {
-    const struct edge_traces *traces = &edge->traces;
+    const struct edge_traces *traces = &http_peer(edge)->traces;
     json_t *spans = json_array(), *attributes = json_array(), *whole;
     char *text;
 

@@ -11,8 +11,8 @@ static bool preview_change(struct edge_call *call, struct slice name, uint16_t w
         return false;
     write_u16(&out, weight);
     write_u8(&out, (uint8_t)name.size);
-    return buffer_append(&call->slot->echo, head, sizeof head) &&
-           buffer_append(&call->slot->echo, name.data, name.size);
+    return buffer_append(&call->slot->base.body, head, sizeof head) &&
+           buffer_append(&call->slot->base.body, name.data, name.size);
 }
 
 /* A comma separated list: names, or with `has_weight` name:weight. */
@@ -61,7 +61,7 @@ enum edge_verdict edge_preview(struct edge_call *call)
             "specify the change to preview with `add=N`, `remove=PEER,..` or `weight=PEER:N,..`");
     call->op->kind = call->slot->kind = OP_PREVIEW;
     call->op->preview.added_peers = add;
-    call->op->preview.weights = slice_of(call->slot->echo.data, call->slot->echo.size);
+    call->op->preview.weights = slice_of(call->slot->base.body.data, call->slot->base.body.size);
     return VERDICT_OP;
 }
 

@@ -222,7 +222,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
 {
     json_t *json = edge_json_read(call, body), *value;
     struct route route = {.path = slice_text("/")};
-    struct buffer *echo = &call->slot->echo;
+    struct buffer *echo = &call->slot->base.body;
     uint8_t room[SERVICE_ROUTE_MAX + 512];
     struct writer out = writer_over(room, sizeof room);
     const char *name, *wrong = NULL, *clash;

@@ -260,7 +260,7 @@ static enum edge_verdict redis_compile(struct edge_call *call, const json_t *lis
                                        const json_t *expect)
 {
     static const struct edit_step absent = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
-    struct buffer *steps = &call->slot->echo;
+    struct buffer *steps = &call->slot->base.body;
     size_t from = steps->size, i;
     const json_t *words;
 

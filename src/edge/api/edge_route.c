@@ -351,17 +351,19 @@ static void edge_route_parts(struct edge_call *call, const char *pattern,
         struct slice raw = parts[i];
 
         if (!is_name || raw.size == 0 || !memchr(raw.data, '%', raw.size) ||
-            !edge_percent_decode(&call->slot->text, raw, '+', &call->parts[i]))
+            !edge_percent_decode(&call->slot->base.text, raw, '+', &call->parts[i]))
             call->parts[i] = raw;
         pattern = name ? name + 1 : "";
     }
 }
 
+const struct edge_routes edge_api_routes = {
+    .routes = EDGE_ROUTES, .count = EDGE_ROUTE_COUNT, .state_size = sizeof(struct http_peer)};
+
 /* The row for this method, or NULL; slot->allow gathers what the path takes. */
 static const struct edge_route *edge_route_find(struct edge_call *call)
 {
-    static const struct edge_site own = {.routes = EDGE_ROUTES, .count = EDGE_ROUTE_COUNT};
-    const struct edge_site *site = call->site ? call->site : &own;
+    const struct edge_routes *site = call->site ? call->site : &edge_api_routes;
     struct slice parts[2] = {SLICE_NONE, SLICE_NONE};
 
     for (size_t i = 0; i < site->count; i++) {

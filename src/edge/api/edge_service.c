@@ -64,7 +64,7 @@ static const struct catalog_instance *service_find(const struct edge *edge, stru
 /* Name and id of the path, kept for the answer. */
 static bool service_parts(struct edge_call *call)
 {
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
 
     edge_kv_kind(call, OP_SERVICE);
     if (!service_name_is_good(call->parts[0]) || !edge_is_utf8(call->parts[0])) {
@@ -130,7 +130,7 @@ enum edge_verdict edge_service_put(struct edge_call *call)
 
 enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
 {
-    struct buffer *echo = &call->slot->echo;
+    struct buffer *echo = &call->slot->base.body;
     json_t *json = edge_json_read(call, body);
     struct edge_service_said said = {.name = call->slot->filter};
     bool is_good = json && edge_service_say(json, &said, call->fault);
@@ -217,7 +217,7 @@ enum edge_verdict edge_service_beat(struct edge_call *call)
 /* What the query says of a heartbeat may stand in a body as well. */
 enum edge_verdict edge_service_beat_body(struct edge_call *call, struct slice body)
 {
-    struct buffer *echo = &call->slot->echo;
+    struct buffer *echo = &call->slot->base.body;
     json_t *json = body.size > 0 ? edge_json_read(call, body) : NULL;
     const char *state = NULL, *output = NULL, *check = NULL;
     unsigned health = 0;
@@ -410,7 +410,7 @@ static void service_refuse(struct edge_answer *answer, const struct result *resu
 
 void edge_service_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct edge_slot *slot = answer->slot;
+    const struct http_slot *slot = answer->slot;
     const struct edge_config *config = &answer->edge->config;
     struct slice here = slice_of(config->name.text, config->name.size);
     const struct catalog_instance *instance = NULL;

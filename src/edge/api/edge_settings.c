@@ -52,7 +52,7 @@ static enum edge_verdict settings_change(struct edge_call *call, const char *key
         return edge_call_fault(call, PROBLEM_CONFLICT,
                                "the settings of this peer cannot be changed");
     if (config->configure(config->context, key, text, why)) {
-        (void)buffer_append(&call->slot->echo, why, strlen(why));
+        (void)buffer_append(&call->slot->base.body, why, strlen(why));
         return VERDICT_LOCAL;
     }
     return edge_call_fault(call, key ? PROBLEM_BAD_REQUEST : PROBLEM_CONFLICT, why);
@@ -89,8 +89,9 @@ void edge_settings_changed(struct edge_answer *answer, const struct result *resu
 
     edge_json_put(body, "applied", settings_changed(&answer->edge->config, CHANGE_APPLIED));
     edge_json_put(body, "needs_restart", settings_changed(&answer->edge->config, CHANGE_WAITS));
-    if (answer->slot->echo.size > 0)
-        edge_json_put(body, "problem",
-                      edge_json_text(slice_of(answer->slot->echo.data, answer->slot->echo.size)));
+    if (answer->slot->base.body.size > 0)
+        edge_json_put(
+            body, "problem",
+            edge_json_text(slice_of(answer->slot->base.body.data, answer->slot->base.body.size)));
     edge_json_reply(answer, 200, result, body);
 }

@@ -446,7 +446,7 @@ static void edge_ready_look(const struct result_cluster *c, struct ready_check c
 }
 
 /* The first check that fails, but for the one that is left out; NULL: none does. */
-static const struct ready_check *edge_ready_fails(const struct edge_slot *slot,
+static const struct ready_check *edge_ready_fails(const struct http_slot *slot,
                                                   const struct ready_check checks[READY_CHECKS])
 {
     for (unsigned i = 0; i < READY_CHECKS - 1; i++)

@@ -66,7 +66,7 @@ void edge_table_reply(struct edge_answer *answer, const struct result *result)
 enum edge_verdict edge_table_watch(struct edge_call *call)
 {
     struct table_watch *watch = calloc(1, sizeof *watch);
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
     struct slice since = SLICE_NONE;
     enum edge_verdict verdict = edge_table_get(call);
 
@@ -93,7 +93,7 @@ enum edge_verdict edge_table_watch(struct edge_call *call)
 }
 
 /* Asks for the next version. */
-static bool watch_wait(struct edge_slot *slot, const struct result *result)
+static bool watch_wait(struct http_slot *slot, const struct result *result)
 {
     struct table_watch *watch = slot->asked_for;
     struct op op = watch->op;
@@ -137,7 +137,7 @@ static void watch_tell(struct edge_answer *answer, const struct table *table, ui
 }
 
 /* There is no table: can there be one, in such a namespace? A request that asks nothing says so. */
-static bool watch_check(struct edge_slot *slot)
+static bool watch_check(struct http_slot *slot)
 {
     static const uint8_t NOTHING[6];
     struct table_watch *watch = slot->asked_for;
@@ -151,7 +151,7 @@ static bool watch_check(struct edge_slot *slot)
 }
 
 /* Tells what is new, into the part of the answer that waits to be sent. False: the stream ends. */
-bool edge_table_next(struct edge_slot *slot, const struct result *result)
+bool edge_table_next(struct http_slot *slot, const struct result *result)
 {
     struct table_watch *watch = slot->asked_for;
     struct edge_answer answer = {.edge = watch->edge, .slot = slot};
@@ -166,7 +166,7 @@ bool edge_table_next(struct edge_slot *slot, const struct result *result)
         !(is_gone ? table_read(SLICE_NONE, &table) : table_open(result, &table)))
         return false;
     watch->is_checked = true;
-    edge_answer_begin(&answer, &slot->held, 0);
+    edge_answer_begin(&answer, &slot->base.reply, 0);
     if (!slot->is_begun)
         edge_stream_begin(&answer, result);
     if (!is_gone || watch->next != 1)

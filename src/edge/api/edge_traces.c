@@ -5,15 +5,15 @@
 
 void edge_trace_policy(struct edge *edge, uint64_t slow_us, uint32_t share)
 {
-    edge->traces.slow_us = slow_us;
-    edge->traces.gap = share ? EDGE_SHARE_ALL / share : 0;
-    edge->traces.left = edge->traces.gap;
+    http_peer(edge)->traces.slow_us = slow_us;
+    http_peer(edge)->traces.gap = share ? EDGE_SHARE_ALL / share : 0;
+    http_peer(edge)->traces.left = http_peer(edge)->traces.gap;
 }
 
 /* The next one comes after a gap drawn around the mean: requests come in rhythms. */
-void edge_trace_draw(struct edge *edge, struct edge_slot *slot)
+void edge_trace_draw(struct edge *edge, struct http_slot *slot)
 {
-    struct edge_traces *traces = &edge->traces;
+    struct edge_traces *traces = &http_peer(edge)->traces;
 
     traces->left = 1 + (uint32_t)prng_below(&edge->prng, 2 * traces->gap - 1);
     edge_trace_make(edge, slot);
@@ -21,8 +21,8 @@ void edge_trace_draw(struct edge *edge, struct edge_slot *slot)
 
 void edge_trace_keep(const struct edge_answer *answer, const struct result *result)
 {
-    struct edge_traces *traces = &answer->edge->traces;
-    const struct edge_slot *slot = answer->slot;
+    struct edge_traces *traces = &http_peer(answer->edge)->traces;
+    const struct http_slot *slot = answer->slot;
     struct edge_traced *kept = &traces->items[traces->count++ % TRACES_MAX];
     size_t size = slot->instance.size;
 
@@ -42,7 +42,7 @@ void edge_trace_keep(const struct edge_answer *answer, const struct result *resu
 
 uint64_t edge_traces_count(const struct edge *edge)
 {
-    return edge->traces.count;
+    return http_peer(edge)->traces.count;
 }
 
 /* --- for people */
@@ -100,7 +100,7 @@ static json_t *trace_json(const struct edge_traced *kept)
 
 void edge_traces_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct edge_traces *traces = &answer->edge->traces;
+    const struct edge_traces *traces = &http_peer(answer->edge)->traces;
     json_t *body = json_object(), *list = json_array();
 
     for (uint64_t i = traces->count; i > 0 && traces->count - i < TRACES_MAX; i--)

@@ -264,7 +264,7 @@ static bool keys_request(struct edge_call *call, json_t *documents, size_t size,
 
 enum edge_verdict edge_txn_keys(struct edge_call *call)
 {
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
 
     call->op->kind = slot->kind = OP_UPDATE;
     call->op->kv.update = UPDATE_TXN;

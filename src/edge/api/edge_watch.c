@@ -16,7 +16,7 @@ bool edge_cursor_read(struct edge_call *call, struct slice code, struct watch_cu
     struct slice bytes;
     struct reader in;
 
-    if (!edge_base64_decode(&call->slot->text, code, &bytes) || bytes.size != CURSOR_SIZE)
+    if (!edge_base64_decode(&call->slot->base.text, code, &bytes) || bytes.size != CURSOR_SIZE)
         return false;
     in = reader_over(bytes);
     cursor->stamp = read_u64(&in);
@@ -73,7 +73,7 @@ static bool edge_watch_latest(struct edge_call *call)
 
 enum edge_verdict edge_watch(struct edge_call *call)
 {
-    struct edge_slot *slot = call->slot;
+    struct http_slot *slot = call->slot;
     struct op *op = call->op;
     int values = edge_query_choice(call, "values", "true false");
 

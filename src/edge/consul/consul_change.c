@@ -146,9 +146,9 @@ enum edge_verdict consul_beat_body(struct edge_call *call, struct slice body)
                                   "Status must be passing, warning or critical");
         call->op->service.health = (uint8_t)health;
         beat_note(call->op, output);
-        is_good = is_good && buffer_append(&call->slot->echo, call->op->service.output.data,
+        is_good = is_good && buffer_append(&call->slot->base.body, call->op->service.output.data,
                                            call->op->service.output.size);
-        call->op->service.output = slice_of(call->slot->echo.data, call->slot->echo.size);
+        call->op->service.output = slice_of(call->slot->base.body.data, call->slot->base.body.size);
     }
     json_decref(json);
     return is_good ? VERDICT_OP : VERDICT_FAULT;

@@ -5,7 +5,16 @@
 #define GOSSAMER_CONSUL_IMPL_H
 
 #include "catalog.h"
-#include "edge_consul.h"
+#include "http/edge_http.h"
+
+/* The index that this peer last returned for a listing of Consul's keys (consul_list.c). An array
+ * of them is the state of the listener. */
+#define EDGE_LISTINGS_MAX 1024u
+struct edge_listing {
+    uint64_t name, content; /* hashes of the prefix, and of the keys with their entity tags */
+    uint64_t index;
+    uint64_t used_ms; /* wall clock time of the last request; 0: the entry is free */
+};
 
 #define CONSUL_TAGS_MAX 8u /* ?tag= of one request */
 /* The low bits of a key's index, below the time: jq and JavaScript keep 53 bits of a number. */
@@ -44,7 +53,7 @@ struct consul_ask {
 /* consul_ask_read reads path and query into the slot. NULL: call->fault. */
 struct consul_ask *consul_ask_read(struct edge_call *call);
 /* consul_ask_of returns what was read. */
-static inline struct consul_ask *consul_ask_of(const struct edge_slot *slot)
+static inline struct consul_ask *consul_ask_of(const struct http_slot *slot)
 {
     return slot->asked_for;
 }
@@ -172,7 +181,7 @@ void consul_kv_written(struct edge_answer *answer, const struct result *result);
 /* consul_kv_index tells the ModifyIndex of a value: it rises with the time of the write. */
 uint64_t consul_kv_index(const struct result_value *value);
 /* consul_kv_again has the slot ask one thing more. False: no memory is left. */
-bool consul_kv_again(struct edge_slot *slot, const struct op *op);
+bool consul_kv_again(struct http_slot *slot, const struct op *op);
 /* consul_kv_row makes a key with its value. */
 json_t *consul_kv_row(struct slice key, const struct result_value *value);
 /* consul_kv_missing answers that there is no such key. */

@@ -21,7 +21,7 @@ uint64_t consul_kv_index(const struct result_value *value)
     return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
 }
 
-bool consul_kv_again(struct edge_slot *slot, const struct op *op)
+bool consul_kv_again(struct http_slot *slot, const struct op *op)
 {
     slot->write = malloc(sizeof *slot->write);
     if (slot->write)
@@ -47,7 +47,7 @@ static uint64_t kv_index(const struct result *result)
 
 /* --- reading */
 
-static bool kv_read_again(struct edge_slot *slot, const struct result *result)
+static bool kv_read_again(struct http_slot *slot, const struct result *result)
 {
     struct consul_ask *ask = consul_ask_of(slot);
     struct op wait = ask->keys.read;
@@ -180,7 +180,7 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
 /* --- writing */
 
 /* The key was read: it is written now, if it is as the client thinks. */
-static bool kv_write_again(struct edge_slot *slot, const struct result *result)
+static bool kv_write_again(struct http_slot *slot, const struct result *result)
 {
     struct consul_ask *ask = consul_ask_of(slot);
     const struct result_value *value = kv_value(result);
@@ -191,7 +191,7 @@ static bool kv_write_again(struct edge_slot *slot, const struct result *result)
         return false;
     op.condition = CONDITION_MATCH;
     op.etags[op.etag_count++] = value->etag;
-    op.kv.body = slice_of(slot->echo.data, slot->echo.size);
+    op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     return consul_kv_again(slot, &op);
 }
 
@@ -206,7 +206,7 @@ static enum edge_verdict kv_write(struct edge_call *call, const struct consul_as
         call->op->kv.is_fresh = true;
         call->slot->again = kv_write_again;
     } else if (call->op->kind == OP_DELETE) {
-        edge_spare_locks(call->op);
+        edge_protect_locks(call->op);
     }
     return VERDICT_OP;
 }
@@ -226,7 +226,7 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
 enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
 {
     call->op->kv.body = body;
-    if (call->slot->again && !buffer_append(&call->slot->echo, body.data, body.size))
+    if (call->slot->again && !buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return VERDICT_OP;
 }

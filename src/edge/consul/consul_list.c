@@ -17,9 +17,9 @@ static void list_page(struct consul_ask *ask, struct op *op)
         op->list.cursor.stamp = 1; /* it is not the first one */
 }
 
-static void list_anew(struct edge_slot *slot, struct consul_ask *ask)
+static void list_anew(struct http_slot *slot, struct consul_ask *ask)
 {
-    buffer_clear(&slot->echo, EDGE_KEEP_MAX);
+    buffer_clear(&slot->base.body, EDGE_KEEP_MAX);
     ask->keys.cursor = (struct watch_cursor){.stamp = 0};
     ask->keys.last_size = 0;
     ask->keys.newest = ask->keys.print = 0;
@@ -31,13 +31,13 @@ static struct edge_listing *list_entry_of(struct edge *edge, const struct op *re
 {
     uint64_t name = hash_xxh64(hash_xxh64(0, read->ns.data, read->ns.size), read->list.prefix.data,
                                read->list.prefix.size);
-    struct edge_listing *oldest = edge->listings;
+    struct edge_listing *listings = edge->states[LISTENER_CONSUL], *oldest = listings;
 
     for (size_t i = 0; i < EDGE_LISTINGS_MAX; i++) {
-        if (edge->listings[i].name == name)
-            return &edge->listings[i];
-        if (edge->listings[i].used_ms < oldest->used_ms)
-            oldest = &edge->listings[i];
+        if (listings[i].name == name)
+            return &listings[i];
+        if (listings[i].used_ms < oldest->used_ms)
+            oldest = &listings[i];
     }
     *oldest = (struct edge_listing){.name = name};
     return oldest;
@@ -75,18 +75,19 @@ static struct slice list_fold(const struct consul_ask *ask, struct slice key)
     return hit ? slice_of(key.data, (size_t)(hit - key.data) + size) : key;
 }
 
-static bool list_append(struct edge_slot *slot, json_t *row)
+static bool list_append(struct http_slot *slot, json_t *row)
 {
     char *text = row ? json_dumps(row, JSON_COMPACT | JSON_ENCODE_ANY) : NULL;
-    bool is_good = text && buffer_append(&slot->echo, slot->echo.size > 0 ? "," : "[", 1) &&
-                   buffer_append(&slot->echo, text, strlen(text));
+    bool is_good = text &&
+                   buffer_append(&slot->base.body, slot->base.body.size > 0 ? "," : "[", 1) &&
+                   buffer_append(&slot->base.body, text, strlen(text));
 
     free(text);
     json_decref(row);
     return is_good;
 }
 
-static void list_take(struct edge_slot *slot, struct consul_ask *ask,
+static void list_take(struct http_slot *slot, struct consul_ask *ask,
                       const struct result_item *item)
 {
     uint64_t index = consul_kv_index(&item->value);
@@ -105,7 +106,7 @@ static void list_take(struct edge_slot *slot, struct consul_ask *ask,
 }
 
 /* Takes in a page. */
-static void list_gather(struct edge_slot *slot, struct consul_ask *ask, const struct result *result)
+static void list_gather(struct http_slot *slot, struct consul_ask *ask, const struct result *result)
 {
     for (uint32_t i = 0; i < result->list.item_count; i++) {
         const struct result_item *item = &result->list.items[i];
@@ -119,7 +120,7 @@ static void list_gather(struct edge_slot *slot, struct consul_ask *ask, const st
         ask->keys.cursor = result->list.cursor;
 }
 
-static bool list_again(struct edge_slot *slot, const struct result *result)
+static bool list_again(struct http_slot *slot, const struct result *result)
 {
     struct consul_ask *ask = consul_ask_of(slot);
     struct op op;
@@ -166,7 +167,7 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
 void consul_list_reply(struct edge_answer *answer, const struct result *result)
 {
     struct consul_ask *ask = consul_ask_of(answer->slot);
-    struct buffer *text = &answer->slot->echo;
+    struct buffer *text = &answer->slot->base.body;
     struct edge_fault fault;
 
     if (consul_has_failed(answer, result))

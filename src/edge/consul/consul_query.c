@@ -116,7 +116,8 @@ static bool param_read(struct edge_call *call, struct consul_ask *ask, struct sl
     /* Consul ignores the value of these. A DELETE does not: recurse=false must not delete more. */
     if (call->head->method != EDGE_DELETE && edge_words_have("recurse keys raw", name))
         raw = SLICE_NONE;
-    if (edge_percent_decode(&call->slot->text, raw, ' ', &value) && param_take(ask, row, value))
+    if (edge_percent_decode(&call->slot->base.text, raw, ' ', &value) &&
+        param_take(ask, row, value))
         return true;
     (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the parameter ", params[row].name,
                           " has an invalid value");

@@ -244,7 +244,7 @@ static bool register_write(struct edge_call *call, const json_t *json, struct li
 enum edge_verdict consul_register_body(struct edge_call *call, struct slice body)
 {
     size_t part = SERVICE_RECORD_MAX, room = SERVICE_ID_MAX + part;
-    uint8_t *at = buffer_reserve(&call->slot->echo, room + 3 * part);
+    uint8_t *at = buffer_reserve(&call->slot->base.body, room + 3 * part);
     struct writer out = writer_over(at, room);
     struct lists lists;
     json_t *json;

@@ -43,11 +43,8 @@ static const struct edge_route routes[] = {
           consul_kv_written),
 };
 
-void edge_conn_speak_consul(struct edge_conn *conn)
-{
-    static const struct edge_site site = {.routes = routes,
+const struct edge_routes consul_routes = {.routes = routes,
                                           .count = sizeof routes / sizeof routes[0],
+                                          .state_size =
+                                              sizeof(struct edge_listing[EDGE_LISTINGS_MAX]),
                                           .page = "docs/reference/consul.md"};
-
-    conn->site = &site;
-}

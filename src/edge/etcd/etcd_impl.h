@@ -9,8 +9,18 @@
 #ifndef GOSSAMER_ETCD_IMPL_H
 #define GOSSAMER_ETCD_IMPL_H
 
-#include "edge_etcd.h"
+#include "http/edge_http.h"
 #include "table.h"
+
+/* What all etcd connections of a peer share. */
+struct etcd_peer {
+    uint64_t born; /* when the table of etcd's clients was created; 0: it may be gone */
+};
+
+static inline struct etcd_peer *etcd_peer(const struct edge *edge)
+{
+    return edge->states[LISTENER_ETCD];
+}
 
 #define ETCD_KEY "v3"            /* of the table */
 #define ETCD_VERSION "3.4.0"     /* that clients are told */
@@ -49,7 +59,7 @@ struct etcd_watch {
     bool skips_put, skips_delete, wants_old;
 };
 
-/* What a request says. Slices are in slot->echo. */
+/* What a request says. Slices are in slot->base.body. */
 struct etcd_ask {
     struct edge *edge;
     enum etcd_turn turn;
@@ -67,7 +77,7 @@ struct etcd_ask {
     struct etcd_act acts[]; /* then those of `else` */
 };
 
-static inline struct etcd_ask *etcd_ask_of(const struct edge_slot *slot)
+static inline struct etcd_ask *etcd_ask_of(const struct http_slot *slot)
 {
     return slot->asked_for;
 }
@@ -145,7 +155,7 @@ void etcd_send(struct edge_answer *answer, json_t *body);
 /* etcd_has_failed answers a request that could not be done; false: it could. */
 bool etcd_has_failed(struct edge_answer *answer, const struct result *result);
 /* etcd_failure tells which error a result stands for; false: none. */
-bool etcd_failure(const struct edge_slot *slot, const struct result *result,
+bool etcd_failure(const struct http_slot *slot, const struct result *result,
                   enum etcd_error *error);
 
 /* --- etcd_range.c */

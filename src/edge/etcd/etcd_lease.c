@@ -22,7 +22,7 @@ static struct etcd_ask *lease_begin(struct edge_call *call, struct slice body)
 /* --- granting */
 
 /* The client has chosen the number, and the table was read: it must not be there. */
-static bool grant_next(struct edge_slot *slot, const struct result *result)
+static bool grant_next(struct http_slot *slot, const struct result *result)
 {
     struct etcd_ask *ask = etcd_ask_of(slot);
     SCRATCH struct table table;
@@ -35,7 +35,7 @@ static bool grant_next(struct edge_slot *slot, const struct result *result)
     ask->next = NULL;
     ask->op.kind = OP_UPDATE;
     ask->op.kv.update = UPDATE_TABLE;
-    ask->op.kv.body = slice_of(slot->echo.data, slot->echo.size);
+    ask->op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     ask->op.kv.returns_value = true;
     ask->op.kv.is_fresh = false;
     return edge_slot_again(slot, &ask->op);
@@ -145,7 +145,7 @@ enum edge_verdict etcd_lease(struct edge_call *call, struct slice body)
 }
 
 /* The owner has returned the remaining time. The table is read next, for the lease's keys. */
-static bool remaining_next(struct edge_slot *slot, const struct result *result)
+static bool remaining_next(struct http_slot *slot, const struct result *result)
 {
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct table_reply reply;

@@ -126,7 +126,7 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
     const json_t *text;
     json_t *json;
 
-    if (!edge_auth_is_asked(&call->edge->config))
+    if (!edge_auth_is_required(&call->edge->config))
         return edge_call_fault(call, PROBLEM_PRECONDITION_FAILED, etcd_error_text(ETCD_NO_AUTH));
     json = etcd_in_open(&in, call, body);
     if (!json)
@@ -134,7 +134,7 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
     text = etcd_field(json, "password");
     password = slice_of(json_string_value(text), json_string_length(text));
     if (password.size > 0 && edge_auth_token(call->edge, password, &token) != 0 &&
-        buffer_append(&call->slot->echo, password.data, password.size)) {
+        buffer_append(&call->slot->base.body, password.data, password.size)) {
         *call->op = (struct op){.kind = OP_SELF};
         etcd_in_close(&in, json);
         return VERDICT_OP;
@@ -145,7 +145,7 @@ enum edge_verdict etcd_login(struct edge_call *call, struct slice body)
 
 void etcd_login_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct buffer *echo = &answer->slot->echo;
+    const struct buffer *echo = &answer->slot->base.body;
     json_t *body = etcd_document(answer->edge, 0);
 
     (void)result;

@@ -133,7 +133,7 @@ json_t *etcd_document(const struct edge *edge, uint64_t revision)
 {
     json_t *document = json_object(), *header = json_object();
 
-    etcd_number(header, "cluster_id", edge->etcd_born);
+    etcd_number(header, "cluster_id", etcd_peer(edge)->born);
     etcd_number(header, "member_id", edge->config.id8);
     etcd_number(header, "revision", revision);
     etcd_number(header, "raft_term", 1);
@@ -165,7 +165,7 @@ void etcd_send(struct edge_answer *answer, json_t *body)
 
 /* --- what went wrong in the core */
 
-bool etcd_failure(const struct edge_slot *slot, const struct result *result, enum etcd_error *error)
+bool etcd_failure(const struct http_slot *slot, const struct result *result, enum etcd_error *error)
 {
     const struct etcd_ask *ask = etcd_ask_of(slot);
     bool is_lost = result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_PARTIAL;

@@ -38,13 +38,9 @@ static const struct edge_route routes[] = {
     POST("maintenance/status", SCOPE_READ, etcd_self, etcd_self_reply),
 };
 
-void edge_conn_speak_etcd(struct edge_conn *conn)
-{
-    static const struct edge_site site = {.routes = routes,
-                                          .count = sizeof routes / sizeof routes[0],
-                                          .page = "docs/reference/etcd.md",
-                                          .put_fault = etcd_put_fault,
-                                          .has_plain_token = true};
-
-    conn->site = &site;
-}
+const struct edge_routes etcd_routes = {.routes = routes,
+                                        .count = sizeof routes / sizeof routes[0],
+                                        .state_size = sizeof(struct etcd_peer),
+                                        .page = "docs/reference/etcd.md",
+                                        .put_fault = etcd_put_fault,
+                                        .has_plain_token = true};

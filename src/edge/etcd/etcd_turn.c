@@ -94,21 +94,22 @@ static uint64_t turn_born(const struct result *result)
 
 /* --- one op after the other */
 
-static bool turn_mark_again(struct edge_slot *slot, struct etcd_ask *ask)
+static bool turn_mark_again(struct http_slot *slot, struct etcd_ask *ask)
 {
     uint8_t room[128];
     struct op op = turn_mark(ask->edge, room, sizeof room);
 
     /* The body has to live until the op is given out: behind what the client wants. */
     ask->turn = TURN_MARK;
-    if (!buffer_append(&slot->echo, op.kv.body.data, op.kv.body.size))
+    if (!buffer_append(&slot->base.body, op.kv.body.data, op.kv.body.size))
         return false;
-    op.kv.body = slice_of(slot->echo.data + slot->echo.size - op.kv.body.size, op.kv.body.size);
-    slot->echo.size -= op.kv.body.size;
+    op.kv.body =
+        slice_of(slot->base.body.data + slot->base.body.size - op.kv.body.size, op.kv.body.size);
+    slot->base.body.size -= op.kv.body.size;
     return edge_slot_again(slot, &op);
 }
 
-static bool turn_strong(struct edge_slot *slot, struct etcd_ask *ask, const struct result *result)
+static bool turn_strong(struct http_slot *slot, struct etcd_ask *ask, const struct result *result)
 {
     struct op op = turn_op(ask->edge, OP_SPACE_PUT);
 
@@ -120,14 +121,14 @@ static bool turn_strong(struct edge_slot *slot, struct etcd_ask *ask, const stru
     return edge_slot_again(slot, &op);
 }
 
-static bool turn_again(struct edge_slot *slot, const struct result *result)
+static bool turn_again(struct http_slot *slot, const struct result *result)
 {
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct op settings = turn_op(ask->edge, OP_SPACE_GET);
 
     switch (ask->turn) {
     case TURN_MARK:
-        if (result->status == STATUS_OK && (ask->edge->etcd_born = turn_born(result)) != 0) {
+        if (result->status == STATUS_OK && (etcd_peer(ask->edge)->born = turn_born(result)) != 0) {
             ask->turn = TURN_ASK;
             return edge_slot_again(slot, &ask->op);
         }
@@ -158,7 +159,7 @@ static enum edge_verdict turn_begin(struct edge_call *call)
 
     call->slot->again = turn_again;
     ask->turn = TURN_ASK;
-    if (call->edge->etcd_born != 0) {
+    if (etcd_peer(call->edge)->born != 0) {
         *call->op = ask->op;
         return VERDICT_OP;
     }
@@ -188,12 +189,12 @@ enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_ask *ask)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "etcdserver: too many operations in txn request");
     /* One more is reserved at once, so that the mark does not move it. */
-    if (!buffer_reserve(&call->slot->echo, body.size + 128) ||
-        !buffer_append(&call->slot->echo, body.data, body.size))
+    if (!buffer_reserve(&call->slot->base.body, body.size + 128) ||
+        !buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     asked->op = turn_op(call->edge, OP_UPDATE);
     asked->op.kv.update = UPDATE_TABLE;
-    asked->op.kv.body = slice_of(call->slot->echo.data, call->slot->echo.size);
+    asked->op.kv.body = slice_of(call->slot->base.body.data, call->slot->base.body.size);
     asked->op.kv.returns_value = true;
     return turn_begin(call);
 }
@@ -212,7 +213,7 @@ enum edge_verdict etcd_ask_act(struct edge_call *call, const struct table_act *a
 
 bool etcd_ask_keep(struct edge_call *call, const struct table_range *range)
 {
-    struct buffer *echo = &call->slot->echo;
+    struct buffer *echo = &call->slot->base.body;
     struct etcd_ask *ask = etcd_ask_of(call->slot);
 
     if (!buffer_reserve(echo, range->from.size + range->to.size + 128)) {

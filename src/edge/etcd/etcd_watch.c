@@ -98,7 +98,7 @@ static void watch_created(struct edge_answer *answer, const struct result *resul
 
 /* --- one version of the table after the other */
 
-static bool watch_wait(struct edge_slot *slot, const struct result *result)
+static bool watch_wait(struct http_slot *slot, const struct result *result)
 {
     struct etcd_ask *ask = etcd_ask_of(slot);
 
@@ -114,7 +114,7 @@ static bool watch_wait(struct edge_slot *slot, const struct result *result)
 }
 
 /* Tells what is new, into the part of the answer that waits to be sent. False: the stream ends. */
-static bool watch_next(struct edge_slot *slot, const struct result *result)
+static bool watch_next(struct http_slot *slot, const struct result *result)
 {
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct edge_answer answer = {.edge = ask->edge, .slot = slot};
@@ -125,7 +125,7 @@ static bool watch_next(struct edge_slot *slot, const struct result *result)
         return watch_wait(slot, result);
     if (!etcd_table(result, &table))
         return false;
-    edge_answer_begin(&answer, &slot->held, 0);
+    edge_answer_begin(&answer, &slot->base.reply, 0);
     if (!slot->is_begun)
         watch_created(&answer, result);
     if (ask->watch.next == 0)

@@ -138,51 +138,14 @@ bool edge_auth_host(const struct edge_call *call)
                        NULL);
         return false;
     }
-    if (slice_equal(host, slice_of(call->edge->host.text, call->edge->host.size)))
+    if (slice_equal(host,
+                    slice_of(http_peer(call->edge)->host.text, http_peer(call->edge)->host.size)))
         return true;
     if (!edge_host_check(call, host))
         return false;
     if (host.size <= NAME_SIZE_MAX)
-        call->edge->host = label_make(host);
+        http_peer(call->edge)->host = label_make(host);
     return true;
-}
-
-/* Looks at every byte of the token, wherever the first difference is. */
-static bool edge_token_fits(struct slice given, const char *token)
-{
-    size_t size = strlen(token);
-    unsigned difference = given.size != size;
-
-    for (size_t i = 0; i < size; i++)
-        difference |= (unsigned)(uint8_t)token[i] ^ (i < given.size ? given.data[i] : 0x100u);
-    return difference == 0;
-}
-
-bool edge_auth_has_admin(const struct edge_config *config)
-{
-    return config->admin_token && config->admin_token[0];
-}
-
-bool edge_auth_is_asked(const struct edge_config *config)
-{
-    return edge_auth_has_admin(config) || (config->tokens && tokens_are_asked(config->tokens));
-}
-
-unsigned edge_auth_granted(const struct token *token)
-{
-    return !token ? 0 : token->scopes & TOKEN_ADMIN ? TOKEN_ALL : token->scopes;
-}
-
-unsigned edge_auth_token(const struct edge *edge, struct slice given, const struct token **token)
-{
-    const struct edge_config *config = &edge->config;
-
-    *token = NULL;
-    if (edge_auth_has_admin(config) && edge_token_fits(given, config->admin_token))
-        return TOKEN_ALL;
-    if (config->tokens)
-        *token = tokens_find(config->tokens, given, edge->wall_ms);
-    return edge_auth_granted(*token);
 }
 
 /* What the caller may do, in TOKEN_* bits. As long as there is no token, this machine is trusted.
@@ -193,7 +156,7 @@ static unsigned edge_auth_scopes(struct edge_call *call)
 
     if (call->is_trusted)
         return TOKEN_ALL;
-    if (!edge_auth_is_asked(&call->edge->config))
+    if (!edge_auth_is_required(&call->edge->config))
         return call->is_loopback ? TOKEN_ALL : 0;
     if (call->site && call->head->fields[EDGE_FIELD_CONSUL_TOKEN].size > 0)
         return edge_auth_token(call->edge, call->head->fields[EDGE_FIELD_CONSUL_TOKEN],
@@ -208,27 +171,6 @@ static unsigned edge_auth_scopes(struct edge_call *call)
 bool edge_auth_is_admin(struct edge_call *call)
 {
     return (edge_auth_scopes(call) & TOKEN_ADMIN) != 0;
-}
-
-bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault *fault)
-{
-    static const struct {
-        unsigned bit;
-        const char *name;
-    } needed[] = {[SCOPE_NONE] = {TOKEN_ALL, ""},
-                  [SCOPE_READ] = {TOKEN_READ, "read"},
-                  [SCOPE_WRITE] = {TOKEN_WRITE, "write"},
-                  [SCOPE_METRICS] = {TOKEN_METRICS, "metrics"},
-                  [SCOPE_ADMIN] = {TOKEN_ADMIN, "admin"}};
-
-    if (scope == SCOPE_NONE || (scopes & needed[scope].bit))
-        return true;
-    if (scopes != 0)
-        edge_fault_set(fault, PROBLEM_FORBIDDEN, "this token lacks the scope ", needed[scope].name,
-                       NULL);
-    else
-        edge_fault_set(fault, PROBLEM_UNAUTHENTICATED, "a valid token is required", NULL);
-    return false;
 }
 
 /* Whether the caller may use the route; the row that runs says what it takes. */

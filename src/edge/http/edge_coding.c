@@ -78,7 +78,7 @@ enum edge_coding edge_coding_asked(struct slice accept)
     return best;
 }
 
-enum edge_coding edge_coding_held(const struct edge_slot *slot, uint64_t etag, enum edge_coding now)
+enum edge_coding edge_coding_held(const struct http_slot *slot, uint64_t etag, enum edge_coding now)
 {
     const enum edge_coding order[] = {now, CODING_NONE, CODING_GZIP, CODING_ZSTD};
     struct slice tags = slot->tags;

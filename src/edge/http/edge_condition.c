@@ -81,10 +81,3 @@ bool edge_condition_parse(struct edge_call *call)
     }
     return true;
 }
-
-void edge_spare_locks(struct op *op)
-{
-    if (op->condition == 0 && op->kv.context.size == 0 && op->kv.only_type == 0 &&
-        op->kv.fence.stamp == 0)
-        op->condition = CONDITION_NONE_MATCH;
-}

@@ -56,7 +56,7 @@ static bool cors_is_member(const struct edge_config *config, struct slice origin
 
     if (!config->member || !config->has_ui || !cors_address(origin, &page))
         return false;
-    if (!edge_auth_is_asked(config) && !(page.family == 4 && page.ip[0] == 127))
+    if (!edge_auth_is_required(config) && !(page.family == 4 && page.ip[0] == 127))
         return false;
     for (uint32_t i = 0; config->member(config->context, i, &http); i++)
         if (address_equal(&page, &http))
@@ -81,7 +81,7 @@ void edge_cors_read(struct edge_call *call)
 
     for (uint32_t i = 0; origin.size && i < config->origin_count; i++)
         may = may ||
-              (strcmp(config->origins[i], "*") == 0 ? edge_auth_is_asked(config)
+              (strcmp(config->origins[i], "*") == 0 ? edge_auth_is_required(config)
                                                     : cors_is_listed(origin, config->origins[i]));
     if (!may && !cors_is_member(config, origin))
         return;

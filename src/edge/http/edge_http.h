@@ -1,12 +1,25 @@
-/* edge_http.h: the door of http: connections, requests as they are read, answers as they are
- * written. A connection (edge_conn.h) is the same for every protocol; requests and answers
- * (edge_state.h) are HTTP's. Which routes there are is known above. */
+/* edge_http.h: the interface of http: reading requests and writing responses, for every listener
+ * that is an HTTP API. The route tables are defined elsewhere. */
 #ifndef GOSSAMER_EDGE_HTTP_H
 #define GOSSAMER_EDGE_HTTP_H
 
-#include "edge_conn.h"
 #include "edge_state.h"
 #include "text/edge_text.h"
+
+/* --- edge_answer.c */
+/* edge_conn_answer begins the response of a slot, or a part of it, with a body of about `size`
+ * bytes. edge_conn_finish ends it, as the last part unless `is_more`. */
+void edge_conn_answer(struct edge_conn *conn, uint32_t number, struct edge_answer *answer,
+                      size_t size);
+void edge_conn_finish(struct edge_conn *conn, struct edge_answer *answer, bool is_more);
+/* edge_conn_continue sends the 100 Continue that is owed, unless earlier responses are missing. */
+void edge_conn_continue(struct edge_conn *conn);
+/* edge_conn_refuse answers a request with a problem, and stops reading if `is_closing`.
+ * edge_conn_reject does so before there is a request, when the framing is lost. */
+void edge_conn_refuse(struct edge_conn *conn, uint32_t number, const struct edge_fault *fault,
+                      bool is_closing);
+enum edge_step edge_conn_reject(struct edge_conn *conn, enum edge_problem problem,
+                                const char *detail);
 
 /* --- edge_render.c */
 /* edge_answer_begin starts an answer in `buffer` with room for `size` bytes of body. */
@@ -89,7 +102,7 @@ enum edge_coding edge_coding_asked(struct slice accept);
 const char *edge_coding_name(enum edge_coding coding);
 /* edge_coding_held tells in which coding the client holds the value with this tag, as If-None-Match
  * says; `now`: the one it would get. */
-enum edge_coding edge_coding_held(const struct edge_slot *slot, uint64_t etag,
+enum edge_coding edge_coding_held(const struct http_slot *slot, uint64_t etag,
                                   enum edge_coding now);
 /* edge_coding_may tells whether this value would leave compressed to a client that asks. */
 bool edge_coding_may(const struct result_value *value);
@@ -100,9 +113,9 @@ void edge_answer_document(struct edge_answer *answer, struct slice body);
 
 /* --- edge_trace.c */
 /* edge_trace_read takes the id out of a traceparent; one that is not valid is none. */
-void edge_trace_read(struct edge_slot *slot, struct slice parent);
+void edge_trace_read(struct http_slot *slot, struct slice parent);
 /* edge_trace_make gives a request the id of a trace, unless one came in. */
-void edge_trace_make(struct edge *edge, struct edge_slot *slot);
+void edge_trace_make(struct edge *edge, struct http_slot *slot);
 /* edge_trace_times writes Server-Timing; result may be NULL. */
 void edge_trace_times(struct edge_answer *answer, const struct result *result);
 /* edge_metrics_count counts one answer, and how long the core took for it. */
@@ -117,16 +130,6 @@ bool edge_auth_call(struct edge_call *call);
 bool edge_auth_is_admin(struct edge_call *call);
 /* edge_auth_reach checks that a token of some keys is used for an op about them. */
 enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verdict);
-/* edge_auth_is_asked tells whether nobody is let in without a token. */
-bool edge_auth_is_asked(const struct edge_config *config);
-/* edge_auth_token returns the TOKEN_* bits a text gives, 0 for none; `token` is that of the list,
- * if it is one. edge_auth_granted returns those of a token; NULL gives none. */
-unsigned edge_auth_token(const struct edge *edge, struct slice given, const struct token **token);
-unsigned edge_auth_granted(const struct token *token);
-/* edge_auth_permits compares the scope that is needed with the bits there are. */
-bool edge_auth_permits(enum edge_scope scope, unsigned scopes, struct edge_fault *fault);
-/* edge_auth_has_admin tells whether a file gives somebody every right. */
-bool edge_auth_has_admin(const struct edge_config *config);
 
 /* --- edge_cors.c */
 /* edge_cors_read notes the origin of a page that may call. */
@@ -145,6 +148,8 @@ void edge_call_home(struct edge_call *call, uint64_t id8);
 bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns);
 bool edge_path_key(struct edge_call *call, struct slice raw, struct slice *key);
 bool edge_call_key(struct edge_call *call, struct slice *key);
+/* edge_consul_ns returns the namespace of Consul's keys; empty until the peer can know it. */
+struct slice edge_consul_ns(const struct edge *edge);
 
 /* --- edge_query.c */
 /* edge_query_parse decodes the query into call->params; false: call->fault. */
@@ -174,24 +179,22 @@ unsigned edge_distance(struct slice a, struct slice b, unsigned max);
 /* --- edge_condition.c */
 /* edge_condition_parse reads If-Match and If-None-Match into op; false: call->fault. */
 bool edge_condition_parse(struct edge_call *call);
-/* edge_spare_locks has a DELETE that names no version leave locks alone that somebody holds. */
-void edge_spare_locks(struct op *op);
 
 /* --- edge_since.c */
 /* edge_since_parse reads If-Modified-Since and If-Unmodified-Since into the slot. */
 void edge_since_parse(struct edge_call *call);
 /* edge_since_fails: If-Unmodified-Since does not hold for a value of this age. edge_since_is_known:
  * If-Modified-Since says that the client has it. */
-bool edge_since_fails(const struct edge_slot *slot, const struct result_value *value);
-bool edge_since_is_known(const struct edge_slot *slot, const struct result_value *value);
+bool edge_since_fails(const struct http_slot *slot, const struct result_value *value);
+bool edge_since_is_known(const struct http_slot *slot, const struct result_value *value);
 /* edge_since_ask keeps a write with such a condition and makes `op` the question that goes before
  * it; any other op stays. False: no memory. */
-bool edge_since_ask(struct edge_slot *slot, struct op *op);
+bool edge_since_ask(struct http_slot *slot, struct op *op);
 /* edge_since_told takes the answer to that question; false: `result` is for the client. */
-bool edge_since_told(struct edge_ring *ring, struct edge_slot *slot, const struct result *result);
+bool edge_since_told(struct edge_ring *ring, struct http_slot *slot, const struct result *result);
 /* edge_slot_again has a request ask the core something more: what slot->again calls before it
  * returns true. False: no memory. */
-bool edge_slot_again(struct edge_slot *slot, const struct op *op);
+bool edge_slot_again(struct http_slot *slot, const struct op *op);
 /* edge_since_next gives out the write that waited; false: there is none. */
 bool edge_since_next(struct edge_ring *ring, struct op *op, uint32_t *number);
 
@@ -208,38 +211,9 @@ void edge_meta_put(struct edge_out *out, struct slice meta);
 /* --- edge_range.c */
 /* edge_range_cut cuts `body`, a value with this entity tag, to the range the slot asks for, which
  * begins at `first`. Returns 206; 200: all of it is sent; 416: it has no such bytes. */
-unsigned edge_range_cut(const struct edge_slot *slot, uint64_t etag, struct slice *body,
+unsigned edge_range_cut(const struct http_slot *slot, uint64_t etag, struct slice *body,
                         uint64_t *first);
 /* edge_range_is_whole tells whether a Content-Range is of all bytes there are. */
 bool edge_range_is_whole(struct slice text);
-
-/* --- edge_slot.c */
-/* edge_ring_push takes a slot for the next request; NULL when no memory is left. */
-struct edge_slot *edge_ring_push(struct edge_ring *ring, uint32_t *number);
-/* edge_ring_at returns the slot of a number in work. */
-struct edge_slot *edge_ring_at(const struct edge_ring *ring, uint32_t number);
-/* edge_ring_count counts the requests in work. */
-static inline uint32_t edge_ring_count(const struct edge_ring *ring)
-{
-    return ring->tail - ring->head;
-}
-/* edge_is_strong returns whether the keys of a namespace are linearizable. */
-bool edge_is_strong(const struct edge *edge, struct slice ns);
-/* edge_ring_target returns where the answer of a slot goes: `output` when it is the oldest. */
-struct buffer *edge_ring_target(struct edge_ring *ring, uint32_t number, struct buffer *output);
-/* edge_ring_flush moves complete answers to `output` in order; false when it is full. */
-bool edge_ring_flush(struct edge_ring *ring, struct buffer *output);
-/* edge_ring_close frees everything. */
-void edge_ring_close(struct edge_ring *ring);
-
-/* --- edge_member.c */
-/* edge_consul_ns returns the namespace of Consul's keys; empty until the peer can know it. */
-struct slice edge_consul_ns(const struct edge *edge);
-/* edge_member_tag returns what a member says in the tag `name`, "etcd="; empty: nothing. */
-struct slice edge_member_tag(const struct result_member *member, const char *name);
-/* edge_member_listens tells where clients reach the listener that a member names there, and its
- * scheme, "http://". `self` is this peer, NULL: not known. False: there is none for them. */
-bool edge_member_listens(const struct result_member *member, const struct result_member *self,
-                         const char *name, struct slice *scheme, struct address *at);
 
 #endif

@@ -57,7 +57,7 @@ static bool edge_meta_standard(struct edge_call *call)
 
 bool edge_meta_encode(struct edge_call *call, struct slice *meta)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     size_t start = text->size, user_size = 0;
 
     if (!edge_meta_standard(call))

@@ -6,7 +6,7 @@
 
 struct slice edge_call_copy(struct edge_call *call, struct slice bytes)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct slice copy = {text->data + text->size, bytes.size};
 
     ensure(text->data && bytes.size <= text->capacity - text->size);
@@ -26,28 +26,10 @@ void edge_call_home(struct edge_call *call, uint64_t id8)
     call->op->service.peer = edge_call_copy(call, slice_of(home, sizeof home));
 }
 
-static bool edge_is_ns_char(uint8_t c)
-{
-    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
-}
-
 bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns)
 {
-    bool is_good = raw.size >= 1 && raw.size <= NS_SIZE_MAX;
-
-    if (raw.size && raw.data[0] == '_') {
-        (void)edge_call_fault(call, PROBLEM_FORBIDDEN, "namespaces that begin with _ are reserved");
+    if (!edge_ns_check(call->fault, raw))
         return false;
-    }
-    for (size_t i = 0; is_good && i < raw.size; i++)
-        is_good = edge_is_ns_char(raw.data[i]) ||
-                  (i > 0 && (raw.data[i] == '.' || raw.data[i] == '_' || raw.data[i] == '-'));
-    if (!is_good) {
-        (void)edge_call_fault(
-            call, PROBLEM_BAD_REQUEST,
-            "a namespace name must be a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -");
-        return false;
-    }
     *ns = edge_call_copy(call, raw);
     return true;
 }
@@ -71,9 +53,20 @@ bool edge_call_key(struct edge_call *call, struct slice *key)
 
 bool edge_path_key(struct edge_call *call, struct slice raw, struct slice *key)
 {
-    if (!edge_percent_decode(&call->slot->text, raw, '+', key)) {
+    if (!edge_percent_decode(&call->slot->base.text, raw, '+', key)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "invalid percent-encoding in the key");
         return false;
     }
     return edge_call_key(call, key);
+}
+
+struct slice edge_consul_ns(const struct edge *edge)
+{
+    const struct edge_config *config = &edge->config;
+
+    if (config->consul_ns)
+        return slice_text(config->consul_ns);
+    if (config->ordered && config->ordered(config->context, slice_text(CONSUL_KV_NS)))
+        return slice_text(CONSUL_KV_NS);
+    return !config->joined || config->joined(config->context) ? slice_text("default") : SLICE_NONE;
 }

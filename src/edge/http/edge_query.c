@@ -122,7 +122,7 @@ static bool edge_query_one(struct edge_call *call, struct slice pair)
 {
     const uint8_t *mark = pair.size ? memchr(pair.data, '=', pair.size) : NULL;
     size_t name_size = mark ? (size_t)(mark - pair.data) : pair.size;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct edge_param param;
 
     if (!edge_percent_decode(text, slice_of(pair.data, name_size), ' ', &param.name) ||

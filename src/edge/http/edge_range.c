@@ -69,7 +69,7 @@ bool edge_range_is_whole(struct slice text)
            last + 1 == size;
 }
 
-unsigned edge_range_cut(const struct edge_slot *slot, uint64_t etag, struct slice *body,
+unsigned edge_range_cut(const struct http_slot *slot, uint64_t etag, struct slice *body,
                         uint64_t *first)
 {
     uint64_t end;

@@ -69,14 +69,19 @@ void edge_answer_begin(struct edge_answer *answer, struct buffer *buffer, size_t
 
 void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status)
 {
+    struct http_peer *peer = http_peer(answer->edge);
     struct edge_out *out = &answer->out;
 
     ensure(answer->status == 0);
     answer->status = status;
+    if (peer->date_s != answer->edge->wall_ms / 1000) {
+        peer->date_s = answer->edge->wall_ms / 1000;
+        date_http(answer->edge->wall_ms, peer->date);
+    }
     edge_put_status(out, status);
     EDGE_PUT(out, "Date: ");
-    edge_put(out, answer->edge->date, sizeof answer->edge->date);
-    edge_put(out, answer->edge->common, answer->edge->common_size);
+    edge_put(out, peer->date, sizeof peer->date);
+    edge_put(out, peer->common, peer->common_size);
     if (answer->slot->is_last || answer->edge->is_leaving)
         EDGE_PUT(out, "Connection: close\r\n");
     if (answer->edge->config.origin_count || answer->slot->origin.size)
@@ -214,13 +219,13 @@ void edge_answer_text(struct edge_answer *answer, unsigned status, const char *t
 
 /* --- problems (RFC 9457) */
 
-static bool edge_is_write(const struct edge_slot *slot)
+static bool edge_is_write(const struct http_slot *slot)
 {
     return slot->kind == OP_PUT || slot->kind == OP_DELETE || slot->kind == OP_UPDATE;
 }
 
 /* What is known of the write: an answer below 500 means that certainly nothing was applied. */
-static enum outcome edge_outcome(const struct edge_slot *slot, unsigned status,
+static enum outcome edge_outcome(const struct http_slot *slot, unsigned status,
                                  const struct result *result)
 {
     if (!edge_is_write(slot))
@@ -332,7 +337,7 @@ static void edge_put_words(struct edge_out *out, const struct edge_fault *fault)
 void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *fault,
                        const struct result *result)
 {
-    const struct edge_site *site = answer->slot->site;
+    const struct edge_routes *site = answer->slot->site;
     unsigned status = edge_problem_row(fault->problem)->status;
     struct buffer body;
     struct edge_out out;

@@ -35,17 +35,17 @@ void edge_since_parse(struct edge_call *call)
 
 /* The dates of a strong key come from the clocks of different peers, and need not rise with its
  * revisions. So such a key may have been modified since any date. */
-bool edge_since_fails(const struct edge_slot *slot, const struct result_value *value)
+bool edge_since_fails(const struct http_slot *slot, const struct result_value *value)
 {
     return slot->unmodified && (value->revision || value->modified_ms / 1000 >= slot->unmodified);
 }
 
-bool edge_since_is_known(const struct edge_slot *slot, const struct result_value *value)
+bool edge_since_is_known(const struct http_slot *slot, const struct result_value *value)
 {
     return !value->revision && value->modified_ms / 1000 < slot->modified;
 }
 
-bool edge_since_ask(struct edge_slot *slot, struct op *op)
+bool edge_since_ask(struct http_slot *slot, struct op *op)
 {
     if (!slot->unmodified || op->kind == OP_GET)
         return true;
@@ -53,7 +53,7 @@ bool edge_since_ask(struct edge_slot *slot, struct op *op)
     if (!slot->write)
         return false;
     *slot->write = *op;
-    slot->write->kv.body = slice_of(slot->echo.data, slot->echo.size);
+    slot->write->kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     *op = (struct op){.kind = OP_GET,
                       .consistency = op->consistency,
                       .timeout_ms = op->timeout_ms,
@@ -67,7 +67,7 @@ bool edge_since_ask(struct edge_slot *slot, struct op *op)
 }
 
 /* Says in entity tags what the date says. */
-static void since_condition(const struct edge_slot *slot, const struct result *result)
+static void since_condition(const struct http_slot *slot, const struct result *result)
 {
     struct op *op = slot->write;
 
@@ -84,15 +84,15 @@ static void since_condition(const struct edge_slot *slot, const struct result *r
     }
 }
 
-static bool since_goes_on(struct edge_ring *ring, struct edge_slot *slot)
+static bool since_goes_on(struct edge_ring *ring, struct http_slot *slot)
 {
-    slot->state = SLOT_AGAIN;
+    slot->base.state = SLOT_AGAIN;
     ring->open--;
     ring->again++;
     return true;
 }
 
-bool edge_since_told(struct edge_ring *ring, struct edge_slot *slot, const struct result *result)
+bool edge_since_told(struct edge_ring *ring, struct http_slot *slot, const struct result *result)
 {
     if (slot->again)
         return slot->again(slot, result) && since_goes_on(ring, slot);
@@ -108,7 +108,7 @@ bool edge_since_told(struct edge_ring *ring, struct edge_slot *slot, const struc
     return since_goes_on(ring, slot);
 }
 
-bool edge_slot_again(struct edge_slot *slot, const struct op *op)
+bool edge_slot_again(struct http_slot *slot, const struct op *op)
 {
     slot->write = malloc(sizeof *slot->write);
     if (slot->write)
@@ -118,16 +118,16 @@ bool edge_slot_again(struct edge_slot *slot, const struct op *op)
 
 bool edge_since_next(struct edge_ring *ring, struct op *op, uint32_t *number)
 {
-    struct edge_slot *slot;
+    struct http_slot *slot;
 
     if (ring->again == 0)
         return false;
-    for (*number = ring->head; (slot = edge_ring_at(ring, *number))->state != SLOT_AGAIN;)
+    for (*number = ring->head; (slot = http_slot_at(ring, *number))->base.state != SLOT_AGAIN;)
         ++*number;
     *op = *slot->write;
     free(slot->write);
     slot->write = NULL;
-    slot->state = SLOT_OPEN;
+    slot->base.state = SLOT_OPEN;
     ring->again--;
     ring->open++;
     return true;

@@ -11,7 +11,7 @@
 /* traceparent "00-<32 hex>-<16 hex>-<2 hex>"; a later version may go on behind "-" (W3C Trace
  * Context sections 3.2 and 4.3). Anything else is ignored and a new id is made when one is needed.
  */
-void edge_trace_read(struct edge_slot *slot, struct slice parent)
+void edge_trace_read(struct http_slot *slot, struct slice parent)
 {
     static const struct hash16 none;
     struct hash16 trace;
@@ -28,7 +28,7 @@ void edge_trace_read(struct edge_slot *slot, struct slice parent)
     slot->has_trace = memcmp(&trace, &none, sizeof none) != 0;
 }
 
-void edge_trace_make(struct edge *edge, struct edge_slot *slot)
+void edge_trace_make(struct edge *edge, struct http_slot *slot)
 {
     if (slot->has_trace)
         return;
@@ -95,8 +95,8 @@ static void edge_metrics_took(struct edge *edge, uint64_t took_us)
         metric_add(metrics, (enum metric)(METRIC_HTTP_TOOK_500US + i - 1), 1);
     metric_add(metrics, METRIC_HTTP_TOOK_ANY, 1);
     metric_add(metrics, METRIC_HTTP_TOOK_COUNT, 1);
-    edge->took_us += took_us;
-    metric_set(metrics, METRIC_HTTP_TOOK_SUM, edge->took_us / 1000);
+    http_peer(edge)->took_us += took_us;
+    metric_set(metrics, METRIC_HTTP_TOOK_SUM, http_peer(edge)->took_us / 1000);
 }
 
 void edge_metrics_count(const struct edge_answer *answer)

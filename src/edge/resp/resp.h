@@ -4,11 +4,11 @@
 #ifndef GOSSAMER_EDGE_RESP_RESP_H
 #define GOSSAMER_EDGE_RESP_RESP_H
 
-#include "api/edge_api.h"
+#include "conn/edge_conn.h"
 #include "edit.h"
-#include "edge_resp.h"
 #include "glob.h"
 #include "hash.h"
+#include "list.h"
 #include "resp_parse.h"
 
 /* How a command is one answer. ONE: it is one op, or none. The others are an op for each part, a
@@ -66,16 +66,91 @@ struct resp_atomic {
     bool has_written; /* a part of a write has succeeded */
 };
 
-/* A client's state. */
+/* Where a walk over keys goes on. */
+struct edge_cursor {
+    uint64_t number;   /* 0: free */
+    struct buffer key; /* behind this one */
+    uint64_t client;   /* that got it */
+    uint64_t turn;     /* cursors that were given before it */
+    bool is_spent;     /* its page has been answered */
+};
+
+/* A command that took long (resp_slow.c). */
+struct edge_slow {
+    uint64_t number, wall_ms, took_us;
+    struct buffer text; /* its arguments, the client's address and name, as a reply has them */
+};
+
+/* A script whose SHA-1 a client may name (resp_script.c). */
+struct edge_script {
+    char sha[2 * SHA1_SIZE + 1]; /* in hex */
+    struct blob *text;           /* NULL: free */
+};
+
+/* What all Redis connections of a peer share. */
+struct resp_peer {
+    struct date_clock clock; /* for TIME */
+    struct slice
+        *args; /* owned; scratch for config.args_max arguments; NULL until a client connects */
+    struct list redis; /* the clients, the oldest first (resp_clients.c) */
+    uint64_t resp_clients, resp_counts[RESP_COMMANDS_MAX]; /* that ever came; commands by row */
+    struct edge_cursor cursors[RESP_CURSORS_MAX];          /* of SCAN */
+    uint64_t cursor_count;                                 /* that were ever given */
+    struct edge_script scripts[RESP_SCRIPTS_MAX];          /* the newest ones */
+    unsigned script_next;
+    size_t script_bytes;                  /* of their texts, which count in the memory budget */
+    struct script_texts *texts;           /* those that have run, in Lua's own form */
+    struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
+    uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
+    int64_t slow_us;                      /* what they took at least; -1: none is kept */
+    uint32_t slow_max;                    /* how many are shown */
+    unsigned notify;                      /* NOTIFY_*: the enabled keyspace notifications */
+    /* resp_command_find, for the handlers that the command table itself refers to */
+    const struct resp_command *(*find_command)(struct slice name);
+};
+
+/* What is known of a command of a Redis client (resp_conn.c). */
+struct edge_resp_work {
+    const struct resp_command *command;
+    bool is_write, is_failed;
+    bool is_begun, is_due; /* an op was given out; a further one is to be asked */
+    uint8_t hollow;        /* enum resp_hollow: of a key with these types, which came up with */
+    uint16_t types;        /* this status */
+    enum status status;
+    uint32_t step;        /* results it has had */
+    uint64_t key;         /* a hash: what is about the same one waits */
+    uint64_t element;     /* the same of a member or field in it */
+    size_t at;            /* its place in the input; that of a part's arguments in the copy */
+    uint32_t count;       /* arguments copied out of it, 0: they are still there */
+    uint32_t index;       /* of a part, among all parts of its command */
+    uint32_t parts, left; /* ops it is made of; not answered yet */
+    int64_t number;       /* what it counts */
+    size_t size;          /* bytes its parts have written; how far its text is used */
+    uint32_t last;        /* FLUSHDB: where the last deleted name stands; SCAN: keys found */
+    bool is_run;          /* it is made of others (resp_run.c) */
+    bool is_edit;         /* its owner carries it out (resp_edit.c) */
+    bool is_typed;        /* which it cannot, for the key holds a type that Redis does not have */
+    uint32_t place;       /* in the op of another command, 0: it has its own */
+};
+
+/* A command in flight, or a part of one. */
+struct resp_slot {
+    struct edge_slot base;
+    struct edge_resp_work resp;
+    unsigned part;   /* its distance from the slot of its command; 0: it is the command */
+    bool is_patient; /* it blocks, so it is never logged as slow */
+    instant asked;   /* when it began */
+    void *asked_for; /* owned; the state of a command that has several steps */
+};
+
+/* A client's connection. */
 struct resp {
+    struct edge_conn base;
     struct resp_parser parser;
-    struct edge_conn *conn; /* borrowed */
-    struct list in_redis;   /* edge->redis */
+    struct list in_redis; /* in resp_peer.redis */
     instant born;
     bool is_resp3, is_ended; /* after HELLO 3; the client sends no more */
     instant ended;           /* since when */
-    struct address here;     /* that it came to; family 0: not known */
-    struct address from;     /* the same of its own */
     bool is_admin;           /* AUTH showed the token of the file */
     uint64_t token;          /* or one of these, 0: none */
     enum resp_multi multi;
@@ -86,6 +161,7 @@ struct resp {
     struct resp_atomic atomic;       /* of the command in flight */
     uint32_t unbatched;              /* commands that run one by one, because their batch failed */
     bool is_unblocked;               /* CLIENT UNBLOCK has answered the command in flight */
+    bool is_database_uncreated;      /* SELECT lacked the scope to create its database */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
     uint32_t due;                    /* slots with a further step to ask */
     uint64_t number;                 /* CLIENT ID */
@@ -101,12 +177,27 @@ struct resp {
     char ns[NS_SIZE_MAX]; /* SELECT */
 };
 
+static inline struct resp_peer *resp_peer(const struct edge *edge)
+{
+    return edge->states[LISTENER_RESP];
+}
+
+static inline struct resp *resp_of(const struct edge_conn *conn)
+{
+    return (struct resp *)conn;
+}
+
+static inline struct resp_slot *resp_slot_at(const struct edge_ring *ring, uint32_t number)
+{
+    return (struct resp_slot *)edge_ring_at(ring, number);
+}
+
 /* One command or one part, while a function of its row looks at it. */
 struct resp_call {
     struct edge_conn *conn;
     struct resp *resp;
     const struct resp_command *command;
-    struct edge_slot *slot;
+    struct resp_slot *slot;
     uint32_t number; /* of the slot */
     /* args[0] is the name, part[0] the first argument of this part. In render: after resp_args. */
     const struct slice *args, *part;
@@ -121,8 +212,16 @@ const struct resp_command *resp_command_at(size_t index);
 /* resp_count counts a command. */
 void resp_count(struct edge *edge, const struct resp_command *command);
 
-/* resp_new begins a connection's state; NULL without memory. To be freed. */
-struct resp *resp_new(struct edge_conn *conn);
+/* resp_notify_read reads what notify-keyspace-events is set to; false: no such letter. */
+bool resp_notify_read(struct slice text, unsigned *notify);
+/* resp_command_find returns the row of a name in any case; NULL when there is none. */
+const struct resp_command *resp_command_find(struct slice name);
+/* resp_counts_put appends how often each command came, as Prometheus text. */
+void resp_counts_put(struct edge_out *out, const struct edge *edge);
+/* resp_scripts_close forgets the texts of scripts. */
+void resp_scripts_close(struct edge *edge);
+/* resp_slow_close forgets the commands that took long. */
+void resp_slow_close(struct edge *edge);
 
 #define RESP_DATABASE_LAST 15 /* Redis has the databases 0 to 15 by default */
 #define REPLY_ROOM 64u        /* bytes of a usual reply without its value */
@@ -186,7 +285,7 @@ void resp_parts_begin(struct resp_call *call);
 /* resp_step_part begins the next part of the command that has some left. */
 enum edge_step resp_step_part(struct edge_conn *conn);
 /* resp_end_part takes in what a part has answered, which is in `answer`. */
-void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_good,
+void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_good,
                    const struct result *result);
 
 /* --- resp_memory.c */

@@ -74,7 +74,7 @@ static void acl_read(const struct resp_call *call, struct acl_rules *rules)
     bool is_partial = token && token->prefix_size > 0;
     const uint8_t *slash = is_partial ? memchr(token->prefix, '/', token->prefix_size) : NULL;
 
-    *rules = (struct acl_rules){.keys = "~*", .is_open = !edge_auth_is_asked(config)};
+    *rules = (struct acl_rules){.keys = "~*", .is_open = !edge_auth_is_required(config)};
     if (slash) /* what stands before it is a namespace */
         (void)snprintf(rules->keys, sizeof rules->keys, "~%.*s*",
                        (int)(token->prefix + token->prefix_size - slash - 1),

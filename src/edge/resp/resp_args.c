@@ -5,20 +5,20 @@
 
 struct resp_call resp_call_of(struct edge_conn *conn, uint32_t number)
 {
-    struct edge_slot *slot = edge_ring_at(&conn->ring, number);
+    struct resp_slot *slot = resp_slot_at(&conn->ring, number);
 
     return (struct resp_call){.conn = conn,
-                              .resp = conn->resp,
+                              .resp = resp_of(conn),
                               .command = slot->resp.command,
                               .slot = slot,
                               .number = number,
-                              .op = conn->resp->op,
+                              .op = resp_of(conn)->op,
                               .fault = &conn->edge->fault};
 }
 
 void resp_args_at(struct resp_call *call, uint32_t count)
 {
-    call->args = call->conn->edge->args;
+    call->args = resp_peer(call->conn->edge)->args;
     call->count = count;
     call->part = call->args + call->command->first;
 }
@@ -26,7 +26,7 @@ void resp_args_at(struct resp_call *call, uint32_t count)
 /* Copies the arguments; false: call->fault. */
 bool resp_keep(struct resp_call *call)
 {
-    struct buffer *echo = &call->slot->echo;
+    struct buffer *echo = &call->slot->base.body;
     size_t size = 0;
 
     for (uint32_t i = 0; i < call->count; i++)
@@ -57,7 +57,7 @@ static void resp_args_again(struct resp_call *call)
     struct resp_parser parser = {0};
 
     if (resp_parse(&parser, slice_of(input->data + at, input->size - at), &any,
-                   call->conn->edge->args) != STATUS_OK)
+                   resp_peer(call->conn->edge)->args) != STATUS_OK)
         ensure_unreachable();
     resp_args_at(call, parser.count);
 }
@@ -66,15 +66,15 @@ static void resp_args_again(struct resp_call *call)
 static void args_take(struct edge *edge, struct reader *in, uint32_t at, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++)
-        edge->args[at + i] = read_slice(in, read_u32(in));
+        resp_peer(edge)->args[at + i] = read_slice(in, read_u32(in));
 }
 
 void resp_args(struct resp_call *call)
 {
     struct edge *edge = call->conn->edge;
-    const struct edge_slot *slot = call->slot,
-                           *all = edge_ring_at(&call->conn->ring, call->number - slot->part);
-    struct reader in = reader_over(slice_of(all->echo.data, all->echo.size));
+    const struct resp_slot *slot = call->slot,
+                           *all = resp_slot_at(&call->conn->ring, call->number - slot->part);
+    struct reader in = reader_over(slice_of(all->base.body.data, all->base.body.size));
 
     if (all->resp.count == 0) {
         resp_args_again(call);
@@ -90,9 +90,9 @@ void resp_args(struct resp_call *call)
 }
 
 /* Where the arguments stand that come behind `count` others. */
-static size_t args_behind(const struct edge_slot *all, size_t at, uint32_t count)
+static size_t args_behind(const struct resp_slot *all, size_t at, uint32_t count)
 {
-    struct reader in = reader_over(slice_of(all->echo.data, all->echo.size));
+    struct reader in = reader_over(slice_of(all->base.body.data, all->base.body.size));
 
     in.at = at;
     for (uint32_t i = 0; i < count; i++)
@@ -102,12 +102,12 @@ static size_t args_behind(const struct edge_slot *all, size_t at, uint32_t count
 
 void resp_args_part(struct edge_conn *conn, uint32_t command, uint32_t part)
 {
-    struct edge_slot *all = edge_ring_at(&conn->ring, command);
+    struct resp_slot *all = resp_slot_at(&conn->ring, command);
     const struct resp_command *row = all->resp.command;
 
-    if (conn->resp->part == 0)
+    if (resp_of(conn)->part == 0)
         all->resp.at = args_behind(all, 0, row->first);
-    edge_ring_at(&conn->ring, part)->resp.at = all->resp.at;
+    resp_slot_at(&conn->ring, part)->resp.at = all->resp.at;
     all->resp.at = args_behind(all, all->resp.at, row->width);
 }
 
@@ -118,10 +118,10 @@ bool resp_lets_go(struct edge_conn *conn, size_t coming)
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
         struct resp_call call = resp_call_of(conn, i);
         const struct edge_resp_work *work = &call.slot->resp;
-        bool is_batched = call.slot->state == SLOT_READING && work->place > 0;
+        bool is_batched = call.slot->base.state == SLOT_READING && work->place > 0;
 
-        if ((call.slot->state != SLOT_OPEN && !work->is_due && !is_batched) || call.slot->part ||
-            work->count)
+        if ((call.slot->base.state != SLOT_OPEN && !work->is_due && !is_batched) ||
+            call.slot->part || work->count)
             continue;
         resp_args_again(&call);
         if (!resp_keep(&call))

@@ -7,7 +7,7 @@
 
 RESP_BUILD(resp_any_build)
 {
-    const struct buffer *text = &call->slot->text;
+    const struct buffer *text = &call->slot->base.text;
     size_t size = call->slot->resp.size;
 
     call->op->kind = OP_LIST;
@@ -20,7 +20,7 @@ RESP_BUILD(resp_any_build)
 static bool any_keep(struct resp_call *call, const struct result *result)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct slice last = result->list.items[result->list.item_count - 1].key;
     uint64_t at;
 
@@ -48,8 +48,9 @@ RESP_RENDER(resp_any)
     if (call->slot->resp.number == 0)
         resp_put_null(call->out, call->resp);
     else
-        resp_put_bulk(call->out,
-                      keyname_key(slice_of(call->slot->text.data, call->slot->resp.size), buffer));
+        resp_put_bulk(
+            call->out,
+            keyname_key(slice_of(call->slot->base.text.data, call->slot->resp.size), buffer));
     return RESP_DONE;
 }
 

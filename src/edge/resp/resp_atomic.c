@@ -55,8 +55,8 @@ bool resp_atomic_begin(struct resp_call *call)
 
 static struct atomic_seen *atomic_seen_by(const struct resp_call *part)
 {
-    const struct edge_slot *command =
-        edge_ring_at(&part->conn->ring, part->number - part->slot->part);
+    const struct resp_slot *command =
+        resp_slot_at(&part->conn->ring, part->number - part->slot->part);
 
     return (struct atomic_seen *)command->asked_for + part->slot->resp.index;
 }
@@ -111,7 +111,7 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
 enum resp_verdict resp_atomic_size_ask(struct resp_call *part)
 {
     const struct slice args[] = {slice_text("memory"), slice_text("usage"), part->part[0]};
-    struct buffer *text = &part->slot->text;
+    struct buffer *text = &part->slot->base.text;
 
     if (!resp_key(part, part->part[0]))
         return RESP_FAULT;

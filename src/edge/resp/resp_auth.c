@@ -9,12 +9,12 @@
 static unsigned resp_scopes(const struct edge_conn *conn, const struct token **token)
 {
     const struct edge_config *config = &conn->edge->config;
-    const struct resp *resp = conn->resp;
+    const struct resp *resp = resp_of(conn);
 
     *token = NULL;
     if (conn->is_trusted || resp->is_admin)
         return TOKEN_ALL;
-    if (!edge_auth_is_asked(config))
+    if (!edge_auth_is_required(config))
         return conn->is_loopback ? TOKEN_ALL : 0;
     if (!resp->token || !config->tokens)
         return 0;
@@ -37,8 +37,8 @@ bool resp_show(struct edge_conn *conn, struct slice text)
 
     if (!edge_auth_token(conn->edge, text, &token))
         return false;
-    conn->resp->is_admin = !token;
-    conn->resp->token = token ? token_id(token) : 0;
+    resp_of(conn)->is_admin = !token;
+    resp_of(conn)->token = token ? token_id(token) : 0;
     return true;
 }
 

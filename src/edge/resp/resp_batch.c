@@ -69,12 +69,12 @@ static bool batch_read(struct resp_call *next, size_t *at)
     struct resp_parser parser = {0};
 
     if (*at == bytes.size ||
-        resp_parse(&parser, slice_of(bytes.data + *at, bytes.size - *at), &bounds, edge->args) !=
-            STATUS_OK ||
+        resp_parse(&parser, slice_of(bytes.data + *at, bytes.size - *at), &bounds,
+                   resp_peer(edge)->args) != STATUS_OK ||
         parser.count == 0 || parser.at > edge->config.value_max)
         return false;
-    if (!resp_is_word(edge->args[0], next->command->name))
-        next->command = resp_command_find(edge->args[0]);
+    if (!resp_is_word(resp_peer(edge)->args[0], next->command->name))
+        next->command = resp_command_find(resp_peer(edge)->args[0]);
     if (!next->command)
         return false;
     resp_args_at(next, parser.count);

@@ -47,10 +47,10 @@ static void clients_put(struct edge_out *out, const struct resp *resp, instant n
         "id=%llu addr=%s laddr=%s name=%.*s age=%llu idle=%llu flags=%s db=%u ns=%.*s sub=%u "
         "psub=0 "
         "ssub=%u multi=-1 cmd=%s user=default redir=-1 resp=%u\n",
-        (unsigned long long)resp->number, clients_address(&resp->from, from),
-        clients_address(&resp->here, here), CLIENTS_NAME_SHOWN, resp->name ? resp->name : "",
+        (unsigned long long)resp->number, clients_address(&resp->base.remote, from),
+        clients_address(&resp->base.local, here), CLIENTS_NAME_SHOWN, resp->name ? resp->name : "",
         (unsigned long long)((now - resp->born) / INSTANT_S(1)),
-        (unsigned long long)((now - resp->conn->since) / INSTANT_S(1)), flags,
+        (unsigned long long)((now - resp->base.since) / INSTANT_S(1)), flags,
         clients_database(resp), (int)resp->ns_size, resp->ns, (unsigned)resp->listens,
         (unsigned)resp->shards, resp->last ? resp->last->name : "NULL", resp->is_resp3 ? 3u : 2u);
 
@@ -68,9 +68,9 @@ static bool clients_fits(const struct clients_wish *wish, const struct resp *res
         is_it |= resp_integer(wish->ids[i], &number) && number == (int64_t)resp->number;
     return is_it && (!wish->skips_me || resp != me) &&
            (!wish->address.data ||
-            slice_equal(wish->address, slice_text(clients_address(&resp->from, from)))) &&
+            slice_equal(wish->address, slice_text(clients_address(&resp->base.remote, from)))) &&
            (!wish->local.data ||
-            slice_equal(wish->local, slice_text(clients_address(&resp->here, here)))) &&
+            slice_equal(wish->local, slice_text(clients_address(&resp->base.local, here)))) &&
            (!wish->type.data || resp_is_word(wish->type, listens ? "pubsub" : "normal"));
 }
 
@@ -78,14 +78,14 @@ static bool clients_fits(const struct clients_wish *wish, const struct resp *res
 static struct resp *clients_next(struct resp_call *call, const struct clients_wish *wish,
                                  struct resp *before)
 {
-    struct list *head = &call->conn->edge->redis;
+    struct list *head = &resp_peer(call->conn->edge)->redis;
     struct list *at = before ? before->in_redis.next : head->next;
     bool sees_all = resp_may_also(call, SCOPE_ADMIN);
 
     for (; at != head; at = at->next) {
         struct resp *resp = list_entry(at, struct resp, in_redis);
 
-        if ((sees_all || resp == call->resp) && resp->conn->phase != PHASE_CLOSED &&
+        if ((sees_all || resp == call->resp) && resp->base.phase != PHASE_CLOSED &&
             clients_fits(wish, resp, call->resp))
             return resp;
     }
@@ -221,12 +221,12 @@ enum resp_verdict resp_clients_kill(struct resp_call *call)
     for (resp = clients_next(call, &wish, NULL); resp; resp = next, count++) {
         next = clients_next(call, &wish, resp);
         if (resp == call->resp) {
-            edge_conn_close(resp->conn); /* with the answer */
+            edge_conn_close(&resp->base); /* with the answer */
             continue;
         }
-        edge_conn_cut(resp->conn);
+        edge_conn_abort(&resp->base);
         if (config->closed)
-            config->closed(config->context, resp->conn);
+            config->closed(config->context, &resp->base);
     }
     if (is_old && count == 0)
         return resp_fault(call, PROBLEM_NOT_FOUND, "No such client");
@@ -242,14 +242,14 @@ enum resp_verdict resp_clients_kill(struct resp_call *call)
 static void clients_unblock(struct resp_call *blocked, bool is_error)
 {
     const struct edge_config *config = &blocked->conn->edge->config;
-    struct edge_answer answer;
+    struct edge_reply answer;
 
     blocked->resp->is_unblocked = true;
-    edge_conn_answer(blocked->conn, blocked->number, &answer, REPLY_ROOM);
+    edge_reply_begin(blocked->conn, blocked->number, &answer, REPLY_ROOM);
     edge_put_text(&answer.out, is_error ? "-UNBLOCKED client unblocked via CLIENT UNBLOCK\r\n"
                                : blocked->resp->is_resp3 ? "_\r\n"
                                                          : "*-1\r\n");
-    edge_conn_finish(blocked->conn, &answer, true);
+    edge_reply_end(blocked->conn, &answer, true);
     if (config->closed)
         config->closed(config->context, blocked->conn);
 }
@@ -270,11 +270,11 @@ enum resp_verdict resp_clients_unblock(struct resp_call *call)
     if (!resp_number(call, call->args[2], &number) || !resp_may_also(call, SCOPE_ADMIN))
         return RESP_FAULT;
     other = clients_next(call, &wish, NULL);
-    if (other && !other->is_unblocked && edge_ring_count(&other->conn->ring) > 0) {
-        blocked = resp_call_of(other->conn, other->conn->ring.head);
+    if (other && !other->is_unblocked && edge_ring_count(&other->base.ring) > 0) {
+        blocked = resp_call_of(&other->base, other->base.ring.head);
         run = blocked.slot->is_patient ? resp_run_of(&blocked) : NULL;
     }
-    if (run && (run->asked != RUN_WAIT || blocked.slot->state != SLOT_OPEN))
+    if (run && (run->asked != RUN_WAIT || blocked.slot->base.state != SLOT_OPEN))
         return resp_fault(
             call, PROBLEM_OVERLOADED,
             "cannot unblock the client while it is checking its keys for an element: try again");

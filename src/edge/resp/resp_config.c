@@ -47,7 +47,8 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
 RESP_BUILD(resp_config_build)
 {
     struct edge *edge = call->conn->edge;
-    struct config_wish wish = {edge->notify, edge->slow_us, edge->slow_max};
+    struct config_wish wish = {resp_peer(edge)->notify, resp_peer(edge)->slow_us,
+                               resp_peer(edge)->slow_max};
 
     if (!resp_is_word(call->args[1], "set"))
         return RESP_DONE;
@@ -57,9 +58,9 @@ RESP_BUILD(resp_config_build)
     for (uint32_t i = 2; i < call->count; i += 2)
         if (!config_take(call, call->args[i], call->args[i + 1], &wish))
             return RESP_FAULT;
-    edge->notify = wish.notify;
-    edge->slow_us = wish.slow_us;
-    edge->slow_max = (uint32_t)wish.slow_max;
+    resp_peer(edge)->notify = wish.notify;
+    resp_peer(edge)->slow_us = wish.slow_us;
+    resp_peer(edge)->slow_max = (uint32_t)wish.slow_max;
     *call->op = (struct op){.kind = OP_NOTIFY, .is_brief = true, .notify.mask = wish.notify};
     return RESP_OP;
 }
@@ -74,11 +75,11 @@ RESP_RENDER(resp_config)
         {"databases", "16"},
         {"maxmemory", "0"},
         {"maxmemory-policy", "noeviction"},
-        {CONFIG_EVENTS, resp_notify_text(edge->notify, notify)},
+        {CONFIG_EVENTS, resp_notify_text(resp_peer(edge)->notify, notify)},
         {"proto-max-bulk-len", edge_text_number(size, edge->config.value_max)},
         {"save", ""},
         {CONFIG_SLOWER, slower},
-        {CONFIG_LENGTH, edge_text_number(length, edge->slow_max)},
+        {CONFIG_LENGTH, edge_text_number(length, resp_peer(edge)->slow_max)},
         {"timeout", "0"}};
     size_t count = 0;
 
@@ -91,7 +92,7 @@ RESP_RENDER(resp_config)
     if (call->count < 3)
         return resp_fault(call, PROBLEM_BAD_REQUEST,
                           "wrong number of arguments for 'config|get' command");
-    (void)snprintf(slower, sizeof slower, "%lld", (long long)edge->slow_us);
+    (void)snprintf(slower, sizeof slower, "%lld", (long long)resp_peer(edge)->slow_us);
     for (unsigned pass = 0; pass < 2; pass++) {
         for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
             bool is_asked = false;

@@ -26,13 +26,13 @@ static size_t resp_room(const struct result *result)
  * long walk over keys: one that waits for an answer looks the same. */
 static bool resp_is_alone(const struct edge_conn *conn)
 {
-    return conn->resp->is_ended &&
-           conn->now > instant_add(conn->resp->ended, conn->edge->config.header_timeout_us);
+    return resp_of(conn)->is_ended &&
+           conn->now > instant_add(resp_of(conn)->ended, conn->edge->config.header_timeout_us);
 }
 
 void resp_again(struct resp_call *call)
 {
-    call->slot->state = SLOT_READING;
+    call->slot->base.state = SLOT_READING;
     call->slot->resp.is_due = true;
     call->resp->due++;
 }
@@ -45,7 +45,7 @@ static enum resp_join resp_join(const struct resp_call *call)
                : call->command->join;
 }
 
-static void resp_finish(struct resp_call *call, struct edge_answer *answer,
+static void resp_finish(struct resp_call *call, struct edge_reply *answer,
                         enum resp_verdict verdict, const struct result *result)
 {
     enum resp_join join = resp_join(call);
@@ -64,7 +64,7 @@ static void resp_finish(struct resp_call *call, struct edge_answer *answer,
     } else if (join == JOIN_OK) {
         EDGE_PUT(call->out, "+OK\r\n");
     }
-    edge_conn_finish(call->conn, answer, false);
+    edge_reply_end(call->conn, answer, false);
 }
 
 /* Writes the reply to a command or part, unless a further step comes first. */
@@ -72,9 +72,9 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
                         const struct result *result)
 {
     struct edge_conn *conn = call->conn;
-    struct edge_answer answer;
+    struct edge_reply answer;
 
-    edge_conn_answer(conn, call->number, &answer, resp_room(result));
+    edge_reply_begin(conn, call->number, &answer, resp_room(result));
     call->out = &answer.out;
     if (resp_join(call) == JOIN_LIST && !call->slot->part)
         resp_put_count(call->out, 1);
@@ -92,7 +92,7 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         call->fault->detail[0] != '-') /* client libraries retry after this prefix */
         (void)resp_fault(call, PROBLEM_NOT_READY,
                          "-LOADING the peer is not ready: try again in a moment");
-    call->resp->is_heavy |= call->slot->text.size > EDGE_KEEP_MAX;
+    call->resp->is_heavy |= call->slot->base.text.size > EDGE_KEEP_MAX;
     if (verdict == RESP_OP) {
         call->slot->resp.step++;
         call->slot->resp.hollow = HOLLOW_UNSEEN;
@@ -120,10 +120,10 @@ static __attribute__((noinline)) void resp_hear(struct resp_call *call, const st
 /* The op that waited for a change has returned, and its command is answered already. */
 static void resp_finish_unblocked(struct resp_call *call)
 {
-    struct edge_answer answer;
+    struct edge_reply answer;
 
     call->resp->is_unblocked = false;
-    edge_conn_answer(call->conn, call->number, &answer, 0);
+    edge_reply_begin(call->conn, call->number, &answer, 0);
     call->out = &answer.out;
     resp_finish(call, &answer, RESP_DONE, NULL);
 }
@@ -134,9 +134,9 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
 
     conn->ring.open--;
     conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
-    if (conn->resp->is_unblocked)
+    if (resp_of(conn)->is_unblocked)
         resp_finish_unblocked(&call);
-    else if (!conn->resp->group && conn->resp->atomic.way != WAY_SIZES &&
+    else if (!resp_of(conn)->group && resp_of(conn)->atomic.way != WAY_SIZES &&
              (call.slot->resp.hollow != HOLLOW_UNSEEN || (result->types & RESP_COLLECTIONS)))
         resp_hear(&call, result);
     else
@@ -172,9 +172,9 @@ static bool resp_overlaps(const struct edge_resp_work *a, const struct edge_resp
 static bool resp_waits(const struct resp_call *call)
 {
     for (uint32_t i = call->number - call->slot->part; i != call->number; i++) {
-        const struct edge_slot *slot = edge_ring_at(&call->conn->ring, i);
+        const struct resp_slot *slot = resp_slot_at(&call->conn->ring, i);
 
-        if ((slot->state == SLOT_OPEN || slot->resp.is_due) &&
+        if ((slot->base.state == SLOT_OPEN || slot->resp.is_due) &&
             resp_overlaps(&slot->resp, &call->slot->resp))
             return true;
     }
@@ -220,7 +220,7 @@ enum edge_step resp_build(struct resp_call *call)
             return STEP_WAIT;
         call->slot->resp.is_begun = true;
     }
-    call->slot->state = SLOT_OPEN;
+    call->slot->base.state = SLOT_OPEN;
     conn->ring.open++;
     return STEP_OUT;
 }
@@ -232,11 +232,11 @@ static enum edge_step resp_step_due(struct edge_conn *conn)
     struct resp_call call;
     enum edge_step step;
 
-    while (!edge_ring_at(&conn->ring, number)->resp.is_due)
+    while (!resp_slot_at(&conn->ring, number)->resp.is_due)
         number++;
-    if (number != conn->ring.head && !edge_ring_at(&conn->ring, number)->part)
+    if (number != conn->ring.head && !resp_slot_at(&conn->ring, number)->part)
         return STEP_WAIT; /* a script that has left its batch waits for the earlier ones */
-    conn->resp->due--;
+    resp_of(conn)->due--;
     call = resp_call_of(conn, number);
     call.slot->resp.is_due = false;
     if (call.slot->resp.place > 0 && call.slot->resp.is_run) /* resp_run_batch.c took it */
@@ -307,11 +307,11 @@ static bool resp_is_sound(struct resp_call *call)
 /* A command of a transaction waits for EXEC. */
 static void resp_wait_for_exec(struct resp_call *call)
 {
-    struct edge_answer answer;
+    struct edge_reply answer;
 
-    edge_conn_answer(call->conn, call->number, &answer, REPLY_ROOM);
+    edge_reply_begin(call->conn, call->number, &answer, REPLY_ROOM);
     EDGE_PUT(&answer.out, "+QUEUED\r\n");
-    edge_conn_finish(call->conn, &answer, false);
+    edge_reply_end(call->conn, &answer, false);
 }
 
 /* Returns whether a command (NULL: an unknown one) may begin. Only a PUBLISH need not wait, and
@@ -323,7 +323,7 @@ static bool resp_may_begin(const struct edge_conn *conn, const struct resp_comma
 
     return edge_ring_count(ring) == 0 ||
            (command && command->render == resp_published &&
-            edge_ring_at(ring, ring->head)->resp.command->render == resp_published);
+            resp_slot_at(ring, ring->head)->resp.command->render == resp_published);
 }
 
 /* Begins a command whose arguments are here. */
@@ -363,11 +363,11 @@ static void resp_tell(struct edge_conn *conn, enum edge_problem problem, const c
                       const char *why)
 {
     static const struct resp_command none;
-    struct edge_slot *slot = edge_ring_push(&conn->ring, &conn->number);
+    struct resp_slot *slot = (struct resp_slot *)edge_ring_push(&conn->ring, &conn->number);
     struct resp_call call;
 
     if (!slot) {
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return;
     }
     slot->resp.command = &none;
@@ -389,7 +389,7 @@ static enum edge_step resp_reject(struct edge_conn *conn, const char *why)
  * still sending would not hear of it. */
 static enum edge_step resp_step_long(struct edge_conn *conn)
 {
-    struct resp *resp = conn->resp;
+    struct resp *resp = resp_of(conn);
     struct slice bytes = edge_conn_unread(conn);
     enum status status = bytes.size ? resp_parse_skip(&resp->parser, bytes) : STATUS_INCOMPLETE;
 
@@ -414,7 +414,7 @@ static enum edge_step resp_step_long(struct edge_conn *conn)
 static enum edge_step resp_step_command(struct edge_conn *conn)
 {
     static const struct resp_command unknown;
-    struct resp *resp = conn->resp;
+    struct resp *resp = resp_of(conn);
     struct edge *edge = conn->edge;
     struct slice bytes = edge_conn_unread(conn);
     struct resp_bounds bounds = {edge->config.args_max, RESP_COMMAND_MAX, RESP_COMMAND_MAX};
@@ -424,7 +424,8 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
 
     if (resp_is_stranger(conn))
         bounds = (struct resp_bounds){STRANGER_ARGS, STRANGER_SIZE, RESP_COMMAND_MAX};
-    status = bytes.size ? resp_parse(&resp->parser, bytes, &bounds, edge->args) : STATUS_INCOMPLETE;
+    status = bytes.size ? resp_parse(&resp->parser, bytes, &bounds, resp_peer(edge)->args)
+                        : STATUS_INCOMPLETE;
     if (status == STATUS_INCOMPLETE && resp->is_ended)
         edge_conn_close(conn);
     if (status == STATUS_INCOMPLETE)
@@ -436,12 +437,12 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
         resp->parser = (struct resp_parser){0};
         return STEP_AGAIN;
     }
-    if (!resp->last || !resp_is_word(edge->args[0], resp->last->name))
-        resp->last = resp_command_find(edge->args[0]);
+    if (!resp->last || !resp_is_word(resp_peer(edge)->args[0], resp->last->name))
+        resp->last = resp_command_find(resp_peer(edge)->args[0]);
     if (!resp_may_begin(conn, resp->last))
         return STEP_WAIT;
     if (!edge_ring_push(&conn->ring, &conn->number)) {
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return STEP_WAIT;
     }
     call = resp_call_of(conn, conn->number);
@@ -468,7 +469,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
 
 static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
-    struct resp *resp = conn->resp;
+    struct resp *resp = resp_of(conn);
     enum edge_step step = STEP_AGAIN;
 
     resp->op = op;
@@ -492,7 +493,7 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
             step = resp_step_due(conn);
         else if (resp->parts)
             step = resp_step_part(conn);
-        else if (conn->phase != PHASE_CLOSED && edge_conn_has_room(conn) &&
+        else if (conn->phase != PHASE_CLOSED && edge_conn_has_capacity(conn) &&
                  resp->multi != MULTI_MADE && !resp->batch)
             step = resp->parser.is_long ? resp_step_long(conn) : resp_step_command(conn);
         else
@@ -506,15 +507,15 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 
 static void resp_end(struct edge_conn *conn)
 {
-    conn->resp->ended = conn->now;
-    conn->resp->is_ended = true; /* what is here already is still answered */
-    if (conn->is_listener && edge_ring_count(&conn->ring) == 0 && conn->start == conn->input.size)
+    resp_of(conn)->ended = conn->now;
+    resp_of(conn)->is_ended = true; /* what is here already is still answered */
+    if (conn->is_subscriber && edge_ring_count(&conn->ring) == 0 && conn->start == conn->input.size)
         edge_conn_close(conn); /* nothing is, and others would talk to it for ever */
 }
 
 static bool resp_wants_read(const struct edge_conn *conn)
 {
-    return edge_conn_has_room(conn) && !conn->resp->is_ended &&
+    return edge_conn_has_capacity(conn) && !resp_of(conn)->is_ended &&
            conn->input.size - conn->start < RESP_COMMAND_MAX;
 }
 
@@ -538,52 +539,91 @@ static void resp_expire(struct edge_conn *conn)
 
 static size_t resp_held(const struct edge_conn *conn)
 {
-    return resp_queue_held(conn->resp) + resp_run_held(conn->resp) + resp_track_held(conn->resp);
+    return resp_queue_held(resp_of(conn)) + resp_run_held(resp_of(conn)) +
+           resp_track_held(resp_of(conn));
 }
 
 static bool resp_only_reads(const struct edge_conn *conn, uint32_t number)
 {
-    return edge_ring_at(&conn->ring, number)->resp.command->scope == SCOPE_READ &&
-           !resp_batch_writes(conn->resp);
+    return resp_slot_at(&conn->ring, number)->resp.command->scope == SCOPE_READ &&
+           !resp_batch_writes(resp_of(conn));
 }
 
 static void resp_close(struct edge_conn *conn)
 {
-    resp_forget_all(conn->resp);
-    resp_run_close(conn->resp);
-    resp_batch_close(conn->resp);
-    resp_track_close(conn->resp);
-    list_remove(&conn->resp->in_redis);
-    free(conn->resp->name);
-    free(conn->resp->spelled);
-    free(conn->resp);
+    struct resp *resp = resp_of(conn);
+
+    resp_forget_all(resp);
+    resp_run_close(resp);
+    resp_batch_close(resp);
+    resp_track_close(resp);
+    list_remove(&resp->in_redis);
+    free(resp->name);
+    free(resp->spelled);
 }
 
-void edge_conn_reached(struct edge_conn *conn, const struct address *here,
-                       const struct address *from)
+static bool resp_open(struct edge_conn *conn)
 {
-    conn->resp->here = *here;
-    conn->resp->from = *from;
-}
+    const struct edge_config *config = &conn->edge->config;
+    struct resp_peer *peer = resp_peer(conn->edge);
+    struct resp *resp = resp_of(conn);
 
-bool edge_conn_speak_resp(struct edge_conn *conn)
-{
-    static const struct edge_protocol resp = {.next = resp_next,
-                                              .reply = resp_reply,
-                                              .end = resp_end,
-                                              .deadline = resp_deadline,
-                                              .expire = resp_expire,
-                                              .is_patient = true,
-                                              .wants_read = resp_wants_read,
-                                              .lets_go = resp_lets_go,
-                                              .hear = resp_message,
-                                              .held = resp_held,
-                                              .only_reads = resp_only_reads,
-                                              .close = resp_close};
-
-    conn->resp = resp_new(conn);
-    if (!conn->resp)
+    if (!peer->args && !(peer->args = calloc(config->args_max, sizeof *peer->args)))
         return false;
-    conn->protocol = &resp;
+    resp->born = conn->now;
+    list_init(&resp->in_redis);
+    list_push_back(&peer->redis, &resp->in_redis);
+    resp->ns_size = (uint8_t)strlen(config->resp_ns);
+    memcpy(resp->ns, config->resp_ns, resp->ns_size);
+    resp->number = ++peer->resp_clients;
     return true;
 }
+
+static void resp_release(struct edge_slot *slot)
+{
+    free(((struct resp_slot *)slot)->asked_for);
+}
+
+static void *resp_start(struct edge *edge, const struct edge_listener *listener)
+{
+    struct resp_peer *peer = calloc(1, sizeof *peer);
+
+    (void)listener;
+    if (!peer)
+        return NULL;
+    list_init(&peer->redis);
+    peer->slow_us = RESP_SLOW_US;
+    peer->slow_max = RESP_SLOW_MAX;
+    peer->find_command = resp_command_find;
+    if (edge->config.resp_notify)
+        (void)resp_notify_read(slice_text(edge->config.resp_notify), &peer->notify);
+    return peer;
+}
+
+static void resp_stop(struct edge *edge)
+{
+    resp_scripts_close(edge);
+    resp_slow_close(edge);
+    free(resp_peer(edge)->args);
+    for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
+        buffer_close(&resp_peer(edge)->cursors[i].key);
+}
+
+const struct edge_protocol resp_protocol = {.conn_size = sizeof(struct resp),
+                                            .slot_size = sizeof(struct resp_slot),
+                                            .next = resp_next,
+                                            .reply = resp_reply,
+                                            .end = resp_end,
+                                            .wants_read = resp_wants_read,
+                                            .deadline = resp_deadline,
+                                            .expire = resp_expire,
+                                            .start = resp_start,
+                                            .stop = resp_stop,
+                                            .open = resp_open,
+                                            .close = resp_close,
+                                            .release = resp_release,
+                                            .may_discard = resp_lets_go,
+                                            .push = resp_message,
+                                            .held = resp_held,
+                                            .only_reads = resp_only_reads,
+                                            .put_metrics = resp_counts_put};

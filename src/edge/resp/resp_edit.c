@@ -42,7 +42,7 @@ void resp_edit_ask(struct resp_call *call, struct slice steps)
 
 RESP_BUILD(resp_edit)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     unsigned at = redis_key_at(slice_text(call->command->name));
 
     if (!resp_is_ordered(call))
@@ -94,7 +94,7 @@ RESP_RENDER(resp_edited)
 RESP_BUILD(resp_mset)
 {
     const struct slice set[] = {slice_text("set"), call->part[0], call->part[1]};
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
 
     if (!resp_is_ordered(call))
         return resp_put(call);

@@ -51,7 +51,7 @@ static bool flush_advance(struct resp_call *call, struct resp_flush *flush)
 
 static struct slice flush_name(const struct resp_call *call, size_t at)
 {
-    const struct buffer *text = &call->slot->text;
+    const struct buffer *text = &call->slot->base.text;
     struct reader in = reader_over(slice_of(text->data, text->size));
 
     in.at = at;
@@ -62,21 +62,21 @@ static void flush_page_ask(struct resp_call *call)
 {
     const struct edge_resp_work *work = &call->slot->resp;
 
-    call->op->kind = work->size < call->slot->text.size ? OP_DELETE : OP_LIST;
+    call->op->kind = work->size < call->slot->base.text.size ? OP_DELETE : OP_LIST;
     call->op->awaits_job = call->op->kind != OP_LIST;
     if (call->op->kind == OP_DELETE) {
         call->op->key = flush_name(call, work->size);
         return;
     }
     call->op->list.limit = FLUSH_PAGE;
-    if (call->slot->text.size > 0)
+    if (call->slot->base.text.size > 0)
         call->op->list.after = flush_name(call, work->last);
 }
 
 static enum resp_verdict flush_page_hear(struct resp_call *call, const struct result *result)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
 
     if (work->size < text->size) { /* one is deleted */
         work->last = (uint32_t)work->size;
@@ -142,7 +142,7 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
     if (flush->phase == FLUSH_ERASE &&
         (result->status == STATUS_CONFLICT || result->status == STATUS_OVERLOAD)) {
         flush->phase = FLUSH_PAGES;
-        call->slot->text.size = call->slot->resp.size = 0;
+        call->slot->base.text.size = call->slot->resp.size = 0;
         return RESP_OP;
     }
     if (result->status != STATUS_OK)

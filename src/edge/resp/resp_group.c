@@ -152,7 +152,7 @@ static bool group_put_part(const struct resp_call *call, uint32_t first, struct 
 enum resp_verdict resp_group_ask(struct resp_call *call)
 {
     struct resp_group *group = call->resp->group;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     bool is_good = true;
 
     qsort(group->entries, group->count, sizeof group->entries[0], group_order);

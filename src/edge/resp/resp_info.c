@@ -45,7 +45,7 @@ static void info_server(struct edge_out *out, const struct resp_call *call)
     edge_put_text(out, config->version);
     EDGE_PUT(out, "\r\ngossamer_peer:");
     edge_put_label(out, &config->name);
-    info_put(out, "\r\ntcp_port:", call->resp->here.port);
+    info_put(out, "\r\ntcp_port:", call->resp->base.local.port);
     info_put(out, "uptime_in_seconds:", seconds);
     info_put(out, "uptime_in_days:", seconds / 86400);
     EDGE_PUT(out, "\r\n");
@@ -88,8 +88,8 @@ static void info_stats(struct edge_out *out, const struct edge *edge)
     uint64_t commands = 0;
 
     for (size_t i = 0; i < RESP_COMMANDS_MAX; i++)
-        commands += edge->resp_counts[i];
-    info_put(out, "# Stats\r\ntotal_connections_received:", edge->resp_clients);
+        commands += resp_peer(edge)->resp_counts[i];
+    info_put(out, "# Stats\r\ntotal_connections_received:", resp_peer(edge)->resp_clients);
     info_put(out, "total_commands_processed:", commands);
     EDGE_PUT(out, "\r\n");
 }

@@ -29,13 +29,13 @@ bool resp_kind_add(struct resp_call *call, struct slice name)
     buffer_init(&steps, 2 * KEY_SIZE_MAX);
     if (redis_step_put(&steps, EDIT_CALL, false, args, 2)) {
         part.then = slice_of(steps.data, steps.size);
-        room = buffer_reserve(&call->slot->text, txn_part_size(&part));
+        room = buffer_reserve(&call->slot->base.text, txn_part_size(&part));
     }
     if (room) {
         struct writer out = writer_over(room, txn_part_size(&part));
 
         txn_part_put(&out, &part);
-        call->slot->text.size += out.size;
+        call->slot->base.text.size += out.size;
     }
     buffer_close(&steps);
     return room != NULL;
@@ -43,7 +43,7 @@ bool resp_kind_add(struct resp_call *call, struct slice name)
 
 static struct slice kind_questions(const struct resp_call *call)
 {
-    const struct buffer *text = &call->slot->text;
+    const struct buffer *text = &call->slot->base.text;
     size_t size = call->slot->resp.size;
 
     return slice_of(text->data + size, text->size - size);

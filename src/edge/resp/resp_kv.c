@@ -239,7 +239,7 @@ RESP_BUILD(resp_del)
 {
     call->op->kind = OP_DELETE;
     call->op->awaits_job = true; /* a large set may outlive the request: its end is what counts */
-    edge_spare_locks(call->op);
+    edge_protect_locks(call->op);
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
 

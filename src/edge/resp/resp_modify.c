@@ -110,7 +110,7 @@ static struct modify_plan modify_load(const struct buffer *text)
 
 static void modify_write(struct resp_call *call, const struct modify_rule *rule)
 {
-    struct modify_plan plan = modify_load(&call->slot->text);
+    struct modify_plan plan = modify_load(&call->slot->base.text);
     bool is_put = plan.change == PLAN_PUT;
     struct op *op = call->op;
 
@@ -254,7 +254,7 @@ static enum resp_verdict modify_read(struct resp_call *call, const struct modify
     modify_decide(call, rule, ends, &plan);
     if (plan.change == PLAN_NOTHING)
         return modify_end(call, rule, &plan, false);
-    if (!modify_save(&call->slot->text, &plan))
+    if (!modify_save(&call->slot->base.text, &plan))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     return RESP_OP;
 }
@@ -276,6 +276,6 @@ RESP_RENDER(resp_modified)
     }
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    plan = modify_load(&call->slot->text);
+    plan = modify_load(&call->slot->base.text);
     return modify_end(call, rule, &plan, result->status == STATUS_OK);
 }

@@ -85,7 +85,7 @@ static struct slice notify_database(struct slice name)
 
 bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
 {
-    struct buffer *list = &call->slot->text;
+    struct buffer *list = &call->slot->base.text;
     struct slice databases;
 
     if (!notify_begins(name, is_pattern, "__keyspace@") &&
@@ -103,7 +103,7 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
         (void)resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return false;
     }
-    call->op->subscribe.notify_mask = call->conn->edge->notify;
+    call->op->subscribe.notify_mask = resp_peer(call->conn->edge)->notify;
     call->op->ns = slice_text(call->conn->edge->config.resp_ns);
     call->op->subscribe.databases = slice_of(list->data, list->size);
     return true;

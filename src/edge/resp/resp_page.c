@@ -5,16 +5,16 @@
 
 RESP_BUILD(resp_page)
 {
-    struct edge_slot *slot = call->slot;
+    struct resp_slot *slot = call->slot;
 
     if (!resp_key(call, call->args[1]))
         return RESP_FAULT;
-    slot->text.max = EDGE_REPLY_MAX;
+    slot->base.text.max = EDGE_REPLY_MAX;
     call->op->kind = OP_COLLECTION;
     call->op->collection.limit = LIST_LIMIT_MAX;
     if (slot->resp.step > 0)
-        call->op->collection.after =
-            slice_of(slot->text.data + slot->resp.size, slot->text.size - slot->resp.size);
+        call->op->collection.after = slice_of(slot->base.text.data + slot->resp.size,
+                                              slot->base.text.size - slot->resp.size);
     return RESP_OP;
 }
 
@@ -27,7 +27,7 @@ static enum resp_verdict page_take(struct resp_call *call, const struct result *
                                    enum value_type type, page_element *put)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     bool is_counting =
         strcmp(call->command->name + 1, "len") == 0 || strcmp(call->command->name + 1, "card") == 0;
     struct edge_out out;
@@ -80,7 +80,7 @@ RESP_RENDER(resp_members)
         resp_put_number(call->out, work->number);
     } else {
         resp_put_members(call->out, call->resp, (size_t)work->number);
-        edge_put(call->out, call->slot->text.data, work->size);
+        edge_put(call->out, call->slot->base.text.data, work->size);
     }
     return RESP_DONE;
 }
@@ -162,6 +162,6 @@ RESP_RENDER(resp_fields)
         resp_put_pairs(call->out, call->resp, (size_t)work->number);
     else
         resp_put_count(call->out, (size_t)work->number);
-    edge_put(call->out, call->slot->text.data, work->size);
+    edge_put(call->out, call->slot->base.text.data, work->size);
     return RESP_DONE;
 }

@@ -17,20 +17,20 @@
 /* What parts have written is not wanted any more. */
 static void parts_forget(struct edge_conn *conn, uint32_t number)
 {
-    for (uint32_t i = number + 1; i != conn->ring.tail && edge_ring_at(&conn->ring, i)->part; i++)
-        if (edge_ring_at(&conn->ring, i)->held.capacity > 0)
-            buffer_clear(&edge_ring_at(&conn->ring, i)->held, 0);
+    for (uint32_t i = number + 1; i != conn->ring.tail && resp_slot_at(&conn->ring, i)->part; i++)
+        if (resp_slot_at(&conn->ring, i)->base.reply.capacity > 0)
+            buffer_clear(&resp_slot_at(&conn->ring, i)->base.reply, 0);
 }
 
 /* Replaces the reply of a command by the error in call->fault. */
-static void parts_fail(struct resp_call *call, struct edge_slot *aggregate,
+static void parts_fail(struct resp_call *call, struct resp_slot *aggregate,
                        const struct result *result)
 {
     struct edge_out out;
 
     aggregate->resp.is_failed = true;
-    buffer_clear(&aggregate->text, EDGE_KEEP_MAX);
-    edge_out_begin(&out, &aggregate->text, EDGE_DETAIL_MAX);
+    buffer_clear(&aggregate->base.text, EDGE_KEEP_MAX);
+    edge_out_begin(&out, &aggregate->base.text, EDGE_DETAIL_MAX);
     resp_put_fault(&out, call->fault, result);
     (void)edge_out_end(&out, 0);
 }
@@ -57,7 +57,7 @@ static bool parts_repeat(struct resp_call *call)
 static void parts_put_error(const struct resp_call *call, struct edge_out *out)
 {
     const struct slice not_stored = slice_text("-NOQUORUM not-stored");
-    struct slice error = slice_of(call->slot->text.data, call->slot->text.size);
+    struct slice error = slice_of(call->slot->base.text.data, call->slot->base.text.size);
     size_t from = 0;
 
     if (!call->resp->atomic.has_written || error.size < 2) {
@@ -77,28 +77,28 @@ static void parts_end(struct edge_conn *conn, uint32_t number)
 {
     struct resp_call call = resp_call_of(conn, number);
     const struct edge_resp_work *work = &call.slot->resp;
-    struct edge_answer answer;
+    struct edge_reply answer;
 
     if (parts_repeat(&call))
         return;
     if (work->is_failed)
         parts_forget(conn, number);
-    edge_conn_answer(conn, number, &answer, REPLY_ROOM + call.slot->text.size);
+    edge_reply_begin(conn, number, &answer, REPLY_ROOM + call.slot->base.text.size);
     if (work->is_failed) {
         parts_put_error(&call, &answer.out);
-    } else if (conn->resp->batch) {
+    } else if (resp_of(conn)->batch) {
         resp_batch_end(&call); /* the replies of its commands are those of the parts */
     } else if (call.command->join == JOIN_SUM) {
         resp_put_number(&answer.out, work->number);
     } else if (call.command->join == JOIN_LIST) {
         resp_put_count(&answer.out, work->parts);
-        edge_put(&answer.out, call.slot->text.data, call.slot->text.size);
+        edge_put(&answer.out, call.slot->base.text.data, call.slot->base.text.size);
     } else {
         EDGE_PUT(&answer.out, "+OK\r\n");
     }
     resp_slow_note(&call);
-    resp_batch_close(conn->resp);
-    edge_conn_finish(conn, &answer, false);
+    resp_batch_close(resp_of(conn));
+    edge_reply_end(conn, &answer, false);
 }
 
 void resp_parts_begin(struct resp_call *call)
@@ -106,7 +106,7 @@ void resp_parts_begin(struct resp_call *call)
     struct edge_resp_work *work = &call->slot->resp;
 
     resp_group_close(call->resp);
-    buffer_clear(&call->slot->text, EDGE_KEEP_MAX);
+    buffer_clear(&call->slot->base.text, EDGE_KEEP_MAX);
     work->left = call->resp->parts = work->parts;
     work->number = 0;
     work->size = 0;
@@ -114,12 +114,12 @@ void resp_parts_begin(struct resp_call *call)
 }
 
 /* One part has answered; what it wrote waits behind the aggregate. */
-void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_good,
+void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_good,
                    const struct result *result)
 {
     struct edge_conn *conn = call->conn;
     uint32_t number = call->number - call->slot->part;
-    struct edge_slot *aggregate = edge_ring_at(&conn->ring, number);
+    struct resp_slot *aggregate = resp_slot_at(&conn->ring, number);
     bool is_first = false;
 
     if (result)
@@ -137,13 +137,13 @@ void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_g
     }
     if (aggregate->resp.is_failed)
         answer->out.at = answer->out.buffer->data + answer->start;
-    edge_conn_finish(conn, answer, false);
+    edge_reply_end(conn, answer, false);
     if (edge_ring_count(&conn->ring) == 0)
         return; /* it was cut */
     if (is_first)
         parts_forget(conn, number);
     else if (aggregate->resp.is_failed)
-        buffer_clear(&call->slot->held, 0);
+        buffer_clear(&call->slot->base.reply, 0);
     if (--aggregate->resp.left == 0)
         parts_end(conn, number);
 }
@@ -152,7 +152,7 @@ void resp_end_part(struct resp_call *call, struct edge_answer *answer, bool is_g
  * knows how large they are. */
 static bool parts_are_full(const struct edge_conn *conn, const struct edge_resp_work *aggregate)
 {
-    return (aggregate->command->join == JOIN_LIST || conn->resp->batch) &&
+    return (aggregate->command->join == JOIN_LIST || resp_of(conn)->batch) &&
            conn->ring.open >= BATCH_READS_MAX &&
            (aggregate->left == aggregate->parts || aggregate->size > EDGE_OUTPUT_HIGH);
 }
@@ -161,9 +161,9 @@ static bool parts_are_full(const struct edge_conn *conn, const struct edge_resp_
 static void parts_leave_rest(struct edge_conn *conn, uint32_t number,
                              struct edge_resp_work *aggregate)
 {
-    aggregate->left -= aggregate->parts - conn->resp->part;
-    aggregate->parts = conn->resp->part;
-    conn->resp->parts = 0;
+    aggregate->left -= aggregate->parts - resp_of(conn)->part;
+    aggregate->parts = resp_of(conn)->part;
+    resp_of(conn)->parts = 0;
     if (aggregate->left == 0)
         parts_end(conn, number);
 }
@@ -171,31 +171,31 @@ static void parts_leave_rest(struct edge_conn *conn, uint32_t number,
 /* Makes room for further parts when all that have slots are answered. */
 static enum edge_step parts_fold(struct edge_conn *conn, uint32_t number)
 {
-    struct edge_slot *aggregate = edge_ring_at(&conn->ring, number);
+    struct resp_slot *aggregate = resp_slot_at(&conn->ring, number);
 
-    if (aggregate->resp.left > aggregate->resp.parts - conn->resp->part)
+    if (aggregate->resp.left > aggregate->resp.parts - resp_of(conn)->part)
         return STEP_WAIT;
-    aggregate->text.max = EDGE_REPLY_MAX;
+    aggregate->base.text.max = EDGE_REPLY_MAX;
     for (uint32_t i = number + 1; i != conn->ring.tail; i++) {
-        struct buffer *held = &edge_ring_at(&conn->ring, i)->held;
+        struct buffer *held = &resp_slot_at(&conn->ring, i)->base.reply;
 
-        if (!buffer_append(&aggregate->text, held->data, held->size)) {
-            edge_conn_cut(conn);
+        if (!buffer_append(&aggregate->base.text, held->data, held->size)) {
+            edge_conn_abort(conn);
             return STEP_AGAIN;
         }
         buffer_clear(held, 0);
     }
     conn->ring.tail = number + 1;
-    conn->resp->near = 0;
+    resp_of(conn)->near = 0;
     return STEP_AGAIN;
 }
 
 enum edge_step resp_step_part(struct edge_conn *conn)
 {
-    struct resp *resp = conn->resp;
+    struct resp *resp = resp_of(conn);
     uint32_t aggregate = conn->ring.tail - 1 - resp->near, number;
-    struct edge_resp_work *work = &edge_ring_at(&conn->ring, aggregate)->resp;
-    struct edge_slot *slot;
+    struct edge_resp_work *work = &resp_slot_at(&conn->ring, aggregate)->resp;
+    struct resp_slot *slot;
     struct resp_call call;
     enum edge_step step;
 
@@ -207,16 +207,16 @@ enum edge_step resp_step_part(struct edge_conn *conn)
     }
     if (resp->near == PARTS_NEAR)
         return parts_fold(conn, aggregate);
-    slot = edge_ring_push(&conn->ring, &conn->number);
+    slot = (struct resp_slot *)edge_ring_push(&conn->ring, &conn->number);
     number = conn->number;
     if (!slot) {
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return STEP_AGAIN;
     }
     slot->part = ++resp->near;
     slot->asked = conn->now;
     slot->resp.index = resp->part;
-    slot->resp.command = edge_ring_at(&conn->ring, aggregate)->resp.command;
+    slot->resp.command = resp_slot_at(&conn->ring, aggregate)->resp.command;
     resp_args_part(conn, aggregate, number);
     if (++resp->part == resp->parts)
         resp->parts = 0;
@@ -224,7 +224,7 @@ enum edge_step resp_step_part(struct edge_conn *conn)
     resp_args(&call);
     step = resp_build(&call);
     if (step == STEP_WAIT) {
-        work = &edge_ring_at(&conn->ring, aggregate)->resp;
+        work = &resp_slot_at(&conn->ring, aggregate)->resp;
         work->at = slot->resp.at;
         resp->parts = work->parts;
         resp->part--;

@@ -70,7 +70,7 @@ static enum listen_kind pubsub_kind(const struct resp_command *command)
 /* The arguments from number `from` on, as the core reads names; false: call->fault. */
 static bool pubsub_names(struct resp_call *call, uint32_t from, struct slice *names)
 {
-    const struct buffer *echo = &call->slot->echo;
+    const struct buffer *echo = &call->slot->base.body;
     size_t skipped = 0;
 
     if (!resp_keep(call))
@@ -145,9 +145,9 @@ RESP_RENDER(resp_subscribed)
         return RESP_DONE;
     }
     *(is_shard ? &resp->shards : &resp->listens) = total;
-    if (result->is_more && !call->conn->is_listener) {
-        call->conn->is_listener = true;
-        call->conn->edge->listeners++;
+    if (result->is_more && !call->conn->is_subscriber) {
+        call->conn->is_subscriber = true;
+        call->conn->edge->subscribers++;
     }
     for (uint32_t i = 0; i < result->channels.count; i++)
         pubsub_put_one(call, &result->channels.items[i].name, result->channels.items[i].count);
@@ -170,23 +170,23 @@ bool resp_message(struct edge_conn *conn, const struct result *result)
     if (!heard)
         return false;
     if (result->status != STATUS_OK || !resp_may_hear(conn)) { /* lost events, or a revoked token */
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         return true;
     }
     if (heard->kind == LISTEN_KEYS) {
         resp_track_hear(conn, heard->body);
         return true;
     }
-    if (!edge_conn_say(conn, &out,
-                       heard->body.size + heard->channel.size + heard->pattern.size + 96))
+    if (!edge_push_begin(conn, &out,
+                         heard->body.size + heard->channel.size + heard->pattern.size + 96))
         return true;
-    pubsub_put_head(&out, conn->resp, heard->kind == LISTEN_PATTERN ? 4 : 3);
+    pubsub_put_head(&out, resp_of(conn), heard->kind == LISTEN_PATTERN ? 4 : 3);
     resp_put_text(&out, words[heard->kind]);
     if (heard->kind == LISTEN_PATTERN)
         resp_put_bulk(&out, heard->pattern);
     resp_put_bulk(&out, heard->channel);
     resp_put_bulk(&out, heard->body);
-    edge_conn_said(conn, &out);
+    edge_push_end(conn, &out);
     return true;
 }
 

@@ -364,7 +364,7 @@ static bool queue_put(struct buffer *text, const struct queue_key *key)
 bool resp_queue_ask(struct resp_call *call)
 {
     struct resp_queue *queue = call->resp->queue;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     bool is_good = true;
 
     buffer_clear(text, EDGE_KEEP_MAX);

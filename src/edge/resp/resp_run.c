@@ -21,11 +21,11 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
 
     whole.wall_ms = run->wall_ms;
     whole.seed = prng_next(&call->conn->edge->prng);
-    if (!call->conn->edge->texts)
-        call->conn->edge->texts = script_texts_new(RESP_SCRIPT_TEXTS);
-    whole.texts = call->conn->edge->texts;
-    call->conn->has_urgent_script = run->losses >= URGENT_LOSSES;
-    whole.slice_work = call->conn->has_urgent_script ? NULL : &call->conn->edge->script_work;
+    if (!resp_peer(call->conn->edge)->texts)
+        resp_peer(call->conn->edge)->texts = script_texts_new(RESP_SCRIPT_TEXTS);
+    whole.texts = resp_peer(call->conn->edge)->texts;
+    call->conn->is_urgent = run->losses >= URGENT_LOSSES;
+    whole.slice_work = call->conn->is_urgent ? NULL : &call->conn->edge->work;
     script = run->depth < RUN_DEPTH ? script_new(&whole, &bounds) : NULL;
     if (script && !whole.slice_work)
         script_allow(script, (SCRIPT_WORK_FACTOR - 1) * bounds.instructions);
@@ -150,7 +150,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
 
     here.args = args;
     here.count = count;
-    here.command = call->conn->edge->find_command(args[0]);
+    here.command = resp_peer(call->conn->edge)->find_command(args[0]);
     input.is_read_only = script_is_read_only(top);
     if (!run->are_ours[run->depth - 1] && !resp_may_in_script(&here)) {
         *reply = run_fault(call, run, NULL);
@@ -261,7 +261,7 @@ static void run_fetched(struct resp_call *call, struct resp_run *run, struct sli
  * moment. */
 static enum resp_verdict run_commit(struct resp_call *call, struct resp_run *run)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     uint32_t changes = 0;
     bool is_good = true;
 
@@ -329,7 +329,7 @@ static bool run_complete(struct resp_call *call, struct resp_run *run)
 /* What is to be asked next. */
 static enum resp_verdict run_ask(struct resp_call *call, struct resp_run *run)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     const struct run_key *key;
 
     buffer_clear(text, EDGE_KEEP_MAX);

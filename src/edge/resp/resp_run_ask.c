@@ -100,7 +100,7 @@ static void run_ask_many(struct resp_call *call, enum script_step step)
     call->op->kind = OP_UPDATE;
     call->op->kv.update = UPDATE_TXN;
     call->op->kv.returns_value = true;
-    call->op->kv.body = slice_of(call->slot->text.data, call->slot->text.size);
+    call->op->kv.body = slice_of(call->slot->base.text.data, call->slot->base.text.size);
     call->op->kv.is_multi_row = true;
     call->op->kv.txn.script = (uint8_t)step;
 }
@@ -133,7 +133,8 @@ static struct run_soon run_soon_many(struct resp_call *call, const struct resp_r
     uint32_t count = 0;
     const struct slice *args =
         run->depth > 1 ? script_call(run->stack[run->depth - 2], &count) : NULL;
-    const struct resp_command *command = args ? call->conn->edge->find_command(args[0]) : NULL;
+    const struct resp_command *command =
+        args ? resp_peer(call->conn->edge)->find_command(args[0]) : NULL;
     struct slice name;
 
     if (!command || command->join == JOIN_ONE || count < 2 ||
@@ -164,7 +165,7 @@ static bool run_put_soon(struct resp_call *call, const struct resp_run *run, str
 enum resp_verdict resp_run_ask_draft(struct resp_call *call, struct resp_run *run)
 {
     const struct run_key *key = &run->keys[run->asked];
-    struct buffer *text = &call->slot->text, steps;
+    struct buffer *text = &call->slot->base.text, steps;
     bool is_good;
 
     buffer_init(&steps, VALUE_SIZE_MAX);
@@ -192,7 +193,7 @@ enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *r
     for (uint32_t i = 0; i < count && is_good; i++) {
         if (is_failed)
             run->keys[i].steps.size = 0;
-        is_good = resp_run_put_part(call, run, &run->keys[i], &call->slot->text);
+        is_good = resp_run_put_part(call, run, &run->keys[i], &call->slot->base.text);
     }
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");

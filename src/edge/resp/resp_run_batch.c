@@ -30,7 +30,7 @@ static bool joined_may(const struct resp_call *first, const struct resp_run *run
            !first->resp->token && !first->resp->track && run->joined < JOINED_MAX &&
            run->rewinds == 0 && run->key_count < JOINED_KEYS &&
            first->conn->ring.tail == first->number + run->joined + 1 &&
-           first->conn->phase != PHASE_CLOSED && edge_conn_has_room(first->conn);
+           first->conn->phase != PHASE_CLOSED && edge_conn_has_capacity(first->conn);
 }
 
 /* Takes the next command of the input, if it is such a script. */
@@ -44,18 +44,19 @@ static bool joined_add(struct resp_call *first, struct resp_run *run, run_reader
     struct resp_call next = *first;
     struct script_input input;
 
-    if (bytes.size == 0 || resp_parse(&parser, bytes, &bounds, conn->edge->args) != STATUS_OK ||
+    if (bytes.size == 0 ||
+        resp_parse(&parser, bytes, &bounds, resp_peer(conn->edge)->args) != STATUS_OK ||
         parser.count == 0 || parser.at > conn->edge->config.value_max)
         return false;
-    next.command = conn->edge->find_command(conn->edge->args[0]);
+    next.command = resp_peer(conn->edge)->find_command(resp_peer(conn->edge)->args[0]);
     if (!next.command || next.command->build != first->command->build ||
         next.command->scope != SCOPE_WRITE)
         return false;
     resp_args_at(&next, parser.count);
     if (!take(&next, &input) || input.key_count == 1 ||
-        !(next.slot = edge_ring_push(&conn->ring, &next.number)))
+        !(next.slot = (struct resp_slot *)edge_ring_push(&conn->ring, &next.number)))
         return false;
-    first->slot = edge_ring_at(&conn->ring, first->number); /* they move */
+    first->slot = resp_slot_at(&conn->ring, first->number); /* they move */
     next.slot->resp = (struct edge_resp_work){
         .command = next.command, .at = conn->start, .is_run = true, .place = ++run->joined};
     next.slot->asked = conn->now;

@@ -25,8 +25,8 @@ static struct slice scan_prefix(struct slice pattern)
 static struct edge_cursor *scan_recall(struct edge *edge, int64_t number)
 {
     for (unsigned i = 0; i < RESP_CURSORS_MAX && number != 0; i++)
-        if (edge->cursors[i].number == (uint64_t)number)
-            return &edge->cursors[i];
+        if (resp_peer(edge)->cursors[i].number == (uint64_t)number)
+            return &resp_peer(edge)->cursors[i];
     return NULL;
 }
 
@@ -37,19 +37,20 @@ static unsigned scan_spareness(const struct edge *edge, const struct edge_cursor
     unsigned held = 0;
 
     for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
-        held += edge->cursors[i].client == cursor->client;
+        held += resp_peer(edge)->cursors[i].client == cursor->client;
     return 2u * cursor->is_spent + (held > CURSORS_SHARE);
 }
 
 /* A free place, or the oldest of those that are missed least. */
 static struct edge_cursor *scan_place(struct edge *edge)
 {
-    struct edge_cursor *best = edge->cursors;
+    struct edge_cursor *best = resp_peer(edge)->cursors;
     unsigned most = 0;
 
-    if (edge->cursor_count < RESP_CURSORS_MAX)
-        return &edge->cursors[edge->cursor_count];
-    for (struct edge_cursor *at = edge->cursors; at < edge->cursors + RESP_CURSORS_MAX; at++) {
+    if (resp_peer(edge)->cursor_count < RESP_CURSORS_MAX)
+        return &resp_peer(edge)->cursors[resp_peer(edge)->cursor_count];
+    for (struct edge_cursor *at = resp_peer(edge)->cursors;
+         at < resp_peer(edge)->cursors + RESP_CURSORS_MAX; at++) {
         unsigned spareness = scan_spareness(edge, at);
 
         if (spareness > most || (spareness == most && at->turn < best->turn)) {
@@ -70,7 +71,7 @@ static uint64_t scan_remember(const struct resp_call *call, struct slice key)
     cursor->key.max = KEY_SIZE_MAX;
     cursor->number = prng_next(&edge->prng) >> 11 | 1; /* 53 bits: some clients know no more */
     cursor->client = call->resp->number;
-    cursor->turn = edge->cursor_count++;
+    cursor->turn = resp_peer(edge)->cursor_count++;
     cursor->is_spent = false;
     return buffer_append(&cursor->key, key.data, key.size) ? cursor->number : 0;
 }
@@ -176,7 +177,7 @@ static bool scan_take(struct resp_call *call, const struct scan_wish *wish,
                       const struct result *result)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct edge_out out;
     struct glob pattern;
     bool is_good;
@@ -222,7 +223,7 @@ RESP_RENDER(resp_scanned)
         return RESP_FAULT;
     if (work->step == 0 && !scan_take(call, &wish, result))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    if (work->step == 0 && call->slot->text.size > work->size)
+    if (work->step == 0 && call->slot->base.text.size > work->size)
         return RESP_OP;
     buffer_init(&more, EDGE_REPLY_MAX);
     edge_out_begin(&out, &more, 256);
@@ -231,7 +232,7 @@ RESP_RENDER(resp_scanned)
         resp_put_count(call->out, 2);
         resp_put_text(call->out, edge_text_number(number, (uint64_t)work->number));
         resp_put_count(call->out, work->last);
-        edge_put(call->out, call->slot->text.data, work->size);
+        edge_put(call->out, call->slot->base.text.data, work->size);
         edge_put(call->out, more.data, more.size);
     }
     buffer_close(&more);
@@ -241,7 +242,7 @@ RESP_RENDER(resp_scanned)
 /* Where the next page of a walk begins stands behind what is gathered of its answer. */
 static struct slice scan_after(const struct resp_call *call)
 {
-    const struct buffer *text = &call->slot->text;
+    const struct buffer *text = &call->slot->base.text;
     size_t size = call->slot->resp.size;
 
     return call->slot->resp.step > 0 ? slice_of(text->data + size, text->size - size) : SLICE_NONE;
@@ -251,8 +252,8 @@ static enum resp_verdict scan_onward(struct resp_call *call, const struct result
 {
     struct slice last = result->list.items[result->list.item_count - 1].key;
 
-    call->slot->resp.size = call->slot->text.size;
-    if (!buffer_append(&call->slot->text, last.data, last.size))
+    call->slot->resp.size = call->slot->base.text.size;
+    if (!buffer_append(&call->slot->base.text, last.data, last.size))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     return RESP_OP;
 }
@@ -263,7 +264,7 @@ RESP_BUILD(resp_keys_build)
 
     if (!scan_read(call, &wish))
         return RESP_FAULT;
-    call->slot->text.max = EDGE_REPLY_MAX + KEY_SIZE_MAX;
+    call->slot->base.text.max = EDGE_REPLY_MAX + KEY_SIZE_MAX;
     call->op->list.after = scan_after(call);
     return scan_build(call, &wish, LIST_LIMIT_MAX);
 }
@@ -272,7 +273,7 @@ RESP_BUILD(resp_keys_build)
 RESP_RENDER(resp_keys)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct glob pattern;
     struct scan_wish wish;
     struct edge_out out;
@@ -320,7 +321,7 @@ RESP_RENDER(resp_size)
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     call->slot->resp.number += result->list.item_count;
-    call->slot->text.size = 0;
+    call->slot->base.text.size = 0;
     if (result->list.is_truncated && result->list.item_count > 0)
         return scan_onward(call, result);
     resp_put_number(call->out, call->slot->resp.number);

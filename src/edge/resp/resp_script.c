@@ -21,9 +21,9 @@ static void script_hex(const uint8_t sha[SHA1_SIZE], char text[2 * SHA1_SIZE + 1
 
 static struct edge_script *script_named(struct edge *edge, struct slice name)
 {
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < edge->script_next; i++)
-        if (edge->scripts[i].text && resp_is_word(name, edge->scripts[i].sha))
-            return &edge->scripts[i];
+    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < resp_peer(edge)->script_next; i++)
+        if (resp_peer(edge)->scripts[i].text && resp_is_word(name, resp_peer(edge)->scripts[i].sha))
+            return &resp_peer(edge)->scripts[i];
     return NULL;
 }
 
@@ -31,19 +31,19 @@ static void script_evict(struct edge *edge, struct edge_script *script)
 {
     if (!script->text)
         return;
-    edge->script_bytes -= script->text->size;
+    resp_peer(edge)->script_bytes -= script->text->size;
     edge_hold(edge, script->text->size, 0);
     blob_drop(&script->text);
 }
 
 static struct edge_script *script_largest(struct edge *edge)
 {
-    struct edge_script *largest = edge->scripts;
+    struct edge_script *largest = resp_peer(edge)->scripts;
 
     for (unsigned i = 1; i < RESP_SCRIPTS_MAX; i++)
-        if (edge->scripts[i].text &&
-            (!largest->text || edge->scripts[i].text->size > largest->text->size))
-            largest = &edge->scripts[i];
+        if (resp_peer(edge)->scripts[i].text &&
+            (!largest->text || resp_peer(edge)->scripts[i].text->size > largest->text->size))
+            largest = &resp_peer(edge)->scripts[i];
     return largest;
 }
 
@@ -51,30 +51,33 @@ static struct edge_script *script_largest(struct edge *edge)
  * texts do not displace ordinary scripts. */
 static struct edge_script *script_learn(struct edge *edge, struct slice text)
 {
-    struct edge_script *place = &edge->scripts[edge->script_next % RESP_SCRIPTS_MAX];
+    struct edge_script *place =
+        &resp_peer(edge)->scripts[resp_peer(edge)->script_next % RESP_SCRIPTS_MAX];
     uint8_t sha[SHA1_SIZE];
 
-    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < edge->script_next; i++)
-        if (edge->scripts[i].text && slice_equal(blob_slice(edge->scripts[i].text), text))
-            return &edge->scripts[i];
+    for (unsigned i = 0; i < RESP_SCRIPTS_MAX && i < resp_peer(edge)->script_next; i++)
+        if (resp_peer(edge)->scripts[i].text &&
+            slice_equal(blob_slice(resp_peer(edge)->scripts[i].text), text))
+            return &resp_peer(edge)->scripts[i];
     script_evict(edge, place);
-    while (edge->script_bytes > 0 && edge->script_bytes + text.size > TEXTS_MAX)
+    while (resp_peer(edge)->script_bytes > 0 &&
+           resp_peer(edge)->script_bytes + text.size > TEXTS_MAX)
         script_evict(edge, script_largest(edge));
     *place = (struct edge_script){.text = blob_copy(text)};
-    edge->script_bytes += text.size;
+    resp_peer(edge)->script_bytes += text.size;
     edge_hold(edge, 0, text.size);
     hash_sha1(text, sha);
     script_hex(sha, place->sha);
-    edge->script_next++;
+    resp_peer(edge)->script_next++;
     return place;
 }
 
 void resp_scripts_close(struct edge *edge)
 {
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
-        script_evict(edge, &edge->scripts[i]);
-    script_texts_delete(edge->texts);
-    edge->texts = NULL;
+        script_evict(edge, &resp_peer(edge)->scripts[i]);
+    script_texts_delete(resp_peer(edge)->texts);
+    resp_peer(edge)->texts = NULL;
 }
 
 /* Compiles a text without running it, and caches it if it is valid. */
@@ -112,7 +115,7 @@ RESP_RENDER(resp_script)
             return resp_fault(call, PROBLEM_BAD_REQUEST,
                               "SCRIPT FLUSH only support SYNC|ASYNC option");
         resp_scripts_close(edge);
-        edge->script_next = 0;
+        resp_peer(edge)->script_next = 0;
         EDGE_PUT(call->out, "+OK\r\n");
     } else {
         return resp_no_word(call);
@@ -156,7 +159,8 @@ bool resp_script_input(struct resp_call *call, struct script_input *input)
 static bool script_put(struct resp_call *call, const struct script_input *input,
                        struct buffer *text)
 {
-    struct slice *args = call->conn->edge->args; /* the text takes the place of the number */
+    struct slice *args =
+        resp_peer(call->conn->edge)->args; /* the text takes the place of the number */
     bool is_good;
 
     args[2] = input->text;
@@ -166,7 +170,7 @@ static bool script_put(struct resp_call *call, const struct script_input *input,
 
 RESP_BUILD(resp_eval)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct script_input input = {.is_resp3 = call->resp->is_resp3};
 
     if (call->slot->resp.is_run)

@@ -62,7 +62,6 @@ RESP_BUILD(resp_select_build)
 /* PRECONDITION, CONFLICT: there are settings or keys, and it stays as it is. */
 RESP_RENDER(resp_select)
 {
-    struct edge_call check = {.slot = call->slot, .fault = call->fault};
     struct slice ns;
     char text[NS_SIZE_MAX + 1];
     int64_t number;
@@ -75,13 +74,12 @@ RESP_RENDER(resp_select)
         result->status != STATUS_CONFLICT)
         return resp_fault(call, PROBLEM_NOT_READY, "-LOADING the database cannot be created yet: ",
                           status_text(result->status));
-    if (!buffer_reserve(&call->slot->text, NS_SIZE_MAX))
-        return resp_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    if (!edge_path_ns(&check, select_name(call, text), &ns))
+    ns = select_name(call, text);
+    if (!edge_ns_check(call->fault, ns))
         return RESP_FAULT;
     memcpy(call->resp->ns, ns.data, ns.size);
     call->resp->ns_size = (uint8_t)ns.size;
-    call->conn->is_database_uncreated = !result && select_is_new(call, ns, &number);
+    call->resp->is_database_uncreated = !result && select_is_new(call, ns, &number);
     if (call->resp->track)
         return RESP_OP; /* of the keys there */
     EDGE_PUT(call->out, "+OK\r\n");
@@ -104,7 +102,7 @@ bool resp_is_early(struct resp_call *call)
     else if (config->awaited && config->awaited(config->context, ns))
         (void)resp_fault(call, PROBLEM_NOT_READY,
                          "-LOADING the database is being created: try again in a moment");
-    else if (call->conn->is_database_uncreated && command->scope == SCOPE_WRITE &&
+    else if (call->resp->is_database_uncreated && command->scope == SCOPE_WRITE &&
              !slice_equal(ns, slice_text(config->resp_ns)) && !config->ordered(config->context, ns))
         (void)resp_fault(call, PROBLEM_CONFLICT,
                          "the database has not been created, because it was selected with a "

@@ -3,26 +3,6 @@
 #include <strings.h>
 #include "resp_track.h"
 
-struct resp *resp_new(struct edge_conn *conn)
-{
-    struct edge *edge = conn->edge;
-    struct resp *resp;
-
-    if (!edge->args) /* the first client that speaks it */
-        edge->args = calloc(edge->config.args_max, sizeof *edge->args);
-    resp = edge->args ? calloc(1, sizeof *resp) : NULL;
-    if (!resp)
-        return NULL;
-    resp->conn = conn;
-    resp->born = conn->now;
-    list_init(&resp->in_redis);
-    list_push_back(&edge->redis, &resp->in_redis);
-    resp->ns_size = (uint8_t)strlen(edge->config.resp_ns);
-    memcpy(resp->ns, edge->config.resp_ns, resp->ns_size);
-    resp->number = ++edge->resp_clients;
-    return resp;
-}
-
 /* HELP is what the table says of a command. */
 static enum resp_verdict self_help(struct resp_call *call, const char *name)
 {
@@ -94,7 +74,8 @@ RESP_RENDER(resp_quit)
  */
 static bool self_auth(struct resp_call *call, struct slice user, struct slice text)
 {
-    bool is_open = !edge_auth_is_asked(&call->conn->edge->config) && !resp_is_stranger(call->conn);
+    bool is_open =
+        !edge_auth_is_required(&call->conn->edge->config) && !resp_is_stranger(call->conn);
 
     if ((is_open && resp_is_word(user, "default")) || resp_show(call->conn, text))
         return true;
@@ -178,7 +159,11 @@ RESP_RENDER(resp_cluster)
 /* Seconds since 1970, and the microseconds of this one. */
 RESP_RENDER(resp_time)
 {
-    uint64_t wall_us = date_clock_next(&call->conn->edge->clock);
+    struct date_clock *clock = &resp_peer(call->conn->edge)->clock;
+    uint64_t wall_us;
+
+    clock->wall_us = call->conn->edge->wall_us;
+    wall_us = date_clock_next(clock);
     char number[EDGE_NUMBER_TEXT];
 
     (void)result;

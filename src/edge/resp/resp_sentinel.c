@@ -150,7 +150,7 @@ static void sentinel_put_master(struct resp_call *call, const struct result *res
     char run_id[RUN_ID_SIZE], count[EDGE_NUMBER_TEXT], quorum[EDGE_NUMBER_TEXT];
     struct sentinel_at at;
 
-    sentinel_split(&at, &call->resp->here);
+    sentinel_split(&at, &call->resp->base.local);
     sentinel_put(call, IS_MASTER,
                  (const struct slice[SHOWN_VALUES]){
                      [SHOWN_NAME] = name,
@@ -169,7 +169,7 @@ static void sentinel_address(struct resp_call *call, const struct result *result
     struct sentinel_at at;
 
     (void)result;
-    sentinel_split(&at, &call->resp->here);
+    sentinel_split(&at, &call->resp->base.local);
     resp_put_count(call->out, 2);
     resp_put_bulk(call->out, at.host);
     resp_put_bulk(call->out, at.port);
@@ -195,7 +195,7 @@ static void sentinel_put_others(struct resp_call *call, const struct result *res
     struct sentinel_at master, at;
     struct address address;
 
-    sentinel_split(&master, &call->resp->here);
+    sentinel_split(&master, &call->resp->base.local);
     resp_put_count(call->out, sentinel_count(result));
     for (uint32_t i = 0; result && i < result->view.member_count; i++) {
         char run_id[RUN_ID_SIZE];
@@ -275,7 +275,7 @@ RESP_BUILD(resp_sentinel_build)
     if (call->count != word->count)
         return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for 'sentinel|",
                           word->word, "' command");
-    if (call->resp->here.family == 0)
+    if (call->resp->base.local.family == 0)
         return resp_fault(
             call, PROBLEM_BAD_REQUEST,
             "this peer cannot report its IP address as the master's: connect to it over TCP");

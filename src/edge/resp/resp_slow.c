@@ -42,23 +42,23 @@ void resp_slow_note(struct resp_call *call)
 {
     struct edge *edge = call->conn->edge;
     uint64_t took = call->conn->now - call->slot->asked;
-    struct edge_slow *slow = &edge->slow[edge->slow_count % RESP_SLOW_MAX];
+    struct edge_slow *slow = &resp_peer(edge)->slow[resp_peer(edge)->slow_count % RESP_SLOW_MAX];
     char from[ADDRESS_TEXT_MAX] = "";
     struct edge_out out;
 
-    if (call->slot->asked == 0 || edge->slow_us < 0 || took < (uint64_t)edge->slow_us ||
-        call->slot->is_patient)
+    if (call->slot->asked == 0 || resp_peer(edge)->slow_us < 0 ||
+        took < (uint64_t)resp_peer(edge)->slow_us || call->slot->is_patient)
         return;
     resp_args(call);
     buffer_clear(&slow->text, 0);
     slow->text.max = SLOW_ARGS * (SLOW_TEXT + 128) + EDGE_HEAD_MAX;
-    slow->number = edge->slow_count++;
+    slow->number = resp_peer(edge)->slow_count++;
     slow->wall_ms = edge->wall_ms;
     slow->took_us = took;
     edge_out_begin(&out, &slow->text, 256);
     slow_put_args(&out, call);
-    if (call->resp->from.family != 0)
-        (void)address_format(&call->resp->from, from);
+    if (call->resp->base.remote.family != 0)
+        (void)address_format(&call->resp->base.remote, from);
     resp_put_text(&out, from);
     resp_put_text(&out, call->resp->name ? call->resp->name : "");
     (void)edge_out_end(&out, 0);
@@ -67,17 +67,17 @@ void resp_slow_note(struct resp_call *call)
 void resp_slow_close(struct edge *edge)
 {
     for (size_t i = 0; i < RESP_SLOW_MAX; i++)
-        buffer_close(&edge->slow[i].text);
-    edge->slow_from = edge->slow_count;
+        buffer_close(&resp_peer(edge)->slow[i].text);
+    resp_peer(edge)->slow_from = resp_peer(edge)->slow_count;
 }
 
 /* --- SLOWLOG GET [count] | LEN | RESET */
 
 static uint64_t slow_left(const struct edge *edge)
 {
-    uint64_t count = edge->slow_count - edge->slow_from;
+    uint64_t count = resp_peer(edge)->slow_count - resp_peer(edge)->slow_from;
 
-    return count < edge->slow_max ? count : edge->slow_max;
+    return count < resp_peer(edge)->slow_max ? count : resp_peer(edge)->slow_max;
 }
 
 static enum resp_verdict slow_get(struct resp_call *call)
@@ -92,7 +92,8 @@ static enum resp_verdict slow_get(struct resp_call *call)
         count = (uint64_t)wanted;
     resp_put_count(call->out, count);
     for (uint64_t i = 1; i <= count; i++) {
-        const struct edge_slow *slow = &edge->slow[(edge->slow_count - i) % RESP_SLOW_MAX];
+        const struct edge_slow *slow =
+            &resp_peer(edge)->slow[(resp_peer(edge)->slow_count - i) % RESP_SLOW_MAX];
 
         resp_put_count(call->out, 6);
         resp_put_number(call->out, (int64_t)slow->number);

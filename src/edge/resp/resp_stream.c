@@ -100,7 +100,7 @@ static enum resp_verdict stream_ask_ends(struct resp_call *call, const struct st
 static enum resp_verdict stream_learn(struct resp_call *call, const struct stream_ask *ask,
                                       const struct slice *reply)
 {
-    struct buffer before = call->slot->echo; /* the arguments may be stored in it */
+    struct buffer before = call->slot->base.body; /* the arguments may be stored in it */
     bool is_good;
 
     for (uint32_t at = ask->first + ask->keys; at < call->count; at++) {
@@ -113,11 +113,11 @@ static enum resp_verdict stream_learn(struct resp_call *call, const struct strea
             edge_put(call->out, reply->data, reply->size);
             return RESP_DONE;
         }
-        call->conn->edge->args[at] =
+        resp_peer(call->conn->edge)->args[at] =
             slice_of(line + 1, reply->size - 3 - (size_t)(line - reply->data));
         reply++;
     }
-    buffer_init(&call->slot->echo, RESP_COMMAND_MAX);
+    buffer_init(&call->slot->base.body, RESP_COMMAND_MAX);
     is_good = resp_keep(call);
     buffer_close(&before);
     resp_group_close(call->resp);
@@ -129,7 +129,7 @@ static enum resp_verdict stream_learn(struct resp_call *call, const struct strea
 static enum resp_verdict stream_ask_owner(struct resp_call *call, const struct slice *args,
                                           uint32_t count)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
 
     if (!resp_key(call, args[1]))
         return RESP_FAULT;
@@ -178,8 +178,8 @@ RESP_BUILD(resp_xread)
         if (!run || !resp_wait_read(call, run))
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     }
-    buffer_clear(&call->slot->text, EDGE_KEEP_MAX);
-    call->slot->text.max = VALUE_SIZE_MAX;
+    buffer_clear(&call->slot->base.text, EDGE_KEEP_MAX);
+    call->slot->base.text.max = VALUE_SIZE_MAX;
     if (run->asked == RUN_WAIT)
         return resp_wait_ask(call, run, false);
     if (stream_ask_one(call, &ask) != RESP_OP)

@@ -53,7 +53,7 @@ const struct resp_command *resp_command_find(struct slice name)
 
 void resp_count(struct edge *edge, const struct resp_command *command)
 {
-    edge->resp_counts[command - RESP_COMMANDS]++;
+    resp_peer(edge)->resp_counts[command - RESP_COMMANDS]++;
 }
 
 void resp_counts_put(struct edge_out *out, const struct edge *edge)
@@ -64,7 +64,7 @@ void resp_counts_put(struct edge_out *out, const struct edge *edge)
         EDGE_PUT(out, "gossamer_resp_commands_total{command=\"");
         edge_put_text(out, RESP_COMMANDS[i].name);
         EDGE_PUT(out, "\"} ");
-        edge_put_number(out, edge->resp_counts[i]);
+        edge_put_number(out, resp_peer(edge)->resp_counts[i]);
         EDGE_PUT(out, "\n");
     }
 }

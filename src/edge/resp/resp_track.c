@@ -148,7 +148,7 @@ static void track_say(struct edge_conn *conn, struct slice name)
     uint8_t room[KEY_SIZE_MAX];
     struct edge_out out;
 
-    if (!edge_conn_say(conn, &out, name.size + 64))
+    if (!edge_push_begin(conn, &out, name.size + 64))
         return;
     EDGE_PUT(&out, ">2\r\n$10\r\ninvalidate\r\n");
     if (name.size == 0) {
@@ -157,7 +157,7 @@ static void track_say(struct edge_conn *conn, struct slice name)
         EDGE_PUT(&out, "*1\r\n");
         resp_put_bulk(&out, keyname_key(name, room));
     }
-    edge_conn_said(conn, &out);
+    edge_push_end(conn, &out);
 }
 
 /* Tells whether an answer that comes may be of before the change. */
@@ -165,12 +165,12 @@ static bool track_is_read(const struct edge_conn *conn, struct slice name)
 {
     uint64_t key = hash_xxh64(0, name.data, name.size);
 
-    if (conn->resp->multi != MULTI_NONE)
+    if (resp_of(conn)->multi != MULTI_NONE)
         return true;
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
-        const struct edge_slot *slot = edge_ring_at(&conn->ring, i);
+        const struct resp_slot *slot = resp_slot_at(&conn->ring, i);
 
-        if ((slot->state == SLOT_OPEN || slot->resp.is_due) && !slot->resp.is_write &&
+        if ((slot->base.state == SLOT_OPEN || slot->resp.is_due) && !slot->resp.is_write &&
             (name.size == 0 || slot->resp.key == key || slot->resp.key == 0))
             return true;
     }
@@ -191,7 +191,7 @@ static bool track_wants(struct resp_track *track, struct slice name)
 
 void resp_track_hear(struct edge_conn *conn, struct slice name)
 {
-    struct resp_track *track = conn->resp->track;
+    struct resp_track *track = resp_of(conn)->track;
     uint8_t head[6];
     struct writer out = writer_over(head, sizeof head);
 
@@ -214,16 +214,16 @@ void resp_track_hear(struct edge_conn *conn, struct slice name)
     write_u16(&out, (uint16_t)name.size);
     if (!buffer_append(&track->late, head, sizeof head) ||
         !buffer_append(&track->late, name.data, name.size))
-        edge_conn_cut(conn); /* rather than that it goes by what is old */
+        edge_conn_abort(conn); /* rather than that it goes by what is old */
 }
 
 void resp_track_late(struct edge_conn *conn)
 {
-    struct resp_track *track = conn->resp->track;
+    struct resp_track *track = resp_of(conn)->track;
     struct reader in = reader_over(slice_of(track->late.data, track->late.size));
     size_t done = 0;
 
-    while (reader_left(&in) > 0 && conn->resp->multi == MULTI_NONE &&
+    while (reader_left(&in) > 0 && resp_of(conn)->multi == MULTI_NONE &&
            (int32_t)(conn->ring.head - read_u32(&in)) >= 0) {
         track_say(conn, read_slice(&in, read_u16(&in)));
         done = in.at;
@@ -319,7 +319,7 @@ static bool track_is_sound(struct resp_call *call, const struct resp_track *trac
 
 enum resp_verdict resp_track_ask(struct resp_call *call, struct slice ns, bool is_on)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     uint8_t size[4] = {0, 0, 0, (uint8_t)ns.size};
 
     text->size = 0;
@@ -371,9 +371,9 @@ enum resp_verdict resp_tracked(struct resp_call *call, const struct result *resu
         resp_track_close(call->resp);
         return resp_refused(call, result);
     }
-    if (result->is_more && !call->conn->is_listener) {
-        call->conn->is_listener = true;
-        call->conn->edge->listeners++;
+    if (result->is_more && !call->conn->is_subscriber) {
+        call->conn->is_subscriber = true;
+        call->conn->edge->subscribers++;
     }
     EDGE_PUT(call->out, "+OK\r\n");
     return RESP_DONE;

@@ -28,7 +28,7 @@ RESP_BUILD(resp_add)
 {
     int64_t number = 1;
 
-    call->slot->text.size = 0; /* it may be asked again */
+    call->slot->base.text.size = 0; /* it may be asked again */
     if (!resp_key(call, call->args[1]) ||
         (call->count == 3 && !resp_number(call, call->args[2], &number)) ||
         !resp_amount(call, number, call->command->name[0] == 'd'))
@@ -50,7 +50,7 @@ RESP_RENDER(resp_sum)
 
 RESP_BUILD(resp_hll_add)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
 
     if (!resp_key(call, call->args[1]))
         return RESP_FAULT;
@@ -94,7 +94,7 @@ RESP_RENDER(resp_estimate)
 
 bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
 
     if (text->size == 0 && !buffer_reserve(text, bytes.size + AMOUNT_SIZE)) {
         (void)resp_fault(call, PROBLEM_OVERLOADED, "no memory");
@@ -121,7 +121,7 @@ bool resp_element(struct resp_call *call, enum value_type collection, struct sli
     uint8_t room[2 * KEY_SIZE_MAX + 4];
     struct writer out = writer_over(room, sizeof room);
 
-    call->slot->text.size = 0; /* that of the step before */
+    call->slot->base.text.size = 0; /* that of the step before */
     if (!resp_key(call, call->args[1]) || !resp_name(call, name))
         return false;
     write_slice(&out, call->op->key);

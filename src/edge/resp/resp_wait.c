@@ -39,7 +39,7 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
 
 enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *run, bool takes)
 {
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     uint64_t left = run->until > call->conn->now ? run->until - call->conn->now : 0;
     bool is_good = true;
 
@@ -78,12 +78,12 @@ enum resp_verdict resp_wait_rest(struct resp_call *call, const struct resp_run *
     unsigned doublings = run->tries < REST_DOUBLINGS ? run->tries : REST_DOUBLINGS;
     uint64_t took = call->conn->now - run->begun;
     uint64_t most = (took / INSTANT_MS(1) + 1) << doublings;
-    bool is_good = nobody.name && resp_run_put_part(call, run, &nobody, &call->slot->text);
+    bool is_good = nobody.name && resp_run_put_part(call, run, &nobody, &call->slot->base.text);
 
     blob_drop(&nobody.name);
     if (!is_good)
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    resp_edit_ask(call, slice_of(call->slot->text.data, call->slot->text.size));
+    resp_edit_ask(call, slice_of(call->slot->base.text.data, call->slot->base.text.size));
     call->op->kv.update = UPDATE_TXN;
     call->op->kv.is_multi_row = true;
     call->op->wait_ms = (uint32_t)prng_below(&call->conn->edge->prng, most) + 1;
@@ -112,7 +112,7 @@ static bool take_group(struct resp_call *call, const struct resp_run *run)
 RESP_BUILD(resp_take)
 {
     struct resp_run *run = resp_run_of(call);
-    struct buffer *text = &call->slot->text;
+    struct buffer *text = &call->slot->base.text;
     struct slice args[2] = {slice_text(call->command->name + 1)};
 
     if (!resp_is_ordered(call))

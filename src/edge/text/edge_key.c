@@ -34,3 +34,50 @@ void edge_json_key(json_t *object, struct slice name)
     if (!edge_is_utf8(key))
         edge_json_put(object, "key_b64", key_told(key, edge_put_base64_padded));
 }
+
+static bool edge_is_ns_char(uint8_t c)
+{
+    return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9');
+}
+
+bool edge_ns_check(struct edge_fault *fault, struct slice raw)
+{
+    bool is_good = raw.size >= 1 && raw.size <= NS_SIZE_MAX;
+
+    if (raw.size && raw.data[0] == '_') {
+        edge_fault_set(fault, PROBLEM_FORBIDDEN, "namespaces that begin with _ are reserved", NULL);
+        return false;
+    }
+    for (size_t i = 0; is_good && i < raw.size; i++)
+        is_good = edge_is_ns_char(raw.data[i]) ||
+                  (i > 0 && (raw.data[i] == '.' || raw.data[i] == '_' || raw.data[i] == '-'));
+    if (!is_good) {
+        edge_fault_set(
+            fault, PROBLEM_BAD_REQUEST,
+            "a namespace name must be a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -",
+            NULL);
+        return false;
+    }
+    return true;
+}
+
+static const char *const EDGE_TYPES[TYPE_COUNT] = {
+    [0] = "value",
+    [TYPE_VALUE] = "value",
+    [TYPE_TOMBSTONE] = "tombstone",
+    [TYPE_SET] = "set",
+    [TYPE_MAP] = "map",
+    [TYPE_COUNTER] = "counter",
+    [TYPE_FLAG] = "flag",
+    [TYPE_REGISTER] = "register",
+    [TYPE_MVREGISTER] = "mvregister",
+    [TYPE_HLL] = "hll",
+    [TYPE_END] = "type that can expire",
+    [TYPE_TABLE] = "table",
+    [TYPE_REDIS] = "value of Redis clients",
+};
+
+const char *edge_type_text(unsigned type)
+{
+    return type < TYPE_COUNT && EDGE_TYPES[type] ? EDGE_TYPES[type] : "unknown";
+}

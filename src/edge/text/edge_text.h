@@ -23,6 +23,10 @@ bool edge_is_utf8(struct slice text);
 bool edge_path_takes(struct slice path, size_t *at, char letter);
 /* edge_key_check tells whether a key is text, as those in documents are; false: the fault. */
 bool edge_key_check(struct edge_fault *fault, struct slice key);
+/* edge_ns_check returns whether a client may use a namespace name. If not, it sets `fault`. */
+bool edge_ns_check(struct edge_fault *fault, struct slice raw);
+/* edge_type_text names a type: "counter"; "value" for bytes of /v1/kv. */
+const char *edge_type_text(unsigned type);
 
 /* --- edge_code.c */
 /* edge_base64_decode appends decoded base64url text to `text`; false when it is none. */

@@ -2,7 +2,7 @@
  * (docs/how-to/operate.md#several-peers-on-one-machine).
  *
  *                  peer 1            peer 2            peer 3
- *   http, resp, dns, proxy -------- one port, SO_REUSEPORT ----------------
+ *   clients, dns, proxy ----------- one port, SO_REUSEPORT ----------------
  *   http as well   DIR/peer-1/api.sock, ..               reaches this peer and no other
  *   mesh           7440              7441              7442
  *   storage.dir    DIR/peer-1        DIR/peer-2        DIR/peer-3
@@ -24,6 +24,7 @@
 
 #include "ensure.h"
 #include "host_setup.h"
+#include "net/host_bind.h"
 #include "net/host_socket.h"
 #include "storage/host_identity.h"
 #include "storage/host_keyring.h"
@@ -96,25 +97,22 @@ static bool host_peers_socket(const struct host_config *config, unsigned number,
 
 int host_peers_check(const struct host_config *config, struct host_log *log)
 {
-    static const enum host_setting_id ids[] = {SETTING_MESH_LISTEN,  SETTING_HTTP_LISTEN,
-                                               SETTING_RESP_LISTEN,  SETTING_DNS_LISTEN,
-                                               SETTING_PROXY_LISTEN, SETTING_PROXY_TLS_LISTEN};
     struct sockaddr_un socket;
 
-    for (unsigned i = 0; i < sizeof ids / sizeof ids[0]; i++) {
-        const struct host_value *value = &config->values[ids[i]];
+    for (enum host_setting_id id = 0; id < SETTING_COUNT; id++) {
+        const struct host_value *value = &config->values[id];
 
-        for (unsigned j = 0; j < value->count; j++) {
+        for (unsigned j = 0; host_bind_is_listen(id) && j < value->count; j++) {
             struct host_endpoint endpoint;
             char why[HOST_WHY_SIZE];
 
             if (host_endpoint_parse(value->items[j], &endpoint, why) &&
-                host_peers_has_ports(config, ids[i], &endpoint))
+                host_peers_has_ports(config, id, &endpoint))
                 continue;
-            host_log(log, LEVEL_ERROR, "%s: cannot use %s for %u peers: %s",
-                     host_setting(ids[i])->key, value->items[j], host_peers_size(config),
-                     ids[i] == SETTING_MESH_LISTEN ? "the peers need consecutive fixed ports"
-                                                   : "the peers need a fixed port to share");
+            host_log(log, LEVEL_ERROR, "%s: cannot use %s for %u peers: %s", host_setting(id)->key,
+                     value->items[j], host_peers_size(config),
+                     id == SETTING_MESH_LISTEN ? "the peers need consecutive fixed ports"
+                                               : "the peers need a fixed port to share");
             return HOST_EXIT_CONFIG;
         }
     }

@@ -17,11 +17,6 @@
 
 #define CHECKED_MAX 64u /* addresses compared with each other; no reason but a bound */
 
-static const enum host_setting_id check_listens[] = {
-    SETTING_MESH_LISTEN, SETTING_HTTP_LISTEN, SETTING_RESP_LISTEN,  SETTING_CONSUL_LISTEN,
-    SETTING_ETCD_LISTEN, SETTING_DNS_LISTEN,  SETTING_PROXY_LISTEN, SETTING_PROXY_TLS_LISTEN};
-#define LISTENS (sizeof check_listens / sizeof check_listens[0])
-
 /* A setting whose address is none of this machine's. The port is not tried: the peer itself may
  * have it. */
 static int host_check_addresses(const struct host_config *config, enum host_setting_id id,
@@ -29,7 +24,7 @@ static int host_check_addresses(const struct host_config *config, enum host_sett
 {
     const struct host_value *listen = &config->values[id];
 
-    for (unsigned i = 0; i < listen->count; i++) {
+    for (unsigned i = 0; host_bind_is_listen(id) && i < listen->count; i++) {
         struct host_endpoint endpoint;
         char why[HOST_WHY_SIZE];
         struct address bound;
@@ -63,8 +58,7 @@ static bool host_check_meets(const struct host_endpoint *a, const struct host_en
             memcmp(a->address.ip, any, size) == 0 || memcmp(b->address.ip, any, size) == 0);
 }
 
-/* Tells of addresses that two sockets of this peer would have to share. Several peers share all of
- * http.listen and resp.listen anyway. */
+/* Tells of addresses that two sockets of this peer would have to share. */
 static int host_check_twice(const struct host_config *config, struct host_log *log)
 {
     struct host_endpoint seen[CHECKED_MAX];
@@ -72,10 +66,11 @@ static int host_check_twice(const struct host_config *config, struct host_log *l
     unsigned count = 0;
     int exit = HOST_EXIT_OK;
 
-    for (unsigned k = 0; k < LISTENS; k++) {
-        const struct host_value *listen = &config->values[check_listens[k]];
+    for (enum host_setting_id id = 0; id < SETTING_COUNT; id++) {
+        const struct host_value *listen = &config->values[id];
 
-        for (unsigned i = 0; i < listen->count && count < CHECKED_MAX; i++) {
+        for (unsigned i = 0; host_bind_is_listen(id) && i < listen->count && count < CHECKED_MAX;
+             i++) {
             if (!host_endpoint_parse(listen->items[i], &seen[count], why))
                 continue;
             for (unsigned other = 0; other < count; other++)
@@ -83,7 +78,7 @@ static int host_check_twice(const struct host_config *config, struct host_log *l
                     host_log(log, LEVEL_ERROR,
                              "%s: cannot listen on %s: another listener of this peer uses the same "
                              "address",
-                             host_setting(check_listens[k])->key, listen->items[i]);
+                             host_setting(id)->key, listen->items[i]);
                     exit = HOST_EXIT_BIND;
                     break;
                 }
@@ -125,7 +120,7 @@ static int host_check_data(struct host *trial)
 int host_setup_check(struct host_config *config, struct host_log *log, bool is_start)
 {
     struct host *trial = calloc(1, sizeof *trial);
-    int exits[16] = {0}, exit = HOST_EXIT_OK;
+    int exits[16 + SETTING_COUNT] = {0}, exit = HOST_EXIT_OK;
     unsigned count = 0;
 
     if (!trial || !(trial->seeds = host_setup_seeds(config))) {
@@ -143,8 +138,8 @@ int host_setup_check(struct host_config *config, struct host_log *log, bool is_s
     exits[count++] = host_check_clients(trial);
     exits[count++] = host_setup_tls(trial);
     exits[count++] = host_setup_log(config, &trial->log);
-    for (unsigned i = 0; i < LISTENS; i++)
-        exits[count++] = host_check_addresses(config, check_listens[i], &trial->log);
+    for (enum host_setting_id id = 0; id < SETTING_COUNT; id++)
+        exits[count++] = host_check_addresses(config, id, &trial->log);
     exits[count++] = host_check_data(trial);
     if (!is_start && !host_services_check(trial))
         exits[count++] = HOST_EXIT_CONFIG;

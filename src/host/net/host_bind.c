@@ -14,11 +14,54 @@
 #define SOCKET_DEFAULT "/run/gossamer/api.sock"
 #define PORT_TRIES 16 /* a free TCP port may be taken for UDP: another one is drawn */
 
-bool host_bind_has_tls(const struct host_config *config, enum host_speech speech)
+bool host_bind_is_listen(enum host_setting_id id)
 {
-    if (speech == SPEECH_RESP && host_config_number(config, SETTING_RESP_TLS) == 0)
-        return false;
-    return host_config_text(config, SETTING_HTTP_TLS_CERT_FILE)[0] != 0;
+    const char *last = strstr(host_setting(id)->key, "listen");
+
+    return last && strcmp(last, "listen") == 0;
+}
+
+/* Returns the setting NAME.`part` of a listener, or -1 if it has none. */
+static int host_bind_setting(enum edge_listener_id listener, const char *part)
+{
+    char key[64];
+
+    snprintf(key, sizeof key, "%s.%s", edge_listener(listener)->name, part);
+    return host_setting_find(key);
+}
+
+static enum host_setting_id host_bind_listen_setting(enum edge_listener_id listener)
+{
+    int id = host_bind_setting(listener, "listen");
+
+    ensure(id >= 0);
+    return (enum host_setting_id)id;
+}
+
+/* Returns whether NAME.tls has this value. An unset or absent setting has neither. */
+static bool host_bind_tls_is(const struct host_config *config, enum edge_listener_id listener,
+                             bool value)
+{
+    int id = host_bind_setting(listener, "tls");
+
+    return id >= 0 && config->values[id].count > 0 && (config->values[id].number != 0) == value;
+}
+
+bool host_bind_has_tls(const struct host_config *config, enum edge_listener_id listener)
+{
+    return host_config_text(config, SETTING_HTTP_TLS_CERT_FILE)[0] != 0 &&
+           !host_bind_tls_is(config, listener, false);
+}
+
+const char *host_bind_url(const struct host_sockets *sockets, unsigned index,
+                          const struct host_config *config, char text[128])
+{
+    enum edge_listener_id listener = sockets->http_listener[index];
+    char scheme[32];
+
+    snprintf(scheme, sizeof scheme, "%s%s", edge_listener(listener)->scheme,
+             host_bind_has_tls(config, listener) ? "s" : "");
+    return host_bind_text(&sockets->http_at[index], scheme, text);
 }
 
 const char *host_bind_text(const struct host_endpoint *endpoint, const char *scheme, char text[128])
@@ -42,31 +85,24 @@ static struct host_endpoint host_bind_endpoint(const struct host_value *value, u
     return endpoint;
 }
 
-/* Settings by what is spoken at the addresses they list. */
-static const struct {
-    enum host_setting_id id;
-    const char *room;
-} host_rooms[] = {[SPEECH_HTTP] = {SETTING_HTTP_LISTEN, "http"},
-                  [SPEECH_RESP] = {SETTING_RESP_LISTEN, "resp"},
-                  [SPEECH_CONSUL] = {SETTING_CONSUL_LISTEN, "consul"},
-                  [SPEECH_ETCD] = {SETTING_ETCD_LISTEN, "etcd"}};
-#define ROOM_COUNT (sizeof host_rooms / sizeof host_rooms[0])
-
-const char *host_bind_room(enum host_speech speech)
-{
-    return host_rooms[speech].room;
-}
-
 /* Refuses to let clients in from beyond this machine without a token, or in the clear. */
-static int host_bind_guard(const struct host_config *config, enum host_speech speech,
+static int host_bind_guard(const struct host_config *config, enum edge_listener_id listener,
                            bool has_token, struct host_log *log)
 {
-    enum host_setting_id id = host_rooms[speech].id;
+    enum host_setting_id id = host_bind_listen_setting(listener);
     const struct host_value *listen = &config->values[id];
     const char *key = host_setting(id)->key;
     bool is_plain_allowed = host_config_number(config, SETTING_HTTP_ALLOW_PLAINTEXT) != 0;
-    bool has_tls = host_bind_has_tls(config, speech);
+    bool has_tls = host_bind_has_tls(config, listener);
+    char enable[64] = "";
 
+    if (!has_tls && host_bind_tls_is(config, listener, true)) {
+        host_log(log, LEVEL_ERROR, "%s.tls requires http.tls.cert_file and http.tls.key_file",
+                 edge_listener(listener)->name);
+        return HOST_EXIT_CONFIG;
+    }
+    if (host_bind_tls_is(config, listener, false))
+        snprintf(enable, sizeof enable, "%s.tls: true, ", edge_listener(listener)->name);
     for (unsigned i = 0; i < listen->count; i++) {
         struct host_endpoint endpoint = host_bind_endpoint(listen, i);
 
@@ -88,7 +124,7 @@ static int host_bind_guard(const struct host_config *config, enum host_speech sp
             host_log(log, LEVEL_ERROR,
                      "refused for safety: %s %s would accept remote connections without TLS. Set "
                      "%shttp.tls.cert_file and http.tls.key_file, or http.allow_plaintext: true",
-                     key, listen->items[i], speech == SPEECH_RESP ? "resp.tls: true, " : "");
+                     key, listen->items[i], enable);
             return HOST_EXIT_CONFIG;
         }
     }
@@ -161,11 +197,6 @@ int host_bind_check(const struct host_config *config, bool has_token, struct hos
             return HOST_EXIT_CONFIG;
         }
     }
-    if (host_config_number(config, SETTING_RESP_TLS) != 0 &&
-        !host_bind_has_tls(config, SPEECH_RESP)) {
-        host_log(log, LEVEL_ERROR, "resp.tls requires http.tls.cert_file and http.tls.key_file");
-        return HOST_EXIT_CONFIG;
-    }
     status = host_bind_check_mesh(config, log);
     if (status == HOST_EXIT_OK)
         status = host_bind_check_plain(config, SETTING_DNS_LISTEN, log);
@@ -175,8 +206,8 @@ int host_bind_check(const struct host_config *config, bool has_token, struct hos
         status = host_bind_check_plain(config, SETTING_PROXY_TLS_LISTEN, log);
     if (status == HOST_EXIT_OK)
         status = host_bind_check_dns(config, log);
-    for (unsigned i = 0; status == HOST_EXIT_OK && i < ROOM_COUNT; i++)
-        status = host_bind_guard(config, (enum host_speech)i, has_token, log);
+    for (unsigned i = 0; status == HOST_EXIT_OK && i < LISTENER_COUNT; i++)
+        status = host_bind_guard(config, (enum edge_listener_id)i, has_token, log);
     return status;
 }
 
@@ -313,9 +344,9 @@ static int host_bind_client(const struct host_config *config, struct host_endpoi
 
 /* The addresses of one setting for clients. */
 static int host_bind_clients(struct host_sockets *sockets, const struct host_config *config,
-                             enum host_speech speech, struct host_log *log)
+                             enum edge_listener_id listener, struct host_log *log)
 {
-    enum host_setting_id id = host_rooms[speech].id;
+    enum host_setting_id id = host_bind_listen_setting(listener);
     const struct host_value *listen = &config->values[id];
 
     for (unsigned i = 0; i < listen->count; i++) {
@@ -333,7 +364,7 @@ static int host_bind_clients(struct host_sockets *sockets, const struct host_con
             return host_bind_fail(sockets, log, host_setting(id)->key, listen->items[i]);
         sockets->http[sockets->http_count] = fd;
         sockets->http_is_unix[sockets->http_count] = is_unix;
-        sockets->http_speech[sockets->http_count] = speech;
+        sockets->http_listener[sockets->http_count] = listener;
         sockets->http_at[sockets->http_count++] = endpoint;
     }
     return HOST_EXIT_OK;
@@ -364,16 +395,11 @@ int host_bind_with(struct host_sockets *sockets, const struct host_config *confi
     status = host_bind_check_mesh(config, log);
     if (status == HOST_EXIT_OK)
         status = host_bind_mesh(sockets, config, log);
-    if (status == HOST_EXIT_OK)
-        status = host_bind_clients(sockets, config, SPEECH_HTTP, log);
-    if (status == HOST_EXIT_OK)
-        host_bind_paths(sockets, config, admin_path);
-    if (status == HOST_EXIT_OK)
-        status = host_bind_clients(sockets, config, SPEECH_RESP, log);
-    if (status == HOST_EXIT_OK)
-        status = host_bind_clients(sockets, config, SPEECH_CONSUL, log);
-    if (status == HOST_EXIT_OK)
-        status = host_bind_clients(sockets, config, SPEECH_ETCD, log);
+    for (unsigned i = 0; status == HOST_EXIT_OK && i < LISTENER_COUNT; i++) {
+        status = host_bind_clients(sockets, config, (enum edge_listener_id)i, log);
+        if (status == HOST_EXIT_OK && i == LISTENER_HTTP)
+            host_bind_paths(sockets, config, admin_path);
+    }
     if (status == HOST_EXIT_OK)
         status = host_bind_dns(sockets, config, log);
     if (status == HOST_EXIT_OK)

@@ -8,10 +8,7 @@
 #include "os/host_log.h"
 
 #define HOST_BIND_MAX 4u /* listeners of one kind; no reason but a bound */
-#define HOST_CLIENTS_MAX (4u * HOST_BIND_MAX + 2u) /* four protocols, and two implicit sockets */
-
-/* What is spoken at a listener for clients. */
-enum host_speech { SPEECH_HTTP, SPEECH_RESP, SPEECH_CONSUL, SPEECH_ETCD };
+#define HOST_CLIENTS_MAX (LISTENER_COUNT * HOST_BIND_MAX + 2u) /* and two implicit sockets */
 
 struct host_sockets {
     int udp[HOST_BIND_MAX], tcp[HOST_BIND_MAX]; /* of the mesh, in pairs on one port */
@@ -19,7 +16,7 @@ struct host_sockets {
     unsigned mesh_count;
     int http[HOST_CLIENTS_MAX]; /* of clients, those of http.listen first */
     bool http_is_unix[HOST_CLIENTS_MAX];
-    enum host_speech http_speech[HOST_CLIENTS_MAX];
+    enum edge_listener_id http_listener[HOST_CLIENTS_MAX];
     struct host_endpoint http_at[HOST_CLIENTS_MAX]; /* with the port that was bound */
     unsigned http_count;
     int dns_udp[HOST_BIND_MAX], dns_tcp[HOST_BIND_MAX]; /* in pairs on one port, too */
@@ -45,11 +42,14 @@ int host_bind_with(struct host_sockets *sockets, const struct host_config *confi
                    const char *admin_path, struct host_log *log);
 /* host_bind_close closes what nobody has taken over: set the counts to 0 when they are. */
 void host_bind_close(struct host_sockets *sockets);
-/* host_bind_has_tls returns whether the TCP listeners of a protocol use TLS: a certificate is
- * configured and, for Redis, resp.tls is set. Unix sockets never use TLS. */
-bool host_bind_has_tls(const struct host_config *config, enum host_speech speech);
-/* host_bind_room returns the first part of the setting that makes listeners of a kind: "http". */
-const char *host_bind_room(enum host_speech speech);
+/* host_bind_is_listen returns whether a setting lists addresses to listen on. */
+bool host_bind_is_listen(enum host_setting_id id);
+/* host_bind_has_tls returns whether the TCP sockets of a listener use TLS: a certificate is
+ * configured, and its setting NAME.tls is not false. Unix sockets never use TLS. */
+bool host_bind_has_tls(const struct host_config *config, enum edge_listener_id listener);
+/* host_bind_url writes the URL of a client socket into `text` (128 bytes) and returns it. */
+const char *host_bind_url(const struct host_sockets *sockets, unsigned index,
+                          const struct host_config *config, char text[128]);
 /* host_bind_text writes an endpoint for people into `text` (128 bytes) and returns it; `scheme` is
  * that of its URL. */
 const char *host_bind_text(const struct host_endpoint *endpoint, const char *scheme,

@@ -23,7 +23,7 @@
 #define REFLUSH_SIZE (64u << 10) /* bytes: after such an output more may be waiting in the edge */
 /* Bytes the kernel holds for a client that does not read them: its memory is for all of them. */
 #define UNSENT_MAX (128 << 10)
-/* Then the kernel asks whether a client is still there, as Redis has it do. */
+/* Seconds of silence before TCP keepalive probes a long-lived client. */
 #define SILENT_S 300
 
 /* --- tickets */
@@ -371,9 +371,9 @@ static void host_conn_take(struct host_conn *conn, struct slice bytes)
         host_conn_linger(conn); /* with what there is to say about it */
         return;
     }
-    if (conn->is_refused && host_tls_is_established(conn->tls)) {
+    if (conn->refusal && host_tls_is_established(conn->tls)) {
         if (host_conn_write(conn)) { /* the end of the handshake */
-            (void)host_tls_send(conn->tls, slice_text(HOST_RESP_FULL));
+            (void)host_tls_send(conn->tls, slice_text(conn->refusal));
             host_conn_linger(conn);
         }
         return;
@@ -504,33 +504,22 @@ void host_conn_expire(struct host_conn *conn)
     host_conn_touch(conn);
 }
 
-bool host_conn_uses_tls(const struct host *host, const struct host_http_listener *listener)
-{
-    return host->tls && !listener->is_unix && !listener->is_lane &&
-           host_bind_has_tls(host->config, listener->speech);
-}
-
 /* The two that know what the bytes mean; false without memory. Whoever may open a Unix socket may
  * do everything, and needs no TLS. */
 static bool host_conn_init(struct host_conn *conn, struct host *host,
                            const struct host_http_listener *listener, bool is_loopback)
 {
-    bool is_tls = host_conn_uses_tls(host, listener);
-
-    conn->tls = is_tls ? host_tls_conn_new(host->tls) : NULL;
-    if (is_tls && !conn->tls)
+    if (listener->has_tls)
+        conn->tls = host_tls_conn_new(host->tls, edge_listener(listener->id)->plaintext_error);
+    if (listener->has_tls && !conn->tls)
         return false;
-    conn->edge = edge_conn_new(host->edge, is_loopback, host->now);
+    conn->edge = edge_conn_new(host->edge, listener->id, is_loopback, host->now);
     if (conn->edge && listener->is_unix)
         edge_conn_trust(conn->edge);
-    if (conn->edge && listener->speech == SPEECH_CONSUL)
-        edge_conn_speak_consul(conn->edge);
-    if (conn->edge && listener->speech == SPEECH_ETCD)
-        edge_conn_speak_etcd(conn->edge);
-    return conn->edge && (listener->speech != SPEECH_RESP || edge_conn_speak_resp(conn->edge));
+    return conn->edge != NULL;
 }
 
-/* Tells a Redis client's connection which address of this machine it came to. */
+/* Reports both ends of the connection to the front end. */
 static void host_conn_reached(struct edge_conn *conn, int fd, const struct address *from)
 {
     struct sockaddr_storage name;
@@ -539,7 +528,7 @@ static void host_conn_reached(struct edge_conn *conn, int fd, const struct addre
     if (getsockname(fd, (struct sockaddr *)&name, &size) == 0) {
         struct address here = host_socket_from(&name);
 
-        edge_conn_reached(conn, &here, from);
+        edge_conn_set_addresses(conn, &here, from);
     }
 }
 
@@ -562,7 +551,7 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     }
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
-    if (listener->speech == SPEECH_RESP) { /* one that listens may be silent for ever */
+    if (edge_listener(listener->id)->is_long_lived) {
         setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &silent_s, sizeof silent_s);
         host_conn_reached(conn->edge, fd, from);
@@ -586,7 +575,7 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     host_conn_schedule(conn);
     conn->is_lane = listener->is_lane;
     conn->is_tls = conn->tls || listener->is_tls;
-    if (!conn->is_lane && listener->speech != SPEECH_RESP)
+    if (!conn->is_lane && edge_listener(listener->id)->routes)
         conn->door = listener;
     http->count += !conn->is_lane;
     return conn;

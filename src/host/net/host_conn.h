@@ -11,7 +11,6 @@
 #include "list.h"
 #include "pool.h"
 
-#define HOST_RESP_FULL "-ERR max number of clients reached\r\n" /* the text that Redis sends */
 #define HOST_TICKETS_MAX 8192u /* requests in work; a power of two: the low bits of a ticket */
 /* Requests that go through each stage together: enough for its code to pay its way into the
  * processor's cache, and few enough for what they touch to stay there. */
@@ -51,8 +50,8 @@ struct host_conn {
     unsigned slice_iteration; /* the loop iteration in which its script last ran */
     instant slice_began;      /* and since when */
     bool is_paused;           /* it gives out no ops until its deadline, which is due */
+    const char *refusal;      /* NULL, or the limit_error to send when the TLS handshake ends */
     bool is_tls;
-    bool is_refused;   /* a Redis client over the connection limit, until its TLS handshake ends */
     bool is_lane;      /* a stream of HTTP/2: its connection is counted */
     bool is_ended;     /* the client sends no more */
     bool is_lingering; /* we have said everything and only drain */
@@ -61,7 +60,8 @@ struct host_conn {
 struct host_http_listener {
     ev_io io;
     bool is_unix;
-    enum host_speech speech;
+    enum edge_listener_id id;
+    bool has_tls;         /* its clients start with a TLS handshake */
     bool is_lane, is_tls; /* for streams of HTTP/2, and whether those came through TLS */
 };
 
@@ -116,8 +116,6 @@ void host_conn_pump(struct host_conn *conn, bool is_refusing);
 void host_conn_flush(struct host_conn *conn);
 /* host_conn_expire does what is due at its deadline. */
 void host_conn_expire(struct host_conn *conn);
-/* host_conn_uses_tls returns whether the clients of a listener start with a TLS handshake. */
-bool host_conn_uses_tls(const struct host *host, const struct host_http_listener *listener);
 /* host_conn_deadline returns when the connection next times out, including its TLS handshake. */
 instant host_conn_deadline(const struct host_conn *conn);
 

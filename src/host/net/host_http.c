@@ -1,5 +1,5 @@
 /* host_http.c: the sockets of clients: who is let in, when, and what all of them do at the end of a
- * turn. The edge owns everything HTTP says, and Redis' protocol. */
+ * turn. The front end owns the protocols. */
 #include <errno.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -148,7 +148,7 @@ static void host_http_admit_guest(struct host_http *http, struct host_conn *conn
 {
     http->count--;
     list_push_back(&http->guests, &conn->in_guests);
-    edge_conn_crowd(conn->edge, why);
+    edge_conn_over_limit(conn->edge, why);
     if (conn->tls) /* the answer can only be sent over HTTP/1.1 */
         host_tls_refuse_h2(conn->tls);
     if (++http->guest_count > GUESTS_MAX)
@@ -162,6 +162,7 @@ static void host_http_take(struct host_http *http, int fd,
         "this address has reached the connection limit set by http.max_per_ip";
     bool is_greedy = host_origin_is_full(
         &http->origins, from, host_config_number(http->host->config, SETTING_HTTP_MAX_PER_IP));
+    const char *refusal = edge_listener(listener->id)->limit_error;
     bool is_full;
     struct host_conn *conn;
 
@@ -174,15 +175,15 @@ static void host_http_take(struct host_http *http, int fd,
         host_http_tell_crowd(http);
         is_full = !host_http_make_place(http);
     }
-    if (is_full && listener->speech == SPEECH_RESP && !host_conn_uses_tls(http->host, listener)) {
-        (void)host_sys_write(&http->host->metrics, fd, HOST_RESP_FULL, strlen(HOST_RESP_FULL));
+    if (is_full && refusal && !listener->has_tls) {
+        (void)host_sys_write(&http->host->metrics, fd, refusal, strlen(refusal));
         close(fd);
         return;
     }
     conn = host_conn_new(http, fd, listener, from);
     if (!conn)
         return;
-    conn->is_refused = is_full && listener->speech == SPEECH_RESP;
+    conn->refusal = is_full ? refusal : NULL;
     if (is_full)
         host_http_admit_guest(http, conn, is_greedy ? greedy : http->crowd);
     else
@@ -232,6 +233,7 @@ static void host_http_serve(void *context, int fd, const struct host_h2_client *
     struct host_http_listener door = *(const struct host_http_listener *)client->door;
 
     door.is_lane = true;
+    door.has_tls = false;
     door.is_tls = client->ssl != NULL;
     (void)host_conn_new(context, fd, &door, &client->from);
 }
@@ -398,7 +400,9 @@ struct host_http *host_http_open(struct host *host, const struct host_sockets *s
     http->listener_count = sockets->http_count;
     for (unsigned i = 0; i < http->listener_count; i++) {
         http->listeners[i].is_unix = sockets->http_is_unix[i];
-        http->listeners[i].speech = sockets->http_speech[i];
+        http->listeners[i].id = sockets->http_listener[i];
+        http->listeners[i].has_tls = host->tls && !sockets->http_is_unix[i] &&
+                                     host_bind_has_tls(host->config, sockets->http_listener[i]);
         ev_io_init(&http->listeners[i].io, host_http_on_accept, sockets->http[i], EV_READ);
         ev_set_priority(&http->listeners[i].io, HOST_PRIORITY_REST);
         http->listeners[i].io.data = http;

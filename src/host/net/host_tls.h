@@ -51,8 +51,9 @@ bool host_tls_has_changed(struct host_tls *tls);
 
 /* --- host_tls_conn.c: memory mode */
 
-/* host_tls_conn_new makes the server's side of a connection; NULL without memory. */
-struct host_tls_conn *host_tls_conn_new(struct host_tls *tls);
+/* host_tls_conn_new makes the server's side of a connection; NULL without memory. A client that
+ * omits the handshake gets `plaintext_error`, which is borrowed and may be NULL. */
+struct host_tls_conn *host_tls_conn_new(struct host_tls *tls, const char *plaintext_error);
 void host_tls_conn_delete(struct host_tls_conn *conn);
 /* host_tls_refuse_h2 limits ALPN to HTTP/1.1. Call it before the handshake. */
 void host_tls_refuse_h2(struct host_tls_conn *conn);

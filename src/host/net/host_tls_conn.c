@@ -7,6 +7,7 @@
 #include <sys/socket.h>
 
 #include "bytes.h"
+#include "edge.h"
 #include "host_tls_impl.h"
 
 #define RECORD_HANDSHAKE 22u    /* the first byte of every client that speaks TLS */
@@ -14,14 +15,10 @@
 #define OUTPUT_MAX (128u << 10) /* bytes: a piece, its seals, and whatever the handshake says */
 #define KEEP_MAX 1024u          /* bytes of room a quiet connection keeps */
 
-static const char not_tls[] = "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n"
-                              "Content-Type: text/plain\r\nContent-Length: 35\r\n\r\n"
-                              "This port speaks TLS: use https://\n";
-static const char not_tls_resp[] = "-ERR this port requires TLS: use rediss://\r\n";
-
 struct host_tls_conn {
     struct host_tls *tls;
     SSL *ssl;
+    const char *plaintext_error;
     struct buffer output;
     bool is_established; /* stays set during later handshake messages, such as a key update */
 };
@@ -53,7 +50,7 @@ BIO_METHOD *host_tls_out_method(void)
     return NULL;
 }
 
-struct host_tls_conn *host_tls_conn_new(struct host_tls *tls)
+struct host_tls_conn *host_tls_conn_new(struct host_tls *tls, const char *plaintext_error)
 {
     struct host_tls_conn *conn = calloc(1, sizeof *conn);
     BIO *out = BIO_new(tls->out);
@@ -66,6 +63,7 @@ struct host_tls_conn *host_tls_conn_new(struct host_tls *tls)
         return NULL;
     }
     conn->tls = tls;
+    conn->plaintext_error = plaintext_error;
     buffer_init(&conn->output, OUTPUT_MAX);
     BIO_set_data(out, conn);
     BIO_set_init(out, 1);
@@ -101,10 +99,8 @@ enum status host_tls_receive(struct host_tls_conn *conn, struct slice *bytes)
 
     if (!SSL_in_before(conn->ssl) || bytes->data[0] == RECORD_HANDSHAKE)
         in = BIO_new_mem_buf(bytes->data, (int)bytes->size);
-    else if (bytes->data[0] == '*') /* a Redis command */
-        (void)buffer_append(&conn->output, not_tls_resp, sizeof not_tls_resp - 1);
-    else
-        (void)buffer_append(&conn->output, not_tls, sizeof not_tls - 1);
+    else if (conn->plaintext_error)
+        (void)buffer_append(&conn->output, conn->plaintext_error, strlen(conn->plaintext_error));
     *bytes = slice_of(room, 0);
     if (!in)
         return STATUS_BAD;
@@ -188,6 +184,7 @@ SSL *host_tls_socket_new(const struct host_tls *tls, int fd)
 /* Translates the result of SSL_read_ex or SSL_write_ex into that of recv or send. */
 static ssize_t tls_result(SSL *ssl, int fd, int done, size_t size)
 {
+    const char *not_tls = edge_listener(LISTENER_HTTP)->plaintext_error;
     int error = done == 1 ? SSL_ERROR_NONE : SSL_get_error(ssl, done);
 
     if (error == SSL_ERROR_NONE)
@@ -195,7 +192,7 @@ static ssize_t tls_result(SSL *ssl, int fd, int done, size_t size)
     if (error == SSL_ERROR_ZERO_RETURN)
         return 0;
     if (ERR_GET_REASON(ERR_peek_error()) == SSL_R_HTTP_REQUEST)
-        (void)send(fd, not_tls, sizeof not_tls - 1, MSG_NOSIGNAL);
+        (void)send(fd, not_tls, strlen(not_tls), MSG_NOSIGNAL);
     errno = error == SSL_ERROR_WANT_READ || error == SSL_ERROR_WANT_WRITE ? EAGAIN : EPROTO;
     return -1;
 }

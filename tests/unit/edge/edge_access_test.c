@@ -155,8 +155,7 @@ static void reconnect(struct client *client, const struct caller *caller)
     char words[128];
 
     edge_conn_delete(client->conn);
-    client->conn = edge_conn_new(client->edge, true, 0);
-    assert_true(edge_conn_speak_resp(client->conn));
+    client->conn = edge_conn_new(client->edge, LISTENER_RESP, true, 0);
     (void)snprintf(words, sizeof words, "AUTH %s", secret_of(caller));
     assert_false(redis_ask(client, words));
     assert_int_equal(client_take(client)[0], caller->scopes ? '+' : '-');
@@ -196,7 +195,7 @@ static void attempt_check(struct attempt *attempt)
 {
     const struct caller *caller = attempt->caller;
     struct edge *edge = attempt->owner->client.edge;
-    unsigned notify = edge->notify = 0, scripts = edge->script_next;
+    unsigned notify = resp_peer(edge)->notify = 0, scripts = resp_peer(edge)->script_next;
     bool is_refused = attempt_run(attempt);
 
     if (!caller->scopes)
@@ -206,9 +205,10 @@ static void attempt_check(struct attempt *attempt)
     if (caller->scopes == TOKEN_ADMIN)
         EXPECT(attempt, !is_refused);
     if (!has_scope(caller, SCOPE_WRITE) || caller->prefix[0])
-        EXPECT(attempt, edge->notify == notify && edge->script_next >= scripts);
+        EXPECT(attempt,
+               resp_peer(edge)->notify == notify && resp_peer(edge)->script_next >= scripts);
     if (!has_scope(caller, SCOPE_WRITE) && !has_scope(caller, SCOPE_READ))
-        EXPECT(attempt, edge->script_next == scripts);
+        EXPECT(attempt, resp_peer(edge)->script_next == scripts);
 }
 
 /* Tries one command with all of the arguments that it may accept. */
@@ -317,8 +317,8 @@ TEST(test_H5_a_script_stops_when_its_token_ends)
 /* --- HTTP: the API, and the listeners for Consul and etcd */
 
 struct listener {
-    void (*speak)(struct edge_conn *conn); /* NULL: the API */
-    const char *open;                      /* patterns that need no token */
+    enum edge_listener_id id;
+    const char *open;    /* patterns that need no token */
     const char *reading; /* patterns that only read, although the method is POST */
 };
 
@@ -354,13 +354,11 @@ static void try_request(const struct listener *listener, const struct edge_route
 
         client_open_with(&client, NULL, tokens);
         client.edge->config.consul_ns = client.edge->config.etcd_ns = "strong";
-        if (listener->speak)
-            listener->speak(client.conn);
+        client_connect(&client, listener->id);
         (void)snprintf(request, sizeof request,
                        "%s HTTP/1.1\r\nHost: localhost\r\nAuthorization: %s%s\r\n"
                        "Content-Length: 2\r\n\r\n{}",
-                       line, listener->speak == edge_conn_speak_etcd ? "" : "Bearer ",
-                       secret_of(caller));
+                       line, listener->id == LISTENER_ETCD ? "" : "Bearer ", secret_of(caller));
         has_op = client_send(&client, request);
         reply = client_take(&client);
         is_refused = strncmp(reply, "HTTP/1.1 401", 12) == 0 || strstr(reply, "HTTP/1.1 403");
@@ -403,11 +401,11 @@ static void try_route(const struct listener *listener, const struct edge_route *
 TEST(test_H5_every_route_of_every_listener_with_every_token)
 {
     static const struct listener LISTENERS[] = {
-        {NULL, " /livez /readyz /version / /ui{file...} /problems /problems/{slug} /openapi.json ",
+        {LISTENER_HTTP,
+         " /livez /readyz /version / /ui{file...} /problems /problems/{slug} /openapi.json ",
          " /v1/batch "},
-        {edge_conn_speak_consul, "", ""},
-        {edge_conn_speak_etcd,
-         " /version /health /{api}/cluster/member/list /{api}/auth/authenticate ",
+        {LISTENER_CONSUL, "", ""},
+        {LISTENER_ETCD, " /version /health /{api}/cluster/member/list /{api}/auth/authenticate ",
          " /{api}/kv/range /{api}/watch /{api}/lease/timetolive /{api}/kv/lease/timetolive"
          " /{api}/lease/leases /{api}/kv/lease/leases /{api}/cluster/member/list"
          " /{api}/auth/authenticate /{api}/maintenance/status "}};
@@ -416,11 +414,10 @@ TEST(test_H5_every_route_of_every_listener_with_every_token)
     for (size_t i = 0; edge_route_at(i); i++)
         try_route(&LISTENERS[0], edge_route_at(i), tokens);
     for (size_t i = 1; i < COUNT_OF(LISTENERS); i++) {
-        struct edge_conn conn = {.site = NULL};
+        const struct edge_routes *routes = edge_listener(LISTENERS[i].id)->routes;
 
-        LISTENERS[i].speak(&conn);
-        for (size_t k = 0; k < conn.site->count; k++)
-            try_route(&LISTENERS[i], &conn.site->routes[k], tokens);
+        for (size_t k = 0; k < routes->count; k++)
+            try_route(&LISTENERS[i], &routes->routes[k], tokens);
     }
     tokens_delete(tokens);
 }
@@ -446,7 +443,7 @@ TEST(test_H5_stored_html_is_served_in_a_sandbox)
 
         client_open(&client, NULL);
         if (ROWS[i].is_consul)
-            edge_conn_speak_consul(client.conn);
+            client_connect(&client, LISTENER_CONSUL);
         assert_true(client_ask(&client, ROWS[i].line, ROWS[i].fields));
         client_reply(&client, &(struct result){.kind = client.op.kind,
                                                .types = 1u << TYPE_VALUE,

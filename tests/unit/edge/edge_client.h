@@ -46,12 +46,20 @@ static inline void client_open_with(struct client *client, const char *token,
     config.metrics[0] = &client->metrics;
     client->edge = edge_new(&config);
     edge_set_wall(client->edge, CLIENT_WALL_MS);
-    client->conn = edge_conn_new(client->edge, true, 0);
+    client->conn = edge_conn_new(client->edge, LISTENER_HTTP, true, 0);
 }
 
 static inline void client_open(struct client *client, const char *token)
 {
     client_open_with(client, token, NULL);
+}
+
+/* Replaces the connection by a new one to another listener. */
+static inline void client_connect(struct client *client, enum edge_listener_id id)
+{
+    edge_conn_delete(client->conn);
+    client->conn = edge_conn_new(client->edge, id, true, 0);
+    assert_non_null(client->conn);
 }
 
 static inline void client_close(struct client *client)

@@ -20,7 +20,7 @@ TEST(test_connections_are_counted)
     struct edge_conn *other;
 
     client_open(&client, NULL);
-    other = edge_conn_new(client.edge, false, 0);
+    other = edge_conn_new(client.edge, LISTENER_HTTP, false, 0);
     assert_int_equal(client.metrics.values[METRIC_HTTP_CONNECTIONS], 2);
     edge_conn_delete(other);
     assert_int_equal(client.metrics.values[METRIC_HTTP_CONNECTIONS], 1);

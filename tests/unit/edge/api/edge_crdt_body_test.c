@@ -176,10 +176,10 @@ TEST(test_refusals)
  * refused in the time it takes to read them. */
 TEST(test_long_lists_are_counted_before_they_are_compared)
 {
-    struct edge_slot slot = {0};
+    struct http_slot slot = {0};
     struct edge_fault fault;
     struct edge_call call = {.slot = &slot, .fault = &fault};
-    struct edge_changes changes = {.call = &call, .list = &slot.echo};
+    struct edge_changes changes = {.call = &call, .list = &slot.base.body};
     json_t *lists[2] = {json_array(), json_array()}, *update;
     char name[20];
 

@@ -52,14 +52,15 @@ TEST(test_gossip)
 /* More connections than are listed. */
 static void many(void *context, edge_visit *visit, void *visitor)
 {
-    struct edge_client from = {.from = {.family = 4, .ip = {127, 0, 0, 1}, .port = 99},
+    struct edge_client from = {.listener = edge_listener(LISTENER_HTTP),
+                               .from = {.family = 4, .ip = {127, 0, 0, 1}, .port = 99},
                                .age_ms = 61000,
                                .requests = 7,
                                .unsent = 5};
 
     assert_null(context);
     visit(visitor, &from);
-    from = (struct edge_client){.is_resp = true};
+    from = (struct edge_client){.listener = edge_listener(LISTENER_RESP)};
     for (unsigned i = 0; i < CLIENTS_SHOWN_MAX + 10; i++)
         visit(visitor, &from);
 }
@@ -77,7 +78,7 @@ TEST(test_connections)
     client_close(&client);
     config.metrics[0] = &client.metrics;
     client.edge = edge_new(&config);
-    client.conn = edge_conn_new(client.edge, true, 0);
+    client.conn = edge_conn_new(client.edge, LISTENER_HTTP, true, 0);
     assert_false(client_ask(&client, "GET /v1/debug/connections", ""));
     reply = client_take(&client);
     assert_has(reply, "\"connections\":[{\"from\":\"127.0.0.1:99\",\"protocol\":\"http\","
@@ -102,7 +103,7 @@ TEST(test_what_a_connection_tells)
     assert_true(client_ask(&client, "GET /v1/self", ""));
     assert_false(client_send(&client, "GET /v1"));
     edge_conn_show(client.conn, &shown);
-    assert_false(shown.is_resp);
+    assert_ptr_equal(shown.listener, edge_listener(LISTENER_HTTP));
     assert_int_equal(shown.requests, 2);
     assert_int_equal(shown.open, 1);
     assert_int_equal(shown.unread, 7);

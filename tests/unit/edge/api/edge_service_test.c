@@ -17,7 +17,7 @@ static void open_client(struct client *client)
     config.metrics[0] = &client->metrics;
     client->edge = edge_new(&config);
     edge_set_wall(client->edge, CLIENT_WALL_MS);
-    client->conn = edge_conn_new(client->edge, true, 0);
+    client->conn = edge_conn_new(client->edge, LISTENER_HTTP, true, 0);
 }
 
 /* Peer `home` registers an instance of "shop" that has a check for heartbeats. */

@@ -43,8 +43,7 @@ static inline void consul_open_with(struct consul *consul, const char *token)
     config.metrics[0] = &consul->client.metrics;
     consul->client.edge = edge_new(&config);
     edge_set_wall(consul->client.edge, CLIENT_WALL_MS);
-    consul->client.conn = edge_conn_new(consul->client.edge, true, 0);
-    edge_conn_speak_consul(consul->client.conn);
+    consul->client.conn = edge_conn_new(consul->client.edge, LISTENER_CONSUL, true, 0);
 }
 
 static inline void consul_open(struct consul *consul)

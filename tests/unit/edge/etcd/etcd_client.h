@@ -32,8 +32,7 @@ static inline void etcd_connect(struct etcd *etcd, const char *token)
     config.metrics[0] = &etcd->client.metrics;
     etcd->client.edge = edge_new(&config);
     edge_set_wall(etcd->client.edge, CLIENT_WALL_MS);
-    etcd->client.conn = edge_conn_new(etcd->client.edge, true, 0);
-    edge_conn_speak_etcd(etcd->client.conn);
+    etcd->client.conn = edge_conn_new(etcd->client.edge, LISTENER_ETCD, true, 0);
 }
 
 static inline void etcd_open_with(struct etcd *etcd, const char *token)

@@ -21,8 +21,7 @@ static void turn_to_watcher(bool is_there)
 
 static void watcher_open(void)
 {
-    watcher = edge_conn_new(etcd.client.edge, true, 0);
-    edge_conn_speak_etcd(watcher);
+    watcher = edge_conn_new(etcd.client.edge, LISTENER_ETCD, true, 0);
 }
 
 FIXTURE(setup)

@@ -39,7 +39,7 @@ TEST(test_which_copy_is_held)
     };
 
     for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
-        struct edge_slot slot = {.tags = slice_text(rows[i].tags)};
+        struct http_slot slot = {.tags = slice_text(rows[i].tags)};
 
         assert_int_equal(edge_coding_held(&slot, 42, rows[i].now), rows[i].held);
     }

@@ -8,7 +8,8 @@ static bool may(const char *listed, const char *token, const char *origin)
     struct edge edge = {.config = {.origins = &listed, .origin_count = 1, .admin_token = token}};
     struct edge_head head = {.method = EDGE_GET};
     uint8_t room[200];
-    struct edge_slot slot = {.text = {.data = room, .capacity = sizeof room, .max = sizeof room}};
+    struct http_slot slot = {
+        .base.text = {.data = room, .capacity = sizeof room, .max = sizeof room}};
     struct edge_call call = {.edge = &edge, .head = &head, .slot = &slot};
 
     head.fields[EDGE_FIELD_ORIGIN] = slice_text(origin);
@@ -30,7 +31,8 @@ static bool page_may(const char *token, const char *origin, bool has_ui)
     struct edge edge = {.config = {.admin_token = token, .member = member_at, .has_ui = has_ui}};
     struct edge_head head = {.method = EDGE_GET};
     uint8_t room[200];
-    struct edge_slot slot = {.text = {.data = room, .capacity = sizeof room, .max = sizeof room}};
+    struct http_slot slot = {
+        .base.text = {.data = room, .capacity = sizeof room, .max = sizeof room}};
     struct edge_call call = {.edge = &edge, .head = &head, .slot = &slot};
 
     head.fields[EDGE_FIELD_ORIGIN] = slice_text(origin);

@@ -4,7 +4,7 @@
 
 static unsigned cut(const char *range, size_t size, uint64_t *first, size_t *count)
 {
-    struct edge_slot slot = {.range = slice_text(range)};
+    struct http_slot slot = {.range = slice_text(range)};
     struct slice body = slice_of("0123456789", size);
     unsigned status = edge_range_cut(&slot, 1, &body, first);
 

@@ -25,7 +25,7 @@ TEST(test_a_command_keeps_its_arguments)
         assert_true(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     slot = client.slot;
     assert_false(redis_ask(&client, set));
-    assert_true(edge_ring_at(&client.conn->ring, slot)->resp.count > 0); /* copied */
+    assert_true(resp_slot_at(&client.conn->ring, slot)->resp.count > 0); /* copied */
     edge_conn_reply(client.conn, slot, 0, &found);
     assert_true(edge_conn_next(client.conn, &other, &slot));
     assert_int_equal(other.kind, OP_DELETE);

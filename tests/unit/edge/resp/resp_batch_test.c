@@ -139,7 +139,7 @@ TEST(test_a_batch_survives_more_input)
     for (unsigned i = 0; i < 2 * EDGE_KEEP_MAX / sizeof word; i++)
         assert_false(redis_ask(client, echo));
     assert_false(redis_ask_all(client, "INCR first;INCR first"));
-    while (!client->conn->resp->batch) {
+    while (!resp_of(client->conn)->batch) {
         assert_true(owner_answer(owner));
         (void)client_take(client);
     }

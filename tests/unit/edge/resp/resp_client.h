@@ -10,7 +10,7 @@ static inline void redis_open_with(struct client *client, const char *token,
                                    const struct tokens *tokens)
 {
     client_open_with(client, token, tokens);
-    assert_true(edge_conn_speak_resp(client->conn));
+    client_connect(client, LISTENER_RESP);
 }
 
 static inline void redis_open(struct client *client)

@@ -18,11 +18,10 @@ static const struct address HERE = {.family = 4, .port = 19001, .ip = {127, 0, 0
 /* One more client of the same peer. */
 static struct edge_conn *another(struct client *client)
 {
-    struct edge_conn *conn = edge_conn_new(client->edge, true, 0);
+    struct edge_conn *conn = edge_conn_new(client->edge, LISTENER_RESP, true, 0);
 
     assert_non_null(conn);
-    assert_true(edge_conn_speak_resp(conn));
-    edge_conn_reached(conn, &HERE, &FROM);
+    edge_conn_set_addresses(conn, &HERE, &FROM);
     return conn;
 }
 

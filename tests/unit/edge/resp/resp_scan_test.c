@@ -137,14 +137,14 @@ TEST(test_walks_of_one_client_leave_the_cursors_of_others)
     redis_open(&client);
     again = scan_page(&client, 0);
     mine = scan_page(&client, again);
-    client.conn->resp->number++;
+    resp_of(client.conn)->number++;
     for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) /* one long walk */
         theirs = scan_page(&client, theirs);
     (void)scan_page(&client, again);                    /* as after an answer that was lost */
     for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) /* many that are given up */
         theirs = scan_page(&client, 0);
     for (unsigned i = 0; i < 2 * RESP_CURSORS_MAX; i++) { /* a connection for each page */
-        client.conn->resp->number++;
+        resp_of(client.conn)->number++;
         theirs = scan_page(&client, theirs);
     }
     (void)scan_page(&client, mine);

@@ -8,7 +8,7 @@ static const char *const NAMES[] = {"mymaster", "cache"};
 static void open_at(struct client *client, const char *token, const struct address *here)
 {
     redis_open_with(client, token, NULL);
-    edge_conn_reached(client->conn, here, here);
+    edge_conn_set_addresses(client->conn, here, here);
     client->conn->edge->config.resp_masters = NAMES;
     client->conn->edge->config.resp_master_count = 2;
 }
@@ -59,7 +59,7 @@ TEST(test_the_master_is_who_was_asked)
     assert_string_equal(ask(&client, "SENTINEL get-master-addr-by-name any"),
                         "*2\r\n$8\r\n10.0.0.1\r\n$4\r\n7490\r\n");
     assert_string_equal(ask(&client, "ROLE"), "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n");
-    edge_conn_reached(client.conn, &v6, &v6);
+    edge_conn_set_addresses(client.conn, &v6, &v6);
     assert_string_equal(ask(&client, "SENTINEL get-master-addr-by-name any"),
                         "*2\r\n$3\r\n::1\r\n$2\r\n80\r\n");
     client_close(&client);
@@ -114,7 +114,7 @@ TEST(test_what_is_refused)
     assert_string_equal(ask(&client, "SENTINEL master"),
                         "-ERR wrong number of arguments for 'sentinel|master' command\r\n");
     assert_memory_equal(ask(&client, "SENTINEL failover any"), "-ERR unknown subcommand", 23);
-    edge_conn_reached(client.conn, &none, &none);
+    edge_conn_set_addresses(client.conn, &none, &none);
     assert_memory_equal(ask(&client, "SENTINEL masters"), "-ERR this peer cannot report", 28);
     client_close(&client);
 }

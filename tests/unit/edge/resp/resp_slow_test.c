@@ -25,7 +25,7 @@ TEST(test_what_took_long_is_listed)
     char text[200];
 
     redis_open(&client);
-    edge_conn_reached(client.conn, &from, &from);
+    edge_conn_set_addresses(client.conn, &from, &from);
     edge_set_wall(client.conn->edge, 5000);
     take(&client, "CLIENT SETNAME me", 0);
     take(&client, "GET quick", 9);

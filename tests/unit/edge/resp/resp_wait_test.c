@@ -53,7 +53,7 @@ TEST(test_nothing_is_taken_for_who_has_gone)
 
         while (is_open && !owner->client.op.wait_ms)
             is_open = owner_answer(owner);
-        owner->client.conn->resp->is_ended = true;
+        resp_of(owner->client.conn)->is_ended = true;
         buffer_init(&steps, 1000);
         assert_true(redis_step_put(&steps, EDIT_CALL, false, push, 3));
         (void)owner_edit(owner, list, slice_of(steps.data, steps.size));

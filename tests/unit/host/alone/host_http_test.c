@@ -122,8 +122,8 @@ TEST_WITH(test_clients_are_shown, world_open, world_close)
     assert_int_equal(seen[0].from.family, 4);
     assert_int_equal(seen[0].requests, 1);
     assert_in_range(seen[0].age_ms, 3000, 60000);
-    assert_false(seen[0].is_resp);
-    assert_true(seen[1].is_resp);
+    assert_ptr_equal(seen[0].listener, edge_listener(LISTENER_HTTP));
+    assert_ptr_equal(seen[1].listener, edge_listener(LISTENER_RESP));
     assert_int_equal(seen[1].requests, 0);
     close(first);
     close(second);

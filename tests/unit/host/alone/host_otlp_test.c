@@ -35,7 +35,7 @@ FIXTURE(otlp_teardown)
 /* A request that a client wants traced. */
 static void trace(const char *path)
 {
-    struct edge_conn *conn = edge_conn_new(world.edge, true, 0);
+    struct edge_conn *conn = edge_conn_new(world.edge, LISTENER_HTTP, true, 0);
     struct result result = {.kind = OP_GET, .status = STATUS_MISSING};
     char text[256];
     struct op op;

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "test.h"
+#include "edge.h"
 #include "bytes.h"
 #include "cert.h"
 #include "os/host_file.h"
@@ -47,7 +48,7 @@ static void meet(const char *client_ca)
     char detail[HOST_DETAIL_SIZE];
 
     assert_int_equal(host_tls_open(&tls, &paths, detail), STATUS_OK);
-    conn = host_tls_conn_new(tls);
+    conn = host_tls_conn_new(tls, edge_listener(LISTENER_HTTP)->plaintext_error);
     client = SSL_new(context);
     SSL_set_bio(client, BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     SSL_set_connect_state(client);

@@ -116,7 +116,7 @@ TEST(test_unsent_replies_count_until_the_client_is_gone)
     assert_true(client_ask(&client, "GET /v1/kv/app/k", ""));
     client_reply(&client, &result);
     first = client.conn;
-    client.conn = edge_conn_new(client.edge, true, 0);
+    client.conn = edge_conn_new(client.edge, LISTENER_HTTP, true, 0);
     assert_true(client_ask(&client, "GET /v1/kv/app/k", ""));
     client_reply(&client, &result);
     assert_has(client_take(&client), "HTTP/1.1 503 ");

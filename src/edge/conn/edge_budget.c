@@ -1,25 +1,20 @@
 /* edge_budget.c: one budget for the memory that all clients make a peer hold
  * (docs/internals/security.md#memory). A connection is measured, rather than each allocation
  * counted, so nothing can be forgotten when memory is freed. */
-#include "edge_http.h"
+#include "edge_conn.h"
 
 #define BUDGET_FREE (128u << 10) /* bytes; a connection that holds less does not count */
-#define BUDGET_SMALL                                                                               \
-    (32u << 10) /* bytes of a reply, or of lasting state, that are never refused                   \
-                 */
+/* Bytes of a reply, or of lasting state, that are never refused. */
+#define BUDGET_SMALL (32u << 10)
 
 static size_t budget_measure(const struct edge_conn *conn)
 {
     size_t held = conn->input.size + conn->output.size;
 
-    if (conn->chunked)
-        held += conn->chunked->bytes.size;
-    if (conn->batch)
-        held += conn->body_size;
     for (uint32_t i = conn->ring.head; i != conn->ring.tail; i++) {
         const struct edge_slot *slot = edge_ring_at(&conn->ring, i);
 
-        held += slot->text.size + slot->echo.size + slot->held.size;
+        held += slot->text.size + slot->body.size + slot->reply.size;
     }
     return held + (conn->protocol->held ? conn->protocol->held(conn) : 0);
 }
@@ -38,8 +33,8 @@ void edge_budget_trim(struct edge_conn *conn)
     if (edge_ring_count(&conn->ring) > 0 || conn->phase != PHASE_HEAD)
         return;
     for (uint32_t i = 0; i < conn->ring.capacity; i++) {
-        buffer_clear(&conn->ring.slots[i].echo, EDGE_KEEP_MAX);
-        buffer_clear(&conn->ring.slots[i].text, EDGE_KEEP_MAX);
+        buffer_clear(&edge_ring_cell(&conn->ring, i)->body, EDGE_KEEP_MAX);
+        buffer_clear(&edge_ring_cell(&conn->ring, i)->text, EDGE_KEEP_MAX);
     }
     if (conn->start == conn->input.size && conn->input.capacity > BUDGET_FREE) {
         buffer_close(&conn->input);
@@ -67,7 +62,7 @@ size_t edge_conn_account(struct edge_conn *conn)
     if (conn->held > before && conn->edge->held > EDGE_BUDGET + EDGE_BUDGET / 4 &&
         conn->output.size - conn->sent > BUDGET_FREE) {
         metric_add(conn->edge->config.metrics[0], METRIC_REJECTED, 1);
-        edge_conn_cut(conn);
+        edge_conn_abort(conn);
         edge_budget_update(conn);
     }
     return conn->held;

@@ -117,7 +117,7 @@ TEST(test_idle_connections_hold_no_buffers)
     uint32_t slot;
 
     client_open(&client, NULL);
-    other = edge_conn_new(client.edge, true, 0);
+    other = edge_conn_new(client.edge, LISTENER_HTTP, true, 0);
     for (unsigned i = 0; i < 3; i++) {
         assert_true(client_send(&client, GET_KEY));
         client_reply(&client, &MISSING);

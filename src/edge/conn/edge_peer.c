@@ -1,7 +1,20 @@
-/* edge_member.c: where the listeners of other peers are that speak another protocol than HTTP. Each
- * peer names its own in a tag, `etcd=http://0.0.0.0:2379` (host_setup.c). */
-#include "edge_http.h"
+/* edge_peer.c: the settings of this peer, and the listeners of other peers. Each peer advertises
+ * its listeners in member tags, such as `etcd=http://0.0.0.0:2379`. */
+#include "edge_conn.h"
 #include "hash.h"
+
+bool edge_is_strong(const struct edge *edge, struct slice ns)
+{
+    return edge->config.ordered && edge->config.ordered(edge->config.context, ns);
+}
+
+struct slice edge_setting_text(const struct edge *edge, const char *key)
+{
+    for (uint32_t i = 0; i < edge->config.setting_count; i++)
+        if (edge->config.settings[i].count > 0 && strcmp(edge->config.settings[i].key, key) == 0)
+            return slice_text(edge->config.settings[i].items[0]);
+    return SLICE_NONE;
+}
 
 struct slice edge_member_tag(const struct result_member *member, const char *name)
 {
@@ -16,20 +29,20 @@ struct slice edge_member_tag(const struct result_member *member, const char *nam
     return SLICE_NONE;
 }
 
-static bool member_is_beside(const struct result_member *member, const struct result_member *self)
+static bool member_shares_host(const struct result_member *member, const struct result_member *self)
 {
     return self && member->mesh.family == self->mesh.family &&
            memcmp(member->mesh.ip, self->mesh.ip, sizeof self->mesh.ip) == 0;
 }
 
-static bool member_is_local(const struct address *address)
+static bool member_is_loopback(const struct address *address)
 {
     static const uint8_t v6[sizeof address->ip] = {[15] = 1};
 
     return address->family == 4 ? address->ip[0] == 127 : memcmp(address->ip, v6, sizeof v6) == 0;
 }
 
-/* One of loopback is for its own machine only, and one of every address is where the peer is. */
+/* A loopback listener serves only its own machine. A wildcard stands for the member's address. */
 bool edge_member_listens(const struct result_member *member, const struct result_member *self,
                          const char *name, struct slice *scheme, struct address *at)
 {
@@ -44,22 +57,11 @@ bool edge_member_listens(const struct result_member *member, const struct result
         scheme->size++;
     if (url.size == 0 ||
         !address_parse(slice_of(url.data + scheme->size, url.size - scheme->size), &named) ||
-        (member_is_local(&named) && !member_is_beside(member, self)))
+        (member_is_loopback(&named) && !member_shares_host(member, self)))
         return false;
     *at = named;
     if (memcmp(named.ip, any, sizeof any) == 0)
         *at = member->mesh;
     at->port = named.port;
     return true;
-}
-
-struct slice edge_consul_ns(const struct edge *edge)
-{
-    const struct edge_config *config = &edge->config;
-
-    if (config->consul_ns)
-        return slice_text(config->consul_ns);
-    if (config->ordered && config->ordered(config->context, slice_text(CONSUL_KV_NS)))
-        return slice_text(CONSUL_KV_NS);
-    return !config->joined || config->joined(config->context) ? slice_text("default") : SLICE_NONE;
 }
