@@ -14,6 +14,8 @@
 #include "move/node_move.h"
 #include "keys/node_keys.h"
 #include "request/node_request.h"
+#include "bulk/node_bulk.h"
+#include "admin/node_admin.h"
 #include "service/node_service.h"
 #include "strong/node_strong.h"
 

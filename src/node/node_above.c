@@ -1,29 +1,21 @@
-/* node_above.c: who does what core and the folders want of those above them. */
+/* node_above.c: the receivers of the upward calls that core/node_above.h lists. */
 #include "node_room.h"
+#include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
 #include "channel/node_channel.h"
 #include "request/node_request.h"
+#include "admin/node_admin.h"
 #include "strong/node_strong.h"
 
-const struct node_above node_above = {.begin = node_work_begin,
-                                      .load = node_work_load,
-                                      .fail = node_work_fail,
-                                      .finish = node_work_finish,
-                                      .reply = node_work_reply,
-                                      .ask = node_owners_ask,
-                                      .agree = node_strong_agree,
+const struct node_above node_above = {.agree = node_strong_agree,
                                       .agree_writer = node_strong_writer,
                                       .agree_given = node_strong_given,
-                                      .agree_again = node_strong_again,
                                       .agree_row = node_strong_row,
-                                      .agree_stored = node_strong_stored,
-                                      .agree_page = node_strong_page,
                                       .chunk_seen = node_orphans_seen,
                                       .chunks_scan = node_orphans_scan,
-                                      .txn_heard = node_txn_heard,
-                                      .txn_expired = node_txn_expired,
                                       .traced = node_events_add,
+                                      .row_corrupt = node_task_found_corrupt,
                                       .row_queued = node_row_queued,
                                       .row_stored = node_row_stored,
                                       .row_counted = node_leases_seen,

@@ -10,6 +10,8 @@
 #include "keys/node_keys.h"
 #include "move/node_move.h"
 #include "request/node_request.h"
+#include "bulk/node_bulk.h"
+#include "admin/node_admin.h"
 #include "service/node_service.h"
 #include "strong/node_strong.h"
 
@@ -171,6 +173,33 @@ static void ask_leave(struct node *node, const struct op *op, ticket asker)
     (void)node_reply_client(node, op, asker, &outcome); /* its job shows the progress */
 }
 
+static enum status ask_forget(struct node *node, const struct op *op)
+{
+    struct node_id id;
+
+    if (op->forget.id.size != NODE_ID_SIZE)
+        return STATUS_BAD;
+    memcpy(id.bytes, op->forget.id.data, NODE_ID_SIZE);
+    if (!op->forget.is_forced && node_forget_is_blind(node))
+        return STATUS_UNREACHABLE;
+    return op->forget.expels ? node_expel(node, &id) : node_forget_now(node, id_prefix(&id));
+}
+
+/* What an administrator tells this peer to do. */
+static void ask_change(struct node *node, const struct op *op, struct result *result)
+{
+    if (op->kind == OP_JOIN)
+        result->status = node_join_through(node, op->join.seeds);
+    else if (op->kind == OP_REJOIN)
+        result->status = node_rejoin(node);
+    else if (op->kind == OP_FORGET)
+        result->status = ask_forget(node, op);
+    else if (op->kind == OP_BLOCK)
+        result->status = node_block(node, op->block.peers);
+    else
+        node->is_draining = op->drain.is_enabled;
+}
+
 static void ask_pause(struct node *node, const struct op *op, ticket asker)
 {
     (void)ask_reply(node, op, asker);
@@ -215,12 +244,12 @@ static const struct ask_kind {
     [OP_RING] = {.answer = node_ring},
     [OP_OVERLAY] = {.begin = node_overlay_begin},
     [OP_PREVIEW] = {.answer = node_preview},
-    [OP_JOIN] = {.answer = node_query_change},
-    [OP_REJOIN] = {.answer = node_query_change},
+    [OP_JOIN] = {.answer = ask_change},
+    [OP_REJOIN] = {.answer = ask_change},
     [OP_LEAVE] = {.serve = ask_leave},
-    [OP_FORGET] = {.answer = node_query_change},
-    [OP_DRAIN] = {.answer = node_query_change},
-    [OP_BLOCK] = {.answer = node_query_change},
+    [OP_FORGET] = {.answer = ask_change},
+    [OP_DRAIN] = {.answer = ask_change},
+    [OP_BLOCK] = {.answer = ask_change},
     [OP_WEIGHT] = {.begin = node_weight_begin},
     [OP_JOBS] = {.begin = node_jobs_begin},
     [OP_KEYS] = {.begin = node_keys_begin},

@@ -3,10 +3,10 @@
 #include "node_room.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
-#include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "request/node_request.h"
-#include "strong/node_strong.h"
+#include "bulk/node_bulk.h"
+#include "admin/node_admin.h"
 #include "service/node_service.h"
 
 enum fact_room { FACT_SWIM, FACT_KAD, FACT_QUORUM, FACT_SYNC };
@@ -299,37 +299,14 @@ void node_settle(struct node *node)
     } while (node_group_next(node));
 }
 
-/* Owners have answered a round. Whose promises it has goes on with writing: that is counted then.
- */
-static void fact_round(struct node *node, struct node_task *round, const struct quorum_output *done)
-{
-    if (done->status != STATUS_OK)
-        metric_add(&node->metrics,
-                   done->status == STATUS_CONFLICT ? METRIC_ROUNDS_REFUSED : METRIC_ROUNDS_FAILED,
-                   1);
-    else if (round->round.phase != ROUND_READ)
-        metric_add(&node->metrics, METRIC_ROUNDS_AGREED, 1);
-    node_strong_done(node, round, done);
-}
-
 void node_quorum_fact(struct node *node, const struct quorum_output *fact)
 {
     struct node_task *task = node_task_find(node, fact->id);
 
     switch (fact->kind) {
     case QUORUM_DONE:
-        if (task && task->step == STEP_LIST)
-            node_list_done(node, task, fact);
-        else if (task && task->step == STEP_SCAN)
-            node_scan_done(node, task, fact);
-        else if (task && task->kind == TASK_ROW)
-            node_restore_done(node, task, fact);
-        else if (task && task->kind == TASK_ROUND)
-            fact_round(node, task, fact);
-        else if (task && task->kind == TASK_QUARANTINE)
-            node_quarantine_read(node, task, fact);
-        else if (task)
-            node_coord_done(node, task, fact);
+        if (task)
+            node->handlers[task->kind].answered(node, task, fact);
         break;
     case QUORUM_SEND_LIST:
         node_list_send(node, fact);

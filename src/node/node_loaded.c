@@ -6,6 +6,7 @@
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "request/node_request.h"
+#include "bulk/node_bulk.h"
 
 static void row_loaded(struct node *node, struct node_read *read, const struct event *event)
 {

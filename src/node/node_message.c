@@ -8,6 +8,8 @@
 #include "move/node_move.h"
 #include "keys/node_keys.h"
 #include "request/node_request.h"
+#include "bulk/node_bulk.h"
+#include "admin/node_admin.h"
 #include "strong/node_strong.h"
 #include "service/node_service.h"
 
@@ -141,12 +143,14 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
     return true;
 }
 
-/* Notes what came, for traces and for the picture of the mesh. */
+/* Records what traces, request rates and restores need to know of a message. */
 static void message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
     node_traced_came(node, peer, message);
     node_pace_came(node, peer, frame, message);
+    if (message->kind == MESSAGE_SCANNED)
+        node_restore_epoch(node, frame->request, message->scanned.gc);
 }
 
 void node_message(struct node *node, struct node_link *link, const struct frame *frame,

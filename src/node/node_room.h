@@ -31,6 +31,9 @@ void node_spaces_changed(struct node *node);
 /* node_datagram.c */
 void node_datagram(struct node *node, const struct event *event);
 
+/* node_dispatch.c */
+extern const struct task_handlers node_task_handlers[];
+
 /* node_facts.c */
 void node_swim_emit(void *context, const struct swim_output *output);
 void node_kad_emit(void *context, const struct kad_output *output);
@@ -72,26 +75,13 @@ void node_overlay_meet(struct node *node, const struct contact *contact);
 /* node_overlay_is_watched tells whether swim holds a contact for alive. */
 bool node_overlay_is_watched(void *context, const struct node_id *id);
 
-/* node_query.c */
-void node_query_self(struct node *node, const struct op *op, struct result *result);
-void node_query_status(struct node *node, const struct op *op, struct result *result);
-void node_query_ready(struct node *node, const struct op *op, struct result *result);
-void node_query_change(struct node *node, const struct op *op, struct result *result);
-
 /* node_rejoin.c */
 enum status node_rejoin(struct node *node);
 void node_join_remembered(struct node *node);
 void node_join_keep(struct node *node, struct slice seeds);
 enum status node_join_through(struct node *node, struct slice seeds);
 
-/* node_ring.c */
-void node_ring(struct node *node, const struct op *op, struct result *result);
-
 /* node_rooms.c */
 bool node_rooms_found(struct node *node);
-
-/* node_view.c */
-uint64_t node_own_incarnation(const struct node *node);
-void node_view_work(struct node *node, const struct op *op, struct result *result);
 
 #endif

@@ -10,6 +10,8 @@
 #include "move/node_move.h"
 #include "keys/node_keys.h"
 #include "request/node_request.h"
+#include "bulk/node_bulk.h"
+#include "admin/node_admin.h"
 #include "strong/node_strong.h"
 #include "service/node_service.h"
 #include "redis.h"
@@ -256,6 +258,7 @@ enum status node_new(struct node **made, const struct node_config *config,
     if (node->config.balance == BALANCE_DEFAULT)
         node->config.balance = BALANCE_HCL;
     node->ports = *ports;
+    node->handlers = node_task_handlers;
     node->above = &node_above;
     node->value_type = &redis_value_type;
     node->keyring = *config->keyring;

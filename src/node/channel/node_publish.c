@@ -10,7 +10,7 @@
  *
  * A link keeps the order, so what comes through one peer is heard in the order in which it came.
  * Nothing is stored or sent twice: what is on its way when a link breaks is lost. Peers of other
- * cells hear of it from one of theirs, as in a listing (request/node_span.c).
+ * cells hear of it from one of theirs, as in a listing (bulk/node_span.c).
  *
  * A script's PUBLISH takes two requests. Before the commit, PUBLISH_CHECK checks for overload and
  * sends no message; PUBLISH_COUNT also counts the subscribers. That count takes the way of a

@@ -9,6 +9,8 @@
 #include <stdlib.h>
 
 #include "node_chunk.h"
+
+node_task_done node_strong_page;
 #include "request/node_request.h"
 
 #define CHUNKS_INLINE_MAX 32768u /* bytes that are stored in the root itself */
@@ -291,7 +293,7 @@ static bool chunk_task(struct node *node, const struct op *op, uint64_t hash_pre
             node_task_end(node, child);
         return false;
     }
-    child->page = chunk;
+    node_task_child(child, node_strong_page, 0, chunk);
     child->may_use_reserve = round != 0 && node_task_find(node, round)->may_use_reserve;
     child->request = round;
     child->hash_prefix = hash_prefix;
@@ -477,21 +479,21 @@ struct node_task *node_chunk_done(struct node *node, struct node_task *child,
 {
     struct node_task *round = node_task_find(node, child->request);
     struct strong_pages *chunks = round ? round->round.pages : NULL;
-    struct chunk_entry *chunk = chunks ? &chunks->all[child->page - 1] : NULL;
+    struct chunk_entry *chunk = chunks ? &chunks->all[child->part - 1] : NULL;
     enum status status = outcome->status;
     struct slice body;
 
-    if (child->page == CHUNK_TASK_CHECK) {
+    if (child->part == CHUNK_TASK_CHECK) {
         chunks_checked(node, child, outcome);
         return NULL;
     }
-    if (child->page == CHUNK_TASK_DELETE) {
+    if (child->part == CHUNK_TASK_DELETE) {
         node_task_end(node, child);
         deletions_of(node)->in_flight--;
         deletions_run(node);
         return NULL;
     }
-    if (child->page == CHUNK_TASK_PREFETCH && status == STATUS_OK &&
+    if (child->part == CHUNK_TASK_PREFETCH && status == STATUS_OK &&
         chunk_decode(outcome->object, &body)) {
         struct blob *bytes = blob_copy(body);
 

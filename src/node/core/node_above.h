@@ -1,5 +1,6 @@
-/* node_above.h: what core and the folders want of those above them. Nobody calls upwards: the room
- * itself fills this table once (node_above.c), with one function for each. */
+/* node_above.h: the calls from a folder to one above it, other than the steps of a task (struct
+ * task_handlers). Each has one receiver, which node_above.c names. They are exceptions to the
+ * layering: before adding one, try to move the callee down, or to use a child task. */
 #ifndef GOSSAMER_NODE_ABOVE_H
 #define GOSSAMER_NODE_ABOVE_H
 
@@ -9,48 +10,30 @@
 
 struct node;
 struct node_link;
-struct node_outcome;
 struct node_task;
 struct node_write;
 
 struct node_above {
-    /* --- the ways of a task; core/node_tasks.c has a function for each, which all call */
-    void (*begin)(struct node *node, struct node_task *task);
-    void (*load)(struct node *node, struct node_task *task);
-    void (*fail)(struct node *node, struct node_task *task, enum status status);
-    void (*finish)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
-    struct result *(*reply)(struct node *node, const struct op *op, ticket asker,
-                            const struct node_outcome *outcome);
-    /* Reads the row of a task from its other owners; OK: the task hears how that ended. */
-    enum status (*ask)(struct node *node, struct node_task *task);
-
-    /* Keys with one order: a task waits until owners agree, a round goes on after a pause, a row is
-     * here for a round, a promise or a version, and the store has spoken of it. */
+    /* --- from request to consensus, which itself is built on request */
+    /* The coordinator hands an operation on a strong key to the proposer. */
     void (*agree)(struct node *node, struct node_task *task);
-    /* Which owner should make a change; 0: the first one. */
-    uint64_t (*agree_writer)(struct node *node, const struct node_task *task);
-    /* The owner that made a change lets us go on from that version. */
-    void (*agree_given)(struct node *node, const struct node_task *task, uint64_t version,
-                        uint64_t layout);
-    void (*agree_again)(struct node *node, struct node_task *round);
+    /* A replica hands a write of a strong key to the acceptor, with the present row. */
     void (*agree_row)(struct node *node, struct node_task *task, enum status status,
                       struct slice row);
-    void (*agree_stored)(struct node *node, struct node_task *task, enum status status);
-    /* An operation on a page of a large value has ended, and so does its task. */
-    void (*agree_page)(struct node *node, struct node_task *task,
-                       const struct node_outcome *outcome);
-    /* Changes of several keys that are one: a part is answered, and the time of a client is up. */
-    void (*txn_heard)(struct node *node, uint64_t number, uint32_t part,
-                      const struct node_outcome *outcome);
-    void (*txn_expired)(struct node *node, struct node_task *task);
+    /* Returns the owner that should propose a change; 0: the first one. */
+    uint64_t (*agree_writer)(struct node *node, const struct node_task *task);
+    /* The owner that made a change lets this peer continue from that version. */
+    void (*agree_given)(struct node *node, const struct node_task *task, uint64_t version,
+                        uint64_t layout);
 
     /* The search for orphaned chunks of large values: strong/node_strong_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);
     void (*chunks_scan)(struct node *node, const struct store_row *rows, uint32_t count,
                         struct blob **kept);
 
-    /* --- what has happened */
-    void (*traced)(struct node *node, const struct result_event *event); /* a trace point */
+    /* --- notifications */
+    void (*row_corrupt)(struct node *node, const struct node_task *task); /* on loading its row */
+    void (*traced)(struct node *node, const struct result_event *event);  /* a trace point */
     /* A row is on its way to the disk, and then it is there, or not. The first may add to `write`,
      * the second ends what it holds. */
     void (*row_queued)(struct node *node, struct node_write *write, struct slice row_key,
@@ -75,7 +58,7 @@ struct node_above {
     /* A guest has shown an invite in place of a key. Anything but OK closes the link. */
     enum status (*guest_came)(struct node *node, struct node_link *link, uint64_t id8);
 
-    /* --- questions */
+    /* --- queries of background work about other background work */
     /* In which partitions are tables with leases that this peer watches? Sets a bit for each. */
     void (*leases_mark)(struct node *node, uint8_t *partitions);
     uint64_t (*rows_told)(struct node *node, uint64_t peer); /* for a PING: node_rounds.c */

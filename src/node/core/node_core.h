@@ -1,12 +1,28 @@
-/* node_core.h: the door of core: what all folders of a node stand on. A node is one struct
- * (node_state.h); an event changes it and leaves effects. Core knows peers and the links to them,
- * sends messages, reads and writes rows, carries the lists that all peers share, and keeps the
- * places for pieces of work. What a piece of work is about is known above. */
+/* node_core.h: the interface of core, on which all other folders of a node are built. A node is one
+ * struct (node_state.h); an event changes it and produces effects. Core keeps peers, links and the
+ * lists that all peers share, finds the owners of a key, reads and writes rows, builds replies and
+ * schedules tasks. It reaches higher folders only through task handlers and node_above.h. */
 #ifndef GOSSAMER_NODE_CORE_H
 #define GOSSAMER_NODE_CORE_H
 
 #include "node_state.h"
 #include "node_value.h"
+
+/* --- node_balance.c */
+
+/* quorum asks: may it put a question to one more owner? */
+bool node_quorum_may_ask(void *context, enum quorum_why why);
+/* quorum tells how a question to an owner ended, and how long it took. */
+void node_quorum_ended(void *context, uint64_t to, enum quorum_end end, uint64_t took_us);
+/* Puts the owners of a request in the order in which to ask them: this peer first, it has its copy
+ * at hand. */
+void node_balance_order(struct node *node, const struct node_task *task,
+                        struct quorum_request *request, struct quorum_owner *owners);
+/* Writes the order in which to query the peers `ids` for a task. */
+void node_balance_rank(struct node *node, const struct node_task *task, const uint64_t *ids,
+                       uint8_t count, uint8_t *order);
+/* Counts a request to an owner. False: the budget for hedges or retries is used up. */
+bool node_may_ask(struct node *node, enum quorum_why why, bool is_read);
 
 /* --- node_core.c */
 
@@ -89,6 +105,14 @@ struct slice effects_keep(struct effects *effects, struct slice bytes);
 const struct crdt_object *node_seen(struct node *node, const struct op *op,
                                     const struct crdt_object *object);
 
+/* --- node_head.c */
+
+/* Remembers what was committed last for a key, empty when it was deleted. */
+void node_head_stored(struct node *node, struct slice row_key, struct blob *record);
+/* Decodes the row that a task has loaded, which may be only its metadata. */
+enum status node_head_decode(const struct node_task *task, struct slice row,
+                             struct crdt_object *object);
+
 /* --- node_late.c */
 
 /* Spells a moment of our clock for a frame, never 0. */
@@ -163,6 +187,23 @@ bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 /* When the value of a PUT will expire, 0 for never. Asked once, by the coordinator: had every owner
  * its own opinion, one dot would have several contents. */
 uint64_t node_expiry(const struct node *node, const struct op *op);
+
+/* --- node_owners.c */
+
+/* The owners of a task's partition as quorum wants them. */
+void node_coord_request(struct node *node, struct node_task *task, struct quorum_request *request,
+                        struct quorum_owner *room);
+/* Reads the row of a task from its owners, those first that answer soon. */
+enum status node_owners_ask(struct node *node, struct node_task *task);
+/* Returns the last of the consecutive partitions that have the same owners as this one. */
+uint32_t node_gather_last(struct node *node, uint32_t partition);
+/* Returns the cached owners of a partition of another cell, or NULL. */
+struct node_found *node_owners_found(struct node *node, uint32_t partition);
+/* Gets the owners of a partition and their layout. False: they must be located first. */
+bool node_owners_known(struct node *node, uint32_t partition, struct place_owners *owners,
+                       uint64_t *layout);
+/* Drops the cached owners of a key of another cell. */
+void node_locate_forget(struct node *node, uint64_t prefix);
 
 /* --- node_peer.c */
 
@@ -246,6 +287,26 @@ struct blob *node_key_behind(struct slice key);
 
 /* Bytes for a third peer, or from one. */
 void node_relay_message(struct node *node, uint64_t peer, const struct message *message);
+
+/* --- node_reply.c */
+
+/* Returns the outcome to report, given that an earlier attempt may have stored the write. */
+enum outcome node_idempotency_outcome(const struct op *op, const struct node_outcome *outcome);
+/* Converts a stored value to the form that clients see. */
+void node_value_show(const struct crdt_value *value, struct result_value *shown);
+/* Adds the values of an encoded object, winner first, and the context that covers them. */
+void node_reply_values(struct node *node, const struct op *op, struct slice bytes,
+                       struct result *result);
+/* Returns the request's own session token, or an empty slice if it has no valid one. */
+struct slice node_session_same(struct node *node, const struct op *op);
+/* Adds the types of an object, and its reading as a counter, HyperLogLog or flag. */
+void node_update_show(const struct crdt_object *object, struct result *result);
+/* Replies to a client of this peer. The slices of the outcome must last until the end of this step.
+ * The caller may add to the result. */
+struct result *node_reply_client(struct node *node, const struct op *op, ticket asker,
+                                 const struct node_outcome *outcome);
+/* Encodes a session token in the arena of this step. */
+void node_session_put(struct node *node, const struct crdt_session *session, struct slice *text);
 
 /* --- node_send.c */
 
@@ -397,10 +458,18 @@ void node_task_load(struct node *node, struct node_task *task);
 void node_task_fail(struct node *node, struct node_task *task, enum status status);
 /* Ends a task of a client or an edge with its outcome. */
 void node_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome);
-/* The answer to a client of this peer. Slices of the outcome live in this step's arena; the caller
- * may add to the result. */
-struct result *node_reply_client(struct node *node, const struct op *op, ticket asker,
-                                 const struct node_outcome *outcome);
+/* The timer of a task is due: its deadline, or the end of an attempt or of a pause. */
+void node_task_expired(struct node *node, struct node_task *task);
+/* Continues a task with a row from the disk, or with a newer one that was queued meanwhile. */
+void node_task_loaded(struct node *node, struct node_task *task, enum status status,
+                      struct slice object);
+/* Continues the task `id` after its write was committed or has failed. */
+void node_task_stored(struct node *node, uint64_t id, enum status status);
+/* Returns whether an operation needs a quorum read, either as its result or before its write. */
+bool node_coord_reads_first(const struct node_task *task);
+/* Makes a task work for other work of this peer: `done` receives its outcome, and finds `parent`
+ * and `part` in the task. */
+void node_task_child(struct node_task *child, node_task_done *done, uint64_t parent, uint32_t part);
 
 /* --- node_token.c */
 

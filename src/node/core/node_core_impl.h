@@ -8,6 +8,10 @@
 /* node_acks.c */
 void node_acks_send(struct node *node, struct node_link *link);
 
+/* node_head.c */
+enum status node_head_row(struct node *node, struct node_task *task, struct slice row_key,
+                          struct slice *object);
+
 /* node_late.c */
 /* A record came that was sent at `sent` of the sender's clock. */
 void node_late_heard(struct node_late *late, instant now, uint64_t sent);
@@ -17,6 +21,10 @@ void node_place_tell(struct node *node, uint64_t id8, const struct place_record 
 
 /* node_link.c */
 struct node_link *node_link_new(struct node *node, link_id id, enum node_link_state state);
+
+/* node_owners.c */
+uint32_t node_located_last(struct node *node, uint32_t partition);
+bool node_owner_may_answer(struct node *node, uint64_t id8);
 
 /* node_relay.c */
 void node_relay_bytes(struct node *node, const struct node_link *link, struct slice bytes);
@@ -42,6 +50,9 @@ uint64_t node_keys_digest(const struct node *node);
 /* node_store.c */
 /* node_full_try writes a row of ours once more, the way a client's value would be. */
 void node_full_try(struct node *node, const struct store_row *row);
+
+/* node_tasks.c */
+bool node_task_merges(const struct node_task *task);
 
 /* node_token.c */
 uint32_t node_tokens_persist(struct node *node, struct store_row *rows);

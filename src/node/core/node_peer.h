@@ -28,7 +28,7 @@ struct node_watch_peer {
     instant heard;  /* 0: never */
 };
 
-/* What a peer says of the keys in partitions it speaks for (request/node_copies.c). */
+/* What a peer says of the keys in partitions it speaks for (admin/node_copies.c). */
 #define COPIES_LEVELS 3u
 enum copies_level { COPIES_FULL = 1, COPIES_FEWER = 2, COPIES_SINGLE = 3 };
 struct node_copies_told {

@@ -27,6 +27,7 @@
 #include "node_clock.h"
 #include "node_link.h"
 #include "node_outcome.h"
+#include "node_owners.h"
 #include "node_peer.h"
 #include "node_task.h"
 #include "node_timer.h"
@@ -48,6 +49,15 @@
 #define NODE_SYS_SPACE "space/"
 #define NODE_SYS_TOKEN "token/"
 #define NODE_SYS_SERVICE "service/"
+
+/* What a MESH is about. */
+enum mesh_about {
+    MESH_KEYS = 1,     /* by live copies: node_copies.c */
+    MESH_SIZES = 2,    /* of namespaces: node_spaces.c */
+    MESH_PICTURE = 3,  /* node_picture.c */
+    MESH_CHANNELS = 4, /* node_listeners.c */
+    MESH_LACKING = 9,  /* partitions that the sender is recovering: node_available.c */
+};
 
 /* Where the node is between two openings of its store. Client work waits for NODE_OPEN. */
 enum node_phase { NODE_CLOSED, NODE_READING, NODE_SCANNING, NODE_OPEN, NODE_ENDING, NODE_STOPPED };
@@ -105,7 +115,8 @@ struct node_marks {
 struct node {
     struct node_config config;
     struct node_ports ports;
-    const struct node_above *above; /* who does what the folders want of those above them */
+    const struct task_handlers *handlers; /* one row for each kind of task: node_dispatch.c */
+    const struct node_above *above;       /* upward calls that do not continue a task */
     struct seal_keyring keyring;
     uint64_t self; /* id8 */
     enum node_phase phase;

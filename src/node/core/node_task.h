@@ -21,7 +21,7 @@ enum node_task_kind {
     TASK_GIVE,       /* an object another owner pulls from us */
     TASK_ROW,        /* a row that a client restores; `origin` is the task of the request */
     TASK_HINT,       /* a row that the owner `origin` lacks */
-    TASK_RECORD,     /* an operation on the record of an idempotent write, for the task `request` */
+    TASK_RECORD,     /* a child that reads or writes an idempotency record or a chunk */
     TASK_QUARANTINE, /* a damaged row of ours is fetched from the others */
     TASK_SPAN,       /* a listing of a subtree of cells, for `origin` */
     TASK_SETTLE,     /* a row loses what all owners agreed to; `object` is the marks */
@@ -132,6 +132,25 @@ struct task_idempotency {
     struct blob *done;  /* the outcome to tell, while the record is written or read */
 };
 
+struct node;
+struct node_task;
+struct quorum_output;
+
+/* Receives the outcome of a child task, and must end the child. */
+typedef void node_task_done(struct node *node, struct node_task *child,
+                            const struct node_outcome *outcome);
+
+/* How a task of one kind continues after each thing that it can wait for. NULL: it never does. */
+struct task_handlers {
+    void (*begin)(struct node *node, struct node_task *task); /* also after a pause */
+    void (*loaded)(struct node *node, struct node_task *task, enum status status, struct slice row);
+    void (*stored)(struct node *node, struct node_task *task, enum status status);
+    void (*answered)(struct node *node, struct node_task *task, const struct quorum_output *done);
+    void (*expired)(struct node *node, struct node_task *task);
+    void (*fail)(struct node *node, struct node_task *task, enum status status);
+    void (*finish)(struct node *node, struct node_task *task, const struct node_outcome *outcome);
+};
+
 struct node_task {
     struct node_timer timer; /* deadline, or the end of a pause or of one try */
     struct list in_load;     /* waiting for the same cold row, or for a group */
@@ -155,20 +174,17 @@ struct node_task {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;
             bool is_cancelled;
-            bool was_unreachable;  /* an earlier attempt found no quorum: node_retry.c */
-            bool is_raised;        /* its session made the read stricter than was asked */
-            bool is_behind;        /* and owners that answered were behind it */
-            uint8_t waits;         /* for owners that were behind, or for somebody else's claim */
-            uint8_t span;          /* TASK_SPAN: first bits that the keys share */
-            uint8_t leads, group;  /* place + 1 of the group it leads, or is a child of; 0: none */
-            uint32_t group_number; /* of that group */
-            uint64_t watch;        /* number of a read for watchers; 0: for a client */
-            uint64_t txn;          /* number of a transaction (node_txn.c); 0: in none */
-            uint64_t restores;     /* the TASK_ROW whose value it brings back; 0: none */
-            uint32_t txn_part;     /* which one this is the part of */
-            uint32_t page; /* TASK_RECORD: place + 1 of the page that it is about; 0: none */
-            link_id guest; /* uses of an invite are counted for it; 0: none */
-            uint16_t seat; /* the use that is looked at */
+            bool was_unreachable; /* an earlier attempt found no quorum: node_retry.c */
+            bool is_raised;       /* its session made the read stricter than was asked */
+            bool is_behind;       /* and owners that answered were behind it */
+            uint8_t waits;        /* for owners that were behind, or for somebody else's claim */
+            uint8_t span;         /* TASK_SPAN: first bits that the keys share */
+            uint8_t leads;        /* index + 1 of the group that it leads; 0: none */
+            uint64_t txn;         /* the transaction that a client waits for; 0: none */
+            node_task_done *done; /* of a child task; NULL: the outcome goes to a client or peer */
+            uint64_t parent;      /* for `done`: the number of what the child works for, */
+            uint32_t part;        /* and which part of that it does */
+            bool may_retry;       /* a child that is retried like a client's task (node_retry.c) */
             struct task_away away;
             struct task_coord coord;
             struct task_idempotency idempotency;

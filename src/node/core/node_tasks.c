@@ -1,5 +1,5 @@
-/* node_tasks.c: the places for pieces of work: numbers, deadlines, what a task keeps. What becomes
- * of it is decided in request/node_task.c. */
+/* node_tasks.c: the pool of tasks, their request numbers and deadlines, and the calls that continue
+ * a task through the handlers of its kind (node_dispatch.c). */
 #include "node_core_impl.h"
 
 #define PAUSE_US INSTANT_MS(20) /* while tables are compared: a few round trips */
@@ -177,6 +177,14 @@ struct node_task *node_own_task(struct node *node, const struct op *op, instant 
     return task;
 }
 
+void node_task_child(struct node_task *child, node_task_done *done, uint64_t parent, uint32_t part)
+{
+    ensure(node_task_runs(child));
+    child->done = done;
+    child->parent = parent;
+    child->part = part;
+}
+
 struct node_task *node_replica_task(struct node *node, enum node_task_kind kind,
                                     const struct op *op, struct slice object)
 {
@@ -195,30 +203,136 @@ struct node_task *node_replica_task(struct node *node, enum node_task_kind kind,
     return task;
 }
 
-/* --- the ways of a task: what they are is decided above */
+/* --- loading the row of a task */
 
-void node_task_begin(struct node *node, struct node_task *task)
+/* Tells whether a change replaces only what is found of what it names: a removal always; a flag or
+ * a register with a context; DELETE ?type=. Found is what a quorum shows: our own copy may lack it.
+ */
+static bool task_observes(const struct node_task *task)
 {
-    node->above->begin(node, task);
+    const struct op *op = &task->op;
+
+    if (op->kind == OP_DELETE)
+        return op->kv.only_type != 0;
+    return op->kind == OP_UPDATE && task->coord.path_size == 0 &&
+           (op->kv.update == UPDATE_REMOVE ||
+            (op->kv.context.size > 0 &&
+             (op->kv.update == UPDATE_FLAG || op->kv.update == UPDATE_MVREGISTER)));
+}
+
+/* A delete without context covers what a read shows, and a condition is checked against it: both
+ * read first. So does what replaces only the dots it finds, and who was away until just now. */
+bool node_coord_reads_first(const struct node_task *task)
+{
+    return task->op.kind == OP_GET || task->op.condition != 0 || task->coord.is_behind_others ||
+           (task->op.kind == OP_DELETE && task->op.kv.context.size == 0) || task_observes(task);
+}
+
+/* Tells whether the row will be merged into (queued state counts) or shown (only committed). */
+bool node_task_merges(const struct node_task *task)
+{
+    switch (task->kind) {
+    case TASK_CLIENT:
+    case TASK_OP:
+    case TASK_RECORD:
+        return node_op_is_write(&task->op) &&
+               (task->coord.is_read_done || !node_coord_reads_first(task));
+    case TASK_PUT:
+    case TASK_MERGE:
+    case TASK_REPAIR:
+    case TASK_QUARANTINE:
+    case TASK_SETTLE:
+    case TASK_ROUND:
+    case TASK_PROMISE:
+        return true;
+    case TASK_GET:
+    case TASK_GIVE:
+    case TASK_HINT:
+    case TASK_ROW:
+    case TASK_SPAN:
+        return false;
+    }
+    ensure_unreachable();
+}
+
+static void task_row(struct node *node, struct node_task *task, enum status status,
+                     struct slice object)
+{
+    if (status == STATUS_CORRUPT)
+        node->above->row_corrupt(node, task);
+    task->old.size = status != STATUS_OK ? 0
+                     : task->old.headed  ? task->old.headed
+                                         : (uint32_t)object.size;
+    node->handlers[task->kind].loaded(node, task, status, object);
 }
 
 void node_task_load(struct node *node, struct node_task *task)
 {
-    node->above->load(node, task);
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    struct slice object,
+        row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    enum status status = STATUS_COLD;
+
+    if (!node_row_read(node, row_key))
+        status = node_head_row(node, task, row_key, &object);
+    if (status != STATUS_COLD) {
+        task_row(node, task, status, object);
+        return;
+    }
+    node_task_go(task, STEP_LOAD);
+    if ((!task->memory && !node_task_keep(task, &task->op)) || !node_row_wait(node, task, row_key))
+        task_row(node, task, STATUS_OVERLOAD, SLICE_NONE);
+}
+
+void node_task_loaded(struct node *node, struct node_task *task, enum status status,
+                      struct slice object)
+{
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    struct slice queued,
+        row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+
+    if (node_task_merges(task) && store_pending_get(node->pending, row_key)) {
+        status = node_row_get(node, row_key, true, &queued);
+        object = queued;
+    }
+    task_row(node, task, status, object);
+}
+
+/* --- the other steps of a task */
+
+void node_task_begin(struct node *node, struct node_task *task)
+{
+    node->handlers[task->kind].begin(node, task);
+}
+
+void node_task_stored(struct node *node, uint64_t id, enum status status)
+{
+    struct node_task *task = node_task_find(node, id);
+
+    if (task)
+        node->handlers[task->kind].stored(node, task, status);
+    else /* other replicas were faster than our disk, but the quorum write still counts */
+        quorum_stored(node->quorum, node->now, id, status);
+}
+
+void node_task_expired(struct node *node, struct node_task *task)
+{
+    if (task->step != STEP_PAUSE) {
+        node->handlers[task->kind].expired(node, task);
+        return;
+    }
+    heap_set(&node->timers, &task->timer.in_timers, task->deadline + GRACE_US);
+    node_task_begin(node, task);
 }
 
 void node_task_fail(struct node *node, struct node_task *task, enum status status)
 {
-    node->above->fail(node, task, status);
+    ensure(node->handlers[task->kind].fail);
+    node->handlers[task->kind].fail(node, task, status);
 }
 
 void node_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome)
 {
-    node->above->finish(node, task, outcome);
-}
-
-struct result *node_reply_client(struct node *node, const struct op *op, ticket asker,
-                                 const struct node_outcome *outcome)
-{
-    return node->above->reply(node, op, asker, outcome);
+    ensure(node_task_runs(task));
+    node->handlers[task->kind].finish(node, task, outcome);
 }

@@ -117,8 +117,7 @@ static void invite_ask(struct node *node, struct node_link *link, enum op_kind k
         invite_answer(node, link, STATUS_OVERLOAD);
         return;
     }
-    task->guest = link->id;
-    task->seat = seat;
+    node_task_child(task, node_invite_counted, link->id, seat);
     node_task_timed(node, task, 0);
     node_task_hash(node, task);
     node_idempotency_name(node, task);
@@ -158,14 +157,13 @@ static enum status invite_holder(struct node *node, struct slice object,
 void node_invite_counted(struct node *node, struct node_task *task,
                          const struct node_outcome *outcome)
 {
-    struct node_link *link = node_link_find(node, task->guest);
+    struct node_link *link = node_link_find(node, (link_id)task->parent);
     bool is_read = task->op.kind == OP_GET;
     enum status status = outcome->status;
-    uint16_t seat = task->seat;
+    uint16_t seat = (uint16_t)task->part;
     const struct seal_ticket *shown;
     struct node_id guest;
 
-    ensure(task->guest != 0);
     node_task_end(node, task);
     if (!link)
         return; /* it has gone: who comes back has its seat */

@@ -56,9 +56,6 @@ void node_expel_watch(struct node *node);
 void node_invite_make(struct node *node, const struct op *op, struct result *result);
 /* Somebody has proved the secret of an invite. The link carries one answer and ends. */
 enum status node_invite_shown(struct node *node, struct node_link *link, uint64_t id8);
-/* A seat was read, or was to be taken. */
-void node_invite_counted(struct node *node, struct node_task *task,
-                         const struct node_outcome *outcome);
 /* Asking again mends a member that is busy, and nothing else. */
 void node_invite_refused(struct node *node, uint64_t peer, enum status status);
 

@@ -135,8 +135,11 @@ uint64_t node_quota_used(const struct node *node, struct slice ns)
 
 void node_quota_show(const struct node *node, struct slice ns, struct result *result)
 {
-    const struct node_quota *quota = node_quota_of(node, ns);
+    const struct node_quota *quota;
 
+    if (result->status != STATUS_QUOTA)
+        return;
+    quota = node_quota_of(node, ns);
     result->quota = quota ? quota->limit : 0; /* else the news has not reached us */
     result->quota_used = node_quota_used(node, ns);
 }

@@ -63,7 +63,7 @@ void node_quota_reset(struct node *node);
 void node_quota_tick(struct node *node);
 /* node_quota_used tells how much a namespace holds in the whole cluster, as far as we know. */
 uint64_t node_quota_used(const struct node *node, struct slice ns);
-/* node_quota_show adds to a refusal what is full, and how much. */
+/* Adds the limit and the usage to a result with STATUS_QUOTA. Leaves other results alone. */
 void node_quota_show(const struct node *node, struct slice ns, struct result *result);
 /* node_quota_data tells how much clients have put into an object: it grows with what they add, and
  * not with the clocks around it. */

@@ -191,7 +191,7 @@ static void quarantine_start(struct node *node, struct node_quarantined *row)
     task->deadline = node->now + QUARANTINE_TIMEOUT_US;
     node_task_go(task, STEP_READ);
     task->gc = node_gc_number(node, task->hash_prefix);
-    status = node->above->ask(node, task); /* our own copy neither votes nor lends */
+    status = node_owners_ask(node, task); /* our own copy neither votes nor lends */
     if (status == STATUS_OK)
         return;
     node_quarantine_ended(node, task, status);

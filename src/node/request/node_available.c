@@ -313,3 +313,19 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
                                          .unwritable = failing.unwritable};
     }
 }
+
+void node_view_count(struct node *node, const struct place_owners *owners,
+                     struct node_counts *counts)
+{
+    uint8_t up = 0;
+
+    for (uint8_t i = 0; i < owners->count; i++) {
+        uint64_t id8 = owners->peers[i].id8;
+
+        if (owners->peers[i].is_base && (id8 == node->self || node_peer_is_reachable(node, id8)))
+            up++;
+    }
+    counts->under += up < owners->base_count;
+    counts->moving +=
+        owners->count > owners->base_count || owners->target_count != owners->base_count;
+}

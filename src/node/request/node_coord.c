@@ -5,15 +5,6 @@
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
 
-/* A delete without context covers what a read shows, and a condition is checked against it: both
- * read first. So does what replaces only the dots it finds, and who was away until just now. */
-bool node_coord_reads_first(const struct node_task *task)
-{
-    return task->op.kind == OP_GET || task->op.condition != 0 || task->coord.is_behind_others ||
-           (task->op.kind == OP_DELETE && task->op.kv.context.size == 0) ||
-           node_update_observes(task);
-}
-
 void node_coord_begin(struct node *node, struct node_task *task)
 {
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))

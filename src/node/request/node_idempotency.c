@@ -75,7 +75,7 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
             node_task_fail(node, task, STATUS_OVERLOAD);
         return;
     }
-    child->request = phase == IDEMPOTENCY_NONE ? 0 : task->id;
+    node_task_child(child, node_idempotency_heard, phase == IDEMPOTENCY_NONE ? 0 : task->id, 0);
     child->hash_prefix = task->hash_prefix;
     /* On a full disk, deletes must still work, and a claim must get its result. */
     child->may_use_reserve = phase != IDEMPOTENCY_CLAIM || idempotency_frees_space(&task->op);
@@ -369,7 +369,7 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
 void node_idempotency_heard(struct node *node, struct node_task *child,
                             const struct node_outcome *outcome)
 {
-    struct node_task *task = node_task_find(node, child->request);
+    struct node_task *task = node_task_find(node, child->parent);
     struct slice object = effects_copy(node->fx, outcome->object);
     struct dot dot = child->coord.dot;
 

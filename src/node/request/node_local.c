@@ -4,6 +4,7 @@
  * other owner takes part in needs no quorum either: it is over when the row is stored; in a store
  * that waits for nothing, within the same step. */
 #include "node_request_impl.h"
+#include "quota/node_quota.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 
@@ -29,7 +30,7 @@ static void local_answer(struct node *node, const struct op *op, ticket asker,
     metric_add(&node->metrics, METRIC_OP_OK, 1);
     node_traced_done(node, &op->trace, node->now, outcome);
     node_pace_done(node, op, node->now, outcome->status);
-    (void)node_reply_client(node, op, asker, outcome);
+    node_quota_show(node, op->ns, node_reply_client(node, op, asker, outcome));
 }
 
 /* Tells whether a transaction is about to replace a row, and may have told its client so, or nobody

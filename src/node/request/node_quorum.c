@@ -118,7 +118,6 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         answer.is_last = message->scanned.is_last;
         answer.reach = message->scanned.reach;
         layout = message->scanned.layout;
-        node_restore_epoch(node, frame->request, message->scanned.gc);
         quorum_scanned(node->quorum, node->now, frame->request, &answer);
     } else {
         answer.status = status_from_wire(message->rows.status);

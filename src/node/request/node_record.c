@@ -138,17 +138,3 @@ bool node_idempotency_may_repeat(const struct op *op)
 {
     return op->idempotency.size > 0 || op->kv.once.stamp > 0 || node_update_is_repeatable(op);
 }
-
-/* What may be said of a write that an earlier try may have carried out. */
-enum outcome node_idempotency_outcome(const struct op *op, const struct node_outcome *outcome)
-{
-    static const enum status undecided[] = {STATUS_UNREACHABLE, STATUS_DEADLINE,  STATUS_OVERLOAD,
-                                            STATUS_NOT_READY,   STATUS_READ_ONLY, STATUS_NO_SPACE,
-                                            STATUS_NOT_OWNER,   STATUS_LAYOUT};
-
-    for (size_t i = 0; op->idempotency.size > 0 && i < sizeof(undecided) / sizeof(undecided[0]);
-         i++)
-        if (outcome->status == undecided[i] && outcome->outcome == OUTCOME_NOT_STORED)
-            return OUTCOME_UNKNOWN;
-    return outcome->outcome;
-}

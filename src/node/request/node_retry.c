@@ -12,8 +12,8 @@
 static bool retry_is_safe(const struct node *node, const struct node_task *task)
 {
     return task->kind == TASK_CLIENT && !task->is_cancelled && op_is_kv(&task->op) &&
-           !task->op.kv.is_multi_row && !task->group && !task->leads && !task->watch &&
-           !task->guest && !task->restores && task->op.idempotency.size == 0 &&
+           !task->op.kv.is_multi_row && !task->leads && (!task->done || task->may_retry) &&
+           task->op.idempotency.size == 0 &&
            (task->op.kind == OP_GET || task->op.kv.once.stamp != 0) &&
            node_space_is_strong(node, task->op.ns, task->op.key);
 }

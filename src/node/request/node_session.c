@@ -126,14 +126,6 @@ static void session_told(struct node *node, const struct quorum_output *done,
     metric_add(&node->metrics, METRIC_SESSION_SEARCHED, 1);
 }
 
-static void session_put(struct node *node, const struct crdt_session *session, struct slice *text)
-{
-    struct writer out = effects_writer(node->fx, SESSION_SIZE_MAX);
-
-    if (crdt_session_encode(session, node->founding.hash_seed, &out) == STATUS_OK)
-        *text = writer_done(&out);
-}
-
 /* Puts the next token into an outcome of this coordinator: `done` is what quorum said, NULL when
  * the write was refused after its read, which was shown all the same. */
 void node_session_next(struct node *node, struct node_task *task, const struct quorum_output *done,
@@ -160,7 +152,7 @@ void node_session_next(struct node *node, struct node_task *task, const struct q
                                       done && (done->is_settled || (is_stored && is_strict)));
     if (!is_whole)
         node_trace(node, TRACE_SESSION_FULL, task->hash_prefix, session.strength, 0);
-    session_put(node, &session, &outcome->session);
+    node_session_put(node, &session, &outcome->session);
 }
 
 /* The next token of a write that an earlier try carried out under `dot`. */
@@ -175,22 +167,10 @@ void node_session_replayed(struct node *node, struct node_task *task, struct dot
         return;
     crdt_object_clear(&node->object_a);
     (void)crdt_session_wrote(&session, session_row(node, op), dot, &node->object_a, true);
-    session_put(node, &session, &outcome->session);
+    node_session_put(node, &session, &outcome->session);
 }
 
 bool node_session_is_good(struct node *node, const struct op *op)
 {
     return op->session.size == 0 || node_session_same(node, op).size > 0;
-}
-
-/* The token of an answer that taught the session nothing, as it came; empty: it was none. */
-struct slice node_session_same(struct node *node, const struct op *op)
-{
-    SCRATCH struct crdt_session session;
-    struct slice text = SLICE_NONE;
-
-    if (op->session.size > 0 && node->is_founded &&
-        crdt_session_decode(op->session, node->founding.hash_seed, &session) == STATUS_OK)
-        session_put(node, &session, &text);
-    return text;
 }

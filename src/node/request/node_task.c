@@ -8,49 +8,37 @@
  *
  * Whoever coordinates is an owner; an edge that is none forwards once. */
 #include "node_request_impl.h"
-#include "watch/node_watch.h"
-#include "hint/node_hint.h"
-#include "gc/node_gc.h"
-#include "repair/node_repair.h"
-#include "move/node_move.h"
-#include "keys/node_keys.h"
-#include "service/node_service.h"
-#include "channel/node_channel.h"
+#include "quota/node_quota.h"
 
-#define WAKE_US INSTANT_S(1)    /* until a peer that stood still has its links again */
-#define GRACE_US INSTANT_MS(50) /* quorum ends an operation itself; this is behind it */
+#define WAKE_US INSTANT_S(1) /* until a peer that stood still has its links again */
 
-/* Tells whether a task runs an operation here, for whomever. */
-static bool task_coordinates(const struct node_task *task)
+bool node_request_prepare(struct node *node, struct node_task *task)
 {
-    return task->kind == TASK_CLIENT || task->kind == TASK_OP || task->kind == TASK_RECORD;
-}
-
-void node_work_begin(struct node *node, struct node_task *task)
-{
-    struct place_owners owners;
     enum status status;
 
-    if (task->kind == TASK_ROUND) {
-        node->above->agree_again(node, task);
-        return;
-    }
     node_task_go(task, STEP_START);
     node_update_reset(task);
     if (node->phase != NODE_OPEN || !node->is_founded || node->is_place_due) {
         node_task_fail(node, task, STATUS_NOT_READY);
-        return;
+        return false;
     }
     if (task->kind == TASK_CLIENT && !task->coord.is_written && node_clock_holds(node, task))
-        return; /* who answers the client judges what has ended, whoever coordinates */
+        return false; /* the entry peer decides what has expired, whichever peer coordinates */
     status = node_order_begin(node, task);
     if (status != STATUS_OK) {
         node_task_fail(node, task, status);
-        return;
+        return false;
     }
     if (node->classes != 0 && task->op.key.size > 0)
         node_task_hash(node, task); /* its namespace may be of another class by now */
-    if (node_list_asks_all(node, task) || !node_locate_is_over(node, task, &owners))
+    return true;
+}
+
+void node_request_route(struct node *node, struct node_task *task)
+{
+    struct place_owners owners;
+
+    if (!node_locate_is_over(node, task, &owners))
         return;
     node_local_owners(node, task, &owners);
     if (owners.base_count == 0) {
@@ -82,151 +70,20 @@ void node_work_begin(struct node *node, struct node_task *task)
         node_task_fail(node, task, node->is_read_only ? STATUS_READ_ONLY : STATUS_NOT_OWNER);
 }
 
-void node_task_expired(struct node *node, struct node_task *task)
+bool node_request_fails_over(struct node *node, struct node_task *task)
 {
-    if (task->step == STEP_PAUSE) {
-        heap_set(&node->timers, &task->timer.in_timers, task->deadline + GRACE_US);
-        node_task_begin(node, task);
-        return;
-    }
-    if (node_task_runs(task) && task->leads) {
-        node_group_expired(node, task);
-        return;
-    }
-    if (node_task_runs(task) && task->txn && task->op.kv.is_multi_row) {
-        node->above->txn_expired(node, task);
-        return;
-    }
     if (task->step == STEP_LOCATE && node->now < task->deadline) {
         node_locate_again(node, task);
-        return;
+        return true;
     }
     if (task->step == STEP_AWAY && node->now < task->deadline) {
         if (!node_away_hedge(node, task))
             node_forward_expired(node, task);
-        return;
+        return true;
     }
     if (task->step == STEP_AWAY)
         node_away_failed(node, task);
-    if (task->op.kind == OP_LOOKUP && task->step == STEP_LIST)
-        node_verify_finish(node, task);
-    else if (task->op.kind == OP_CLUSTER)
-        node_census_end(node, task);
-    else if (task->op.kind == OP_JOBS)
-        node_jobs_finish(node, task);
-    else if (task->op.kind == OP_PUBLISH)
-        node_publish_end(node, task);
-    else if (node_mesh_asks_all(node, &task->op))
-        node_mesh_finish(node, task);
-    else if (task->op.kind == OP_KEYS)
-        node_keys_look(node, task, true);
-    else if (task->op.kind == OP_TOKENS)
-        node_tokens_stored(node, task, STATUS_DEADLINE);
-    else if (task->op.kind == OP_SERVICE)
-        node_services_stored(node, task, STATUS_DEADLINE);
-    else if (task_coordinates(task) || task->kind == TASK_ROW)
-        node_task_fail(node, task, STATUS_DEADLINE);
-    else if (task->kind == TASK_HINT)
-        node_hint_ended(node, task, STATUS_DEADLINE);
-    else
-        node_task_end(node, task);
-}
-
-void node_work_load(struct node *node, struct node_task *task)
-{
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice object,
-        row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-    enum status status = STATUS_COLD;
-
-    if (!node_row_read(node, row_key))
-        status = node_head_row(node, task, row_key, &object);
-    if (status != STATUS_COLD) {
-        node_task_row(node, task, status, object);
-        return;
-    }
-    node_task_go(task, STEP_LOAD);
-    if ((!task->memory && !node_task_keep(task, &task->op)) || !node_row_wait(node, task, row_key))
-        node_task_row(node, task, STATUS_OVERLOAD, SLICE_NONE);
-}
-
-void node_task_loaded(struct node *node, struct node_task *task, enum status status,
-                      struct slice object)
-{
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice queued,
-        row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
-
-    if (node_task_merges(task) && store_pending_get(node->pending, row_key)) {
-        status = node_row_get(node, row_key, true, &queued);
-        object = queued;
-    }
-    node_task_row(node, task, status, object);
-}
-
-void node_task_row(struct node *node, struct node_task *task, enum status status,
-                   struct slice object)
-{
-    if (status == STATUS_CORRUPT)
-        node_task_found_corrupt(node, task);
-    task->old.size = status != STATUS_OK ? 0
-                     : task->old.headed  ? task->old.headed
-                                         : (uint32_t)object.size;
-    switch (task->kind) {
-    case TASK_CLIENT:
-    case TASK_OP:
-    case TASK_RECORD:
-        node_coord_row(node, task, status, object);
-        break;
-    case TASK_PUT:
-    case TASK_MERGE:
-    case TASK_REPAIR:
-    case TASK_QUARANTINE:
-        node_replica_merge(node, task, status, object);
-        break;
-    case TASK_SETTLE:
-        node_gc_settle_row(node, task, status, object);
-        break;
-    case TASK_GET:
-        node_replica_show(node, task, status, object);
-        break;
-    case TASK_GIVE:
-        node_batch_row(node, task, status, object);
-        node_task_end(node, task);
-        break;
-    case TASK_HINT:
-        node_hint_row(node, task, status, object);
-        break;
-    case TASK_ROUND:
-    case TASK_PROMISE:
-        node->above->agree_row(node, task, status, object);
-        break;
-    case TASK_ROW: /* they load nothing */
-    case TASK_SPAN:
-        break;
-    }
-}
-
-void node_task_stored(struct node *node, uint64_t id, enum status status)
-{
-    struct node_task *task = node_task_find(node, id);
-
-    if (!task) { /* the others were quicker than our disk: the client is told, quorum is not */
-        quorum_stored(node->quorum, node->now, id, status);
-        return;
-    }
-    if (task->kind == TASK_ROUND || task->kind == TASK_PROMISE)
-        node->above->agree_stored(node, task, status);
-    else if (task->step == STEP_COMMIT)
-        node_update_committed(node, task, status);
-    else if (task->op.kind == OP_TOKENS)
-        node_tokens_stored(node, task, status);
-    else if (task->op.kind == OP_SERVICE)
-        node_services_stored(node, task, status);
-    else if (task_coordinates(task))
-        node_local_stored(node, task, status);
-    else
-        node_replica_stored(node, task, status);
+    return false;
 }
 
 static void reply_edge(struct node *node, const struct node_task *task,
@@ -291,43 +148,6 @@ static void reply_silent(const struct node_task *task, struct node_outcome *outc
     }
 }
 
-/* Ends a task that works for others of this peer: a watcher, a restore, a guest, a transaction, a
- * group. False: it works for none of them. */
-static bool finish_inside(struct node *node, struct node_task *task,
-                          const struct node_outcome *outcome)
-{
-    if (task->watch) {
-        node_watch_heard(node, task, outcome);
-        return true;
-    }
-    if (task->restores) {
-        node_restore_changed(node, task, outcome);
-        return true;
-    }
-    if (task->guest) {
-        node_invite_counted(node, task, outcome);
-        return true;
-    }
-    if (task->txn && !task->op.kv.is_multi_row) {
-        uint64_t txn = task->txn;
-        uint32_t part = task->txn_part;
-
-        node_task_end(node, task);
-        node->above->txn_heard(node, txn, part, outcome);
-        return true;
-    }
-    if (task->group) {
-        struct node_group *group = node_group_of(node, task->group, task->group_number);
-        struct op op = task->op; /* its slices end with the task */
-
-        node_task_end(node, task);
-        if (group)
-            node_group_heard(node, group, &op, outcome);
-        return true;
-    }
-    return false;
-}
-
 /* This peer stood still: time ran out, and links broke, through no fault of the owners. Clients of
  * Redis name no time and take an error for the end, so what they asked of a key with one order
  * begins again. A change keeps its name: if it was made, it gets its first answer. */
@@ -336,7 +156,7 @@ static bool finish_woke(struct node *node, struct node_task *task,
 {
     if (node->woke == 0 || node->now >= node->woke + WAKE_US || task->kind != TASK_CLIENT ||
         !task->op.is_brief || task->is_cancelled || !op_is_kv(&task->op) ||
-        task->op.kv.is_multi_row || task->group || task->leads ||
+        task->op.kv.is_multi_row || task->leads ||
         (outcome->status != STATUS_DEADLINE && outcome->status != STATUS_UNREACHABLE) ||
         (task->op.kind != OP_GET && task->op.kv.once.stamp == 0) ||
         !node_space_is_strong(node, task->op.ns, task->op.key))
@@ -352,35 +172,28 @@ static bool finish_woke(struct node *node, struct node_task *task,
     return true;
 }
 
-void node_work_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome)
+bool node_request_repeats(struct node *node, struct node_task *task,
+                          const struct node_outcome *outcome)
+{
+    if (finish_woke(node, task, outcome) || node_retry(node, task, outcome))
+        return true;
+    /* The read began when no other peer could be asked for the time, and now one can. */
+    return outcome->status == STATUS_OK && (task->op.kind == OP_GET || task->op.kind == OP_LIST) &&
+           node->now < task->deadline && node_clock_holds(node, task);
+}
+
+void node_request_finish(struct node *node, struct node_task *task,
+                         const struct node_outcome *outcome)
 {
     struct node_outcome kept = *outcome;
 
-    ensure(node_task_runs(task));
-    if (finish_woke(node, task, outcome) || node_retry(node, task, outcome))
-        return;
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
-    /* It began when nobody could be asked for the time, and others have come meanwhile. */
-    if (task->kind == TASK_CLIENT && outcome->status == STATUS_OK &&
-        (task->op.kind == OP_GET || task->op.kind == OP_LIST) && node->now < task->deadline &&
-        node_clock_holds(node, task))
-        return;
-    if (task->leads) { /* time is up, or it never began */
-        node_group_end(node, task);
-    } else if (task->kind == TASK_CLIENT && task->op.kind == OP_DELETE &&
-               (!task->group || task->op.kv.is_multi_row) && outcome->status == STATUS_TYPE) {
-        node_group_begin(node, task); /* a collection: its rows go first */
-        return;
-    }
     /* An earlier try, under another layout, was sent: what the last one knows is not all. */
     if (task->coord.was_sent && kept.status != STATUS_OK && kept.outcome == OUTCOME_NOT_STORED)
         kept.outcome = OUTCOME_UNKNOWN;
     if (task->kind == TASK_RECORD) {
-        if (task->page > 0)
-            node->above->agree_page(node, task, &kept);
-        else
-            node_idempotency_heard(node, task, &kept);
+        task->done(node, task, &kept);
         return;
     }
     outcome = node_idempotency_closes(node, task, &kept);
@@ -394,14 +207,17 @@ void node_work_finish(struct node *node, struct node_task *task, const struct no
     kept.session = effects_copy(node->fx, outcome->session);
     reply_silent(task, &kept);
     node_traced_done(node, &task->op.trace, task->started, &kept);
-    if (finish_inside(node, task, &kept))
+    if (task->done) {
+        task->done(node, task, &kept);
         return;
+    }
     if (task->kind == TASK_OP) {
         reply_edge(node, task, &kept);
     } else if (!task->is_cancelled) {
         /* What a result shows must outlive the task: nothing of the op is in it. */
         struct result *result = node_reply_client(node, &task->op, task->ticket, &kept);
 
+        node_quota_show(node, task->op.ns, result);
         node_pace_done(node, &task->op, task->started, kept.status);
         result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
         if (task->op.kind == OP_LOOKUP && kept.status == STATUS_OK)
@@ -430,20 +246,12 @@ static void task_name_missing(struct node *node, const struct node_task *task,
             node_outcome_lacks(outcome, owners.peers[i].id8);
 }
 
-void node_work_fail(struct node *node, struct node_task *task, enum status status)
+void node_request_fail(struct node *node, struct node_task *task, enum status status)
 {
     struct node_outcome outcome = {.status = status};
 
-    if (status == STATUS_DEADLINE && node_task_runs(task) && task->is_behind)
+    if (status == STATUS_DEADLINE && task->is_behind)
         outcome.status = status = STATUS_SESSION_BEHIND;
-    if (task->kind == TASK_ROW) {
-        node_restore_ended(node, task, status);
-        return;
-    }
-    if (task->kind == TASK_SPAN) {
-        node_span_done(node, task, &(struct quorum_output){.status = status});
-        return;
-    }
     if (status == STATUS_UNREACHABLE || status == STATUS_DEADLINE)
         task_name_missing(node, task, &outcome);
     if (node_op_is_write(&task->op))

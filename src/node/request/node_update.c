@@ -83,21 +83,6 @@ bool node_update_is_repeatable(const struct op *op)
     return op->kind != OP_UPDATE || op->kv.update != UPDATE_COUNTER;
 }
 
-/* Tells whether a change replaces only what is found of what it names: a removal always; a flag or
- * a register with a context; DELETE ?type=. Found is what a quorum shows: our own copy may lack it.
- */
-bool node_update_observes(const struct node_task *task)
-{
-    const struct op *op = &task->op;
-
-    if (op->kind == OP_DELETE)
-        return op->kv.only_type != 0;
-    return op->kind == OP_UPDATE && task->coord.path_size == 0 &&
-           (op->kv.update == UPDATE_REMOVE ||
-            (op->kv.context.size > 0 &&
-             (op->kv.update == UPDATE_FLAG || op->kv.update == UPDATE_MVREGISTER)));
-}
-
 /* --- an element and its head: while the head is looked at, the path is cut off op.key */
 
 /* A new try: perhaps at another owner, so it needs the whole name again. */
@@ -292,23 +277,4 @@ void node_update_committed(struct node *node, struct node_task *task, enum statu
     }
     task->coord.is_sent = status != STATUS_NO_SPACE;
     node_task_fail(node, task, status);
-}
-
-/* --- what is shown */
-
-/* The reading of a typed object, beside its values. */
-void node_update_show(const struct crdt_object *object, struct result *result)
-{
-    result->types = crdt_object_types(object);
-    if (result->types & 1u << CRDT_COUNTER)
-        result->is_beyond = crdt_counter_value(object, &result->number) != STATUS_OK;
-    else if (result->types & 1u << CRDT_HLL) {
-        SCRATCH struct crdt_hll hll;
-
-        crdt_hll_of_object(&hll, object);
-        result->number = (int64_t)crdt_hll_estimate(&hll);
-    }
-    for (unsigned i = 0; i < object->value_count; i++)
-        result->is_true |=
-            object->values[i].kind == CRDT_FLAG && object->values[i].body.data[0] == 1;
 }

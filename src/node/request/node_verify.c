@@ -4,6 +4,34 @@
 #include "node_request_impl.h"
 #include "hint/node_hint.h"
 
+void node_query_owners(struct node *node, const struct op *op, struct result *result)
+{
+    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
+    struct slice row_key = node_row_key(node, op->ns, op->key, room);
+    struct place_owners owners;
+    struct result_owner *rows;
+
+    result->lookup.partition = place_partition(node->place, node_key_prefix(node, op->ns, op->key));
+    result->lookup.layout = place_layout(node->place);
+    place_owners(node->place, result->lookup.partition, &owners);
+    rows = effects_alloc(node->fx, owners.count * sizeof(*rows) + 1);
+    for (uint8_t i = 0; i < owners.count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+        const struct place_record *record = place_find(node->place, id8);
+        int rank = id8 == node->self ? RANK_ALIVE : node_rank(node, id8);
+
+        rows[i] = (struct result_owner){.id = record->id,
+                                        .name = node_peer_name(node, id8),
+                                        .rank = rank < 0 ? RANK_DEAD : (enum member_rank)rank,
+                                        .is_base = owners.peers[i].is_base,
+                                        .is_target = owners.peers[i].is_target,
+                                        .hints = node_hint_is_kept(node, id8, row_key),
+                                        .answer = STATUS_OK};
+    }
+    result->lookup.owners = rows;
+    result->lookup.owner_count = owners.count;
+}
+
 struct result_owner *node_verify_rows(const struct node_task *task, uint32_t *count)
 {
     ensure(task->op.kind == OP_LOOKUP && task->object);

@@ -323,15 +323,16 @@ static void txn_decided(struct node *node, struct node_txn *txn, enum txn_respon
     }
 }
 
-void node_txn_heard(struct node *node, uint64_t number, uint32_t part,
-                    const struct node_outcome *outcome)
+void node_txn_heard(struct node *node, struct node_task *child, const struct node_outcome *outcome)
 {
-    struct node_txn *txn = node_txn_find(node, number);
+    struct node_txn *txn = node_txn_find(node, child->parent);
+    uint32_t part = child->part;
     SCRATCH struct crdt_object decoded;
     struct txn_key *key;
     struct reader in;
     enum txn_response response;
 
+    node_task_end(node, child);
     if (!txn)
         return;
     ensure(txn->in_flight > 0 && part < txn->count);

@@ -203,8 +203,8 @@ bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
                                         : node->now + BACKGROUND_US + node_txn_slack(node));
     if (!child)
         return false;
-    child->txn = txn->number;
-    child->txn_part = position;
+    node_task_child(child, node_txn_heard, txn->number, position);
+    child->may_retry = true;
     txn->in_flight++;
     node_task_begin(node, child);
     return true;

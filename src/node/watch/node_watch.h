@@ -53,10 +53,4 @@ void node_watch_expired(struct node *node, uint32_t partition, struct slice row_
 /* Changes at another peer, or what it wants to hear of ours. */
 void node_watch_message(struct node *node, uint64_t peer, const struct message *message);
 
-/* --- node_watch_tell.c */
-
-/* A read for watchers has ended. */
-void node_watch_heard(struct node *node, struct node_task *task,
-                      const struct node_outcome *outcome);
-
 #endif

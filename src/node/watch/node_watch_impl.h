@@ -53,4 +53,9 @@ void node_watch_note_one(struct node *node, struct node_watch *watch, struct sli
 void node_watch_note_row(struct node *node, struct slice ns, struct slice name,
                          const struct node_watch_row *row);
 
+/* node_watch_tell.c */
+/* A read for watchers has ended. */
+void node_watch_heard(struct node *node, struct node_task *task,
+                      const struct node_outcome *outcome);
+
 #endif

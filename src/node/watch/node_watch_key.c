@@ -147,8 +147,8 @@ static bool watch_read_one(struct node *node, struct node_watch *watch)
         key->is_stuck = true;
         return false;
     }
-    task->watch = ++node->watches->reads;
-    watch_reads(watch, key, task->watch);
+    node_task_child(task, node_watch_heard, ++node->watches->reads, 0);
+    watch_reads(watch, key, task->parent);
     if (watch->op.kind != OP_GET)
         watch_share(node, key, &op);
     node_task_timed(node, task, op.timeout_ms);

@@ -137,7 +137,7 @@ void node_watch_heard(struct node *node, struct node_task *task, const struct no
 {
     struct watch_answer answer = {.op = task->op, .outcome = outcome};
     struct node_watch_told now = {.hash = node_watch_hash(node, task->op.key)};
-    uint64_t prefix = task->hash_prefix, read = task->watch;
+    uint64_t prefix = task->hash_prefix, read = task->parent;
 
     ensure(read != 0);
     answer.op.ns = effects_copy(node->fx, task->op.ns);

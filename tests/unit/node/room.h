@@ -13,6 +13,8 @@
 #include "move/node_move_impl.h"
 #include "keys/node_keys_impl.h"
 #include "request/node_request_impl.h"
+#include "bulk/node_bulk_impl.h"
+#include "admin/node_admin_impl.h"
 #include "node_room.h"
 
 #endif

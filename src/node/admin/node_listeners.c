@@ -1,0 +1,154 @@
+/* node_listeners.c: who listens to what, at all peers of the cell (node_mesh.c asks them).
+ *
+ *   question   kind u8 | are some counted? u8 | a pattern, or those names: (size u32 | name) each
+ *   facts      how many listen to each of them: u32 each; or of all that fit (u32 | size u16 |
+ * name)
+ */
+#include <stdlib.h>
+
+#include "channel/node_channel.h"
+#include "glob.h"
+#include "node_admin_impl.h"
+
+#define FACTS_MAX 262144u /* bytes a MESH carries: 10,000 names of 20 */
+
+struct slice node_listeners_ask(struct node *node, const struct op *op)
+{
+    struct slice about = op->channels.is_count ? op->channels.names : op->channels.pattern;
+    struct writer out = effects_writer(node->fx, 2 + about.size);
+
+    write_u8(&out, (uint8_t)op->channels.listen);
+    write_u8(&out, op->channels.is_count);
+    write_slice(&out, about);
+    return writer_done(&out);
+}
+
+static void listeners_count(struct node *node, enum listen_kind kind, struct reader *names,
+                            struct writer *out)
+{
+    while (reader_left(names) > 0)
+        write_u32(out, node_listen_count(node, kind, read_slice(names, read_u32(names))));
+}
+
+static void listeners_list(struct node *node, enum listen_kind kind, struct slice pattern,
+                           struct writer *out)
+{
+    const struct map_entry *entry = NULL;
+    struct slice name;
+
+    while ((entry = map_next(&node->channels->names[kind], entry, &name, NULL))) {
+        if (out->size + 6 + name.size > out->capacity)
+            return; /* listeners_are_truncated detects this */
+        if (pattern.size > 0 && !glob_matches(pattern, name))
+            continue;
+        write_u32(out, node_listen_count(node, kind, name));
+        write_u16(out, (uint16_t)name.size);
+        write_slice(out, name);
+    }
+}
+
+struct slice node_listeners_tell(struct node *node, struct slice question)
+{
+    struct writer out = effects_writer(node->fx, FACTS_MAX);
+    struct reader in = reader_over(question);
+    uint8_t kind = read_u8(&in);
+    bool is_counted = read_u8(&in) != 0;
+
+    if (in.is_bad || kind >= LISTEN_KINDS)
+        return SLICE_NONE;
+    if (is_counted)
+        listeners_count(node, (enum listen_kind)kind, &in, &out);
+    else
+        listeners_list(node, (enum listen_kind)kind, read_slice(&in, reader_left(&in)), &out);
+    return writer_done(&out);
+}
+
+static int listeners_order(const void *a, const void *b)
+{
+    return slice_compare(((const struct result_channel *)a)->name,
+                         ((const struct result_channel *)b)->name);
+}
+
+/* Makes one row of those of the same name. */
+static uint32_t listeners_merge(struct result_channel *rows, uint32_t count)
+{
+    uint32_t last = 0;
+
+    for (uint32_t i = 1; i < count; i++) {
+        if (slice_equal(rows[last].name, rows[i].name))
+            rows[last].count += rows[i].count;
+        else
+            rows[++last] = rows[i];
+    }
+    return count ? last + 1 : 0;
+}
+
+/* Reads the names of all peers; rows NULL: counts them. */
+static uint32_t listeners_read(struct node *node, const struct node_task *task,
+                               struct result_channel *rows)
+{
+    struct reader all = node_mesh_facts(node, task), in;
+    uint32_t count = 0;
+    uint64_t peer;
+
+    while (node_mesh_next(&all, &peer, &in)) {
+        while (reader_left(&in) > 0) {
+            struct result_channel row = {.count = read_u32(&in)};
+
+            row.name = read_slice(&in, read_u16(&in));
+            if (rows)
+                rows[count] = row;
+            count++;
+        }
+    }
+    return count;
+}
+
+/* Sums up what all peers have counted, name by name. */
+static uint32_t listeners_sum(struct node *node, const struct node_task *task,
+                              struct result_channel *rows)
+{
+    struct reader names = reader_over(effects_copy(node->fx, task->op.channels.names));
+    struct reader all = node_mesh_facts(node, task), in;
+    uint32_t count = 0;
+    uint64_t peer;
+
+    while (reader_left(&names) > 0)
+        rows[count++] = (struct result_channel){.name = read_slice(&names, read_u32(&names))};
+    while (node_mesh_next(&all, &peer, &in))
+        for (uint32_t i = 0; i < count; i++)
+            rows[i].count += read_u32(&in);
+    return count;
+}
+
+/* Whether some peer's list is so long that the next name might not have fitted. */
+static bool listeners_are_truncated(struct node *node, const struct node_task *task)
+{
+    struct reader all = node_mesh_facts(node, task), in;
+    uint64_t peer;
+
+    while (node_mesh_next(&all, &peer, &in))
+        if (reader_left(&in) + 6 + CHANNEL_SIZE_MAX > FACTS_MAX)
+            return true;
+    return false;
+}
+
+void node_listeners_show(struct node *node, const struct node_task *task, struct result *result)
+{
+    bool is_counted = task->op.channels.is_count;
+    size_t count = is_counted ? task->op.channels.names.size / 4 : listeners_read(node, task, NULL);
+    struct result_channel *rows = effects_alloc(node->fx, (count + 1) * sizeof(*rows));
+
+    result->channels.items = rows;
+    if (is_counted) {
+        result->channels.count = listeners_sum(node, task, rows);
+        return;
+    }
+    if (listeners_are_truncated(node, task)) {
+        result->status = STATUS_TOO_LARGE;
+        return;
+    }
+    (void)listeners_read(node, task, rows);
+    qsort(rows, count, sizeof(*rows), listeners_order);
+    result->channels.count = listeners_merge(rows, (uint32_t)count);
+}

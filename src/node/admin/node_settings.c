@@ -1,0 +1,190 @@
+/* node_settings.c: what an operator asks about settings of namespaces: to see them, to set or
+ * delete them. The list and its way to the others are node_space.c's. A change that would give keys
+ * another meaning or another place has to see first that there are none.
+ *
+ * A quorum that has not heard that a namespace is strong takes writes there as it always did. So
+ * whoever is told that it is may rely on it only when there is no such quorum any more: all peers
+ * are asked once more, and those that have not heard answer with another layout.
+ *
+ *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
+#include "node_admin_impl.h"
+#include "quota/node_quota.h"
+
+#define SPACE_DEFAULT "_default"
+/* The peer switches Consul's keys to CONSUL_KV_NS once that is strong. This shares a feature bit,
+ * because both features came in the same version. */
+#define FEATURE_CONSUL_KV_NS FEATURE_TXN_REPLICAS
+
+static void space_show(struct node *node, const struct space_record *record,
+                       struct result_space *shown)
+{
+    shown->name = effects_copy(node->fx, slice_of(record->name, record->name_size));
+    shown->own = record->settings;
+    if (shown->own.set & SPACE_STRONG) {
+        shown->own.set = (uint8_t)((shown->own.set & ~SPACE_STRONG) | SPACE_CONFLICT);
+        shown->own.conflict = CONFLICT_STRONG;
+    }
+    node_space_settings(node, shown->name, &shown->full);
+    shown->used = node_quota_used(node, shown->name);
+}
+
+static bool space_is_there(const struct space_record *record)
+{
+    return record && !record->is_deleted;
+}
+
+static void space_list(struct node *node, struct result *result)
+{
+    uint32_t count = place_spaces_count(node->spaces);
+    struct result_space *rows = effects_alloc(node->fx, count * sizeof(*rows) + 1);
+
+    for (uint32_t i = 0; i < count; i++)
+        if (space_is_there(place_spaces_at(node->spaces, i)))
+            space_show(node, place_spaces_at(node->spaces, i), &rows[result->spaces.count++]);
+    result->spaces.items = rows;
+}
+
+static void space_get(struct node *node, struct slice name, struct result *result)
+{
+    static const struct space_record unset = {.name_size = sizeof(SPACE_DEFAULT) - 1,
+                                              .name = SPACE_DEFAULT};
+    const struct space_record *record = place_spaces_find(node->spaces, name);
+    struct result_space *row = effects_alloc(node->fx, sizeof(*row));
+
+    if (!space_is_there(record) && slice_equal(name, slice_text(SPACE_DEFAULT)))
+        record = &unset; /* something always holds */
+    if (!space_is_there(record)) {
+        result->status = STATUS_MISSING;
+        return;
+    }
+    space_show(node, record, row);
+    result->spaces.items = row;
+    result->spaces.count = 1;
+}
+
+/* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
+ * were for one that has none. UNSUPPORTED: replicas that are
+ * fixed by the founding for the cluster as a whole, or for all where there are no numbers for
+ * classes; or everything is to be strong. FOREIGN: a peer of an older version would not know what
+ * is strong. */
+static enum status space_check(const struct node *node, const struct op *op)
+{
+    bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
+    bool is_strong = op->space.settings.conflict == CONFLICT_STRONG;
+
+    if (op->condition & CONDITION_ABSENT && space_is_there(place_spaces_find(node->spaces, op->ns)))
+        return STATUS_PRECONDITION;
+    if (op->space.settings.set & SPACE_REPLICAS &&
+        op->space.settings.replicas != node->founding.replicas &&
+        (is_default || !place_has_classes(node->place)))
+        return STATUS_UNSUPPORTED;
+    if (is_strong && is_default)
+        return STATUS_UNSUPPORTED;
+    if (is_strong && slice_equal(op->ns, slice_text(CONSUL_KV_NS)) &&
+        !node_all_have(node, FEATURE_CONSUL_KV_NS))
+        return STATUS_FOREIGN;
+    return is_strong && !node_all_have(node, FEATURE_STRONG) ? STATUS_FOREIGN : STATUS_OK;
+}
+
+static void space_put(struct node *node, const struct op *op, struct result *result)
+{
+    result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
+    result->status = space_check(node, op);
+    if (result->status == STATUS_OK)
+        result->status = node_space_write(node, op->ns, &op->space.settings, false);
+    if (result->status == STATUS_OK)
+        space_get(node, op->ns, result);
+}
+
+void node_space_query(struct node *node, const struct op *op, struct result *result)
+{
+    if (node->phase != NODE_OPEN || !node->is_founded)
+        result->status = STATUS_NOT_READY;
+    else if (op->kind == OP_SPACE_LIST)
+        space_list(node, result);
+    else if (op->kind == OP_SPACE_GET)
+        space_get(node, op->ns, result);
+    else
+        space_put(node, op, result);
+}
+
+static bool space_is_ordered(const struct op *op)
+{
+    return op->space.settings.set & SPACE_CONFLICT &&
+           op->space.settings.conflict == CONFLICT_STRONG;
+}
+
+bool node_space_asks_all(const struct node *node, const struct op *op)
+{
+    return op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
+           space_check(node, op) == STATUS_OK &&
+           (space_is_ordered(op) || node_space_moves(node, op->ns, &op->space.settings, false));
+}
+
+/* The end of a change that had to look first. */
+static void space_end(struct node *node, struct node_task *task, enum status status)
+{
+    struct node_outcome outcome = {.status = status};
+
+    if (task->op.kind == OP_SPACE_PUT && status == STATUS_OK && !task->is_cancelled) {
+        struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
+
+        result->is_created = task->coord.is_created;
+        space_get(node, task->op.ns, result);
+        node_task_end(node, task);
+        return;
+    }
+    node_finish(node, task, &outcome);
+}
+
+static void space_write(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+    const struct space_settings none = {0};
+    enum status status;
+
+    ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
+    if (op->kind == OP_SPACE_DELETE) {
+        space_end(node, task, node_space_write(node, op->ns, &none, true));
+        return;
+    }
+    task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
+    status = space_check(node, op);
+    if (status == STATUS_OK)
+        status = node_space_write(node, op->ns, &op->space.settings, false);
+    if (status != STATUS_OK || !space_is_ordered(op)) {
+        space_end(node, task, status);
+        return;
+    }
+    task->list.is_set = true;
+    node_list_begin(node, task);
+}
+
+void node_space_change(struct node *node, struct node_task *task)
+{
+    if (task->op.kind == OP_SPACE_DELETE &&
+        !space_is_there(place_spaces_find(node->spaces, task->op.ns))) {
+        space_end(node, task, STATUS_MISSING);
+        return;
+    }
+    if (slice_equal(task->op.ns, slice_text(SPACE_DEFAULT)) ||
+        (task->op.kind == OP_SPACE_PUT &&
+         !node_space_moves(node, task->op.ns, &task->op.space.settings, false)))
+        space_write(node, task);
+    else
+        node_list_begin(node, task);
+}
+
+void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    enum status status = done->status;
+
+    if (node_list_repeats(node, task, status))
+        return;
+    if (status == STATUS_OK && done->item_count > 0 && !task->list.is_set)
+        status = STATUS_CONFLICT;
+    if (status != STATUS_OK || task->list.is_set || task->is_cancelled)
+        space_end(node, task, status);
+    else
+        space_write(node, task);
+}

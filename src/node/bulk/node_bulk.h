@@ -1,0 +1,97 @@
+/* node_bulk.h: operations on many rows: listings, scans, restores, deletion by prefix, and groups,
+ * which split a request into one child task for each row. */
+#ifndef GOSSAMER_NODE_BULK_H
+#define GOSSAMER_NODE_BULK_H
+
+#include "request/node_request.h"
+#include "node_erase.h"
+#include "node_group.h"
+
+/* --- node_erase.c */
+
+/* The answer is already under way to the client: it tells of the job as it is at the start. */
+void node_erase_begin(struct node *node, const struct op *op, struct result *result);
+/* Describes the most recent deletion. False: there was none. */
+bool node_erase_job(struct node *node, struct result_job *job);
+/* Cancels the running deletion. */
+void node_erase_cancel(struct node *node);
+/* Pauses or resumes the running deletion. */
+void node_erase_pause(struct node *node, bool is_paused);
+
+/* --- node_erase_wait.c */
+
+/* Answers when all is deleted, or that another deletion runs. */
+void node_erase_waited(struct node *node, const struct op *op, ticket asker);
+/* Begins the deletion that has waited longest, if none runs. */
+void node_erase_next(struct node *node);
+/* Forgets those that wait. */
+void node_erase_forget(struct node *node);
+
+/* --- node_group.c */
+
+/* What a group held; its children answer to nobody. */
+void node_group_free(struct node_group *group);
+/* Has a group work on the task, now or when its turn comes. */
+void node_group_begin(struct node *node, struct node_task *parent);
+/* Starts the one that has waited longest, if a group is free. Not when the group before ends: many
+ * that end at once would lie on the stack. */
+bool node_group_next(struct node *node);
+/* The timer of a group's parent is due. */
+void node_group_expired(struct node *node, struct node_task *parent);
+/* Called when a client's task is about to finish. True: it is a DELETE that found a collection, and
+ * continues as a group that deletes the elements first. */
+bool node_group_intercepts(struct node *node, struct node_task *task, enum status status);
+
+/* --- node_list.c */
+
+/* Begins a listing. */
+void node_list_begin(struct node *node, struct node_task *task);
+/* The page is complete, or cannot be. */
+void node_list_done(struct node *node, struct node_task *task, const struct quorum_output *done);
+/* quorum asks a peer for its page; perhaps it is this one. */
+void node_list_send(struct node *node, const struct quorum_output *ask);
+/* Schedules another attempt of a listing that ended with `status`. False: the result is final. */
+bool node_list_repeats(struct node *node, struct node_task *task, enum status status);
+
+/* --- node_page.c */
+
+/* A coordinator asks for a page of our index. */
+void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame,
+                     const struct message *message);
+/* It was read. */
+void node_list_loaded(struct node *node, struct node_read *read, const struct event *event);
+
+/* --- node_restore.c */
+
+/* A quorum has written a row of a restored page, or has not. */
+void node_restore_done(struct node *node, struct node_task *child,
+                       const struct quorum_output *done);
+/* An owner has answered a scan with the GC epoch of its partition. */
+void node_restore_epoch(struct node *node, uint64_t request, uint32_t gc);
+/* Validates the rows of a restore, and starts a task for each of them. */
+void node_restore_begin(struct node *node, struct node_task *task);
+/* Ends the task of one row, which is durable or has failed, and starts the next ones. */
+void node_restore_ended(struct node *node, struct node_task *child, enum status status);
+/* Starts or resumes the work on one restored or misplaced row. */
+void node_restore_row(struct node *node, struct node_task *child);
+
+/* --- node_scan.c */
+
+/* quorum asks an owner for its page; perhaps it is this one. */
+void node_scan_send(struct node *node, const struct quorum_output *ask);
+/* The page is complete, or cannot be. */
+void node_scan_done(struct node *node, struct node_task *task, const struct quorum_output *done);
+/* A coordinator asks for a page of our rows. */
+void node_scan_asked(struct node *node, uint64_t peer, const struct frame *frame,
+                     const struct message *message);
+/* It was read. */
+void node_scan_loaded(struct node *node, struct node_read *read, const struct event *event);
+/* Reads a page of rows from a quorum. */
+void node_scan_begin(struct node *node, struct node_task *task);
+
+/* --- node_span.c */
+
+/* Replies with the page of a subtree of cells or with an error, and ends the task. */
+void node_span_done(struct node *node, struct node_task *task, const struct quorum_output *done);
+
+#endif

@@ -1,0 +1,89 @@
+/* node_bulk_impl.h: functions that only the files of bulk share. */
+#ifndef GOSSAMER_NODE_BULK_IMPL_H
+#define GOSSAMER_NODE_BULK_IMPL_H
+
+#include "node_bulk.h"
+
+/* node_collect.c */
+void node_collect_row(struct node *node, struct node_group *group, const struct result_item *item);
+bool node_collect_step(struct node *node, struct node_group *group);
+bool node_collect_show(struct node *node, struct node_group *group);
+
+/* node_erase.c */
+void node_erase_listed(struct node_group *group, const struct quorum_output *done);
+bool node_erase_takes_over(struct node *node, struct node_group *group);
+bool node_erase_step(struct node *node, struct node_group *group);
+bool node_erase_rests(struct node *node, struct node_group *group);
+/* node_erase_start begins a deletion. With op->wait_ms its client hears of the end, else the caller
+ * tells it. */
+enum status node_erase_start(struct node *node, const struct op *op, ticket asker);
+
+/* node_erase_wait.c */
+/* node_erase_tell tells who waits for a deletion how it ended, if somebody does. */
+void node_erase_tell(struct node *node, const struct node_task *task, enum job_state state);
+/* node_erase_goes_on answers a DELETE that outlives its request. */
+void node_erase_goes_on(struct node *node, const struct node_task *task, bool is_later);
+/* node_erase_later notes a deletion for when the present one has ended. False: too many wait. */
+bool node_erase_later(struct node *node, const struct op *op, ticket asker);
+
+/* node_gather.c */
+/* Replies with the rows gathered so far as the last page. */
+void node_gather_end(struct node *node, struct node_task *task);
+void node_gather(struct node *node, struct node_task *task, const struct quorum_output *done);
+
+/* node_group.c */
+void node_group_end(struct node *node, struct node_task *parent);
+bool node_group_child(struct node *node, struct node_group *group, const struct op *op);
+struct op node_group_op(const struct node_group *group, enum op_kind kind);
+void node_group_finish(struct node *node, struct node_group *group);
+struct node_group *node_group_of(struct node *node, const struct node_task *child);
+void node_group_heard(struct node *node, struct node_task *child,
+                      const struct node_outcome *outcome);
+void node_group_run(struct node *node, struct node_group *group);
+
+/* node_page.c */
+/* One peer's or one subtree's part of a listing (node_page.c). */
+struct node_page {
+    enum status status;
+    struct slice items;
+    bool is_last, has_passed;
+};
+
+void node_page_answer(struct node *node, uint64_t peer, uint64_t request,
+                      const struct node_page *page);
+
+/* node_restore.c */
+/* The round about a row is over, and so is the task that asked for it. */
+void node_restore_changed(struct node *node, struct node_task *change,
+                          const struct node_outcome *outcome);
+
+/* node_scan.c */
+/* Marks the owners that a scan waited for in vain, so that the next scans ask them last. */
+void node_scan_note_silent(struct node *node, const struct node_task *task,
+                           const struct quorum_output *done);
+
+/* node_span.c */
+bool node_span_is_wide(const struct node *node, const struct node_task *task);
+void node_span_begin(struct node *node, struct node_task *task,
+                     struct quorum_list_request *request);
+uint8_t node_span_of(const struct node *node, uint64_t to);
+void node_span_asked(struct node *node, uint64_t peer, const struct frame *frame,
+                     const struct message_list *list);
+
+/* node_sweep.c */
+bool node_group_after(struct node_group *group, struct slice path);
+bool node_group_scan(struct node *node, struct node_group *group, uint32_t limit);
+struct slice node_group_path(const struct node_group *group, struct slice name);
+void node_group_scanned(struct node *node, const struct node_task *child,
+                        const struct result *page);
+bool node_sweep_step(struct node *node, struct node_group *group);
+bool node_sweep_list(struct node *node, struct node_group *group);
+
+/* node_values.c */
+void node_values_listed(struct node_group *group, const struct quorum_output *done);
+void node_values_read(struct node *node, struct node_group *group, const struct op *read,
+                      const struct node_outcome *outcome);
+bool node_values_step(struct node *node, struct node_group *group);
+bool node_values_show(struct node *node, struct node_group *group);
+
+#endif

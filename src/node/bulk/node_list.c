@@ -1,0 +1,263 @@
+/* node_list.c: listing a namespace in byte order. Keys are spread over all peers by their hash, so
+ * everyone scans its index and whoever was asked merges the pages. A page is given only if every
+ * partition was read by enough of its owners: never a silently short list. */
+#include "node_bulk_impl.h"
+#include "watch/node_watch.h"
+
+#define AGAIN_US INSTANT_MS(100)
+#define TAKEN_US INSTANT_MS(250) /* so long a transaction is waited for, */
+#define TAKEN_OLD_MS 5000u       /* unless it is so old: its peer has died */
+
+static bool list_has_peer(const uint64_t *peers, unsigned count, uint64_t id8)
+{
+    while (count > 0 && peers[count - 1] != id8)
+        count--;
+    return count > 0;
+}
+
+/* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
+static bool list_is_covered(struct node *node, unsigned class, enum consistency consistency,
+                            const uint64_t *peers, unsigned count)
+{
+    uint32_t first = place_class_first(node->place, class);
+
+    for (uint32_t p = first; p < first + place_class_count(node->place, class); p++) {
+        struct place_owners owners;
+        uint8_t base = 0, target = 0;
+
+        if (!place_is_ours(node->place, p))
+            continue;
+        place_owners(node->place, p, &owners);
+        for (uint8_t i = 0; i < owners.count; i++) {
+            bool is_in = list_has_peer(peers, count, owners.peers[i].id8);
+
+            base = (uint8_t)(base + (is_in && owners.peers[i].is_base));
+            target = (uint8_t)(target + (is_in && owners.peers[i].is_target));
+        }
+        if (owners.base_count == 0 || base < quorum_required(consistency, owners.base_count) ||
+            target < quorum_required(consistency, owners.target_count))
+            return false;
+    }
+    return true;
+}
+
+/* The same for the listing `id`. A set that is too small usually fails at one of the first
+ * partitions. One that is enough takes milliseconds to check, and is remembered. */
+static bool list_covers(void *context, uint64_t id, const uint64_t *peers, unsigned count)
+{
+    struct node *node = context;
+    const struct node_task *task = node_task_find(node, id);
+    uint64_t hash, *known;
+    unsigned class;
+
+    if (!task || task->list.layout != place_layout(node->place))
+        return false;
+    class = node_class(node, task->op.ns);
+    hash = hash_xxh64(task->list.layout + 4 * class + task->op.consistency, peers,
+                      count * sizeof(*peers));
+    known = &node->availability->covering[hash % COVERING_MAX];
+    if (*known != hash && list_is_covered(node, class, task->op.consistency, peers, count))
+        *known = hash;
+    return *known == hash;
+}
+
+/* Asks every peer of the list for its index. */
+static void list_ask_all(struct node *node, struct node_task *task,
+                         struct quorum_list_request *request)
+{
+    uint32_t count = place_count(node->place), up_count = 0;
+    unsigned class = node_class(node, task->op.ns);
+    uint64_t *peers = effects_alloc(node->fx, count * sizeof(*peers) + 1);
+    uint64_t *up = effects_alloc(node->fx, count * sizeof(*up) + 1);
+    bool *reachable = effects_alloc(node->fx, count + 1);
+    struct place_owners owners;
+    struct place_cell next;
+
+    for (uint32_t i = 0; i < count; i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        if (record->state == PLACE_OUT || record->state == PLACE_GONE ||
+            place_half(node->place, id8) != place_half(node->place, node->self))
+            continue;
+        peers[request->peer_count] = id8;
+        reachable[request->peer_count] = id8 == node->self || node_peer_is_reachable(node, id8);
+        if (reachable[request->peer_count++])
+            up[up_count++] = id8;
+    }
+    place_owners(node->place,
+                 place_partition(node->place, place_prefix(node->place, node->self, class)),
+                 &owners);
+    /* While a peer moves, a key has at most one owner more. A step of the cell changes all. */
+    if (!place_cell_next(node->place, &next))
+        request->copies_min = (uint8_t)(quorum_required(task->op.consistency, owners.base_count) +
+                                        place_is_moving(node->place));
+    request->peers = peers;
+    request->is_reachable = reachable;
+    request->may_miss =
+        (uint16_t)(owners.base_count - quorum_required(task->op.consistency, owners.base_count));
+    task->list.layout = place_layout(node->place);
+    request->covers = list_covers;
+    if (request->peer_count - up_count > request->may_miss &&
+        list_covers(node, task->id, up, up_count))
+        request->may_miss = (uint16_t)(request->peer_count - up_count);
+}
+
+/* Peers of older versions answer a script at its commit point, a moment before its keys change. So
+ * transactions that began before the listing are waited for: FLUSHDB after RENAME finds the key.
+ */
+static void list_awaits(struct node *node, struct node_task *task,
+                        struct quorum_list_request *request)
+{
+    if (!node_is_ordered(node, task->op.ns) || node->now - task->started >= TAKEN_US ||
+        node->now + TAKEN_US >= task->deadline)
+        return;
+    if (task->list.began == 0)
+        task->list.began = node_stamp(node);
+    request->taken_from = crdt_stamp_of(crdt_stamp_ms(task->list.began) - TAKEN_OLD_MS);
+    request->taken_to = task->list.began;
+}
+
+void node_list_begin(struct node *node, struct node_task *task)
+{
+    struct op_list first_key = {.limit = 1}; /* a change of settings checks whether there is one */
+    struct op_list *list = task->op.kind == OP_LIST ? &task->op.list : &first_key;
+
+    node_space_complete(node, &task->op);
+    if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
+        list->cursor = node_watch_here(node, &task->op);
+
+    struct quorum_list_request request = {.id = task->id,
+                                          .deadline = task->deadline,
+                                          .ns = task->op.ns,
+                                          .prefix = list->prefix,
+                                          .after = list->after,
+                                          .wall_ms = node_wall_ms(node),
+                                          .is_lww =
+                                              node_space_is_lww(node, task->op.ns, SLICE_NONE),
+                                          .is_packed = task->kind == TASK_SPAN,
+                                          .limit = list->limit ? list->limit : LIST_LIMIT_DEFAULT};
+    enum status status;
+
+    node_task_go(task, STEP_LIST);
+    list_awaits(node, task, &request);
+    task->list.is_wide = node_span_is_wide(node, task);
+    if (task->list.is_wide)
+        node_span_begin(node, task, &request);
+    else
+        list_ask_all(node, task, &request);
+    status = request.peer_count ? quorum_list(node->quorum, node->now, &request) : STATUS_NOT_READY;
+    if (status != STATUS_OK)
+        node_task_fail(node, task, status);
+}
+
+/* Of all pages the one most peers were missing from says how many. Across cells nothing is
+ * replayed. */
+static struct watch_cursor list_cursor(const struct node *node, const struct node_task *task,
+                                       const struct quorum_output *done)
+{
+    struct watch_cursor cursor = task->op.list.cursor;
+    uint8_t missing = (uint8_t)(done->total - done->acks);
+
+    if (node_cell_depth(node) > 0)
+        return (struct watch_cursor){0};
+    if (missing > cursor.missing)
+        cursor.missing = missing;
+    return cursor;
+}
+
+/* The page is one that other work goes on with: a group's. */
+static void list_group(struct node *node, struct node_task *task, const struct quorum_output *done,
+                       const struct node_outcome *outcome)
+{
+    struct node_group *group = node_group_of(node, task);
+
+    if (group && done->status == STATUS_OK) {
+        group->is_last = !done->is_truncated;
+        if (group->stage == GROUP_VALUES) {
+            group->parent->op.list.cursor = list_cursor(node, task, done);
+            node_values_listed(group, done);
+        } else {
+            node_erase_listed(group, done);
+        }
+    }
+    node_finish(node, task, outcome);
+}
+
+bool node_list_repeats(struct node *node, struct node_task *task, enum status status)
+{
+    ensure(task->step == STEP_LIST);
+    if (status == STATUS_LAYOUT || status == STATUS_CONFLICT)
+        node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
+    else if (task->list.is_wide && status != STATUS_OK)
+        node_task_pause_for(node, task, AGAIN_US); /* with other contacts */
+    else
+        return false;
+    return true;
+}
+
+void node_list_done(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    struct node_outcome outcome = {.status = done->status,
+                                   .acks = done->acks,
+                                   .required = done->required,
+                                   .total = done->total};
+
+    if (node_list_repeats(node, task, done->status))
+        return;
+    if (task->kind == TASK_SPAN) {
+        node_span_done(node, task, done);
+        return;
+    }
+    if (task->done) {
+        list_group(node, task, done, &outcome);
+        return;
+    }
+
+    struct result_item *items = effects_alloc(node->fx, done->item_count * sizeof(*items) + 1);
+
+    for (uint32_t i = 0; i < done->item_count; i++) {
+        items[i].key = effects_copy(node->fx, done->items[i].key);
+        items[i].siblings = done->items[i].siblings;
+        node_value_show(&done->items[i].winner, &items[i].value);
+        items[i].value.meta = effects_copy(node->fx, items[i].value.meta);
+    }
+    for (uint8_t i = 0; i < done->role_count; i++)
+        if (!done->roles[i].is_answered)
+            node_outcome_lacks(&outcome, done->roles[i].id8);
+    if (!task->is_cancelled) {
+        struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
+
+        node_pace_done(node, &task->op, task->started, STATUS_OK);
+        result->list.items = items;
+        result->list.item_count = done->item_count;
+        result->list.is_truncated = done->is_truncated;
+        result->list.cursor = list_cursor(node, task, done);
+    }
+    node_task_end(node, task);
+}
+
+void node_list_send(struct node *node, const struct quorum_output *ask)
+{
+    const struct node_task *task = node_task_find(node, ask->id);
+    struct frame head = {.priority = 1, .request = ask->id};
+    struct message message = {
+        .kind = MESSAGE_LIST,
+        .list = {.layout = place_layout(node->place),
+                 .limit = ask->limit,
+                 .span = task && task->list.is_wide ? node_span_of(node, ask->to) : 0,
+                 .consistency = task ? (uint8_t)task->op.consistency : 0,
+                 .ns = ask->ns,
+                 .prefix = ask->prefix,
+                 .after = ask->after,
+                 .gone_ms = ask->gone_ms,
+                 .keys = ask->keys,
+                 .trace = node_trace_of(node, ask->id)}};
+
+    if (message.list.span > 0)
+        message.list.patience_ms = (uint32_t)((ask->deadline - node->now) / 1000u);
+    if (ask->to == node->self)
+        node_list_asked(node, node->self, &head, &message);
+    else
+        (void)node_send(node, ask->to, &head, &message);
+}

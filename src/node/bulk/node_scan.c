@@ -1,0 +1,373 @@
+/* node_scan.c: pages of rows with their whole objects: of a partition, for a backup, or of one
+ * collection, whose elements are rows named `key 0x00 path` beside each other. Whoever is asked
+ * puts the question to the owners itself, an owner or not; quorum merges what R of them hold. */
+#include "node_bulk_impl.h"
+#include "repair/node_repair.h"
+
+#define SILENT_US INSTANT_MS(250) /* an owner that sends nothing for so long is asked last */
+
+/* --- asking */
+
+/* Writes the row key that `after` stands for, and a zero byte: the smallest row key behind it. */
+static struct slice scan_behind(struct slice row_key, uint8_t *room)
+{
+    struct writer out = writer_over(room, STORE_KEY_SIZE_MAX + 1);
+
+    write_slice(&out, row_key);
+    write_u8(&out, 0);
+    return out.is_full ? SLICE_NONE : writer_done(&out);
+}
+
+/* The rows of a collection: behind the key, a zero byte; up to the key and a one. Or the one row
+ * of that name. */
+static bool scan_collection(struct node *node, const struct node_task *task,
+                            struct quorum_request *request)
+{
+    uint8_t *room = effects_alloc(node->fx, 2 * (STORE_KEY_SIZE_MAX + 1)), *until;
+    struct slice key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
+    struct writer after = writer_over(room + STORE_KEY_SIZE_MAX + 1, STORE_KEY_SIZE_MAX + 1);
+
+    until = effects_alloc(node->fx, key.size + 1);
+    memcpy(until, key.data, key.size);
+    until[key.size] = 1;
+    request->until = slice_of(until, key.size + 1);
+    request->from = scan_behind(key, room);
+    if (task->op.scan.is_single_row) {
+        request->until = request->from;
+        request->from = key;
+        return true;
+    }
+    write_slice(&after, slice_of(until, key.size - task->op.key.size));
+    write_slice(&after, task->op.scan.after);
+    write_u8(&after, 0);
+    if (after.is_full)
+        return false;
+    if (slice_compare(writer_done(&after), request->from) > 0)
+        request->from = writer_done(&after);
+    return slice_compare(request->from, request->until) < 0;
+}
+
+/* The rows of a partition, or those of one namespace in it; of all up to the last with the same
+ * owners when the scan is to go on. */
+static bool scan_partition(struct node *node, struct node_task *task,
+                           struct quorum_request *request)
+{
+    uint8_t *bounds = effects_alloc(node->fx, 16 + STORE_KEY_SIZE_MAX + 1);
+    uint8_t *last = effects_alloc(node->fx, 16);
+    bool has_end;
+
+    (void)store_key_partition(node->founding.partition_bits, task->op.scan.partition, bounds);
+    request->ns = task->op.ns;
+    request->from = slice_of(bounds, 8);
+    task->scan.last = task->op.scan.is_onward && !task->op.scan.is_degraded_only
+                          ? node_gather_last(node, task->op.scan.partition)
+                          : task->op.scan.partition;
+    has_end = store_key_partition(node->founding.partition_bits, task->scan.last, last);
+    request->until = has_end ? slice_of(last + 8, 8) : SLICE_NONE;
+    if (slice_compare(task->op.scan.after, request->from) >= 0)
+        request->from = scan_behind(task->op.scan.after, bounds + 16);
+    return request->from.size > 0 && (!has_end || slice_compare(request->from, request->until) < 0);
+}
+
+/* Returns whether a partition has surviving replicas, but too few to hold every write that a
+ * majority acknowledged. Forgotten owners still count in the majority. */
+static bool scan_is_degraded(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+    unsigned surviving = 0, replicas;
+
+    place_owners(node->place, partition, &owners);
+    replicas = owners.base_count + owners.gone_count;
+    for (uint8_t i = 0; i < owners.count; i++)
+        if (owners.peers[i].is_base && node_available_reads(node, owners.peers[i].id8, partition))
+            surviving++;
+    return surviving > 0 && surviving < replicas - replicas / 2;
+}
+
+/* Moves the scan on to the next degraded partition. False: there is none. */
+static bool scan_find_degraded(struct node *node, struct node_task *task)
+{
+    while (task->op.scan.partition < place_partition_count(node->place) &&
+           !scan_is_degraded(node, task->op.scan.partition)) {
+        task->op.scan.partition = place_partition_next(node->place, task->op.scan.partition);
+        task->op.scan.after = SLICE_NONE;
+    }
+    return task->op.scan.partition < place_partition_count(node->place);
+}
+
+/* Makes a request read all surviving replicas in place of a quorum. */
+static void scan_ask_survivors(struct node *node, uint32_t partition,
+                               struct quorum_request *request, struct quorum_owner *owners)
+{
+    uint8_t count = 0;
+
+    for (uint8_t i = 0; i < request->owner_count; i++) {
+        if (!owners[i].is_base || !node_available_reads(node, owners[i].id8, partition))
+            continue;
+        owners[count] = owners[i];
+        owners[count++].is_target = true;
+    }
+    request->owner_count = request->base_count = request->target_count = count;
+    request->consistency = CONSISTENCY_ALL;
+}
+
+/* Finds out whose rows are asked for. False: the task waits, or has ended. */
+static bool scan_is_known(struct node *node, struct node_task *task)
+{
+    uint8_t bounds[16];
+
+    if (task->op.key.size > 0) {
+        node_task_hash(node, task);
+    } else if (task->op.scan.partition >= place_partition_count(node->place)) {
+        node_task_fail(node, task, STATUS_BAD);
+        return false;
+    } else {
+        (void)store_key_partition(node->founding.partition_bits, task->op.scan.partition, bounds);
+        task->hash_prefix = bytes_load_u64(bounds);
+    }
+    return node_rows_located(node, task);
+}
+
+void node_scan_begin(struct node *node, struct node_task *task)
+{
+    bool is_collection = task->op.key.size > 0;
+    struct quorum_owner owners[SET_MAX];
+    struct quorum_request range = {0}, request;
+    enum status status = STATUS_OK;
+
+    if (task->op.scan.is_degraded_only && !scan_find_degraded(node, task)) {
+        node_gather_end(node, task);
+        return;
+    }
+    if (!scan_is_known(node, task))
+        return; /* of another cell: it begins again when its owners are found */
+    if (is_collection ? !scan_collection(node, task, &range) : !scan_partition(node, task, &range))
+        status = STATUS_BAD;
+    if (status == STATUS_OK) {
+        uint32_t limit = task->op.scan.limit;
+
+        node_coord_request(node, task, &request, owners);
+        if (task->op.scan.is_degraded_only)
+            scan_ask_survivors(node, task->op.scan.partition, &request, owners);
+        node_balance_order(node, task, &request, owners);
+        request.ns = range.ns;
+        request.key = SLICE_NONE;
+        request.from = range.from;
+        request.until = range.until;
+        request.limit = limit == 0 || limit > SCAN_ROWS_MAX ? SCAN_ROWS_MAX : limit;
+        request.bytes_max = SCAN_BYTES_MAX;
+        node_task_go(task, STEP_SCAN);
+        status =
+            request.base_count ? quorum_scan(node->quorum, node->now, &request) : STATUS_NOT_READY;
+    }
+    if (status != STATUS_OK)
+        node_task_fail(node, task, status);
+}
+
+void node_scan_send(struct node *node, const struct quorum_output *ask)
+{
+    struct frame head = {
+        .priority = 1, .request = ask->id, .deadline_ms = node_late_spell(ask->deadline)};
+    struct message message = {.kind = MESSAGE_SCAN,
+                              .scan = {.layout = ask->layout,
+                                       .from = ask->from,
+                                       .until = ask->until,
+                                       .ns = ask->ns,
+                                       .limit = ask->limit,
+                                       .bytes = ask->bytes_max,
+                                       .trace = node_trace_of(node, ask->id)}};
+
+    if (ask->to == node->self)
+        node_scan_asked(node, node->self, &head, &message);
+    else
+        (void)node_send(node, ask->to, &head, &message); /* silence is an answer too */
+}
+
+void node_scan_note_silent(struct node *node, const struct node_task *task,
+                           const struct quorum_output *done)
+{
+    for (uint8_t i = 0; i < done->role_count; i++) {
+        uint64_t id8 = done->roles[i].id8;
+        struct node_peer *peer = id8 != node->self && done->roles[i].status == STATUS_DEADLINE
+                                     ? node_peer(node, id8)
+                                     : NULL;
+
+        if (peer && node->now >= peer->heard_at + SILENT_US &&
+            node->now >= task->started + SILENT_US)
+            peer->missed_at = node->now;
+    }
+}
+
+void node_scan_done(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    struct node_outcome outcome = {.status = done->status,
+                                   .acks = done->acks,
+                                   .required = done->required,
+                                   .total = done->total};
+    struct result_item *items = effects_alloc(node->fx, done->item_count * sizeof(*items) + 1);
+    struct reader in = reader_over(done->object);
+    struct result *result;
+
+    ensure(task->step == STEP_SCAN && task->op.kind == OP_SCAN);
+    node_scan_note_silent(node, task, done);
+    if (done->status == STATUS_LAYOUT) {
+        node_locate_forget(node, task->hash_prefix);
+        node_task_pause(node, task);
+        return;
+    }
+    if (done->status == STATUS_OK && task->op.scan.is_onward && task->op.key.size == 0) {
+        node_gather(node, task, done);
+        return;
+    }
+    for (uint8_t i = 0; i < done->role_count; i++)
+        if (!done->roles[i].is_answered)
+            node_outcome_lacks(&outcome, done->roles[i].id8);
+    for (uint32_t i = 0; i < done->item_count; i++) {
+        struct slice row_key = read_slice(&in, read_u16(&in));
+        uint64_t prefix;
+
+        items[i].object = read_slice(&in, read_u32(&in));
+        items[i].is_apart = done->apart[i / 8] >> i % 8 & 1;
+        if (store_key_split(row_key, &prefix, &items[i].ns, &items[i].key) != STATUS_OK ||
+            items[i].ns.size == 0)
+            outcome.status = STATUS_CORRUPT; /* no row of ours is named so */
+    }
+    if (task->done && outcome.status == STATUS_OK) {
+        struct result page = {.scan.items = items,
+                              .scan.item_count = done->item_count,
+                              .scan.is_truncated = done->is_truncated,
+                              .scan.next = done->reach};
+
+        node_group_scanned(node, task, &page);
+    }
+    if (task->done) {
+        node_finish(node, task, &outcome);
+        return;
+    }
+    if (!task->is_cancelled) {
+        bool is_ok = outcome.status == STATUS_OK;
+
+        result = node_reply_client(node, &task->op, task->ticket, &outcome);
+        result->scan.items = items;
+        result->scan.item_count = is_ok ? done->item_count : 0;
+        result->scan.is_truncated = is_ok && done->is_truncated;
+        result->scan.next = done->reach;
+        result->scan.partition = place_partition(node->place, task->hash_prefix);
+        result->scan.partition_count = place_partition_count(node->place);
+        result->took_ms = (uint32_t)((node->now - task->started) / 1000u);
+    }
+    node_task_end(node, task);
+}
+
+/* --- answering */
+
+static void scan_answer(struct node *node, uint64_t peer, uint64_t request,
+                        const struct quorum_answer *answer)
+{
+    struct message scanned = {.kind = MESSAGE_SCANNED,
+                              .scanned = {.status = (uint8_t)answer->status,
+                                          .is_last = answer->is_last,
+                                          .layout = node->place ? place_layout(node->place) : 0,
+                                          .reach = answer->reach,
+                                          .items = answer->items,
+                                          .gc = answer->gc}};
+
+    if (peer != node->self) {
+        node_send_reply(node, peer, request, &scanned);
+        return;
+    }
+    node_restore_epoch(node, request, answer->gc);
+    quorum_scanned(node->quorum, node->now, request, answer);
+}
+
+static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
+                             const struct message_scan *scan)
+{
+    struct store_range range = {.family = STORE_OBJ,
+                                .from = scan->from,
+                                .until = scan->until,
+                                .rows_max = scan->limit,
+                                .bytes_max = scan->bytes};
+    struct node_read *read;
+
+    if (range.rows_max == 0 || range.rows_max > SCAN_ROWS_MAX)
+        range.rows_max = SCAN_ROWS_MAX;
+    if (range.bytes_max > SCAN_BYTES_MAX)
+        range.bytes_max = SCAN_BYTES_MAX;
+    read = node_read_start(node, READ_ROWS, &range);
+    if (!read)
+        return STATUS_OVERLOAD;
+    read->peer = peer;
+    read->request = request;
+    if (scan->from.size >= 8)
+        read->partition = (uint16_t)place_partition(node->place, bytes_load_u64(scan->from.data));
+    if (scan->ns.size)
+        read->row_key = blob_copy(scan->ns);
+    return STATUS_OK;
+}
+
+void node_scan_asked(struct node *node, uint64_t peer, const struct frame *frame,
+                     const struct message *message)
+{
+    const struct message_scan *scan = &message->scan;
+    struct quorum_answer answer = {.from = node->self};
+
+    answer.status = node_replica_admits(node, peer, scan->layout);
+    if (answer.status == STATUS_OK && node->is_lacking &&
+        (scan->from.size < 8 || node_lacks_prefix(node, bytes_load_u64(scan->from.data))))
+        answer.status = STATUS_RECOVERING;
+    if (answer.status == STATUS_OK)
+        answer.status = scan_read(node, peer, frame->request, scan);
+    if (answer.status != STATUS_OK)
+        scan_answer(node, peer, frame->request, &answer);
+}
+
+/* Packs what was read. OK; CORRUPT: a row of ours cannot be read, so this page must not count: who
+ * trusts it would take the row for missing. */
+static enum status scan_pack(struct node *node, const struct event *event, struct slice ns,
+                             struct writer *out)
+{
+    for (uint32_t i = 0; i < event->loaded.count; i++) {
+        const struct store_row *row = &event->loaded.rows[i];
+        struct slice body, row_ns, name;
+        uint64_t prefix;
+
+        if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
+            store_key_split(row->key, &prefix, &row_ns, &name) != STATUS_OK ||
+            node_row_is_quarantined(node, row->key)) {
+            node_row_quarantine(node, row->key);
+            return STATUS_CORRUPT;
+        }
+        if (ns.size && !slice_equal(ns, row_ns))
+            continue;
+        write_u16(out, (uint16_t)row->key.size);
+        write_slice(out, row->key);
+        write_u32(out, (uint32_t)body.size);
+        write_slice(out, body);
+    }
+    return STATUS_OK;
+}
+
+void node_scan_loaded(struct node *node, struct node_read *read, const struct event *event)
+{
+    struct quorum_answer answer = {.from = node->self, .status = event->loaded.status};
+    struct writer out;
+    size_t size = 1;
+
+    for (uint32_t i = 0; i < event->loaded.count; i++)
+        size += 6 + event->loaded.rows[i].key.size + event->loaded.rows[i].value.size;
+    out = effects_writer(node->fx, size);
+    answer.is_last = answer.status == STATUS_END;
+    if (answer.is_last)
+        answer.status = STATUS_OK;
+    if (answer.status == STATUS_OK)
+        answer.status = scan_pack(node, event, blob_slice(read->row_key), &out);
+    if (answer.status == STATUS_OK) {
+        answer.items = writer_done(&out);
+        answer.gc = sync_number(node->sync, read->partition);
+        if (!answer.is_last && event->loaded.count > 0)
+            answer.reach = event->loaded.rows[event->loaded.count - 1].key;
+    }
+    scan_answer(node, read->peer, read->request, &answer);
+    node_read_end(node, read);
+}

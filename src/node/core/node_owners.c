@@ -1,0 +1,143 @@
+/* node_owners.c: the owners of a key as a coordinator needs them: those of our cell, or those of
+ * another that were located (node_locate.c) and are remembered for a minute. */
+#include "node_core_impl.h"
+
+/* What is remembered of a partition of another cell; NULL: nothing, or no more. */
+struct node_found *node_owners_found(struct node *node, uint32_t partition)
+{
+    for (unsigned i = 0; i < NODE_FOUND_MAX; i++) {
+        struct node_found *found = &node->found[i];
+
+        if (found->until > node->now && partition >= found->first && partition <= found->last)
+            return found;
+    }
+    return NULL;
+}
+
+/* The owners of a partition, of our cell or of one that was located, and their layout. False: they
+ * have to be looked for. */
+bool node_owners_known(struct node *node, uint32_t partition, struct place_owners *owners,
+                       uint64_t *layout)
+{
+    const struct node_found *found;
+
+    *layout = place_layout(node->place);
+    place_owners(node->place, partition, owners);
+    if (owners->base_count > 0 || place_is_ours(node->place, partition))
+        return true;
+    found = node_owners_found(node, partition);
+    if (!found)
+        return false;
+    *owners = found->owners;
+    *layout = found->layout;
+    return true;
+}
+
+/* The last partition that the owners of a located one have as well. */
+uint32_t node_located_last(struct node *node, uint32_t partition)
+{
+    const struct node_found *found = node_owners_found(node, partition);
+
+    return found ? found->last : partition;
+}
+
+/* Tells whether to ask an owner. Of one in another cell nobody tells us whether it lives. */
+bool node_owner_may_answer(struct node *node, uint64_t id8)
+{
+    return id8 == node->self || !place_is_listed(node->place, id8) ||
+           node_peer_is_reachable(node, id8);
+}
+
+/* The owners of a located partition act under another layout by now: they are looked for again. */
+void node_locate_forget(struct node *node, uint64_t prefix)
+{
+    struct node_found *found =
+        node->place ? node_owners_found(node, place_partition(node->place, prefix)) : NULL;
+
+    if (found)
+        found->until = 0;
+}
+
+/* The owners of the task's partition as quorum wants them. Whoever asks only some of them has them
+ * put in order (node_balance_order). */
+void node_coord_request(struct node *node, struct node_task *task, struct quorum_request *request,
+                        struct quorum_owner *room)
+{
+    struct place_owners owners;
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
+    bool is_write = node_op_is_write(&task->op);
+    uint64_t layout;
+
+    (void)node_owners_known(node, partition, &owners, &layout);
+    ensure(owners.count <= SET_MAX && owners.base_count <= owners.count);
+    for (uint8_t i = 0; i < owners.count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+
+        room[i] = (struct quorum_owner){.id8 = id8,
+                                        .is_base = owners.peers[i].is_base,
+                                        .is_target = owners.peers[i].is_target,
+                                        .is_new = is_write && node_gc_is_new(node, partition, id8),
+                                        .is_self = id8 == node->self,
+                                        .is_reachable = node_owner_may_answer(node, id8)};
+    }
+    *request =
+        (struct quorum_request){.id = task->id,
+                                .consistency = task->op.consistency,
+                                .deadline = task->deadline,
+                                .gc = task->gc,
+                                .ns = task->op.ns,
+                                .key = task->op.key,
+                                .owners = room,
+                                .owner_count = owners.count,
+                                .layout = layout,
+                                .is_ordered = node_space_is_strong(node, task->op.ns, task->op.key),
+                                .base_count = owners.base_count,
+                                .target_count = owners.target_count};
+}
+
+enum status node_owners_ask(struct node *node, struct node_task *task)
+{
+    struct quorum_owner owners[SET_MAX];
+    struct quorum_request request;
+
+    node_coord_request(node, task, &request, owners);
+    node_balance_order(node, task, &request, owners);
+    return quorum_get(node->quorum, node->now, &request);
+}
+
+/* Tells whether two partitions have the same owners, in whatever order. */
+static bool owners_are_alike(const struct place_owners *a, const struct place_owners *b)
+{
+    bool is_alike = a->count == b->count && a->gone_count == b->gone_count;
+
+    for (uint8_t i = 0; is_alike && i < a->count; i++) {
+        uint8_t at = 0;
+
+        while (at < b->count && b->peers[at].id8 != a->peers[i].id8)
+            at++;
+        is_alike = at < b->count && b->peers[at].is_base == a->peers[i].is_base &&
+                   b->peers[at].is_target == a->peers[i].is_target;
+    }
+    return is_alike;
+}
+
+/* The last of the partitions from this one on that the same peers own: one question reads them
+ * all. In a cluster of few peers, where most are empty, that is what makes a backup quick. */
+uint32_t node_gather_last(struct node *node, uint32_t partition)
+{
+    uint32_t next = place_partition_next(node->place, partition);
+    struct place_owners owners, others;
+
+    place_owners(node->place, partition, &owners);
+    if (owners.count == 0)
+        return node_located_last(node, partition);
+    for (; next == partition + 1 && next < place_partition_count(node->place);
+         next = place_partition_next(node->place, partition)) {
+        place_owners(node->place, next, &others);
+        if (next == place_class_first(node->place, place_partition_class(node->place, next)) ||
+            !owners_are_alike(&owners, &others))
+            break;
+        partition = next;
+    }
+    return partition;
+}

@@ -1,0 +1,169 @@
+/* node_dispatch.c: how each kind of task continues. A task waits for its row, for the disk, for a
+ * quorum or for its timer; core then calls the handler in the table at the end of this file. So no
+ * folder needs to know the tasks of the folders above it. */
+#include "node_room.h"
+#include "admin/node_admin.h"
+#include "bulk/node_bulk.h"
+#include "channel/node_channel.h"
+#include "gc/node_gc.h"
+#include "hint/node_hint.h"
+#include "keys/node_keys.h"
+#include "move/node_move.h"
+#include "repair/node_repair.h"
+#include "request/node_request.h"
+#include "service/node_service.h"
+#include "strong/node_strong.h"
+
+/* --- operations, of a client or of another peer */
+
+static bool op_changes_space(const struct op *op)
+{
+    return op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE;
+}
+
+static void op_begin(struct node *node, struct node_task *task)
+{
+    if (!node_request_prepare(node, task))
+        return;
+    if (task->op.kind == OP_SCAN)
+        node_scan_begin(node, task);
+    else if (task->op.kind == OP_RESTORE)
+        node_restore_begin(node, task);
+    else if (task->op.kind == OP_LIST || op_changes_space(&task->op))
+        node_list_begin(node, task);
+    else
+        node_request_route(node, task);
+}
+
+static void op_stored(struct node *node, struct node_task *task, enum status status)
+{
+    if (task->step == STEP_COMMIT)
+        node_update_committed(node, task, status);
+    else if (task->op.kind == OP_TOKENS)
+        node_tokens_stored(node, task, status);
+    else if (task->op.kind == OP_SERVICE)
+        node_services_stored(node, task, status);
+    else
+        node_local_stored(node, task, status);
+}
+
+static void op_answered(struct node *node, struct node_task *task, const struct quorum_output *done)
+{
+    if (op_changes_space(&task->op))
+        node_space_listed(node, task, done);
+    else if (task->step == STEP_LIST)
+        node_list_done(node, task, done);
+    else if (task->step == STEP_SCAN)
+        node_scan_done(node, task, done);
+    else
+        node_coord_done(node, task, done);
+}
+
+static void op_expired(struct node *node, struct node_task *task)
+{
+    if (task->leads)
+        node_group_expired(node, task);
+    else if (task->txn)
+        node_txn_expired(node, task);
+    else if (node_request_fails_over(node, task))
+        return;
+    else if (task->op.kind == OP_LOOKUP && task->step == STEP_LIST)
+        node_verify_finish(node, task);
+    else if (task->op.kind == OP_CLUSTER)
+        node_census_end(node, task);
+    else if (task->op.kind == OP_JOBS)
+        node_jobs_finish(node, task);
+    else if (task->op.kind == OP_PUBLISH)
+        node_publish_end(node, task);
+    else if (node_mesh_asks_all(node, &task->op))
+        node_mesh_finish(node, task);
+    else if (task->op.kind == OP_KEYS)
+        node_keys_look(node, task, true);
+    else if (task->op.kind == OP_TOKENS || task->op.kind == OP_SERVICE)
+        op_stored(node, task, STATUS_DEADLINE);
+    else if (task->kind == TASK_SPAN)
+        node_task_end(node, task);
+    else
+        node_request_fail(node, task, STATUS_DEADLINE);
+}
+
+static void client_finish(struct node *node, struct node_task *task,
+                          const struct node_outcome *outcome)
+{
+    if (!node_request_repeats(node, task, outcome) &&
+        !node_group_intercepts(node, task, outcome->status))
+        node_request_finish(node, task, outcome);
+}
+
+static void span_fail(struct node *node, struct node_task *task, enum status status)
+{
+    node_span_done(node, task, &(struct quorum_output){.status = status});
+}
+
+/* --- work on one row */
+
+static void row_begin(struct node *node, struct node_task *task)
+{
+    if (node_request_prepare(node, task))
+        node_restore_row(node, task);
+}
+
+static void row_expired(struct node *node, struct node_task *task)
+{
+    if (!node_request_fails_over(node, task))
+        node_restore_ended(node, task, STATUS_DEADLINE);
+}
+
+static void give_loaded(struct node *node, struct node_task *task, enum status status,
+                        struct slice row)
+{
+    node_batch_row(node, task, status, row);
+    node_task_end(node, task);
+}
+
+static void hint_expired(struct node *node, struct node_task *task)
+{
+    node_hint_ended(node, task, STATUS_DEADLINE);
+}
+
+/* A Paxos round is counted as agreed after its accept phase, not after its prepare phase. */
+static void round_answered(struct node *node, struct node_task *round,
+                           const struct quorum_output *done)
+{
+    if (done->status != STATUS_OK)
+        metric_add(&node->metrics,
+                   done->status == STATUS_CONFLICT ? METRIC_ROUNDS_REFUSED : METRIC_ROUNDS_FAILED,
+                   1);
+    else if (round->round.phase != ROUND_READ)
+        metric_add(&node->metrics, METRIC_ROUNDS_AGREED, 1);
+    node_strong_done(node, round, done);
+}
+
+// clang-format off
+#define OPERATION .begin = op_begin, .loaded = node_coord_row, .stored = op_stored, \
+                  .answered = op_answered, .expired = op_expired
+#define MERGE .loaded = node_replica_merge, .stored = node_replica_stored, .expired = node_task_end
+
+const struct task_handlers node_task_handlers[] = {
+    [TASK_CLIENT] = {OPERATION, .fail = node_request_fail, .finish = client_finish},
+    [TASK_OP] = {OPERATION, .fail = node_request_fail, .finish = node_request_finish},
+    [TASK_RECORD] = {OPERATION, .fail = node_request_fail, .finish = node_request_finish},
+    [TASK_SPAN] = {OPERATION, .fail = span_fail, .finish = node_request_finish},
+    [TASK_ROW] = {.begin = row_begin, .answered = node_restore_done, .expired = row_expired,
+                  .fail = node_restore_ended},
+    [TASK_PUT] = {MERGE},
+    [TASK_MERGE] = {MERGE},
+    [TASK_REPAIR] = {MERGE},
+    [TASK_QUARANTINE] = {MERGE, .answered = node_quarantine_read},
+    [TASK_SETTLE] = {.loaded = node_gc_settle_row, .stored = node_replica_stored,
+                     .expired = node_task_end},
+    [TASK_GET] = {.loaded = node_replica_show, .expired = node_task_end},
+    [TASK_GIVE] = {.loaded = give_loaded, .expired = node_task_end},
+    [TASK_HINT] = {.loaded = node_hint_row, .expired = hint_expired},
+    [TASK_ROUND] = {.begin = node_strong_again, .loaded = node_strong_row,
+                    .stored = node_strong_stored, .answered = round_answered,
+                    .expired = node_task_end},
+    [TASK_PROMISE] = {.loaded = node_strong_row, .stored = node_strong_stored,
+                      .expired = node_task_end},
+};
+// clang-format on
