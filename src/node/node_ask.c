@@ -56,10 +56,8 @@ static void ask_task(struct node *node, const struct op *op, ticket asker, ask_b
     if (node_local_get(node, op, asker) || node_local_write(node, op, asker))
         return;
     ensure(node_update_is_sound(op));
-    task = node_task_new(node, TASK_CLIENT);
-    if (!task || !node_task_keep(task, op)) {
-        if (task)
-            node_task_end(node, task);
+    task = node_task_for(node, TASK_CLIENT, op);
+    if (!task) {
         ask_refuse(node, op, asker, STATUS_OVERLOAD);
         return;
     }

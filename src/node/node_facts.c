@@ -221,6 +221,31 @@ void node_quorum_emit(void *context, const struct quorum_output *output)
     fact->quorum.items = items;
 }
 
+static void fact_quorum(struct node *node, const struct quorum_output *fact)
+{
+    struct node_task *task = node_task_find(node, fact->id);
+
+    switch (fact->kind) {
+    case QUORUM_DONE:
+        if (task)
+            node->handlers[task->kind].answered(node, task, fact);
+        break;
+    case QUORUM_SEND_LIST:
+        node_list_send(node, fact);
+        break;
+    case QUORUM_SEND_SCAN:
+        node_scan_send(node, fact);
+        break;
+    case QUORUM_REPAIR_LOCAL:
+        node_repair_local(node, fact);
+        break;
+    case QUORUM_SEND_PUT:
+    case QUORUM_SEND_GET:
+    case QUORUM_SPREAD:
+        break;
+    }
+}
+
 /* --- sync */
 
 void node_sync_emit(void *context, const struct sync_output *output)
@@ -281,7 +306,7 @@ static void fact_handle(struct node *node, struct node_fact *fact)
         fact_kad(node, &fact->kad);
         break;
     case FACT_QUORUM:
-        node_quorum_fact(node, &fact->quorum);
+        fact_quorum(node, &fact->quorum);
         break;
     case FACT_SYNC:
         fact_sync(node, &fact->sync);
@@ -297,29 +322,4 @@ void node_settle(struct node *node)
         while ((link = list_pop_front(&node->facts)))
             fact_handle(node, list_entry(link, struct node_fact, in_facts));
     } while (node_group_next(node));
-}
-
-void node_quorum_fact(struct node *node, const struct quorum_output *fact)
-{
-    struct node_task *task = node_task_find(node, fact->id);
-
-    switch (fact->kind) {
-    case QUORUM_DONE:
-        if (task)
-            node->handlers[task->kind].answered(node, task, fact);
-        break;
-    case QUORUM_SEND_LIST:
-        node_list_send(node, fact);
-        break;
-    case QUORUM_SEND_SCAN:
-        node_scan_send(node, fact);
-        break;
-    case QUORUM_REPAIR_LOCAL:
-        node_repair_local(node, fact);
-        break;
-    case QUORUM_SEND_PUT:
-    case QUORUM_SEND_GET:
-    case QUORUM_SPREAD:
-        break;
-    }
 }

@@ -40,7 +40,6 @@ void node_kad_emit(void *context, const struct kad_output *output);
 void node_quorum_emit(void *context, const struct quorum_output *output);
 void node_sync_emit(void *context, const struct sync_output *output);
 void node_settle(struct node *node);
-void node_quorum_fact(struct node *node, const struct quorum_output *fact);
 
 /* node_join.c */
 void node_join_later(struct node *node);

@@ -58,12 +58,9 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
         return STATUS_ONE_ORDER; /* as each of its deletes would be told */
     if (node->erase->task)
         return erase_is_same(node, op) ? STATUS_OK : STATUS_CONFLICT;
-    task = node_task_new(node, TASK_CLIENT);
-    if (!task || !node_task_keep(task, op)) {
-        if (task)
-            node_task_end(node, task);
+    task = node_task_for(node, TASK_CLIENT, op);
+    if (!task)
         return STATUS_OVERLOAD;
-    }
     *node->erase = (struct node_erase){.task = task->id, .began = node->now, .moved = node->now};
     erase_name(node->erase, op);
     task->ticket = asker;

@@ -88,19 +88,12 @@ void node_group_end(struct node *node, struct node_task *parent)
 /* Starts one child. False: all tasks are taken. */
 bool node_group_child(struct node *node, struct node_group *group, const struct op *op)
 {
-    struct node_task *child = node_task_new(node, TASK_CLIENT);
+    struct node_task *child = node_own_task(node, op, group->parent->deadline);
 
-    ensure(group->parent && group->is_running);
+    ensure(group->is_running);
     if (!child)
         return false;
-    if (!node_task_keep(child, op)) {
-        node_task_end(node, child);
-        return false;
-    }
     node_task_child(child, node_group_heard, group->number, (uint32_t)(group - node->groups));
-    child->deadline = group->parent->deadline;
-    heap_set(&node->timers, &child->timer.in_timers, child->deadline);
-    node_task_hash(node, child);
     group->open++;
     node_task_begin(node, child);
     return true;

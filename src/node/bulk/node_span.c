@@ -70,10 +70,8 @@ void node_span_asked(struct node *node, uint64_t peer, const struct frame *frame
         node_table_soon(node, peer);
         return;
     }
-    task = node_task_new(node, TASK_SPAN);
-    if (!task || !node_task_keep(task, &op)) {
-        if (task)
-            node_task_end(node, task);
+    task = node_task_for(node, TASK_SPAN, &op);
+    if (!task) {
         node_page_answer(node, peer, frame->request,
                          &(struct node_page){.status = STATUS_OVERLOAD});
         return;

@@ -424,6 +424,8 @@ void node_place_differs(struct node *node, uint64_t id8);
 void node_task_number(struct node *node, struct node_task *task);
 /* A piece of work; NULL: no room for one more. */
 struct node_task *node_task_new(struct node *node, enum node_task_kind kind);
+/* A task with its own copy of an operation. NULL: the pool is full, or there is no memory. */
+struct node_task *node_task_for(struct node *node, enum node_task_kind kind, const struct op *op);
 /* An operation that this peer asks for as a client would, ready to begin; NULL: the same. */
 struct node_task *node_own_task(struct node *node, const struct op *op, instant deadline);
 /* Takes a task to another step, and looks whether its kind can be in it as it is. */

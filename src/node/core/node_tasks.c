@@ -161,16 +161,22 @@ void node_task_pause_for(struct node *node, struct node_task *task, uint64_t pau
     heap_set(&node->timers, &task->timer.in_timers, node->now + pause_us);
 }
 
+struct node_task *node_task_for(struct node *node, enum node_task_kind kind, const struct op *op)
+{
+    struct node_task *task = node_task_new(node, kind);
+
+    if (!task || node_task_keep(task, op))
+        return task;
+    node_task_end(node, task);
+    return NULL;
+}
+
 struct node_task *node_own_task(struct node *node, const struct op *op, instant deadline)
 {
-    struct node_task *task = node_task_new(node, TASK_CLIENT);
+    struct node_task *task = node_task_for(node, TASK_CLIENT, op);
 
     if (!task)
         return NULL;
-    if (!node_task_keep(task, op)) {
-        node_task_end(node, task);
-        return NULL;
-    }
     task->deadline = deadline;
     heap_set(&node->timers, &task->timer.in_timers, deadline);
     node_task_hash(node, task);

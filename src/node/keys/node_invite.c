@@ -94,7 +94,7 @@ static void invite_ask(struct node *node, struct node_link *link, enum op_kind k
 {
     const struct seal_ticket *shown = seal_stream_ticket(link->stream);
     struct node_id guest = hash_node_id(seal_stream_peer_key(link->stream));
-    struct node_task *task = node_task_new(node, TASK_CLIENT);
+    struct node_task *task;
     struct op op = {.kind = kind,
                     .consistency = CONSISTENCY_QUORUM,
                     .sloppy = SLOPPY_NO,
@@ -111,9 +111,8 @@ static void invite_ask(struct node *node, struct node_link *link, enum op_kind k
         op.kv.body = slice_of(guest.bytes, sizeof(guest.bytes));
         op.kv.ttl_ms = shown->expires - node_wall_ms(node) + INVITE_KEPT_MS;
     }
-    if (!task || !node_task_keep(task, &op)) {
-        if (task)
-            node_task_end(node, task);
+    task = node_task_for(node, TASK_CLIENT, &op);
+    if (!task) {
         invite_answer(node, link, STATUS_OVERLOAD);
         return;
     }

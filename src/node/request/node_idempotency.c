@@ -51,7 +51,7 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     struct writer out = writer_over(token, sizeof(token));
     struct crdt_scope scope = {node->founding.hash_seed, task->op.ns,
                                node_record_row(&task->op, name)};
-    struct node_task *child = node_task_new(node, TASK_RECORD);
+    struct node_task *child;
 
     op->ns = task->op.ns;
     if (op->key.size == 0)
@@ -68,9 +68,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
         task->idempotency.phase = phase;
         node_task_go(task, STEP_IDEMPOTENCY);
     }
-    if (!child || !node_task_keep(child, op)) {
-        if (child)
-            node_task_end(node, child);
+    child = node_task_for(node, TASK_RECORD, op);
+    if (!child) {
         if (phase != IDEMPOTENCY_NONE)
             node_task_fail(node, task, STATUS_OVERLOAD);
         return;

@@ -83,14 +83,12 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
         return;
     if (node->place && asked->layout && asked->layout != place_layout(node->place))
         node_place_differs(node, peer);
-    task = node_task_new(node, TASK_OP);
-    if (!task || !node_task_keep(task, &op)) {
+    task = node_task_for(node, TASK_OP, &op);
+    if (!task) {
         struct message busy = {
             .kind = MESSAGE_OP_REPLY,
             .op_reply = {.status = STATUS_OVERLOAD, .outcome = OUTCOME_NOT_STORED}};
 
-        if (task)
-            node_task_end(node, task);
         node_send_reply(node, peer, frame->request, &busy);
         return;
     }

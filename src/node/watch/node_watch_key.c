@@ -140,10 +140,8 @@ static bool watch_read_one(struct node *node, struct node_watch *watch)
     else
         op.consistency = CONSISTENCY_QUORUM;
     op.key = blob_slice(key->key);
-    task = node_task_new(node, TASK_CLIENT);
-    if (!task || !node_task_keep(task, &op)) {
-        if (task)
-            node_task_end(node, task);
+    task = node_task_for(node, TASK_CLIENT, &op);
+    if (!task) {
         key->is_stuck = true;
         return false;
     }
