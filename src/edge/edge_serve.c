@@ -16,7 +16,7 @@
 /* Returns whether a request in flight only reads a key of a namespace that is not strong. */
 static bool serve_is_weak_read(const struct edge_conn *conn, const struct http_slot *slot)
 {
-    return slot->kind == OP_GET && !http_conn(conn)->site && !slot->again && slot->ns.size > 0 &&
+    return slot->kind == OP_GET && !http_conn(conn)->site && !slot->flow && slot->ns.size > 0 &&
            !edge_is_strong(conn->edge, slot->ns);
 }
 
@@ -27,7 +27,7 @@ static bool serve_is_held(const struct edge_conn *conn)
     struct slice next = edge_conn_unread(conn);
     bool is_safe;
 
-    if (conn->phase != PHASE_HEAD || next.size == 0 || conn->ring.open + conn->ring.again == 0)
+    if (conn->phase != PHASE_HEAD || next.size == 0 || conn->ring.open + conn->ring.ready == 0)
         return false;
     is_safe =
         slice_has_prefix(next, slice_text("GET ")) || slice_has_prefix(next, slice_text("HEAD "));
@@ -37,6 +37,39 @@ static bool serve_is_held(const struct edge_conn *conn)
         is_safe = slot->base.state == SLOT_DONE || serve_is_weak_read(conn, slot);
     }
     return !is_safe;
+}
+
+/* --- flows */
+
+/* Passes a result to the request's flow. Returns false if the result is the request's last. */
+static bool serve_flow_resume(struct edge_conn *conn, struct http_slot *slot,
+                              const struct result *result)
+{
+    if (!slot->flow)
+        return false;
+    slot->flow->context = slot; /* slots move when the ring grows */
+    if (!flow_resume(slot->flow, result, conn->now - slot->asked))
+        return false;
+    slot->base.state = SLOT_READY;
+    conn->ring.open--;
+    conn->ring.ready++;
+    return true;
+}
+
+/* Takes the next op of the oldest flow that has one. Returns false if there is none. */
+static bool serve_flow_next(struct edge_ring *ring, struct op *op, uint32_t *number)
+{
+    struct http_slot *slot;
+
+    if (ring->ready == 0)
+        return false;
+    for (*number = ring->head; (slot = http_slot_at(ring, *number))->base.state != SLOT_READY;)
+        ++*number;
+    *op = slot->flow->op;
+    slot->base.state = SLOT_OPEN;
+    ring->ready--;
+    ring->open++;
+    return true;
 }
 
 /* --- answers */
@@ -65,14 +98,13 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
     struct edge_answer answer;
     bool is_traced;
 
-    slot->heard = conn->now;
     if (!conn->is_stream && serve_is_held(conn))
         conn->since = conn->now; /* the wait was not the client's fault */
     if (slot->is_begun && conn->output.size - conn->sent > EDGE_WATCH_HIGH) {
         edge_conn_abort(conn);
         return;
     }
-    if (edge_since_told(&conn->ring, slot, result)) {
+    if (serve_flow_resume(conn, slot, result)) {
         edge_conn_flush(conn); /* what a stream has said; the next op comes now */
         return;
     }
@@ -156,15 +188,15 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
         edge_trace_draw(conn->edge, slot);
     http_conn(conn)->op.trace = slot->trace;
     slot->is_patient = slot->is_stream || op_may_wait(&http_conn(conn)->op);
-    slot->kind = http_conn(conn)->op.kind;
+    if (slot->flow)
+        slot->flow->op.trace = slot->trace;
+    if (!slot->flow || !slot->flow->is_unsent) /* otherwise it is that of the pending write */
+        slot->kind = http_conn(conn)->op.kind;
     slot->base.state = SLOT_OPEN;
     slot->asked = conn->now;
     conn->is_stream = slot->is_stream;
     conn->ring.open++;
-    if (edge_since_ask(slot, &http_conn(conn)->op))
-        return STEP_OUT;
-    edge_conn_abort(conn);
-    return STEP_AGAIN;
+    return STEP_OUT;
 }
 
 /* Announces that the body may come, unless it is here or earlier answers are missing. */
@@ -334,7 +366,7 @@ static void serve_end(struct edge_conn *conn);
 
 static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
-    if (edge_since_next(&conn->ring, op, slot))
+    if (serve_flow_next(&conn->ring, op, slot))
         return true;
     while (conn->phase != PHASE_CLOSED && edge_conn_has_capacity(conn)) {
         enum edge_step step = conn->phase == PHASE_HEAD   ? serve_step_head(conn)
@@ -472,8 +504,7 @@ static void serve_release(struct edge_slot *base)
 {
     struct http_slot *slot = (struct http_slot *)base;
 
-    free(slot->write);
-    free(slot->asked_for);
+    free(slot->route_data);
 }
 
 static size_t serve_partial(const struct edge_conn *conn)

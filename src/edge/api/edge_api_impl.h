@@ -88,13 +88,14 @@ enum edge_verdict edge_batch(struct edge_call *call);
 /* edge_watch makes a stream of changes. */
 enum edge_verdict edge_watch(struct edge_call *call);
 void edge_watch_reply(struct edge_answer *answer, const struct result *result);
-/* edge_fence_parse reads the parameter `fence`, last of all; false: call->fault. edge_fence_ask, at
- * the end of `finish`, has the lock read before the write; edge_fence_only is a `finish` that does
- * nothing else. edge_fence_refuses answers a write that came too late; false: it did not. */
+/* edge_fence_parse reads the parameter `fence`, after all others; false: call->fault.
+ * edge_guard_write ends a `finish`, and starts a flow if the write has a fence or a date.
+ * edge_guard_only is a `finish` that does nothing else. edge_fence_refuses renders the error of a
+ * write that was fenced off, or returns false. */
 bool edge_fence_parse(struct edge_call *call);
 enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdict);
 enum edge_verdict edge_fence_only(struct edge_call *call, struct slice body);
-bool edge_fence_refuses(struct edge_answer *answer, const struct result *result);
+bool edge_fence_refuses(struct edge_answer *answer);
 enum edge_verdict edge_crdt_get(struct edge_call *call);
 enum edge_verdict edge_crdt_post(struct edge_call *call);
 enum edge_verdict edge_crdt_post_body(struct edge_call *call, struct slice body);

@@ -332,7 +332,7 @@ void edge_crdt_reply_read(struct edge_answer *answer, const struct result *resul
 
 void edge_crdt_reply_write(struct edge_answer *answer, const struct result *result)
 {
-    if (edge_fence_refuses(answer, result))
+    if (edge_fence_refuses(answer))
         return;
     if (result->status == STATUS_TYPE) {
         edge_crdt_mismatch(answer, result);

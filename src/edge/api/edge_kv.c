@@ -174,7 +174,7 @@ enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body)
 {
     call->op->kv.body = body;
     call->slot->body_size = body.size;
-    if ((call->slot->is_echo || call->slot->unmodified || call->slot->asked_for) &&
+    if ((call->slot->is_echo || call->slot->unmodified || call->slot->route_data) &&
         !buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a copy of the body");
     return edge_fence_ask(call, VERDICT_OP);

@@ -377,7 +377,7 @@ void edge_kv_reply_write(struct edge_answer *answer, const struct result *result
     bool is_created = slot->kind == OP_PUT && (result->is_created || slot->prefix.size);
     bool has_echo = slot->is_echo && slot->kind == OP_PUT;
 
-    if (edge_fence_refuses(answer, result))
+    if (edge_fence_refuses(answer))
         return;
     if (result->status == STATUS_TYPE) {
         edge_crdt_mismatch(answer, result);

@@ -1,12 +1,27 @@
-/* edge_lock.c: what the routes of /v1/locks share: how a lock and a token are named, what a client
- * says of itself, and errors. */
+/* edge_lock.c: the routes of /v1/locks. Each parses its request into a lock flow (flow.h), and
+ * renders the outcome. */
 #include <stdlib.h>
-#include "edge_lock.h"
+#include "edge_api_impl.h"
+#include "hash.h"
 
-void *lock_begin(struct edge_call *call, size_t size)
+#define LOCK_TTL_DEFAULT_MS 10000u
+
+struct lock_request {
+    struct flow_lock lock;
+    bool may_read; /* the client may learn who holds the lock */
+};
+
+static const uint32_t LOCK_TTLS[2] = {TABLE_TTL_MIN_MS, TABLE_TTL_MAX_MS};
+static const uint32_t LOCK_WAITS[2] = {0, WAIT_MAX_MS};
+
+/* --- requests */
+
+/* Parses the name of the lock and the timeout. NULL: call->fault is set. */
+static struct flow_lock *lock_parse(struct edge_call *call)
 {
     static const uint32_t timeouts[2] = {10, REQUEST_TIMEOUT_MAX_MS};
     struct http_slot *slot = call->slot;
+    struct lock_request *request;
 
     if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
         !edge_path_key(call, call->parts[1], &slot->key) ||
@@ -14,44 +29,107 @@ void *lock_begin(struct edge_call *call, size_t size)
         return NULL;
     call->op->ns = slot->ns;
     call->op->key = slot->key;
-    slot->asked_for = calloc(1, size);
-    if (!slot->asked_for)
+    call->op->session = SLICE_NONE;
+    request = slot->route_data = calloc(1, sizeof *request);
+    if (!request) {
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
-    return slot->asked_for;
-}
-
-bool lock_words(struct edge_call *call, struct lock_claim *claim, struct slice body)
-{
-    if (body.size > sizeof claim->words || !edge_is_utf8(body)) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "the body identifies the client and must be at most 1024 bytes of "
-                              "UTF-8 without control characters");
-        return false;
+        return NULL;
     }
-    claim->words_size = (uint16_t)body.size;
+    request->may_read = !call->token || (edge_auth_granted(call->token) & TOKEN_READ);
+    return &request->lock;
+}
+
+/* Takes the body as the note, and starts the flow. */
+static enum edge_verdict lock_start(struct edge_call *call, struct slice body,
+                                    void (*start)(struct flow_lock *, const struct op *))
+{
+    struct flow_lock *lock = call->slot->route_data;
+
+    if (body.size > sizeof lock->note || !edge_is_utf8(body))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "the body identifies the client and must be at most 1024 bytes of "
+                               "UTF-8 without control characters");
+    lock->note_size = (uint16_t)body.size;
     if (body.size > 0)
-        memcpy(claim->words, body.data, body.size);
-    return true;
+        memcpy(lock->note, body.data, body.size);
+    start(lock, call->op);
+    return edge_call_flow(call, &lock->flow);
 }
 
-bool lock_token_read(struct slice text, uint64_t *token)
+enum edge_verdict edge_lock_take(struct edge_call *call)
 {
-    return edge_decimal(text, token) && *token > 0;
+    static const uint8_t seed[HASH_SEED_SIZE];
+    struct slice once = call->op->idempotency;
+    struct flow_lock *lock = lock_parse(call);
+    int keep = edge_query_choice(call, "keep", "true false");
+
+    if (!lock || keep == -2)
+        return VERDICT_FAULT;
+    lock->ttl_ms = LOCK_TTL_DEFAULT_MS;
+    lock->limit = 1;
+    if (!edge_query_duration(call, "ttl", LOCK_TTLS, &lock->ttl_ms) ||
+        !edge_query_duration(call, "wait", LOCK_WAITS, &lock->wait_ms) ||
+        !edge_query_number(call, "limit", TABLE_ENTRIES_MAX, &lock->limit))
+        return VERDICT_FAULT;
+    if (keep == 0 && once.size == 0)
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "`keep=true` needs an Idempotency-Key, which identifies the position in the queue");
+    lock->keeps_entry = keep == 0;
+    lock->since_ms = call->edge->wall_ms;
+    lock->client = once.size ? hash_sip64(seed, once.data, once.size) | 1 : 0;
+    call->op->idempotency = SLICE_NONE;
+    call->slot->is_stream = lock->wait_ms > 0; /* later requests are not read meanwhile */
+    call->slot->kind = OP_UPDATE;
+    return VERDICT_OP;
 }
 
-bool lock_token(struct edge_call *call, uint64_t *token)
+enum edge_verdict edge_lock_take_body(struct edge_call *call, struct slice body)
 {
-    struct slice text;
-
-    if (edge_query_get(call, "token", &text) && lock_token_read(text, token))
-        return true;
-    (void)edge_call_fault(
-        call, PROBLEM_BAD_REQUEST,
-        "the parameter `token` must be the number returned when the lock was acquired");
-    return false;
+    return lock_start(call, body, flow_lock_acquire);
 }
 
-void lock_refuse(struct edge_answer *answer, enum status status, const struct result *result)
+enum edge_verdict edge_lock_renew(struct edge_call *call)
+{
+    struct flow_lock *lock = lock_parse(call);
+    struct slice token;
+
+    if (!lock)
+        return VERDICT_FAULT;
+    if (!edge_query_get(call, "token", &token) || !edge_decimal(token, &lock->token) ||
+        lock->token == 0)
+        return edge_call_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "the parameter `token` must be the number returned when the lock was acquired");
+    call->op->idempotency = SLICE_NONE; /* renewing and releasing are idempotent */
+    return edge_query_duration(call, "ttl", LOCK_TTLS, &lock->ttl_ms) ? VERDICT_OP : VERDICT_FAULT;
+}
+
+enum edge_verdict edge_lock_renew_body(struct edge_call *call, struct slice body)
+{
+    return lock_start(call, body, flow_lock_renew);
+}
+
+enum edge_verdict edge_lock_release(struct edge_call *call)
+{
+    return edge_lock_renew(call) == VERDICT_OP ? lock_start(call, SLICE_NONE, flow_lock_release)
+                                               : VERDICT_FAULT;
+}
+
+enum edge_verdict edge_lock_show(struct edge_call *call)
+{
+    struct flow_lock *lock = lock_parse(call);
+
+    if (!lock || !edge_query_duration(call, "wait", LOCK_WAITS, &lock->wait_ms) ||
+        !edge_condition_parse(call))
+        return VERDICT_FAULT;
+    call->slot->is_stream = lock->wait_ms > 0;
+    return lock_start(call, SLICE_NONE, flow_lock_observe);
+}
+
+/* --- errors */
+
+static void lock_failed(struct edge_answer *answer, enum status status, const struct result *result)
 {
     struct result refused = *result;
     struct edge_fault fault;
@@ -75,25 +153,145 @@ void lock_refuse(struct edge_answer *answer, enum status status, const struct re
     edge_answer_fault(answer, &fault, result);
 }
 
-void lock_lost(struct edge_answer *answer, const struct result *result)
+static void lock_busy(struct edge_fault *fault, const struct lock_request *request)
 {
-    struct edge_fault fault;
+    const struct lock_entry *holder = &request->lock.entry;
+    char number[EDGE_NUMBER_TEXT], note[200], since[25] = "";
 
-    edge_fault_set(&fault, PROBLEM_LOCK_LOST,
-                   "this token is no longer valid: the lock was released, or not renewed in time",
-                   NULL);
-    edge_fault_hint(&fault, "stop the work that the lock protects, then acquire the lock again",
-                    NULL);
-    edge_answer_fault(answer, &fault, result);
+    edge_fault_set(fault, PROBLEM_LOCKED, "another client holds the lock", NULL);
+    if (holder->token && request->may_read) {
+        date_rfc3339(holder->since_ms, since);
+        edge_fault_set(fault, PROBLEM_LOCKED, "held by token ",
+                       edge_text_number(number, holder->token), ", requested at ", since,
+                       holder->note.size ? ": " : "",
+                       edge_text_copy(note, sizeof note, holder->note), NULL);
+    }
+    edge_fault_hint(fault, "wait=30s waits for it", NULL);
 }
 
-json_t *lock_place_json(const struct lock_place *place)
+/* Returns the flow if it has succeeded. Otherwise it renders the error and returns NULL. */
+static const struct flow_lock *lock_check(struct edge_answer *answer, const struct result *result)
+{
+    const struct lock_request *request = answer->slot->route_data;
+    const struct flow_lock *lock = &request->lock;
+    char theirs[EDGE_NUMBER_TEXT], ours[EDGE_NUMBER_TEXT];
+    struct edge_fault fault;
+
+    switch (lock->outcome) {
+    case LOCK_OK:
+    case LOCK_UNCHANGED:
+        return lock;
+    case LOCK_FAILED:
+        lock_failed(answer, lock->status, result);
+        return NULL;
+    case LOCK_BUSY:
+        lock_busy(&fault, request);
+        break;
+    case LOCK_OTHER_LIMIT:
+        edge_fault_set(&fault, PROBLEM_CONFLICT, "the current holders and waiters use limit=",
+                       edge_text_number(theirs, lock->queue_limit), ", but this request uses ",
+                       edge_text_number(ours, lock->limit), NULL);
+        edge_fault_hint(&fault, "all clients of a lock must use the same limit", NULL);
+        break;
+    case LOCK_LOST:
+        edge_fault_set(
+            &fault, PROBLEM_LOCK_LOST,
+            "this token is no longer valid: the lock was released, or not renewed in time", NULL);
+        edge_fault_hint(&fault, "stop the work that the lock protects, then acquire the lock again",
+                        NULL);
+        break;
+    }
+    edge_answer_fault(answer, &fault, result);
+    return NULL;
+}
+
+/* --- responses */
+
+static void lock_head(struct edge_answer *answer, unsigned status, const struct result *result)
+{
+    edge_answer_head(answer, status);
+    edge_answer_route(answer, result);
+    edge_answer_no_store(answer);
+}
+
+static json_t *lock_entry_json(const struct lock_entry *entry)
 {
     char number[EDGE_NUMBER_TEXT];
     json_t *json = json_object();
 
-    edge_json_put(json, "token", json_string(edge_text_number(number, place->token)));
-    edge_json_put(json, "since", edge_json_time(place->since_ms));
-    edge_json_put(json, "words", edge_json_text(place->words));
+    edge_json_put(json, "token", json_string(edge_text_number(number, entry->token)));
+    edge_json_put(json, "since", edge_json_time(entry->since_ms));
+    edge_json_put(json, "words", edge_json_text(entry->note));
     return json;
+}
+
+static json_t *lock_entries_json(const struct lock_queue *queue, uint32_t from, uint32_t to)
+{
+    json_t *entries = json_array();
+
+    for (uint32_t i = from; i < to; i++)
+        (void)json_array_append_new(entries, lock_entry_json(&queue->entries[i]));
+    return entries;
+}
+
+void edge_lock_take_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct flow_lock *lock = lock_check(answer, result);
+    char number[EDGE_NUMBER_TEXT];
+    const char *token;
+    json_t *body;
+
+    if (!lock)
+        return;
+    token = edge_text_number(number, lock->token);
+    body = json_object();
+    edge_json_put(body, "token", json_string(token));
+    edge_json_put(body, "ttl_ms", json_integer(lock->ttl_ms));
+    edge_json_put(body, "limit", json_integer(lock->limit));
+    lock_head(answer, 201, result);
+    EDGE_PUT(&answer->out, "Gossamer-Token: ");
+    edge_put_text(&answer->out, token);
+    EDGE_PUT(&answer->out, "\r\n");
+    edge_answer_json(answer, body);
+}
+
+void edge_lock_renew_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct flow_lock *lock = lock_check(answer, result);
+
+    if (lock)
+        edge_json_reply(answer, 200, result,
+                        lock->entry.token ? lock_entry_json(&lock->entry) : json_object());
+}
+
+void edge_lock_release_reply(struct edge_answer *answer, const struct result *result)
+{
+    if (!lock_check(answer, result))
+        return;
+    lock_head(answer, 204, result);
+    edge_answer_empty(answer);
+}
+
+void edge_lock_show_reply(struct edge_answer *answer, const struct result *result)
+{
+    SCRATCH struct lock_queue queue;
+    const struct flow_lock *lock = lock_check(answer, result);
+    json_t *body;
+
+    if (!lock)
+        return;
+    lock_head(answer, lock->outcome == LOCK_UNCHANGED ? 304 : 200, result);
+    EDGE_PUT(&answer->out, "ETag: W/");
+    edge_put_etag(&answer->out, lock->etag, "");
+    EDGE_PUT(&answer->out, "\r\n");
+    if (lock->outcome == LOCK_UNCHANGED) {
+        edge_answer_empty(answer);
+        return;
+    }
+    (void)flow_lock_queue(result, &queue);
+    body = json_object();
+    edge_json_put(body, "limit", queue.count ? json_integer(queue.entries[0].limit) : json_null());
+    edge_json_put(body, "holders", lock_entries_json(&queue, 0, queue.holders));
+    edge_json_put(body, "queue", lock_entries_json(&queue, queue.holders, queue.count));
+    edge_answer_json(answer, body);
 }

@@ -14,6 +14,7 @@
 #define WATCH_WAIT_MS 15000u /* then owners are asked whether that is still the table */
 
 struct table_watch {
+    struct flow flow;
     struct edge *edge;
     struct op op;    /* the read, without conditions */
     uint64_t next;   /* events from this revision on are to be told; 0: first all entries */
@@ -63,39 +64,10 @@ void edge_table_reply(struct edge_answer *answer, const struct result *result)
 
 /* --- what happens */
 
-enum edge_verdict edge_table_watch(struct edge_call *call)
-{
-    struct table_watch *watch = calloc(1, sizeof *watch);
-    struct http_slot *slot = call->slot;
-    struct slice since = SLICE_NONE;
-    enum edge_verdict verdict = edge_table_get(call);
-
-    slot->asked_for = watch;
-    if (verdict != VERDICT_OP || edge_query_choice(call, "every", "true false") == -2)
-        return VERDICT_FAULT;
-    if (!watch)
-        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a watcher");
-    if (call->head->seen[EDGE_FIELD_LAST_EVENT_ID])
-        since = call->head->fields[EDGE_FIELD_LAST_EVENT_ID];
-    else
-        (void)edge_query_get(call, "since", &since);
-    if (!edge_decimal(since, &watch->next))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                               "`since` or Last-Event-ID is not a table revision");
-    watch->next += since.size > 0;
-    watch->edge = call->edge;
-    watch->op = *call->op;
-    slot->is_http10 = call->head->is_http10;
-    slot->is_stream = true;
-    slot->is_lines = edge_accepts(call, "application/x-ndjson");
-    slot->again = edge_table_next;
-    return VERDICT_OP;
-}
-
 /* Asks for the next version. */
 static bool watch_wait(struct http_slot *slot, const struct result *result)
 {
-    struct table_watch *watch = slot->asked_for;
+    struct table_watch *watch = slot->route_data;
     struct op op = watch->op;
 
     op.wait_ms = WATCH_WAIT_MS;
@@ -103,12 +75,12 @@ static bool watch_wait(struct http_slot *slot, const struct result *result)
         op.condition = CONDITION_NONE_MATCH;
         op.etags[op.etag_count++] = result->etag;
     }
-    return edge_slot_again(slot, &op);
+    return flow_continue(slot->flow, &op);
 }
 
 static void watch_tell(struct edge_answer *answer, const struct table *table, uint64_t revision)
 {
-    struct table_watch *watch = answer->slot->asked_for;
+    struct table_watch *watch = answer->slot->route_data;
     json_t *events, *event, *state;
     size_t i;
 
@@ -140,20 +112,21 @@ static void watch_tell(struct edge_answer *answer, const struct table *table, ui
 static bool watch_check(struct http_slot *slot)
 {
     static const uint8_t NOTHING[6];
-    struct table_watch *watch = slot->asked_for;
+    struct table_watch *watch = slot->route_data;
     struct op op = watch->op;
 
     watch->is_checked = true;
     op.kind = OP_UPDATE;
     op.kv.update = UPDATE_TABLE;
     op.kv.body = slice_of(NOTHING, sizeof NOTHING);
-    return edge_slot_again(slot, &op);
+    return flow_continue(slot->flow, &op);
 }
 
 /* Tells what is new, into the part of the answer that waits to be sent. False: the stream ends. */
-bool edge_table_next(struct http_slot *slot, const struct result *result)
+static bool watch_step(struct flow *flow, const struct result *result)
 {
-    struct table_watch *watch = slot->asked_for;
+    struct http_slot *slot = flow->context;
+    struct table_watch *watch = slot->route_data;
     struct edge_answer answer = {.edge = watch->edge, .slot = slot};
     bool is_gone = result->status == STATUS_MISSING || result->kind == OP_UPDATE;
     SCRATCH struct table table;
@@ -173,6 +146,34 @@ bool edge_table_next(struct http_slot *slot, const struct result *result)
         watch_tell(&answer, &table, is_gone ? 0 : result->revision);
     watch->next = is_gone ? 1 : result->revision + 1;
     return edge_out_end(&answer.out, answer.start) && watch_wait(slot, result);
+}
+
+enum edge_verdict edge_table_watch(struct edge_call *call)
+{
+    struct table_watch *watch = calloc(1, sizeof *watch);
+    struct http_slot *slot = call->slot;
+    struct slice since = SLICE_NONE;
+    enum edge_verdict verdict = edge_table_get(call);
+
+    slot->route_data = watch;
+    if (verdict != VERDICT_OP || edge_query_choice(call, "every", "true false") == -2)
+        return VERDICT_FAULT;
+    if (!watch)
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a watcher");
+    if (call->head->seen[EDGE_FIELD_LAST_EVENT_ID])
+        since = call->head->fields[EDGE_FIELD_LAST_EVENT_ID];
+    else
+        (void)edge_query_get(call, "since", &since);
+    if (!edge_decimal(since, &watch->next))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                               "`since` or Last-Event-ID is not a table revision");
+    watch->next += since.size > 0;
+    watch->edge = call->edge;
+    watch->op = *call->op;
+    slot->is_http10 = call->head->is_http10;
+    slot->is_stream = true;
+    slot->is_lines = edge_accepts(call, "application/x-ndjson");
+    return edge_call_steps(call, &watch->flow, watch_step);
 }
 
 void edge_table_watch_reply(struct edge_answer *answer, const struct result *result)

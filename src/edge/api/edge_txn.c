@@ -309,8 +309,8 @@ enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body)
 
     if (!document)
         return VERDICT_FAULT;
-    call->slot->asked_for = malloc(size);
-    out = writer_over(call->slot->asked_for, call->slot->asked_for ? size : 0);
+    call->slot->route_data = malloc(size);
+    out = writer_over(call->slot->route_data, call->slot->route_data ? size : 0);
     is_good = edge_txn_compile(call, document, &out);
     json_decref(document);
     call->op->kv.body = writer_done(&out);

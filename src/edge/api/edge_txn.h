@@ -29,7 +29,5 @@ json_t *edge_table_entries(const struct table *table, struct slice prefix);
 json_t *edge_table_events(const struct table *table, struct slice prefix, uint64_t since);
 
 /* --- edge_table.c */
-/* edge_table_next tells a watcher what is new in the next version. */
-edge_again edge_table_next;
 
 #endif

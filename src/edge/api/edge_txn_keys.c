@@ -282,7 +282,7 @@ enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
     struct keys_order *order = calloc(1, sizeof *order + 2 * size);
     bool is_good = whole && documents && order;
 
-    call->slot->asked_for = order;
+    call->slot->route_data = order;
     if (is_good)
         order->out = writer_over(order + 1, 2 * size);
     is_good = is_good &&
@@ -350,7 +350,7 @@ static json_t *keys_results(const struct keys_order *order, struct txn_reply *re
 
 void edge_txn_keys_reply(struct edge_answer *answer, const struct result *result)
 {
-    const struct keys_order *order = answer->slot->asked_for;
+    const struct keys_order *order = answer->slot->route_data;
     struct txn_reply reply;
     json_t *body;
 

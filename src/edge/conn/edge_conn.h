@@ -28,7 +28,7 @@ enum edge_slot_state {
     SLOT_FREE,
     SLOT_READING, /* the protocol is preparing an op */
     SLOT_OPEN,    /* an op is in flight */
-    SLOT_AGAIN,   /* an op has finished, and the request has another one ready */
+    SLOT_READY,   /* the request's flow has prepared its next op */
     SLOT_DONE     /* the reply is complete */
 };
 
@@ -47,7 +47,7 @@ struct edge_ring {
     uint32_t capacity;   /* a power of two, or 0 */
     uint32_t head, tail; /* the numbers of the oldest request and of the next one */
     uint32_t open;       /* slots in SLOT_OPEN */
-    uint32_t again;      /* slots in SLOT_AGAIN */
+    uint32_t ready;      /* slots in SLOT_READY */
 };
 
 /* A reply, or a part of one, that is being rendered. */

@@ -26,6 +26,7 @@ enum consul_turn { TURN_READ, TURN_WAIT, TURN_LAST };
 
 /* How far a request for keys is (consul_kv.c, consul_list.c). */
 struct consul_keys {
+    struct flow flow;
     enum consul_turn turn;
     struct edge *edge;          /* borrowed; remembers the indexes of listings */
     struct op read;             /* asked first, and again behind a wait */
@@ -55,7 +56,7 @@ struct consul_ask *consul_ask_read(struct edge_call *call);
 /* consul_ask_of returns what was read. */
 static inline struct consul_ask *consul_ask_of(const struct http_slot *slot)
 {
-    return slot->asked_for;
+    return slot->route_data;
 }
 /* consul_wait reads a request for what the catalog says of the service in the path, or of all. With
  * an index it is held until there is news. `fields` are those a filter may name. */
@@ -180,8 +181,6 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result);
 void consul_kv_written(struct edge_answer *answer, const struct result *result);
 /* consul_kv_index tells the ModifyIndex of a value: it rises with the time of the write. */
 uint64_t consul_kv_index(const struct result_value *value);
-/* consul_kv_again has the slot ask one thing more. False: no memory is left. */
-bool consul_kv_again(struct http_slot *slot, const struct op *op);
 /* consul_kv_row makes a key with its value. */
 json_t *consul_kv_row(struct slice key, const struct result_value *value);
 /* consul_kv_missing answers that there is no such key. */

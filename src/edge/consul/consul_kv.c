@@ -6,8 +6,6 @@
  *                       '--> it is not: answer
  *   PUT ?cas=N      read --> it is N --> write If-Match: etag --> true, or false
  *                       '--> it is not: false */
-#include <stdlib.h>
-
 #include "consul_impl.h"
 
 #define REVISION_LOW_BITS 16u /* of a revision, below the millisecond of its ballot */
@@ -19,14 +17,6 @@ uint64_t consul_kv_index(const struct result_value *value)
     uint64_t ms = value->revision ? value->revision >> REVISION_LOW_BITS : value->modified_ms;
 
     return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
-}
-
-bool consul_kv_again(struct http_slot *slot, const struct op *op)
-{
-    slot->write = malloc(sizeof *slot->write);
-    if (slot->write)
-        *slot->write = *op;
-    return slot->write != NULL;
 }
 
 /* The value a client is shown; NULL: there is none, or the key holds something else. */
@@ -47,8 +37,9 @@ static uint64_t kv_index(const struct result *result)
 
 /* --- reading */
 
-static bool kv_read_again(struct http_slot *slot, const struct result *result)
+static bool kv_read_again(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct consul_ask *ask = consul_ask_of(slot);
     struct op wait = ask->keys.read;
     const struct result_value *value = kv_value(result);
@@ -56,7 +47,7 @@ static bool kv_read_again(struct http_slot *slot, const struct result *result)
 
     if (ask->keys.turn == TURN_WAIT && (is_read || result->status == STATUS_NOT_MODIFIED)) {
         ask->keys.turn = TURN_LAST;
-        return consul_kv_again(slot, &ask->keys.read);
+        return flow_continue(flow, &ask->keys.read);
     }
     if (ask->keys.turn != TURN_READ || !is_read || ask->index != kv_index(result))
         return false;
@@ -66,7 +57,7 @@ static bool kv_read_again(struct http_slot *slot, const struct result *result)
         wait.condition = CONDITION_NONE_MATCH;
         wait.etags[wait.etag_count++] = value->etag;
     }
-    return consul_kv_again(slot, &wait);
+    return flow_continue(flow, &wait);
 }
 
 /* Reads query and key, which may be empty. NULL: call->fault. */
@@ -107,8 +98,7 @@ enum edge_verdict consul_kv_get(struct edge_call *call)
     ask->keys.read.kv.is_fresh = true;
     ask->keys.read.consistency = ask->is_stale ? CONSISTENCY_ONE : CONSISTENCY_DEFAULT;
     *call->op = ask->keys.read;
-    call->slot->again = ask->index > 0 ? kv_read_again : NULL;
-    return VERDICT_OP;
+    return ask->index > 0 ? edge_call_steps(call, &ask->keys.flow, kv_read_again) : VERDICT_OP;
 }
 
 json_t *consul_kv_row(struct slice key, const struct result_value *value)
@@ -180,23 +170,24 @@ void consul_kv_read(struct edge_answer *answer, const struct result *result)
 /* --- writing */
 
 /* The key was read: it is written now, if it is as the client thinks. */
-static bool kv_write_again(struct http_slot *slot, const struct result *result)
+static bool kv_write_again(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct consul_ask *ask = consul_ask_of(slot);
     const struct result_value *value = kv_value(result);
     struct op op = ask->keys.read;
 
-    slot->again = NULL;
+    flow->step = NULL;
     if (!value || consul_kv_index(value) != ask->cas)
         return false;
     op.condition = CONDITION_MATCH;
     op.etags[op.etag_count++] = value->etag;
     op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
-    return consul_kv_again(slot, &op);
+    return flow_continue(flow, &op);
 }
 
 /* The op that writes; with a condition on what is there, a question goes before it. */
-static enum edge_verdict kv_write(struct edge_call *call, const struct consul_ask *ask)
+static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask)
 {
     *call->op = ask->keys.read;
     if (ask->has_cas && ask->cas == 0) {
@@ -204,7 +195,7 @@ static enum edge_verdict kv_write(struct edge_call *call, const struct consul_as
     } else if (ask->has_cas) {
         call->op->kind = OP_GET;
         call->op->kv.is_fresh = true;
-        call->slot->again = kv_write_again;
+        return edge_call_steps(call, &ask->keys.flow, kv_write_again);
     } else if (call->op->kind == OP_DELETE) {
         edge_protect_locks(call->op);
     }
@@ -213,7 +204,7 @@ static enum edge_verdict kv_write(struct edge_call *call, const struct consul_as
 
 enum edge_verdict consul_kv_put(struct edge_call *call)
 {
-    const struct consul_ask *ask = kv_begin(call, OP_PUT);
+    struct consul_ask *ask = kv_begin(call, OP_PUT);
 
     if (!ask)
         return VERDICT_FAULT;
@@ -226,14 +217,14 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
 enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
 {
     call->op->kv.body = body;
-    if (call->slot->again && !buffer_append(&call->slot->base.body, body.data, body.size))
+    if (call->slot->flow && !buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     return VERDICT_OP;
 }
 
 enum edge_verdict consul_kv_delete(struct edge_call *call)
 {
-    const struct consul_ask *ask = kv_begin(call, OP_DELETE);
+    struct consul_ask *ask = kv_begin(call, OP_DELETE);
 
     if (!ask)
         return VERDICT_FAULT;

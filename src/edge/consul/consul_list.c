@@ -120,8 +120,9 @@ static void list_gather(struct http_slot *slot, struct consul_ask *ask, const st
         ask->keys.cursor = result->list.cursor;
 }
 
-static bool list_again(struct http_slot *slot, const struct result *result)
+static bool list_again(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct consul_ask *ask = consul_ask_of(slot);
     struct op op;
 
@@ -130,12 +131,12 @@ static bool list_again(struct http_slot *slot, const struct result *result)
     if (ask->keys.turn == TURN_WAIT) {
         ask->keys.turn = TURN_LAST;
         list_anew(slot, ask);
-        return consul_kv_again(slot, &ask->keys.read);
+        return flow_continue(flow, &ask->keys.read);
     }
     list_gather(slot, ask, result);
     if (result->list.is_truncated && result->list.item_count > 0 && !ask->keys.is_full) {
         list_page(ask, &op);
-        return consul_kv_again(slot, &op);
+        return flow_continue(flow, &op);
     }
     if (ask->keys.turn == TURN_LAST || ask->keys.is_full || ask->index != list_index(ask))
         return false;
@@ -145,7 +146,7 @@ static bool list_again(struct http_slot *slot, const struct result *result)
                      .watch.cursor = ask->keys.cursor,
                      .ns = ask->keys.read.ns,
                      .watch.prefix = ask->keys.read.watch.prefix};
-    return consul_kv_again(slot, &op);
+    return flow_continue(flow, &op);
 }
 
 enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
@@ -160,8 +161,7 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
     ask->keys.edge = call->edge;
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;
-    call->slot->again = list_again;
-    return VERDICT_OP;
+    return edge_call_steps(call, &ask->keys.flow, list_again);
 }
 
 void consul_list_reply(struct edge_answer *answer, const struct result *result)

@@ -129,7 +129,7 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
     struct slice left = call->head->query, own = slice_text(call->edge->config.datacenter);
     struct consul_ask *ask = calloc(1, sizeof *ask);
 
-    call->slot->asked_for = ask;
+    call->slot->route_data = ask;
     if (!ask) {
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return NULL;

@@ -61,13 +61,14 @@ struct etcd_watch {
 
 /* What a request says. Slices are in slot->base.body. */
 struct etcd_ask {
+    struct flow flow;
     struct edge *edge;
     enum etcd_turn turn;
-    bool is_strong;   /* the namespace was made so by this very request */
-    bool is_marked;   /* so was a table that somebody had deleted */
-    bool is_taken;    /* the lease that is to be granted is there */
-    struct op op;     /* for TURN_ASK */
-    edge_again *next; /* what follows it; NULL: the answer */
+    bool is_strong;  /* the namespace was made so by this very request */
+    bool is_marked;  /* so was a table that somebody had deleted */
+    bool is_taken;   /* the lease that is to be granted is there */
+    struct op op;    /* for TURN_ASK */
+    flow_step *next; /* what follows it; NULL: the answer */
     struct table_range range;
     struct etcd_view view;
     struct etcd_watch watch;
@@ -79,7 +80,7 @@ struct etcd_ask {
 
 static inline struct etcd_ask *etcd_ask_of(const struct http_slot *slot)
 {
-    return slot->asked_for;
+    return slot->route_data;
 }
 
 /* --- etcd_field.c: fields of a request. Names come as in_words or inWords, numbers as such or as

@@ -22,8 +22,9 @@ static struct etcd_ask *lease_begin(struct edge_call *call, struct slice body)
 /* --- granting */
 
 /* The client has chosen the number, and the table was read: it must not be there. */
-static bool grant_next(struct http_slot *slot, const struct result *result)
+static bool grant_next(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct etcd_ask *ask = etcd_ask_of(slot);
     SCRATCH struct table table;
 
@@ -38,7 +39,7 @@ static bool grant_next(struct http_slot *slot, const struct result *result)
     ask->op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     ask->op.kv.returns_value = true;
     ask->op.kv.is_fresh = false;
-    return edge_slot_again(slot, &ask->op);
+    return flow_continue(flow, &ask->op);
 }
 
 enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
@@ -145,8 +146,9 @@ enum edge_verdict etcd_lease(struct edge_call *call, struct slice body)
 }
 
 /* The owner has returned the remaining time. The table is read next, for the lease's keys. */
-static bool remaining_next(struct http_slot *slot, const struct result *result)
+static bool remaining_next(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct table_reply reply;
     struct table_result remaining;
@@ -162,7 +164,7 @@ static bool remaining_next(struct http_slot *slot, const struct result *result)
                           .kv.is_fresh = true,
                           .ns = ask->op.ns,
                           .key = ask->op.key};
-    return edge_slot_again(slot, &ask->op);
+    return flow_continue(flow, &ask->op);
 }
 
 enum edge_verdict etcd_remaining(struct edge_call *call, struct slice body)

@@ -49,8 +49,8 @@ struct etcd_ask *etcd_ask_new(struct edge_call *call, unsigned act_count)
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
     else
         ask->edge = call->edge;
-    free(call->slot->asked_for);
-    return call->slot->asked_for = ask;
+    free(call->slot->route_data);
+    return call->slot->route_data = ask;
 }
 
 /* --- the mark */
@@ -106,10 +106,10 @@ static bool turn_mark_again(struct http_slot *slot, struct etcd_ask *ask)
     op.kv.body =
         slice_of(slot->base.body.data + slot->base.body.size - op.kv.body.size, op.kv.body.size);
     slot->base.body.size -= op.kv.body.size;
-    return edge_slot_again(slot, &op);
+    return flow_continue(&ask->flow, &op);
 }
 
-static bool turn_strong(struct http_slot *slot, struct etcd_ask *ask, const struct result *result)
+static bool turn_strong(struct etcd_ask *ask, const struct result *result)
 {
     struct op op = turn_op(ask->edge, OP_SPACE_PUT);
 
@@ -118,11 +118,12 @@ static bool turn_strong(struct http_slot *slot, struct etcd_ask *ask, const stru
     op.space.settings.set |= SPACE_CONFLICT;
     op.space.settings.conflict = CONFLICT_STRONG;
     ask->turn = TURN_STRONG;
-    return edge_slot_again(slot, &op);
+    return flow_continue(&ask->flow, &op);
 }
 
-static bool turn_again(struct http_slot *slot, const struct result *result)
+static bool turn_again(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct op settings = turn_op(ask->edge, OP_SPACE_GET);
 
@@ -130,15 +131,15 @@ static bool turn_again(struct http_slot *slot, const struct result *result)
     case TURN_MARK:
         if (result->status == STATUS_OK && (etcd_peer(ask->edge)->born = turn_born(result)) != 0) {
             ask->turn = TURN_ASK;
-            return edge_slot_again(slot, &ask->op);
+            return flow_continue(&ask->flow, &ask->op);
         }
         if (result->status != STATUS_NO_ORDER || ask->is_strong)
             return false;
         ask->turn = TURN_SPACE;
-        return edge_slot_again(slot, &settings);
+        return flow_continue(&ask->flow, &settings);
     case TURN_SPACE:
         return (result->status == STATUS_OK || result->status == STATUS_MISSING) &&
-               turn_strong(slot, ask, result);
+               turn_strong(ask, result);
     case TURN_STRONG:
         ask->is_strong = true;
         return result->status == STATUS_OK && turn_mark_again(slot, ask);
@@ -147,7 +148,7 @@ static bool turn_again(struct http_slot *slot, const struct result *result)
             ask->is_marked = true;
             return turn_mark_again(slot, ask);
         }
-        return ask->next && ask->next(slot, result);
+        return ask->next && ask->next(flow, result);
     }
     return false;
 }
@@ -157,18 +158,11 @@ static enum edge_verdict turn_begin(struct edge_call *call)
 {
     struct etcd_ask *ask = etcd_ask_of(call->slot);
 
-    call->slot->again = turn_again;
+    ask->flow = (struct flow){.step = turn_again, .op = ask->op};
     ask->turn = TURN_ASK;
-    if (etcd_peer(call->edge)->born != 0) {
-        *call->op = ask->op;
-        return VERDICT_OP;
-    }
-    if (!turn_mark_again(call->slot, ask))
+    if (etcd_peer(call->edge)->born == 0 && !turn_mark_again(call->slot, ask))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    *call->op = *call->slot->write;
-    free(call->slot->write);
-    call->slot->write = NULL;
-    return VERDICT_OP;
+    return edge_call_flow(call, &ask->flow);
 }
 
 enum edge_verdict etcd_ask_read(struct edge_call *call)

@@ -110,12 +110,13 @@ static bool watch_wait(struct http_slot *slot, const struct result *result)
         ask->op.etag_count = 1;
         ask->op.etags[0] = result->values[0].etag;
     }
-    return edge_slot_again(slot, &ask->op);
+    return flow_continue(slot->flow, &ask->op);
 }
 
 /* Tells what is new, into the part of the answer that waits to be sent. False: the stream ends. */
-static bool watch_next(struct http_slot *slot, const struct result *result)
+static bool watch_next(struct flow *flow, const struct result *result)
 {
+    struct http_slot *slot = flow->context;
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct edge_answer answer = {.edge = ask->edge, .slot = slot};
     uint64_t after = result->revision + 1;

@@ -187,16 +187,6 @@ void edge_since_parse(struct edge_call *call);
  * If-Modified-Since says that the client has it. */
 bool edge_since_fails(const struct http_slot *slot, const struct result_value *value);
 bool edge_since_is_known(const struct http_slot *slot, const struct result_value *value);
-/* edge_since_ask keeps a write with such a condition and makes `op` the question that goes before
- * it; any other op stays. False: no memory. */
-bool edge_since_ask(struct http_slot *slot, struct op *op);
-/* edge_since_told takes the answer to that question; false: `result` is for the client. */
-bool edge_since_told(struct edge_ring *ring, struct http_slot *slot, const struct result *result);
-/* edge_slot_again has a request ask the core something more: what slot->again calls before it
- * returns true. False: no memory. */
-bool edge_slot_again(struct http_slot *slot, const struct op *op);
-/* edge_since_next gives out the write that waited; false: there is none. */
-bool edge_since_next(struct edge_ring *ring, struct op *op, uint32_t *number);
 
 /* --- edge_meta.c */
 /* edge_meta_encode copies the stored header fields of a PUT; false: call->fault. */

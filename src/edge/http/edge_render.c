@@ -230,7 +230,7 @@ static enum outcome edge_outcome(const struct http_slot *slot, unsigned status,
 {
     if (!edge_is_write(slot))
         return OUTCOME_NONE;
-    if (!result || slot->is_unsent)
+    if (!result || (slot->flow && slot->flow->is_unsent))
         return OUTCOME_NOT_STORED; /* it never reached the core */
     if (result->outcome != OUTCOME_NONE)
         return result->outcome;

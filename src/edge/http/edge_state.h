@@ -7,6 +7,7 @@
 #include "conn/edge_conn.h"
 #include "edge_body.h"
 #include "edge_head.h"
+#include "flow.h"
 #include "hash.h"
 #include "list.h"
 
@@ -124,10 +125,6 @@ enum edge_form { FORM_PLAIN, FORM_ALL, FORM_ONE };
 /* What a client can unpack. */
 enum edge_coding { CODING_NONE, CODING_GZIP, CODING_ZSTD };
 
-/* What a request asks next, after the answer `result`: fills slot->write. False: that one is for
- * the client. */
-typedef bool edge_again(struct http_slot *slot, const struct result *result);
-
 /* A request in work: what its answer needs. */
 struct http_slot {
     struct edge_slot base;
@@ -144,7 +141,6 @@ struct http_slot {
     bool is_begun;                     /* the head of a stream is written */
     bool is_lines;                     /* it is lines of JSON */
     bool has_values;                   /* and has values in it */
-    bool is_unsent;                    /* a write that the core has never got */
     bool is_source;                    /* of a browser's EventSource, as far as can be seen */
     bool is_batch;                     /* its body is a list of operations */
     bool sends_msgpack, wants_msgpack; /* where others have JSON */
@@ -168,13 +164,11 @@ struct http_slot {
     struct slice tags;            /* of If-None-Match, in `text` */
     uint64_t modified;            /* If-Modified-Since: in seconds, and 1; 0: not asked */
     uint64_t unmodified;          /* If-Unmodified-Since: same */
-    struct op *write;             /* owned; waits for the answer to a question (edge_since.c) */
-    edge_again *again;            /* NULL: the first answer is the client's */
-    void *asked_for;              /* owned; what a request says that asks several times */
+    void *route_data;             /* owned; what the route needs until its response */
+    struct flow *flow;            /* in `route_data`; NULL: the request is a single op */
     struct hash16 trace;          /* if it has one */
     uint64_t parent;              /* and the client's span in it */
     instant asked;                /* when it was complete */
-    instant heard;                /* when the core answered last */
 };
 
 /* An answer being rendered. */
@@ -215,6 +209,23 @@ static inline struct http_conn *http_conn(const struct edge_conn *conn)
 static inline struct http_slot *http_slot_at(const struct edge_ring *ring, uint32_t number)
 {
     return (struct http_slot *)edge_ring_at(ring, number);
+}
+
+/* edge_call_flow makes the request run a flow whose first op is prepared. The route renders the
+ * flow's last result. In each step, flow->context is the request's slot. */
+static inline enum edge_verdict edge_call_flow(struct edge_call *call, struct flow *flow)
+{
+    call->slot->flow = flow;
+    *call->op = flow->op;
+    return VERDICT_OP;
+}
+
+/* edge_call_steps does the same for a flow that begins with call->op and continues with `step`. */
+static inline enum edge_verdict edge_call_steps(struct edge_call *call, struct flow *flow,
+                                                flow_step *step)
+{
+    *flow = (struct flow){.step = step, .op = *call->op};
+    return edge_call_flow(call, flow);
 }
 
 /* edge_call_fault sets call->fault and returns VERDICT_FAULT; texts up to NULL. */

@@ -1,19 +1,22 @@
 /* edge_lock_test.c: how tokens are written, and what clients are told that ask for what is no lock.
  */
 #include "edge_lock_core.h"
-#include "api/edge_lock.h"
 
 TEST(test_tokens_have_64_bits)
 {
-    uint64_t token;
+    static const char *const invalid[] = {"18446744073709551616", "99999999999999999999", "0", "",
+                                          "-1"};
+    struct client client;
+    char line[80];
 
-    assert_true(lock_token_read(slice_text("18446744073709551615"), &token));
-    assert_true(token == UINT64_MAX);
-    assert_false(lock_token_read(slice_text("18446744073709551616"), &token));
-    assert_false(lock_token_read(slice_text("99999999999999999999"), &token));
-    assert_false(lock_token_read(slice_text("0"), &token));
-    assert_false(lock_token_read(slice_text(""), &token));
-    assert_false(lock_token_read(slice_text("-1"), &token));
+    client_open(&client, NULL);
+    for (size_t i = 0; i < sizeof invalid / sizeof invalid[0]; i++) {
+        snprintf(line, sizeof line, "PUT /v1/locks/app/a?token=%s", invalid[i]);
+        assert_false(client_ask(&client, line, ""));
+        assert_has(client_take(&client), " 400 ");
+    }
+    assert_true(client_ask(&client, "PUT /v1/locks/app/a?token=18446744073709551615", ""));
+    client_close(&client);
 }
 
 TEST(test_a_key_that_is_no_lock)

@@ -1,4 +1,4 @@
-/* edge_lock_take_test.c: who gets a lock, when, and what it costs. */
+/* edge_lock_acquire_test.c: POST /v1/locks, from the request to the response. */
 #include "edge_lock_core.h"
 
 static struct table_core core;
@@ -55,39 +55,6 @@ TEST_ANEW(test_the_next_one_is_told_when_it_is_free)
     assert_has(core_ask(&core, &first, "DELETE /v1/locks/app/a?token=1", ""), " 204 ");
     assert_string_equal(core_run(&core, &third, INSTANT_S(1)), "");
     assert_has(core_run(&core, &second, INSTANT_S(1)), "Gossamer-Token: 2\r\n");
-}
-
-TEST_ANEW(test_a_place_is_renewed_while_its_client_waits)
-{
-    core_ask(&core, &first, "POST /v1/locks/app/a", "");
-    core_ask(&core, &second, "POST /v1/locks/app/a?wait=9s&ttl=6s", "");
-    assert_int_equal(second.op.wait_ms, 2000);
-    assert_true(core_answer(&core, &second, INSTANT_S(2)));
-    assert_int_equal(second.op.kind, OP_UPDATE);
-    core_run(&core, &second, INSTANT_S(2));
-    assert_int_equal(second.op.wait_ms, 2000);
-    core_run(&core, &second, INSTANT_S(8)); /* one second is left to wait */
-    assert_int_equal(second.op.wait_ms, 1000);
-    assert_has(core_run(&core, &second, INSTANT_S(9)), " 423 ");
-}
-
-/* The client of a peer that stood still for too long. */
-TEST_ANEW(test_a_lost_place_is_taken_again_behind_all_others)
-{
-    core_ask(&core, &first, "POST /v1/locks/app/a", "");
-    core_ask(&core, &second, "POST /v1/locks/app/a?wait=60s", "");
-    core_ask(&core, &third, "POST /v1/locks/app/a?wait=60s", "");
-    core_expire(&core, 1);
-    core_expire(&core, 2);
-    assert_string_equal(core_run(&core, &second, INSTANT_S(1)), "");
-    assert_has(core_run(&core, &third, INSTANT_S(1)), "Gossamer-Token: 3\r\n");
-}
-
-TEST_ANEW(test_a_semaphore_has_room_for_several)
-{
-    core_ask(&core, &first, "POST /v1/locks/app/a?limit=2", "");
-    assert_has(core_ask(&core, &second, "POST /v1/locks/app/a?limit=2", ""), " 201 ");
-    assert_has(core_ask(&core, &third, "POST /v1/locks/app/a?limit=2", ""), " 423 ");
 }
 
 TEST_ANEW(test_all_say_the_same_limit)

@@ -1,4 +1,4 @@
-/* edge_lock_show_test.c: observers hear of new holders, and of nothing else. */
+/* edge_lock_observe_test.c: an observer is notified only when the holders change. */
 #include "edge_lock_core.h"
 
 static struct table_core core;

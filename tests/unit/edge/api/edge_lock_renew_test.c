@@ -1,4 +1,4 @@
-/* edge_lock_keep_test.c: a holder renews, says other words, and gives the lock back. */
+/* edge_lock_renew_test.c: a holder renews its lease, changes its note and releases the lock. */
 #include "edge_lock_core.h"
 
 static struct table_core core;
