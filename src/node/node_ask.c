@@ -55,7 +55,7 @@ static void ask_task(struct node *node, const struct op *op, ticket asker, ask_b
     node_hot_seen(node, op);
     if (node_local_get(node, op, asker) || node_local_write(node, op, asker))
         return;
-    ensure(node_update_is_sound(op));
+    ensure(node_update_is_sound(node, op));
     task = node_task_for(node, TASK_CLIENT, op);
     if (!task) {
         ask_refuse(node, op, asker, STATUS_OVERLOAD);

@@ -9,8 +9,6 @@
 #include <stdlib.h>
 
 #include "node_chunk.h"
-
-node_task_done node_strong_page;
 #include "request/node_request.h"
 
 #define CHUNKS_INLINE_MAX 32768u /* bytes that are stored in the root itself */
@@ -18,10 +16,7 @@ node_task_done node_strong_page;
 #define DELETES_IN_FLIGHT 16u
 #define DELETES_SIZE_MAX (16u << 20) /* bytes of the queue of deletions */
 #define CHUNK_TIMEOUT_US INSTANT_S(2)
-#define CHUNKS_CACHED 256u                    /* for all keys together */
-#define CHUNK_TASK_DELETE UINT32_MAX          /* task->chunk of a task that deletes a chunk */
-#define CHUNK_TASK_PREFETCH (UINT32_MAX - 2u) /* reads one into the cache */
-#define CHUNK_TASK_CHECK (UINT32_MAX - 1u)    /* checks whether the root lists some */
+#define CHUNKS_CACHED 256u /* for all keys together */
 
 enum chunk_state {
     CHUNK_MISSING,  /* is not in memory, and will be fetched */
@@ -45,6 +40,7 @@ struct strong_pages {
     uint32_t next, in_flight;   /* the next one to request; open requests */
     enum chunk_state requested; /* the state of those that are being transferred */
     enum status status;         /* why one failed */
+    node_task_done *done;       /* the completion function of each transfer */
     bool is_running;
 };
 
@@ -255,6 +251,8 @@ static struct chunk_names names_of(struct node *node, const struct crdt_object *
 
 /* --- deleting */
 
+static node_task_done deletion_done;
+
 /* The queue of chunks that are to be deleted. */
 struct strong_going {
     struct buffer names; /* n x (hash prefix u64 | length u8 | ns | length u16 | row name) */
@@ -282,23 +280,28 @@ void node_chunks_close(struct node *node)
     node->going = NULL;
 }
 
-/* Starts a task for one operation. Returns false if no task is free. */
-static bool chunk_task(struct node *node, const struct op *op, uint64_t hash_prefix, uint64_t round,
-                       uint32_t chunk)
+/* Creates a task for one operation, without starting it. Returns NULL if no task is free. */
+static struct node_task *chunk_task(struct node *node, const struct op *op, uint64_t hash_prefix)
 {
-    struct node_task *child = node_task_new(node, TASK_RECORD);
+    struct node_task *child = node_task_for(node, TASK_RECORD, op);
 
-    if (!child || !node_task_keep(child, op)) {
-        if (child)
-            node_task_end(node, child);
-        return false;
-    }
-    node_task_child(child, node_strong_page, 0, chunk);
-    child->may_use_reserve = round != 0 && node_task_find(node, round)->may_use_reserve;
-    child->request = round;
+    if (!child)
+        return NULL;
     child->hash_prefix = hash_prefix;
     child->deadline = node->now + CHUNK_TIMEOUT_US;
     heap_set(&node->timers, &child->timer.in_timers, child->deadline + INSTANT_MS(50));
+    return child;
+}
+
+/* Starts an operation that belongs to no round. Returns false if no task is free. */
+static bool chunk_start(struct node *node, const struct op *op, uint64_t hash_prefix,
+                        node_task_done *done)
+{
+    struct node_task *child = chunk_task(node, op, hash_prefix);
+
+    if (!child)
+        return false;
+    node_task_child(child, done, 0, 0);
     node_task_begin(node, child);
     return true;
 }
@@ -323,7 +326,7 @@ static void deletions_run(struct node *node)
         op.ns = read_slice(&in, read_u8(&in));
         op.key = read_slice(&in, read_u16(&in));
         deletions->in_flight++;
-        if (!chunk_task(node, &op, hash_prefix, 0, CHUNK_TASK_DELETE)) {
+        if (!chunk_start(node, &op, hash_prefix, deletion_done)) {
             /* If no delete would resume this loop, the rest are left as orphans. */
             if (--deletions->in_flight == 0)
                 deletions->at = deletions->names.size;
@@ -336,6 +339,15 @@ static void deletions_run(struct node *node)
         buffer_clear(&deletions->names, deletions->names.max);
         deletions->at = 0;
     }
+}
+
+static void deletion_done(struct node *node, struct node_task *child,
+                          const struct node_outcome *outcome)
+{
+    (void)outcome; /* a chunk that remains will be found as an orphan */
+    node_task_end(node, child);
+    deletions_of(node)->in_flight--;
+    deletions_run(node);
 }
 
 static void deletions_add(struct node *node, const struct node_task *round, const uint8_t *name)
@@ -358,16 +370,6 @@ static void deletions_add(struct node *node, const struct node_task *round, cons
 
 /* --- checking suspected orphans */
 
-void node_chunks_check(struct node *node, const struct op *suspects, uint64_t hash_prefix)
-{
-    struct op op = *suspects;
-
-    op.kind = OP_GET;
-    op.consistency = CONSISTENCY_QUORUM;
-    op.is_brief = true;
-    (void)chunk_task(node, &op, hash_prefix, 0, CHUNK_TASK_CHECK); /* else a later GC round does */
-}
-
 /* A round has rewritten the root. The rounds that created the suspects had lower ballots, so they
  * are preempted: no later version can list a suspect that this one does not. */
 static void chunks_checked(struct node *node, struct node_task *child,
@@ -387,7 +389,31 @@ static void chunks_checked(struct node *node, struct node_task *child,
     deletions_run(node);
 }
 
+void node_chunks_check(struct node *node, const struct op *suspects, uint64_t hash_prefix)
+{
+    struct op op = *suspects;
+
+    op.kind = OP_GET;
+    op.consistency = CONSISTENCY_QUORUM;
+    op.is_brief = true;
+    (void)chunk_start(node, &op, hash_prefix, chunks_checked); /* or a later GC round retries */
+}
+
 /* --- fetching and writing */
+
+static void chunk_prefetched(struct node *node, struct node_task *child,
+                             const struct node_outcome *outcome)
+{
+    struct slice body;
+
+    if (outcome->status == STATUS_OK && chunk_decode(outcome->object, &body)) {
+        struct blob *bytes = blob_copy(body);
+
+        cache_put(node, child->op.kv.body.data, bytes);
+        blob_drop(&bytes);
+    }
+    node_task_end(node, child);
+}
 
 void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name)
 {
@@ -396,7 +422,7 @@ void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, c
 
     op.key = redis_page_row(key, name, row);
     op.kv.body = slice_of(name, REDIS_PAGE_NAME);
-    (void)chunk_task(node, &op, node_key_prefix(node, ns, key), 0, CHUNK_TASK_PREFETCH);
+    (void)chunk_start(node, &op, node_key_prefix(node, ns, key), chunk_prefetched);
 }
 
 static bool chunk_request(struct node *node, struct node_task *round, struct chunk_entry *chunk)
@@ -409,15 +435,19 @@ static bool chunk_request(struct node *node, struct node_task *round, struct chu
                     .ns = round->op.ns,
                     .key = redis_page_row(round->op.key, chunk->name, row),
                     .is_brief = true};
+    struct strong_pages *chunks = round->round.pages;
+    struct node_task *child;
 
     if (op.kind == OP_PUT)
         op.kv.body = blob_slice(chunk->bytes);
-    round->round.pages->in_flight++;
-    if (chunk_task(node, &op, round->hash_prefix, round->id,
-                   (uint32_t)(chunk - round->round.pages->all) + 1))
-        return true;
-    round->round.pages->in_flight--;
-    return false;
+    child = chunk_task(node, &op, round->hash_prefix);
+    if (!child)
+        return false;
+    node_task_child(child, chunks->done, round->id, (uint32_t)(chunk - chunks->all));
+    child->may_use_reserve = round->may_use_reserve;
+    chunks->in_flight++;
+    node_task_begin(node, child);
+    return true;
 }
 
 /* Starts as many transfers as allowed, and returns whether any is in flight. A transfer that
@@ -441,7 +471,7 @@ static bool chunks_run(struct node *node, struct node_task *round)
 }
 
 static enum chunks_progress chunks_begin(struct node *node, struct node_task *round,
-                                         enum chunk_state requested)
+                                         enum chunk_state requested, node_task_done *done)
 {
     struct strong_pages *chunks = round->round.pages;
     uint32_t first = 0;
@@ -451,6 +481,7 @@ static enum chunks_progress chunks_begin(struct node *node, struct node_task *ro
     if (!chunks || first == chunks->count)
         return CHUNKS_NONE;
     chunks->requested = requested;
+    chunks->done = done;
     chunks->next = first;
     chunks->in_flight = 0;
     chunks->status = STATUS_OK;
@@ -458,14 +489,16 @@ static enum chunks_progress chunks_begin(struct node *node, struct node_task *ro
     return chunks_run(node, round) ? CHUNKS_PENDING : CHUNKS_DONE;
 }
 
-enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round)
+enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round,
+                                       node_task_done *done)
 {
-    return chunks_begin(node, round, CHUNK_MISSING);
+    return chunks_begin(node, round, CHUNK_MISSING, done);
 }
 
-enum chunks_progress node_chunks_write(struct node *node, struct node_task *round)
+enum chunks_progress node_chunks_write(struct node *node, struct node_task *round,
+                                       node_task_done *done)
 {
-    return chunks_begin(node, round, CHUNK_NEW);
+    return chunks_begin(node, round, CHUNK_NEW, done);
 }
 
 enum status node_chunks_status(const struct node_task *round)
@@ -477,29 +510,12 @@ enum status node_chunks_status(const struct node_task *round)
 struct node_task *node_chunk_done(struct node *node, struct node_task *child,
                                   const struct node_outcome *outcome)
 {
-    struct node_task *round = node_task_find(node, child->request);
+    struct node_task *round = node_task_find(node, child->parent);
     struct strong_pages *chunks = round ? round->round.pages : NULL;
-    struct chunk_entry *chunk = chunks ? &chunks->all[child->part - 1] : NULL;
+    struct chunk_entry *chunk = chunks ? &chunks->all[child->part] : NULL;
     enum status status = outcome->status;
     struct slice body;
 
-    if (child->part == CHUNK_TASK_CHECK) {
-        chunks_checked(node, child, outcome);
-        return NULL;
-    }
-    if (child->part == CHUNK_TASK_DELETE) {
-        node_task_end(node, child);
-        deletions_of(node)->in_flight--;
-        deletions_run(node);
-        return NULL;
-    }
-    if (child->part == CHUNK_TASK_PREFETCH && status == STATUS_OK &&
-        chunk_decode(outcome->object, &body)) {
-        struct blob *bytes = blob_copy(body);
-
-        cache_put(node, child->op.kv.body.data, bytes);
-        blob_drop(&bytes);
-    }
     if (chunk && chunk->state == CHUNK_MISSING && status == STATUS_OK) {
         status = chunk_decode(outcome->object, &body) ? STATUS_OK : STATUS_MISSING;
         chunk->bytes = status == STATUS_OK ? blob_copy(body) : NULL;
@@ -544,8 +560,6 @@ void node_chunks_compare(struct node *node, struct node_task *round,
             chunks->all[i].state = CHUNK_LOADED; /* a later change in the batch has replaced it */
     node->value_type->list_chunks(node_value_body(node, before), change_note_replaced, &change);
 }
-
-/* --- the end of a round */
 
 bool node_chunks_are_old(const struct node *node, const struct node_task *round)
 {

@@ -33,14 +33,16 @@ enum chunks_outcome {
 /* Returns the store through which the value type reads and creates the round's chunks. */
 struct redis_pages *node_chunks_store(struct node *node, struct node_task *round);
 /* Reads the chunks that the value type has missed from their owners. */
-enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round);
+enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round,
+                                       node_task_done *done);
 /* Notes which chunks of the root `before` are not in the root that replaces it. */
 void node_chunks_compare(struct node *node, struct node_task *round,
                          const struct crdt_object *before, const struct crdt_object *now);
 /* Writes each new chunk to a quorum. */
-enum chunks_progress node_chunks_write(struct node *node, struct node_task *round);
-/* Handles the result of a task on one chunk, and ends the task. Returns the round if it can
- * continue now, and otherwise NULL. */
+enum chunks_progress node_chunks_write(struct node *node, struct node_task *round,
+                                       node_task_done *done);
+/* `done` must call this for each transfer. It ends the child task, and returns the round if that
+ * can continue now, or NULL. */
 struct node_task *node_chunk_done(struct node *node, struct node_task *child,
                                   const struct node_outcome *outcome);
 enum status node_chunks_status(const struct node_task *round);

@@ -219,9 +219,10 @@ struct hash16 node_trace_of(struct node *node, uint64_t id);
 /* --- node_update.c */
 
 /* Tells whether an op from outside is one this peer can carry out. */
-bool node_update_is_sound(const struct op *op);
+bool node_update_is_sound(const struct node *node, const struct op *op);
 /* Tells whether both sides of a transaction's part are changes of its type. */
-bool node_update_is_part(uint8_t type, struct slice then, struct slice other);
+bool node_update_is_part(const struct node *node, uint8_t type, struct slice then,
+                         struct slice other);
 /* The local commit of a counter has finished; the quorum write follows if it succeeded. */
 void node_update_committed(struct node *node, struct node_task *task, enum status status);
 

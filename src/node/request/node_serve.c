@@ -78,7 +78,7 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
     struct node_task *task;
 
     serve_decode_shared(asked, &op);
-    if (!op_is_kv(&op) || !store_name_is_sound(op.key) || !node_update_is_sound(&op) ||
+    if (!op_is_kv(&op) || !store_name_is_sound(op.key) || !node_update_is_sound(node, &op) ||
         (node_op_is_edit(&op) && op.kv.once.stamp == 0))
         return;
     if (node->place && asked->layout && asked->layout != place_layout(node->place))

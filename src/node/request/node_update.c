@@ -15,7 +15,6 @@
  * forgot would be added to the next ones, which begin at the older. */
 #include "node_request_impl.h"
 #include "gc/node_gc.h"
-#include "redis.h"
 #include "table.h"
 #include "txn.h"
 
@@ -36,26 +35,27 @@ static enum crdt_kind update_collection(struct slice name)
     return key + 1 < name.size ? (enum crdt_kind)name.data[key + 1] : (enum crdt_kind)0;
 }
 
-bool node_update_is_part(uint8_t type, struct slice then, struct slice other)
+bool node_update_is_part(const struct node *node, uint8_t type, struct slice then,
+                         struct slice other)
 {
     if (type == TYPE_TABLE)
         return table_request_is_sound(then);
-    return type == UPDATE_EDIT && (then.size == 0 || redis_steps_are_sound(then)) &&
-           (other.size == 0 || redis_steps_are_sound(other));
+    return type == UPDATE_EDIT && (then.size == 0 || node->value_type->is_valid(then)) &&
+           (other.size == 0 || node->value_type->is_valid(other));
 }
 
 /* Tells whether a transaction asks a key for something that it can be asked for. */
-static bool update_is_asked(struct slice body)
+static bool update_is_asked(const struct node *node, struct slice body)
 {
     struct txn_ask ask;
 
     return txn_ask_take(body, &ask) &&
            ((ask.step != TXN_TRY && ask.step != TXN_TAKE && ask.step != TXN_DO &&
              ask.step != TXN_LOOK && ask.step != TXN_WAIT) ||
-            node_update_is_part(ask.type, ask.then, ask.other));
+            node_update_is_part(node, ask.type, ask.then, ask.other));
 }
 
-bool node_update_is_sound(const struct op *op)
+bool node_update_is_sound(const struct node *node, const struct op *op)
 {
     enum crdt_kind collection = update_collection(op->key);
 
@@ -64,11 +64,11 @@ bool node_update_is_sound(const struct op *op)
     if (op->kind != OP_UPDATE || op->kv.is_multi_row)
         return true;
     if (op->kv.update == UPDATE_TXN)
-        return !store_name_is_element(op->key) && update_is_asked(op->kv.body);
+        return !store_name_is_element(op->key) && update_is_asked(node, op->kv.body);
     if (op->kv.update == UPDATE_RESTORE)
         return !store_name_is_element(op->key);
     if (op->kv.update == UPDATE_EDIT)
-        return !store_name_is_element(op->key) && redis_steps_are_sound(op->kv.body);
+        return !store_name_is_element(op->key) && node->value_type->is_valid(op->kv.body);
     if (op->kv.update == UPDATE_TABLE)
         return !store_name_is_element(op->key) && table_request_is_sound(op->kv.body);
     if (store_name_is_element(op->key) && (op->kv.update == UPDATE_EXPIRY || op->kv.ttl_ms > 0))

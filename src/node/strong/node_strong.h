@@ -26,11 +26,12 @@
 void node_strong_agree(struct node *node, struct node_task *task);
 /* Continues a round after a pause. */
 void node_strong_again(struct node *node, struct node_task *round);
+/* These continue a round after its local row has been read, or written. */
+void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,
+                          struct slice row);
+void node_proposer_stored(struct node *node, struct node_task *round, enum status status);
 /* Continues a round whose quorum read or write has finished. */
 void node_strong_done(struct node *node, struct node_task *round, const struct quorum_output *done);
-/* Handles the result of a task on a chunk, and ends that task. */
-void node_strong_page(struct node *node, struct node_task *child,
-                      const struct node_outcome *outcome);
 void node_strong_close(struct node *node);
 
 /* --- node_strong_acceptor.c */
@@ -38,10 +39,10 @@ void node_strong_close(struct node *node);
 /* Handles a PREPARE message. */
 void node_strong_asked(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message_prepare *prepare);
-/* The local row has been read for a round, a prepare, an accept or a repair. */
+/* The local row has been read for a prepare, an accept or a repair. */
 void node_strong_row(struct node *node, struct node_task *task, enum status status,
                      struct slice row);
-/* The local write of a round, a promise or an accepted version has finished. */
+/* The local write of a promise or an accepted version has finished. */
 void node_strong_stored(struct node *node, struct node_task *task, enum status status);
 
 /* --- node_strong_handover.c */

@@ -212,9 +212,7 @@ static void acceptor_wake(struct node *node, const struct node_task *task)
 void node_strong_row(struct node *node, struct node_task *task, enum status status,
                      struct slice row)
 {
-    if (task->kind == TASK_ROUND)
-        node_proposer_loaded(node, task, status, row);
-    else if (task->kind == TASK_PROMISE)
+    if (task->kind == TASK_PROMISE)
         acceptor_promise(node, task, status, row);
     else
         acceptor_accept(node, task, status, row);
@@ -222,10 +220,6 @@ void node_strong_row(struct node *node, struct node_task *task, enum status stat
 
 void node_strong_stored(struct node *node, struct node_task *task, enum status status)
 {
-    if (task->kind == TASK_ROUND) {
-        node_proposer_stored(node, task, status);
-        return;
-    }
     if (task->kind == TASK_PUT && status == STATUS_OK)
         acceptor_wake(node, task);
     acceptor_reply(node, task, status, 0);

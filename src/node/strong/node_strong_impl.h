@@ -13,10 +13,6 @@
 
 /* Queues a task for a round on its key, whose ballot will be above `floor`. */
 void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor);
-/* These continue a round after its local row has been read, or written. */
-void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,
-                          struct slice row);
-void node_proposer_stored(struct node *node, struct node_task *round, enum status status);
 
 /* --- node_strong_acceptor.c */
 

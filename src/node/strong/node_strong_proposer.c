@@ -28,7 +28,8 @@ static void round_start(struct node *node, struct node_task *round);
 static void round_prepare(struct node *node, struct node_task *round, const struct hash16 *before);
 static void round_query(struct node *node, struct node_task *round, enum round_phase phase);
 static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before);
-static void round_chunks_done(struct node *node, struct node_task *round);
+static void round_chunks_ready(struct node *node, struct node_task *round);
+static node_task_done round_chunk_done;
 static void round_accept(struct node *node, struct node_task *round, const struct hash16 *before);
 static void round_retry(struct node *node, struct node_task *round, enum status status);
 static void round_end(struct node *node, struct node_task *round);
@@ -46,13 +47,13 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
     struct node_task *round = strong ? map_get(&strong->rounds, row_key) : NULL;
     bool is_new = !round, has_memory = strong && (task->memory || node_task_keep(task, &task->op));
 
-    if (has_memory && is_new && (round = node_task_new(node, TASK_ROUND))) {
+    if (has_memory && is_new && (round = node_task_for(node, TASK_ROUND, &op))) {
         list_init(&round->round.waiting);
         list_init(&round->round.working);
         list_init(&round->round.barred);
         list_init(&round->round.parked);
         round->hash_prefix = task->hash_prefix;
-        if (!node_task_keep(round, &op) || map_put(&strong->rounds, row_key, round) != STATUS_OK) {
+        if (map_put(&strong->rounds, row_key, round) != STATUS_OK) {
             node_task_end(node, round);
             round = NULL;
         }
@@ -125,8 +126,8 @@ void node_strong_again(struct node *node, struct node_task *round)
 
 /* --- the local row decides the next phase */
 
-/* Returns whether the local version is one that this peer got chosen. A peer with an outdated GC
- * epoch cannot skip the promises, because it takes the epoch for its write from them. */
+/* Returns whether this peer proposed the local version, and it was chosen. A peer with an outdated
+ * GC epoch cannot skip the promises, because it takes the epoch for its write from them. */
 static bool round_can_skip_prepare(struct node *node, struct node_task *round)
 {
     uint64_t row, version = crdt_order_version(&node->object_a);
@@ -315,9 +316,10 @@ static void round_apply(struct node *node, struct node_task *round, const struct
     round->round.phase = is_new ? ROUND_PAGES : ROUND_FETCH;
     round->round.changes = round_batch_size(round);
     round->may_use_reserve = node_strong_may_use_reserve(round);
-    progress = is_new ? node_chunks_write(node, round) : node_chunks_fetch(node, round);
+    progress = is_new ? node_chunks_write(node, round, round_chunk_done)
+                      : node_chunks_fetch(node, round, round_chunk_done);
     if (progress == CHUNKS_DONE)
-        round_chunks_done(node, round);
+        round_chunks_ready(node, round);
     else if (progress == CHUNKS_NONE && is_new)
         round_accept(node, round, before);
     else if (progress == CHUNKS_NONE)
@@ -325,7 +327,7 @@ static void round_apply(struct node *node, struct node_task *round, const struct
 }
 
 /* Continues after the round's chunks have been fetched or stored, or one of them has failed. */
-static void round_chunks_done(struct node *node, struct node_task *round)
+static void round_chunks_ready(struct node *node, struct node_task *round)
 {
     enum status status = node_chunks_status(round);
     uint64_t row;
@@ -345,13 +347,13 @@ static void round_chunks_done(struct node *node, struct node_task *round)
     }
 }
 
-void node_strong_page(struct node *node, struct node_task *child,
-                      const struct node_outcome *outcome)
+static void round_chunk_done(struct node *node, struct node_task *child,
+                             const struct node_outcome *outcome)
 {
     struct node_task *round = node_chunk_done(node, child, outcome);
 
     if (round)
-        round_chunks_done(node, round);
+        round_chunks_ready(node, round);
 }
 
 /* Phase 2. Sends the new version to all acceptors, including this peer. */

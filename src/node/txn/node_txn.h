@@ -27,8 +27,6 @@
 
 /* Starts the transaction that a client has requested. */
 void node_txn_begin(struct node *node, struct node_task *task);
-/* Handles the response of a participant or of the record. `part` is the index of the key. */
-void node_txn_heard(struct node *node, struct node_task *child, const struct node_outcome *outcome);
 /* Handles the timeout of a task that belongs to a transaction or a script. */
 void node_txn_expired(struct node *node, struct node_task *task);
 void node_txns_close(struct node *node);

@@ -323,7 +323,8 @@ static void txn_decided(struct node *node, struct node_txn *txn, enum txn_respon
     }
 }
 
-void node_txn_heard(struct node *node, struct node_task *child, const struct node_outcome *outcome)
+void node_txn_responded(struct node *node, struct node_task *child,
+                        const struct node_outcome *outcome)
 {
     struct node_txn *txn = node_txn_find(node, child->parent);
     uint32_t part = child->part;

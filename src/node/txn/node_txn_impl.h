@@ -167,6 +167,8 @@ struct node_txns {
 /* Starts a new transaction by locking its keys, or by reading them. */
 void node_txn_start(struct node *node, struct node_txn *txn);
 void node_txn_start_read(struct node *node, struct node_txn *txn);
+/* Handles the response of a participant or of the record. */
+node_task_done node_txn_responded;
 /* Continues a transaction with the given phase. */
 void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phase);
 
@@ -179,7 +181,7 @@ bool node_txn_has_capacity(const struct node *node);
 /* Creates a transaction. Returns NULL and sets `error` to BAD or OVERLOAD if that fails. */
 struct node_txn *node_txn_new(struct node *node, struct slice request, enum status *error);
 /* Replaces the request by one with the same keys in sorted order. False: out of memory. */
-bool node_txn_refill(struct node_txn *txn, struct slice request);
+bool node_txn_refill(const struct node *node, struct node_txn *txn, struct slice request);
 void node_txn_free(struct node *node, struct node_txn *txn);
 /* Returns NULL if the transaction has finished. */
 struct node_txn *node_txn_find(const struct node *node, uint64_t number);

@@ -11,14 +11,11 @@
 
 struct node_task *node_script_alarm(struct node *node, uint64_t txn, uint64_t after)
 {
-    struct node_task *task = node_task_new(node, TASK_CLIENT);
     struct op op = {.kind = OP_UPDATE, .kv.update = UPDATE_TXN, .kv.is_multi_row = true};
+    struct node_task *task = node_task_for(node, TASK_CLIENT, &op);
 
-    if (!task || !node_task_keep(task, &op)) {
-        if (task)
-            node_task_end(node, task);
+    if (!task)
         return NULL;
-    }
     task->is_cancelled = true;
     task->txn = txn;
     task->deadline = node->now + after;
@@ -167,7 +164,7 @@ static struct node_txn *script_rebuild(struct node *node, struct node_txn *txn,
     request = node_script_request(node, &txn->scripts, all, count);
     if (count > txn->count)
         return script_widen(node, txn, request);
-    return node_txn_refill(txn, request) ? txn : NULL;
+    return node_txn_refill(node, txn, request) ? txn : NULL;
 }
 
 void node_script_resume(struct node *node, struct node_txn *txn)

@@ -43,10 +43,11 @@ void node_script_begin(struct node *node, struct node_task *task)
 
 /* --- queries */
 
-static bool script_is_part(const struct txn_part *part)
+static bool script_is_part(const struct node *node, const struct txn_part *part)
 {
     return store_name_is_sound(part->key) && !store_name_is_element(part->key) &&
-           part->type == UPDATE_EDIT && node_update_is_part(UPDATE_EDIT, part->then, part->other);
+           part->type == UPDATE_EDIT &&
+           node_update_is_part(node, UPDATE_EDIT, part->then, part->other);
 }
 
 /* Removes the expected version from the front of `steps`. False: the working copy has another. */
@@ -101,10 +102,10 @@ static void script_query(struct node *node, struct node_task *task)
     struct reader in = reader_over(task->op.kv.body);
     struct txn_part first, next;
     struct working_copy *copy = NULL;
-    bool is_valid = txn_part_take(&in, &first) && script_is_part(&first);
+    bool is_valid = txn_part_take(&in, &first) && script_is_part(node, &first);
 
     while (is_valid && txn_part_take(&in, &next)) {
-        is_valid = script_is_part(&next);
+        is_valid = script_is_part(node, &next);
         if (is_valid)
             (void)node_copy_open(node, &next);
     }
@@ -205,7 +206,7 @@ static struct txn_script *script_parse(struct node *node, struct working_copies 
         struct txn_part part;
         struct script_part *own = &script->parts[i];
 
-        if (!txn_part_take(&in, &part) || !script_is_part(&part)) {
+        if (!txn_part_take(&in, &part) || !script_is_part(node, &part)) {
             node_script_free(script);
             return NULL;
         }

@@ -32,7 +32,7 @@ static int txn_key_compare(const void *a, const void *b)
 }
 
 /* Splits the request into sorted keys. Returns false if it is malformed or names a key twice. */
-static bool txn_parse(struct node_txn *txn)
+static bool txn_parse(const struct node *node, struct node_txn *txn)
 {
     struct reader in = reader_over(blob_slice(txn->request));
 
@@ -42,7 +42,7 @@ static bool txn_parse(struct node_txn *txn)
         txn->keys[i].position = i;
         if (!txn_part_take(&in, part) || !store_name_is_sound(part->key) ||
             store_name_is_element(part->key) ||
-            !node_update_is_part(part->type, part->then, part->other))
+            !node_update_is_part(node, part->type, part->then, part->other))
             return false;
     }
     qsort(txn->keys, txn->count, sizeof(*txn->keys), txn_key_compare);
@@ -84,14 +84,14 @@ struct node_txn *node_txn_new(struct node *node, struct slice request, enum stat
     list_init(&txn->in_queue);
     txn->request = blob_copy(request);
     txn->count = count;
-    if (txn->request && txn_parse(txn))
+    if (txn->request && txn_parse(node, txn))
         return txn;
     *error = txn->request ? STATUS_BAD : STATUS_OVERLOAD;
     node_txn_free(node, txn);
     return NULL;
 }
 
-bool node_txn_refill(struct node_txn *txn, struct slice request)
+bool node_txn_refill(const struct node *node, struct node_txn *txn, struct slice request)
 {
     struct blob *next = request.size > 0 ? blob_copy(request) : NULL;
 
@@ -100,7 +100,7 @@ bool node_txn_refill(struct node_txn *txn, struct slice request)
     ensure(txn_count(request) == txn->count);
     blob_drop(&txn->request);
     txn->request = next;
-    return txn_parse(txn); /* the keys keep their indexes */
+    return txn_parse(node, txn); /* the keys keep their indexes */
 }
 
 struct node_txn *node_txn_find(const struct node *node, uint64_t number)
@@ -203,7 +203,7 @@ bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
                                         : node->now + BACKGROUND_US + node_txn_slack(node));
     if (!child)
         return false;
-    node_task_child(child, node_txn_heard, txn->number, position);
+    node_task_child(child, node_txn_responded, txn->number, position);
     child->may_retry = true;
     txn->in_flight++;
     node_task_begin(node, child);
