@@ -1,4 +1,4 @@
-/* node_strong_orphans_test.c: no chunk outlives its collection, and none goes before it. The
+/* node_chunk_orphans_test.c: no chunk outlives its collection, and none goes before it. The
  * scrubber is off. */
 #include "gc_net.h"
 #include "strong/list_net.h"

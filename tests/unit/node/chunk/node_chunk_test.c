@@ -1,4 +1,4 @@
-/* node_strong_pages_test.c: a list that is too long for its row. */
+/* node_chunk_test.c: a list that is too long for its row. */
 #include "gc_net.h"
 #include "strong/list_net.h"
 #include "repair/node_repair.h"

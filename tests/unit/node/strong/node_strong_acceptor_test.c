@@ -1,4 +1,4 @@
-/* node_strong_vote_test.c: what an owner gives its word for, and when. */
+/* node_strong_acceptor_test.c: when an acceptor promises and accepts. */
 #include "strong_net.h"
 
 TEST(test_a_promise_is_on_the_disk_first)

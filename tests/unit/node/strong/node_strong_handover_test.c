@@ -1,5 +1,4 @@
-/* node_strong_writer_test.c: a key with one writer moves to the peer that its client asks, and back
- * for ever when another one writes it, too. */
+/* node_strong_handover_test.c: the ballot of a key moves to its only entry peer, and back. */
 #include "strong_net.h"
 
 static uint64_t writer_metric(struct net *net, enum metric metric)

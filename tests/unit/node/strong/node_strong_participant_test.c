@@ -1,6 +1,5 @@
-/* node_txn_key_test.c: a key that a transaction has: who waits, who is told, and what becomes of
- * it.
- */
+/* node_strong_participant_test.c: which requests wait for a locked key, and what happens to its
+ * lock. */
 #include "gc_net.h"
 #include "strong_net.h"
 #include "table.h"

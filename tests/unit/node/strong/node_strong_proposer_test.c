@@ -1,5 +1,4 @@
-/* node_strong_test.c: keys with one order: changes through any peer are made one after the other,
- * and a majority is enough. */
+/* node_strong_proposer_test.c: changes of a strong key are linearizable, through any peer. */
 #include "strong_net.h"
 
 static const struct net_reply *change(struct net *net, unsigned peer, enum op_kind kind,

@@ -1,4 +1,4 @@
-/* node_txn_test.c: several keys change as one, or none of them does, whoever dies on the way. */
+/* node_txn_coordinator_test.c: transactions are atomic, whichever peer crashes. */
 #include "gc_net.h"
 #include "strong/script_net.h"
 #include "txn.h"

@@ -1,4 +1,4 @@
-/* node_txn_drop_test.c: a deletion without a record is isolated, or its client gets an error. */
+/* node_txn_delete_test.c: a deletion without a record is isolated, or its client gets an error. */
 #include "gc_net.h"
 #include "strong/script_net.h"
 

@@ -1,4 +1,4 @@
-/* node_txn_once_test.c: the part that makes a transaction take effect once. */
+/* node_txn_idempotency_test.c: the part that makes a transaction take effect once. */
 #include "strong/strong_net.h"
 #include "txn/node_txn_impl.h"
 

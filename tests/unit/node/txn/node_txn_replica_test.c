@@ -1,5 +1,5 @@
-/* node_txn_copy_test.c: drafts begin with what their peer has, and owners say whether that is so.
- */
+/* node_txn_replica_test.c: working copies start from the local replica, and the owners validate
+ * them. */
 #include "strong/script_net.h"
 #include "txn/node_txn_impl.h"
 

@@ -1,5 +1,4 @@
-/* node_txn_hold_test.c: scripts that others were faster than run once more while their keys are
- * had, and nobody has these for long. */
+/* node_txn_rerun_test.c: scripts that fail validation run again while their keys stay locked. */
 #include <ctype.h>
 
 #include "strong/script_net.h"

@@ -1,5 +1,5 @@
-/* node_txn_ask_test.c: who only reads several keys takes none, and still sees them at one moment.
- */
+/* node_txn_state_test.c: a read of several keys takes no locks, and still sees a consistent
+ * snapshot. */
 #include "txn/node_txn_impl.h"
 #include "strong/strong_net.h"
 #include "txn.h"

@@ -1,5 +1,4 @@
-/* node_txn_draft_test.c: a draft holds what the key holds, of any type, also when its time is over.
- */
+/* node_txn_working_copy_test.c: a working copy equals its key, for every type and after expiry. */
 #include "strong/script_net.h"
 
 /* What a command about "k" replies, asked of the owners or of a draft. */
