@@ -75,6 +75,7 @@ struct net_reply {
     size_t path_sizes[64];
     int64_t numbers[64];
     uint8_t acks, required;
+    uint64_t quota, quota_used;
     uint32_t keys, key_missing; /* ids of the ring; members that have not acknowledged it */
     uint16_t key_ids[SEAL_KEYS_MAX];
     char invite[SEAL_INVITE_TEXT_MAX];

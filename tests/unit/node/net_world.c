@@ -354,6 +354,8 @@ static void net_replied(struct net *net, const struct effect *effect)
                                 .required = result->required,
                                 .etag = result->etag,
                                 .revision = result->revision,
+                                .quota = result->quota,
+                                .quota_used = result->quota_used,
                                 .expires_ms = result->value_count ? result->values[0].expires_ms
                                                                   : result->expires_ms,
                                 .values = result->value_count,

@@ -68,7 +68,6 @@ TEST(test_members_of_a_set_count_as_keys_do)
 TEST(test_every_peer_refuses_and_says_how_much)
 {
     struct net *net = net_formed(3, 1);
-    struct result shown = {0};
 
     quota_set(net, 0, 3000);
     net_run(net, 100);
@@ -77,9 +76,8 @@ TEST(test_every_peer_refuses_and_says_how_much)
     net_run(net, 3000);
     for (unsigned i = 0; i < 3; i++) {
         assert_int_equal(quota_put(net, i, "d", 900), STATUS_QUOTA);
-        node_quota_show(net->peers[i].node, slice_text("n"), &shown);
-        assert_int_equal(shown.quota, 3000);
-        assert_in_range(shown.quota_used, 2700, 3000);
+        assert_int_equal(net->reply.quota, 3000);
+        assert_in_range(net->reply.quota_used, 2700, 3000);
     }
     net_delete(net);
 }
