@@ -10,11 +10,11 @@
 
 /* --- node_census.c */
 
-/* Tells whether a question about the cluster concerns more than our own cell. */
+/* Returns whether a status query concerns other cells. */
 bool node_census_is_wide(const struct node *node, const struct op *op);
-/* Asks one peer of each cell about the cluster. */
+/* Queries one peer of each cell for its status. */
 void node_census_begin(struct node *node, struct node_task *task);
-/* A question about our cell and those behind us, or the answer to one. */
+/* Handles a status query for a subtree of cells, or the reply to one. */
 void node_census_message(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message_census *census);
 /* Replies with what the cells have reported so far, and ends the task. */
@@ -27,11 +27,11 @@ void node_events_add(struct node *node, const struct result_event *event);
 
 /* --- node_jobs.c */
 
-/* Notes since when each job runs; called each second. */
+/* Records when each job started. Called once a second. */
 void node_jobs_watch(struct node *node);
-/* Asks all peers what they are busy with, or tells them to pause. */
+/* Queries all peers for their jobs, or pauses, resumes or cancels jobs. */
 void node_jobs_begin(struct node *node, struct node_task *task);
-/* A question about our part, or the answer of another. */
+/* Handles another peer's query for jobs, or the reply to ours. */
 void node_jobs_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message *message);
 /* Replies with the jobs that the peers have reported so far, and ends the task. */
@@ -39,11 +39,11 @@ void node_jobs_finish(struct node *node, struct node_task *task);
 
 /* --- node_keys_ask.c */
 
-/* A client's request, or that of another cell. Installing is safe whoever is missing. */
+/* Starts a keyring command from a client or from another cell. */
 void node_keys_begin(struct node *node, struct node_task *task);
-/* Tells those who asked which ring is on our disk. */
+/* Reports the saved keyring to the peers that are waiting for it. */
 void node_keys_answer(struct node *node);
-/* A peer asks which ring is on our disk, or tells which is on its own. */
+/* Handles a peer's query for our saved keyring, or its report of its own. */
 void node_keys_asked(struct node *node, uint64_t peer, const struct frame *frame,
                      const struct message_keys *keys);
 /* Continues a keyring command after a peer has answered, or after its timer (`is_over`). */
@@ -51,21 +51,21 @@ void node_keys_look(struct node *node, struct node_task *task, bool is_over);
 
 /* --- node_members.c */
 
-/* A client hears no more of members, or of what happens. */
+/* Stops a client's stream of members or events. */
 void node_watchers_cancel(struct node_watchers *watchers, ticket asker);
-/* Something about a member changed: everybody who watches gets it as it is now. */
+/* Sends the new state of a member to all clients that watch members. */
 void node_watchers_member(struct node *node, uint64_t id8);
-/* What there is now, and if the asker watches, more as it comes. */
+/* Adds the current members or events, and registers the client if it asks for a stream. */
 void node_watchers_query(struct node *node, const struct op *op, ticket asker,
                          struct result *result);
 
 /* --- node_mesh.c */
 
-/* Tells whether a question is about what only all peers together know. */
+/* Returns whether a query needs a report from every peer of the cell. */
 bool node_mesh_asks_all(const struct node *node, const struct op *op);
-/* Asks all others. */
+/* Sends such a query to all other peers. */
 void node_mesh_begin(struct node *node, struct node_task *task);
-/* Such a question, or the answer to ours. */
+/* Handles such a query, or the reply to ours. */
 void node_mesh_message(struct node *node, uint64_t peer, const struct frame *frame,
                        const struct message_mesh *mesh);
 /* Replies with what the peers have reported so far, and ends the task. */
@@ -87,13 +87,12 @@ void node_ring(struct node *node, const struct op *op, struct result *result);
 
 /* --- node_settings.c */
 
-/* Questions that need no other peer. `result` is already under way to the client. */
+/* Answers a request about namespace settings that needs no other peer. */
 void node_space_query(struct node *node, const struct op *op, struct result *result);
-/* Tells whether a request has to see first that the namespace is empty. */
+/* Returns whether a change of settings needs a listing, and therefore node_space_change. */
 bool node_space_asks_all(const struct node *node, const struct op *op);
-/* Back to the defaults, or to other replicas. Keys that were written under other settings must not
- * change their meaning, nor their place, so the namespace has to be empty, and that is a listing.
- */
+/* Changes or resets settings. A change that affects the meaning or placement of keys is made only
+ * if a listing finds the namespace empty. */
 void node_space_change(struct node *node, struct node_task *task);
 /* Continues a change of settings with the listing that it started. */
 void node_space_listed(struct node *node, struct node_task *task, const struct quorum_output *done);
@@ -105,9 +104,9 @@ void node_view_work(struct node *node, const struct op *op, struct result *resul
 
 /* --- node_weight.c */
 
-/* A client asks for a weight of the peer that `key` names. */
+/* Changes the weight of a peer, which may be another one. */
 void node_weight_begin(struct node *node, struct node_task *task);
-/* An operator at another peer wants us to have another weight, or hears that we do. */
+/* Handles another peer's request to change our weight, or the reply to ours. */
 void node_weight_message(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message);
 

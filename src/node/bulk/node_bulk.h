@@ -9,7 +9,7 @@
 
 /* --- node_erase.c */
 
-/* The answer is already under way to the client: it tells of the job as it is at the start. */
+/* Starts a deletion by prefix, and describes the job in `result`. */
 void node_erase_begin(struct node *node, const struct op *op, struct result *result);
 /* Describes the most recent deletion. False: there was none. */
 bool node_erase_job(struct node *node, struct result_job *job);
@@ -20,21 +20,21 @@ void node_erase_pause(struct node *node, bool is_paused);
 
 /* --- node_erase_wait.c */
 
-/* Answers when all is deleted, or that another deletion runs. */
+/* Starts a deletion, and replies when it has finished or if another one is running. */
 void node_erase_waited(struct node *node, const struct op *op, ticket asker);
-/* Begins the deletion that has waited longest, if none runs. */
+/* Starts the oldest queued deletion if none is running. */
 void node_erase_next(struct node *node);
-/* Forgets those that wait. */
+/* Frees the queued deletions. */
 void node_erase_forget(struct node *node);
 
 /* --- node_group.c */
 
-/* What a group held; its children answer to nobody. */
+/* Frees a group. The outcomes of its remaining children are ignored. */
 void node_group_free(struct node_group *group);
-/* Has a group work on the task, now or when its turn comes. */
+/* Runs a task as a group, or queues it until a group is free. */
 void node_group_begin(struct node *node, struct node_task *parent);
-/* Starts the one that has waited longest, if a group is free. Not when the group before ends: many
- * that end at once would lie on the stack. */
+/* Starts the oldest queued task if a group is free. The event loop calls this, to avoid recursion.
+ */
 bool node_group_next(struct node *node);
 /* The timer of a group's parent is due. */
 void node_group_expired(struct node *node, struct node_task *parent);
@@ -44,26 +44,26 @@ bool node_group_intercepts(struct node *node, struct node_task *task, enum statu
 
 /* --- node_list.c */
 
-/* Begins a listing. */
+/* Queries all peers for a page of keys. */
 void node_list_begin(struct node *node, struct node_task *task);
-/* The page is complete, or cannot be. */
+/* Delivers the merged page of a listing, or its error. */
 void node_list_done(struct node *node, struct node_task *task, const struct quorum_output *done);
-/* quorum asks a peer for its page; perhaps it is this one. */
+/* Sends a listing's query to one peer, which may be this one. */
 void node_list_send(struct node *node, const struct quorum_output *ask);
 /* Schedules another attempt of a listing that ended with `status`. False: the result is final. */
 bool node_list_repeats(struct node *node, struct node_task *task, enum status status);
 
 /* --- node_page.c */
 
-/* A coordinator asks for a page of our index. */
+/* Handles a coordinator's query for a page of this peer's key index. */
 void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame,
                      const struct message *message);
-/* It was read. */
+/* Continues such a query with rows from the disk. */
 void node_list_loaded(struct node *node, struct node_read *read, const struct event *event);
 
 /* --- node_restore.c */
 
-/* A quorum has written a row of a restored page, or has not. */
+/* Continues the task of one row after its quorum read or write. */
 void node_restore_done(struct node *node, struct node_task *child,
                        const struct quorum_output *done);
 /* An owner has answered a scan with the GC epoch of its partition. */
@@ -77,14 +77,14 @@ void node_restore_row(struct node *node, struct node_task *child);
 
 /* --- node_scan.c */
 
-/* quorum asks an owner for its page; perhaps it is this one. */
+/* Sends a scan's query to one owner, which may be this peer. */
 void node_scan_send(struct node *node, const struct quorum_output *ask);
-/* The page is complete, or cannot be. */
+/* Delivers the merged page of a scan, or its error. */
 void node_scan_done(struct node *node, struct node_task *task, const struct quorum_output *done);
-/* A coordinator asks for a page of our rows. */
+/* Handles a coordinator's query for a page of this peer's rows. */
 void node_scan_asked(struct node *node, uint64_t peer, const struct frame *frame,
                      const struct message *message);
-/* It was read. */
+/* Continues such a query with rows from the disk. */
 void node_scan_loaded(struct node *node, struct node_read *read, const struct event *event);
 /* Reads a page of rows from a quorum. */
 void node_scan_begin(struct node *node, struct node_task *task);

@@ -35,7 +35,6 @@ void node_gather(struct node *node, struct node_task *task, const struct quorum_
 void node_group_end(struct node *node, struct node_task *parent);
 bool node_group_child(struct node *node, struct node_group *group, const struct op *op);
 struct op node_group_op(const struct node_group *group, enum op_kind kind);
-void node_group_finish(struct node *node, struct node_group *group);
 struct node_group *node_group_of(struct node *node, const struct node_task *child);
 void node_group_heard(struct node *node, struct node_task *child,
                       const struct node_outcome *outcome);

@@ -164,7 +164,7 @@ static void group_sum(struct node_group *group, enum op_kind kind,
 }
 
 /* Tells the outcome of all; the parent's task ends. */
-void node_group_finish(struct node *node, struct node_group *group)
+static void group_finish(struct node *node, struct node_group *group)
 {
     struct node_task *parent = group->parent;
     struct node_outcome outcome = group->sum;
@@ -199,7 +199,7 @@ void node_group_expired(struct node *node, struct node_task *parent)
         group->sum.status = STATUS_DEADLINE;
     if (node_op_is_write(&parent->op))
         group->sum.outcome = OUTCOME_UNKNOWN;
-    node_group_finish(node, group);
+    group_finish(node, group);
 }
 
 bool node_group_intercepts(struct node *node, struct node_task *task, enum status status)
@@ -295,6 +295,6 @@ void node_group_run(struct node *node, struct node_group *group)
         if (group->sum.status == STATUS_OK && group->stage != GROUP_DONE &&
             (group->stage != GROUP_LIST || group->at < group->parent->op.kv.body.size))
             group->sum.status = STATUS_OVERLOAD; /* no child could be started */
-        node_group_finish(node, group);
+        group_finish(node, group);
     }
 }

@@ -440,15 +440,12 @@ static void restore_decided(struct node *node, struct node_task *child,
                             const struct crdt_object *object)
 {
     if (object) {
-        struct blob *made = blob_new(crdt_object_size(object));
-        struct writer out = writer_over(made ? made->data : NULL, made ? made->size : 0);
+        struct blob *made = node_object_blob(object);
 
         if (!made) {
             node_restore_ended(node, child, STATUS_MEMORY);
             return;
         }
-        if (crdt_object_encode(object, &out) != STATUS_OK)
-            ensure_unreachable();
         blob_drop(&child->object);
         child->object = made;
     }

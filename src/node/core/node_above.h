@@ -26,7 +26,7 @@ struct node_above {
     void (*agree_given)(struct node *node, const struct node_task *task, uint64_t version,
                         uint64_t layout);
 
-    /* The search for orphaned chunks of large values: strong/node_strong_orphans.c */
+    /* The search for orphaned chunks of large values: chunk/node_chunk_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);
     void (*chunks_scan)(struct node *node, const struct store_row *rows, uint32_t count,
                         struct blob **kept);
@@ -34,39 +34,37 @@ struct node_above {
     /* --- notifications */
     void (*row_corrupt)(struct node *node, const struct node_task *task); /* on loading its row */
     void (*traced)(struct node *node, const struct result_event *event);  /* a trace point */
-    /* A row is on its way to the disk, and then it is there, or not. The first may add to `write`,
-     * the second ends what it holds. */
+    /* A write of a row was queued, or has finished. The second call frees what `write` holds. */
     void (*row_queued)(struct node *node, struct node_write *write, struct slice row_key,
                        const struct crdt_object *object);
     void (*row_stored)(struct node *node, struct node_write *write, struct slice row_key,
                        enum status status);
     /* A row was read after the store was opened. */
     void (*row_counted)(struct node *node, struct slice row_key, const struct crdt_object *object);
-    /* A key did, of a watch that is no client's. */
+    /* A key of an internal watch has changed. */
     void (*key_changed)(struct node *node, uint64_t watch, const struct result *result);
     void (*spaces_changed)(struct node *node); /* settings of namespaces */
     void (*member_changed)(struct node *node, uint64_t id8);
-    void (*peer_lost)(struct node *node, uint64_t id8, bool was_ready); /* the way to it */
+    void (*peer_lost)(struct node *node, uint64_t id8, bool was_ready); /* its link */
     void (*message)(struct node *node, struct node_link *link, const struct frame *frame,
                     const struct message *message);
     void (*linked)(struct node *node, struct node_link *link); /* a link is established */
     /* A link to a seed is ready, or has ended. */
     void (*seed_linked)(struct node *node, struct node_link *link);
     void (*seed_failed)(struct node *node, enum status reason);
-    /* A handshake ended early: perhaps for want of a key. */
+    /* A handshake has failed, perhaps because of an unknown key. */
     void (*link_refused)(struct node *node, const struct node_link *link);
-    /* A guest has shown an invite in place of a key. Anything but OK closes the link. */
+    /* A joining peer has presented an invite. Any status but OK closes the link. */
     enum status (*guest_came)(struct node *node, struct node_link *link, uint64_t id8);
 
     /* --- queries of background work about other background work */
-    /* In which partitions are tables with leases that this peer watches? Sets a bit for each. */
+    /* Sets a bit for each partition in which this peer tracks leases. */
     void (*leases_mark)(struct node *node, uint8_t *partitions);
     uint64_t (*rows_told)(struct node *node, uint64_t peer); /* for a PING: node_rounds.c */
-    /* Before a round of collection: is nothing missing here that somebody still has, and has
-     * everybody followed the last change of classes? */
+    /* Before a GC round: no rows are still to arrive, and all peers use the latest classes. */
     bool (*is_owed_nothing)(struct node *node);
     bool (*are_classes_settled)(struct node *node);
-    /* Are rows that we hold and do not own older than a drop? An owner says so: node_handoff.c */
+    /* Returns whether enough owners report that our leftover rows predate a GC drop. */
     bool (*is_left_old)(struct node *node, uint64_t peer, uint32_t partition);
 };
 

@@ -10,12 +10,11 @@
 
 /* --- node_balance.c */
 
-/* quorum asks: may it put a question to one more owner? */
+/* Callback of quorum: returns whether it may query one more owner. */
 bool node_quorum_may_ask(void *context, enum quorum_why why);
-/* quorum tells how a question to an owner ended, and how long it took. */
+/* Callback of quorum: records how a query to an owner ended, and how long it took. */
 void node_quorum_ended(void *context, uint64_t to, enum quorum_end end, uint64_t took_us);
-/* Puts the owners of a request in the order in which to ask them: this peer first, it has its copy
- * at hand. */
+/* Sorts the owners of a request in the order in which to query them, this peer first. */
 void node_balance_order(struct node *node, const struct node_task *task,
                         struct quorum_request *request, struct quorum_owner *owners);
 /* Writes the order in which to query the peers `ids` for a task. */
@@ -190,10 +189,10 @@ uint64_t node_expiry(const struct node *node, const struct op *op);
 
 /* --- node_owners.c */
 
-/* The owners of a task's partition as quorum wants them. */
+/* Fills in a quorum request with the owners of a task's partition. */
 void node_coord_request(struct node *node, struct node_task *task, struct quorum_request *request,
                         struct quorum_owner *room);
-/* Reads the row of a task from its owners, those first that answer soon. */
+/* Starts a quorum read of a task's row, the fastest owners first. */
 enum status node_owners_ask(struct node *node, struct node_task *task);
 /* Returns the last of the consecutive partitions that have the same owners as this one. */
 uint32_t node_gather_last(struct node *node, uint32_t partition);
@@ -452,13 +451,13 @@ void node_task_pause_for(struct node *node, struct node_task *task, uint64_t pau
 /* A task for one key; `object` is what is to be merged, empty when nothing is. NULL: no room. */
 struct node_task *node_replica_task(struct node *node, enum node_task_kind kind,
                                     const struct op *op, struct slice object);
-/* Begins a task, or begins it anew: decides who coordinates. */
+/* Starts a task, or its next attempt. */
 void node_task_begin(struct node *node, struct node_task *task);
-/* Looks at the row a task needs and goes on, now or when it was read from disk. */
+/* Calls the task's `loaded` handler with its row, at once or after a read from the disk. */
 void node_task_load(struct node *node, struct node_task *task);
-/* Ends a task that cannot be done: whoever asked hears why. */
+/* Finishes a task with an error. */
 void node_task_fail(struct node *node, struct node_task *task, enum status status);
-/* Ends a task of a client or an edge with its outcome. */
+/* Finishes an operation with its outcome. A client's task may be retried instead. */
 void node_finish(struct node *node, struct node_task *task, const struct node_outcome *outcome);
 /* The timer of a task is due: its deadline, or the end of an attempt or of a pause. */
 void node_task_expired(struct node *node, struct node_task *task);

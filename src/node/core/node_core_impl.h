@@ -22,10 +22,6 @@ void node_place_tell(struct node *node, uint64_t id8, const struct place_record 
 /* node_link.c */
 struct node_link *node_link_new(struct node *node, link_id id, enum node_link_state state);
 
-/* node_owners.c */
-uint32_t node_located_last(struct node *node, uint32_t partition);
-bool node_owner_may_answer(struct node *node, uint64_t id8);
-
 /* node_relay.c */
 void node_relay_bytes(struct node *node, const struct node_link *link, struct slice bytes);
 void node_relay_end(struct node *node, const struct node_link *link);

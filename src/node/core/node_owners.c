@@ -34,7 +34,7 @@ bool node_owners_known(struct node *node, uint32_t partition, struct place_owner
 }
 
 /* The last partition that the owners of a located one have as well. */
-uint32_t node_located_last(struct node *node, uint32_t partition)
+static uint32_t located_last(struct node *node, uint32_t partition)
 {
     const struct node_found *found = node_owners_found(node, partition);
 
@@ -42,7 +42,7 @@ uint32_t node_located_last(struct node *node, uint32_t partition)
 }
 
 /* Tells whether to ask an owner. Of one in another cell nobody tells us whether it lives. */
-bool node_owner_may_answer(struct node *node, uint64_t id8)
+static bool owner_may_answer(struct node *node, uint64_t id8)
 {
     return id8 == node->self || !place_is_listed(node->place, id8) ||
            node_peer_is_reachable(node, id8);
@@ -78,7 +78,7 @@ void node_coord_request(struct node *node, struct node_task *task, struct quorum
                                         .is_target = owners.peers[i].is_target,
                                         .is_new = is_write && node_gc_is_new(node, partition, id8),
                                         .is_self = id8 == node->self,
-                                        .is_reachable = node_owner_may_answer(node, id8)};
+                                        .is_reachable = owner_may_answer(node, id8)};
     }
     *request =
         (struct quorum_request){.id = task->id,
@@ -130,7 +130,7 @@ uint32_t node_gather_last(struct node *node, uint32_t partition)
 
     place_owners(node->place, partition, &owners);
     if (owners.count == 0)
-        return node_located_last(node, partition);
+        return located_last(node, partition);
     for (; next == partition + 1 && next < place_partition_count(node->place);
          next = place_partition_next(node->place, partition)) {
         place_owners(node->place, next, &others);

@@ -131,14 +131,10 @@ static enum status coord_encode(struct node *node, struct node_task *task,
 {
     node_space_resolve(node, &task->op, object);
 
-    struct blob *bytes = blob_new(crdt_object_size(object));
-    struct writer out;
+    struct blob *bytes = node_object_blob(object);
 
     if (!bytes)
         return STATUS_MEMORY;
-    out = writer_over(bytes->data, bytes->size);
-    if (crdt_object_encode(object, &out) != STATUS_OK)
-        ensure_unreachable();
     blob_drop(&task->object);
     task->object = bytes;
     return STATUS_OK;

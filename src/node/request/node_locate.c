@@ -87,7 +87,7 @@ static void locate_look(struct node *node, struct node_task *task)
         node_task_pause(node, task); /* too many at once, or nobody is known yet */
 }
 
-void node_locate(struct node *node, struct node_task *task)
+static void locate_begin(struct node *node, struct node_task *task)
 {
     struct node_found *found =
         node_owners_found(node, place_partition(node->place, task->hash_prefix));
@@ -116,7 +116,7 @@ bool node_locate_is_over(struct node *node, struct node_task *task, struct place
     if (node_owners_known(node, partition, owners, &layout) &&
         (task->coord.is_written || node_key_is_in_cell(node, task->hash_prefix)))
         return true;
-    node_locate(node, task);
+    locate_begin(node, task);
     return false;
 }
 
@@ -252,6 +252,6 @@ bool node_rows_located(struct node *node, struct node_task *task)
 
     if (node_owners_known(node, place_partition(node->place, task->hash_prefix), &owners, &layout))
         return true;
-    node_locate(node, task);
+    locate_begin(node, task);
     return false;
 }

@@ -63,7 +63,6 @@ void node_local_owners(struct node *node, struct node_task *task,
 bool node_local_put(struct node *node, struct node_task *task);
 
 /* node_locate.c */
-void node_locate(struct node *node, struct node_task *task);
 bool node_locate_is_over(struct node *node, struct node_task *task, struct place_owners *owners);
 void node_locate_again(struct node *node, struct node_task *task);
 
@@ -143,7 +142,6 @@ bool node_update_commits_first(const struct node_task *task);
 void node_update_commit(struct node *node, struct node_task *task, const struct hash16 *before);
 
 /* node_verify.c */
-struct result_owner *node_verify_rows(const struct node_task *task, uint32_t *count);
 void node_verify_show(struct node *node, const struct node_task *task, struct slice packed,
                       struct result *result);
 void node_verify_begin(struct node *node, struct node_task *task);

@@ -32,7 +32,7 @@ void node_query_owners(struct node *node, const struct op *op, struct result *re
     result->lookup.owner_count = owners.count;
 }
 
-struct result_owner *node_verify_rows(const struct node_task *task, uint32_t *count)
+static struct result_owner *verify_rows(const struct node_task *task, uint32_t *count)
 {
     ensure(task->op.kind == OP_LOOKUP && task->object);
     *count = (uint32_t)(task->object->size / sizeof(struct result_owner));
@@ -109,7 +109,7 @@ void node_verify_finish(struct node *node, struct node_task *task)
     uint32_t count;
 
     node_query_owners(node, &task->op, result);
-    (void)node_verify_rows(task, &count);
+    (void)verify_rows(task, &count);
     if (result->lookup.owner_count == count)
         result->lookup.owners = (const struct result_owner *)(const void *)effects_copy(
                                     node->fx, blob_slice(task->object))
@@ -150,7 +150,7 @@ void node_verify_begin(struct node *node, struct node_task *task)
         node_task_fail(node, task, STATUS_MEMORY);
         return;
     }
-    rows = node_verify_rows(task, &count);
+    rows = verify_rows(task, &count);
     for (uint32_t i = 0; i < count; i++) {
         rows[i].answer = task->op.kv.is_verify ? STATUS_DEADLINE : STATUS_OK;
         rows[i].hints = 0; /* this peer's own are told like those of others */
@@ -177,7 +177,7 @@ bool node_verify_answered(struct node *node, uint64_t request, const struct quor
 
     if (!task || task->op.kind != OP_LOOKUP || task->step != STEP_LIST)
         return false;
-    rows = node_verify_rows(task, &count);
+    rows = verify_rows(task, &count);
     for (uint32_t i = 0; i < count; i++) {
         if (id_prefix(&rows[i].id) == answer->from && rows[i].answer == STATUS_DEADLINE) {
             rows[i].answer =
@@ -234,7 +234,7 @@ void node_lag_answered(struct node *node, uint64_t request, const struct message
 
     if (!task || task->op.kind != OP_LOOKUP || task->kind != TASK_CLIENT || !task->object)
         return;
-    rows = node_verify_rows(task, &count);
+    rows = verify_rows(task, &count);
     while (reader_left(&in) > 0) {
         uint64_t id8 = read_u64(&in);
 
