@@ -401,4 +401,53 @@ TEST(test_limits_apply_to_redis_over_tls)
     line_close(&first);
 }
 
+/* Returns the status of a request to a port, 0 if there was no response. */
+static unsigned status_at(uint16_t port, bool is_tls, const char *path)
+{
+    struct client plain = client_at(port);
+    struct line line;
+    char what[64];
+    size_t size = 0;
+    unsigned status;
+
+    if (!is_tls) {
+        status = client_get(&plain, path).status;
+        client_close(&plain);
+        return status;
+    }
+    (void)snprintf(what, sizeof what, "GET %s", path);
+    line = line_open_at(port, "third", NULL);
+    status = line_ask(&line, what, NULL, &size);
+    line_close(&line);
+    return status;
+}
+
+/* Both follow the certificate unless their own setting turns TLS off. */
+TEST(test_consul_and_etcd_over_tls)
+{
+    static const struct {
+        const char *setting;
+        bool consul, etcd; /* have TLS */
+    } rows[] = {{"consul.tls=false", false, true}, {"etcd.tls=false", true, false}};
+    char cert[SCRATCH_SIZE + 64], key[SCRATCH_SIZE + 64], consul[48], etcd[48];
+
+    (void)snprintf(cert, sizeof cert, "http.tls.cert_file=%s", file("peer.crt"));
+    (void)snprintf(key, sizeof key, "http.tls.key_file=%s", file("peer.key"));
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        const char *const extras[] = {"--set", cert,    "--set", key,     "--set",
+                                      consul,  "--set", etcd,    "--set", rows[i].setting,
+                                      NULL};
+        uint16_t consul_port = proc_port(), etcd_port = proc_port();
+
+        (void)snprintf(consul, sizeof consul, "consul.listen=127.0.0.1:%u", consul_port);
+        (void)snprintf(etcd, sizeof etcd, "etcd.listen=127.0.0.1:%u", etcd_port);
+        assert_int_equal(peer_stop(peer), 0);
+        peer_start_with(peer, extras);
+        cluster_await(trusts_served, "third", 20, "the peer serves with TLS");
+        assert_int_equal(status_at(consul_port, rows[i].consul, "/v1/catalog/datacenters"), 200);
+        assert_int_equal(status_at(etcd_port, rows[i].etcd, "/version"), 200);
+        assert_int_equal(status_at(rows[i].consul ? consul_port : etcd_port, false, "/"), 400);
+    }
+}
+
 TEST_FILE(setup, teardown);

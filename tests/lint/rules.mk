@@ -15,4 +15,4 @@ clang-tidy: ## clang-tidy on changed C files; ALL=1: on all, for long
 	@$(if $(C_ASKED),$(SELF) -k -j $(JOBS) $(C_ASKED:%=clang-tidy/%),echo 'no C file has changed')
 clang-tidy/%: FORCE
 	@nice clang-tidy --quiet $* -- -x c $(filter-out -MMD -MP -g,$(COMMON)) \
-		$(call extra_flags,$*) $(if $(filter tests/chaos/% tests/interop/%,$*),-Itests/cluster -Itests/history) 2>/dev/null
+		$(call extra_flags,$*) $(if $(filter tests/chaos/% tests/interop/% tests/listener/%,$*),-Itests/cluster -Itests/history) 2>/dev/null
