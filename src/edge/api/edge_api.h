@@ -7,7 +7,7 @@
 /* The routes of Gossamer's own API (edge_route.c). */
 extern const struct edge_routes edge_api_routes;
 
-/* --- edge_call.c */
+/* --- edge_route.c */
 /* edge_call_begin decides from the head; afterwards the head is not needed any more. */
 enum edge_verdict edge_call_begin(struct edge_call *call);
 

@@ -12,7 +12,7 @@ const struct edge_route *edge_route_at(size_t index);
 /* edge_route_matches compares a path with a pattern; the segments' raw texts go to `parts`. */
 bool edge_route_matches(const char *pattern, struct slice path, struct slice parts[2]);
 
-/* --- edge_made.c */
+/* --- edge_kv.c */
 /* edge_made_key writes a new key of EDGE_MADE_KEY_SIZE characters that rises with time. */
 void edge_made_key(struct edge *edge, char *key);
 /* edge_same_key writes the key that a POST with this Idempotency-Key makes, at every peer the same.
@@ -59,7 +59,7 @@ void edge_table_reply(struct edge_answer *answer, const struct result *result);
 enum edge_verdict edge_table_watch(struct edge_call *call);
 void edge_table_watch_reply(struct edge_answer *answer, const struct result *result);
 
-/* --- edge_batch_reply.c */
+/* --- edge_batch.c */
 /* edge_batch_open writes the beginning of the document, of so many results; edge_batch_reply the
  * result of one operation. */
 void edge_batch_open(struct edge_answer *answer, uint32_t count);

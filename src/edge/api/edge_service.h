@@ -21,7 +21,7 @@ struct edge_service_said {
 bool edge_service_say(const json_t *object, struct edge_service_said *said,
                       struct edge_fault *fault);
 
-/* --- edge_load.c */
+/* --- edge_service.c */
 
 /* The load of the service of a name whose instances begin at `*at`, or are none; goes behind them.
  */

@@ -1,6 +1,7 @@
 /* edge_traces.c: the last requests that belong to a trace: a client asked for it, it was sampled
  * (trace.sample), or they took long (trace.slow). The ordinary request pays for it with a counter
  * and a comparison. Streams and requests that wait for news are not slow, they are patient. */
+#include "hash.h"
 #include "edge_api_impl.h"
 
 void edge_trace_policy(struct edge *edge, uint64_t slow_us, uint32_t share)
@@ -108,4 +109,118 @@ void edge_traces_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "peer", edge_json_label(&answer->edge->config.name));
     edge_json_put(body, "traces", list);
     edge_json_reply(answer, 200, result, body);
+}
+
+/* --- requests that were traced, as spans for a collector: OTLP in JSON, whose ids are in
+ * hex, kinds are numbers, and numbers of 64 bits are text.
+ *
+ *   GET /v1/kv/{ns}/{key...}   |------------------------|   SERVER, below the span of the client
+ *     peer-2 coord                |------------------|      INTERNAL: how long it took is known,
+ * when peer-3 replica                 |-------|              it began is not: it stands in the
+ * middle */
+
+#define KIND_INTERNAL 1
+#define KIND_SERVER 2
+#define STATUS_ERROR 2
+
+static void otlp_attribute(json_t *list, const char *key, const char *type, json_t *value)
+{
+    json_t *attribute = json_object(), *typed = json_object();
+
+    edge_json_put(typed, type, value);
+    edge_json_put(attribute, "key", json_string(key));
+    edge_json_put(attribute, "value", typed);
+    (void)json_array_append_new(list, attribute);
+}
+
+static json_t *otlp_count(uint64_t number)
+{
+    char text[EDGE_NUMBER_TEXT];
+
+    return json_string(edge_text_number(text, number));
+}
+
+/* A number that no other span has. */
+static uint64_t otlp_span(const struct edge_traced *kept, unsigned hop)
+{
+    uint64_t parts[] = {kept->wall_ms, kept->took_us, hop, bytes_load_u64(kept->id.bytes + 8)};
+
+    return hash_xxh64(bytes_load_u64(kept->id.bytes), parts, sizeof parts) | 1;
+}
+
+static json_t *otlp_begin(const struct edge_traced *kept, unsigned hop, uint64_t took_us)
+{
+    uint64_t end = kept->wall_ms * 1000 - (kept->took_us - took_us) / 2;
+    json_t *span = json_object();
+
+    edge_json_put(span, "traceId", edge_json_hex(kept->id.bytes, sizeof kept->id.bytes));
+    edge_json_put(span, "spanId", edge_json_u64(otlp_span(kept, hop)));
+    edge_json_put(span, "startTimeUnixNano", otlp_count((end - took_us) * 1000));
+    edge_json_put(span, "endTimeUnixNano", otlp_count(end * 1000));
+    edge_json_put(span, "kind", json_integer(hop ? KIND_INTERNAL : KIND_SERVER));
+    return span;
+}
+
+static json_t *otlp_request(const struct edge_traced *kept)
+{
+    json_t *span = otlp_begin(kept, 0, kept->took_us), *attributes = json_array();
+    const char *method = edge_trace_method(kept);
+    char name[160];
+
+    (void)snprintf(name, sizeof name, "%s %s", method, kept->route->pattern);
+    edge_json_put(span, "name", json_string(name));
+    if (kept->parent)
+        edge_json_put(span, "parentSpanId", edge_json_u64(kept->parent));
+    otlp_attribute(attributes, "http.request.method", "stringValue", json_string(method));
+    otlp_attribute(attributes, "http.route", "stringValue", json_string(kept->route->pattern));
+    otlp_attribute(attributes, "url.path", "stringValue",
+                   edge_json_text(slice_of(kept->path, kept->path_size)));
+    otlp_attribute(attributes, "http.response.status_code", "intValue", otlp_count(kept->status));
+    edge_json_put(span, "attributes", attributes);
+    if (kept->status >= 500)
+        edge_json_put(span, "status", json_pack("{s:i}", "code", STATUS_ERROR));
+    return span;
+}
+
+static json_t *otlp_hop(const struct edge_traced *kept, unsigned at)
+{
+    const struct route_hop *hop = &kept->hops[at];
+    json_t *span = otlp_begin(kept, at + 1, hop->took_us);
+    const char *role = hop->roles & ROLE_COORD ? "coord" : "replica";
+    char name[NAME_SIZE_MAX + 16];
+
+    (void)snprintf(name, sizeof name, "%s %s", hop->name.text, role);
+    edge_json_put(span, "name", json_string(name));
+    edge_json_put(span, "parentSpanId", edge_json_u64(otlp_span(kept, 0)));
+    if (hop->roles & ROLE_FAILED)
+        edge_json_put(span, "status", json_pack("{s:i}", "code", STATUS_ERROR));
+    return span;
+}
+
+char *edge_traces_otlp(const struct edge *edge, uint64_t *from)
+{
+    const struct edge_traces *traces = &http_peer(edge)->traces;
+    json_t *spans = json_array(), *attributes = json_array(), *whole;
+    char *text;
+
+    if (traces->count - *from > TRACES_MAX)
+        *from = traces->count - TRACES_MAX;
+    for (; *from < traces->count; ++*from) {
+        const struct edge_traced *kept = &traces->items[*from % TRACES_MAX];
+
+        (void)json_array_append_new(spans, otlp_request(kept));
+        for (unsigned i = 0; i < kept->hop_count; i++)
+            if (kept->hops[i].took_us > 0 && kept->hops[i].took_us <= kept->took_us)
+                (void)json_array_append_new(spans, otlp_hop(kept, i));
+    }
+    otlp_attribute(attributes, "service.name", "stringValue", json_string("gossamer"));
+    otlp_attribute(attributes, "service.version", "stringValue", json_string(GOSSAMER_VERSION));
+    otlp_attribute(attributes, "service.instance.id", "stringValue",
+                   edge_json_label(&edge->config.name));
+    whole =
+        json_pack("{s:[{s:{s:o}, s:[{s:{s:s}, s:o}]}]}", "resourceSpans", "resource", "attributes",
+                  attributes, "scopeSpans", "scope", "name", "gossamer", "spans", spans);
+    text = json_dumps(whole, JSON_COMPACT);
+    json_decref(whole);
+    return text;
 }

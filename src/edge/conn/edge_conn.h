@@ -233,7 +233,8 @@ void edge_protect_locks(struct op *op);
 /* --- edge_peer.c: what protocols need to know about this peer and its cluster */
 /* edge_is_strong returns whether the keys of a namespace are linearizable. */
 bool edge_is_strong(const struct edge *edge, struct slice ns);
-/* edge_setting_text returns the first value of a setting of the daemon, or an empty slice. */
+/* edge_setting_text returns the first value of a setting of the daemon, or an empty slice. A reload
+ * invalidates it, unless the setting takes effect only at the next start. */
 struct slice edge_setting_text(const struct edge *edge, const char *key);
 /* edge_member_tag returns the rest of the member's tag that starts with `name`, such as "etcd=",
  * or an empty slice. */

@@ -288,7 +288,7 @@ enum edge_step resp_step_part(struct edge_conn *conn);
 void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_good,
                    const struct result *result);
 
-/* --- resp_memory.c */
+/* --- resp_info.c */
 /* resp_memory_now tells how much memory the peer has. */
 struct edge_memory resp_memory_now(const struct resp_call *call);
 /* resp_memory_tell answers MEMORY, but for USAGE. */
@@ -337,7 +337,7 @@ bool resp_may_hear(const struct edge_conn *conn);
 /* resp_reaches tells whether its token is for the keys of call->op; false: call->fault. */
 bool resp_reaches(struct resp_call *call);
 
-/* --- resp_hollow.c: sets and hashes that hold nothing */
+/* --- resp_page.c: sets and hashes that hold nothing */
 #define RESP_COLLECTIONS (1u << TYPE_SET | 1u << TYPE_MAP)
 enum resp_hollow {
     HOLLOW_UNSEEN,  /* no such key has come up */
@@ -363,7 +363,7 @@ const char *resp_edit_name(const struct resp_command *command);
 /* resp_edit_ask makes call->op of steps for its key. */
 void resp_edit_ask(struct resp_call *call, struct slice steps);
 
-/* --- resp_kind.c: which of Redis' types keys have; `type` is what the client wants */
+/* --- resp_scan.c: which of Redis' types keys have; `type` is what the client wants */
 /* resp_kind_is_vague tells whether a key that was listed may be of this type. */
 bool resp_kind_is_vague(struct slice type, const struct result_item *item);
 /* resp_kind_add puts a question into the slot's text, behind resp.size; false: no memory. */
@@ -459,7 +459,7 @@ void resp_track_close(struct resp *resp);
 /* resp_track_held returns the bytes of memory that tracking takes for a client. */
 size_t resp_track_held(const struct resp *resp);
 
-/* --- resp_notify.c */
+/* --- resp_pubsub.c */
 /* resp_notify_text spells what resp_notify_read reads. */
 #define NOTIFY_TEXT 16u
 const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT]);
@@ -483,7 +483,7 @@ void resp_put_members(struct edge_out *out, const struct resp *resp, size_t coun
 void resp_put_fault(struct edge_out *out, const struct edge_fault *fault,
                     const struct result *result);
 
-/* --- resp_option.c: what stands behind a key. Those that return bool: false, and call->fault */
+/* --- resp_args.c: what stands behind a key. Those that return bool: false, and call->fault */
 enum {
     OPTION_NX = 1,
     OPTION_XX = 2,
@@ -628,7 +628,7 @@ RESP_BUILD(resp_put);
 RESP_RENDER(resp_done);
 RESP_BUILD(resp_del);
 RESP_RENDER(resp_gone);
-/* resp_modify.c */
+/* resp_kv.c */
 RESP_BUILD(resp_modify);
 RESP_RENDER(resp_modified);
 /* resp_type.c */
@@ -642,7 +642,7 @@ RESP_BUILD(resp_member_del);
 RESP_RENDER(resp_new_one);
 RESP_BUILD(resp_member_get);
 RESP_RENDER(resp_member);
-/* resp_hash.c */
+/* resp_type.c */
 RESP_BUILD(resp_field_set);
 RESP_BUILD(resp_field_put);
 RESP_RENDER(resp_field_new);

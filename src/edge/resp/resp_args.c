@@ -1,5 +1,6 @@
 /* resp_args.c: the arguments of commands. They stay in the input while a command is in work, in
  * case that it asks for more; a copy is made for the parts of one, and when the input has to go. */
+#include <stddef.h>
 #include "ensure.h"
 #include "resp.h"
 
@@ -128,4 +129,129 @@ bool resp_lets_go(struct edge_conn *conn, size_t coming)
             return false;
     }
     return true;
+}
+
+/* --- what clients write behind a key: numbers, times, options. All commands read them
+ * here, by Redis' rules: an option may be repeated, the last one counts, and which go together is
+ * one column of a table. */
+
+#define WITH(field) ((uint8_t)offsetof(struct resp_options, field))
+
+/* name, its bit | those it does not go with | where its argument is kept, 0: it has none */
+static const struct {
+    const char *word;
+    uint16_t bit, excludes;
+    uint8_t argument;
+} OPTIONS[] = {
+    {"nx", OPTION_NX, OPTION_XX | OPTION_GT | OPTION_LT, 0},
+    {"xx", OPTION_XX, OPTION_NX, 0},
+    {"gt", OPTION_GT, OPTION_NX | OPTION_LT, 0},
+    {"lt", OPTION_LT, OPTION_NX | OPTION_GT, 0},
+    {"get", OPTION_GET, 0, 0},
+    {"keepttl", OPTION_KEEPTTL, OPTIONS_END, 0},
+    {"persist", OPTION_PERSIST, OPTIONS_END, 0},
+    {"ex", OPTION_EX, OPTIONS_END, WITH(end)},
+    {"px", OPTION_PX, OPTIONS_END, WITH(end)},
+    {"exat", OPTION_EXAT, OPTIONS_END, WITH(end)},
+    {"pxat", OPTION_PXAT, OPTIONS_END, WITH(end)},
+    {"match", OPTION_MATCH, 0, WITH(match)},
+    {"count", OPTION_COUNT, 0, WITH(count)},
+    {"type", OPTION_TYPE, 0, WITH(type)},
+};
+#define OPTION_ROWS (sizeof OPTIONS / sizeof OPTIONS[0])
+
+bool resp_options(struct resp_call *call, uint32_t from, unsigned allowed,
+                  struct resp_options *options)
+{
+    *options = (struct resp_options){.has = 0};
+    for (uint32_t i = from; i < call->count; i++) {
+        size_t row = 0;
+        unsigned others;
+
+        while (row < OPTION_ROWS &&
+               !((allowed & OPTIONS[row].bit) && resp_is_word(call->args[i], OPTIONS[row].word)))
+            row++;
+        others = row < OPTION_ROWS ? OPTIONS[row].excludes & ~(unsigned)OPTIONS[row].bit : 0;
+        if (row == OPTION_ROWS || (options->has & others) ||
+            (OPTIONS[row].argument && ++i == call->count)) {
+            (void)resp_fault(call, PROBLEM_BAD_REQUEST, "syntax error");
+            return false;
+        }
+        options->has |= OPTIONS[row].bit;
+        if (OPTIONS[row].argument)
+            memcpy((uint8_t *)options + OPTIONS[row].argument, &call->args[i],
+                   sizeof call->args[i]);
+    }
+    return true;
+}
+
+bool resp_number(struct resp_call *call, struct slice text, int64_t *number)
+{
+    if (resp_integer(text, number))
+        return true;
+    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "value is not an integer or out of range");
+    return false;
+}
+
+static bool option_no_end(struct resp_call *call)
+{
+    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "invalid expire time in '", call->command->name,
+                     "' command");
+    return false;
+}
+
+bool resp_end_at(struct resp_call *call, struct slice text, unsigned unit, int64_t *at_ms)
+{
+    bool is_seconds = (unit & (OPTION_EX | OPTION_EXAT)) != 0;
+    int64_t base = unit & (OPTION_EX | OPTION_PX) ? (int64_t)call->conn->edge->wall_ms : 0;
+
+    if (!resp_number(call, text, at_ms))
+        return false;
+    if (is_seconds && (*at_ms > INT64_MAX / 1000 || *at_ms < INT64_MIN / 1000))
+        return option_no_end(call);
+    *at_ms *= is_seconds ? 1000 : 1;
+    if (*at_ms > INT64_MAX - base)
+        return option_no_end(call);
+    *at_ms += base;
+    return true;
+}
+
+void resp_end_put(const struct resp_call *call, int64_t at_ms, unsigned unit)
+{
+    int64_t wall_ms = (int64_t)call->conn->edge->wall_ms;
+
+    call->op->kv.ttl_ms = at_ms > wall_ms ? (uint64_t)(at_ms - wall_ms) : 1;
+    call->op->kv.expires_ms = unit & (OPTION_EX | OPTION_PX) ? 0 : (uint64_t)at_ms;
+}
+
+bool resp_end_read(struct resp_call *call, const struct resp_options *options, int64_t *at_ms)
+{
+    int64_t number = 0;
+
+    *at_ms = 0;
+    if (!(options->has & OPTIONS_TIME))
+        return true;
+    if (resp_integer(options->end, &number) && number <= 0)
+        return option_no_end(call);
+    return resp_end_at(call, options->end, options->has & OPTIONS_TIME, at_ms);
+}
+
+bool resp_seconds(struct slice text, uint64_t *us)
+{
+    uint64_t unit = 1000000;
+    bool is_behind = false;
+
+    *us = 0;
+    for (size_t i = 0; i < text.size; i++) {
+        if (text.data[i] == '.' && !is_behind && text.size > 1) {
+            is_behind = true;
+            continue;
+        }
+        if (text.data[i] < '0' || text.data[i] > '9' || *us > UINT64_MAX / 100)
+            return false;
+        unit /= is_behind ? 10 : 1;
+        *us =
+            is_behind ? *us + unit * (text.data[i] - '0') : *us * 10 + unit * (text.data[i] - '0');
+    }
+    return text.size > 0;
 }

@@ -1,7 +1,7 @@
 /* resp_edit.c: commands in a namespace whose keys have one order. There the owner of a key carries
  * them out (redis.h), as one change, however many clients are at it; what it replies goes to the
  * client as it is. Elsewhere each type merges in its own way, and a command is one or two ops of a
- * table row (resp_kv.c, resp_type.c, resp_hash.c, resp_modify.c). */
+ * table row (resp_kv.c, resp_type.c, resp_type.c, resp_kv.c). */
 #include "redis.h"
 #include "resp.h"
 

@@ -252,3 +252,284 @@ RESP_RENDER(resp_gone)
     call->slot->resp.number += result->jobs.count > 0 || (result->total > 0 && !result->is_created);
     return RESP_DONE;
 }
+
+/* --- commands that read a value and write it again, or another one, or delete it. The
+ * core has no such op, so there are two: what is written counts only if the value is still the one
+ * that was read, and otherwise both are done again.
+ *
+ *    GET --value, etag, context--> PUT or DELETE, If-Match: etag --changed meanwhile--> GET ...
+ *
+ * Counters and estimates need no condition for their end: the core gives them a time, or takes it,
+ * whatever was counted meanwhile (TYPE_END).
+ *
+ * What was read, and what is to become of it, waits in the slot's text: struct modify_plan, context
+ * size u16 and context, metadata size u16 and metadata, then the value. */
+
+#define STEPS_MAX 20u /* ten tries */
+
+enum modify_kind {
+    MODIFY_END,     /* gives the key an end */
+    MODIFY_PERSIST, /* takes it away */
+    MODIFY_TAKE,    /* shows the value and deletes it */
+    MODIFY_LOOK,    /* shows it, and changes its end */
+    MODIFY_STORE    /* puts another in its place */
+};
+
+/* How each of them is called: what args[2] says of an end, if it does; GET: the value is shown. */
+static const struct modify_rule {
+    const char *name;
+    enum modify_kind kind;
+    unsigned time, implied;
+} RULES[] = {
+    {"expire", MODIFY_END, OPTION_EX, 0},
+    {"expireat", MODIFY_END, OPTION_EXAT, 0},
+    {"getdel", MODIFY_TAKE, 0, OPTION_GET},
+    {"getex", MODIFY_LOOK, 0, OPTION_GET},
+    {"getset", MODIFY_STORE, 0, OPTION_GET},
+    {"persist", MODIFY_PERSIST, 0, 0},
+    {"pexpire", MODIFY_END, OPTION_PX, 0},
+    {"pexpireat", MODIFY_END, OPTION_PXAT, 0},
+    {"set", MODIFY_STORE, 0, 0},
+};
+
+enum modify_change { PLAN_NOTHING, PLAN_PUT, PLAN_DELETE };
+
+/* What is to be done to what was read. */
+struct modify_plan {
+    enum modify_change change;
+    bool is_there, is_typed; /* a value was read; it is one of a CRDT type */
+    uint64_t etag;
+    int64_t at_ms; /* PUT: when it ends, 0: never */
+    unsigned unit; /* how that was said: an option, 0: it ended then before */
+    struct slice context, meta, body;
+};
+
+static const struct modify_rule *modify_rule(const struct resp_call *call)
+{
+    const struct modify_rule *rule = RULES;
+
+    while (strcmp(rule->name, call->command->name) != 0)
+        rule++;
+    return rule;
+}
+
+/* The options of the command; false: call->fault. */
+static bool modify_options(struct resp_call *call, const struct modify_rule *rule,
+                           struct resp_options *options)
+{
+    static const unsigned allowed[] = {
+        [MODIFY_END] = OPTION_NX | OPTION_XX | OPTION_GT | OPTION_LT,
+        [MODIFY_LOOK] = OPTIONS_TIME | OPTION_PERSIST,
+        [MODIFY_STORE] = OPTION_NX | OPTION_XX | OPTION_GET | OPTION_KEEPTTL | OPTIONS_TIME,
+    };
+    uint32_t from = rule->kind == MODIFY_LOOK ? 2 : 3;
+    int64_t at_ms;
+
+    if (!resp_options(call, from, allowed[rule->kind], options) ||
+        !resp_end_read(call, options, &at_ms))
+        return false;
+    options->has |= rule->implied;
+    return !rule->time || resp_end_at(call, call->args[2], rule->time, &at_ms);
+}
+
+/* --- between the steps */
+
+static bool modify_save(struct buffer *text, const struct modify_plan *plan)
+{
+    uint8_t sizes[2][2] = {{(uint8_t)(plan->context.size >> 8), (uint8_t)plan->context.size},
+                           {(uint8_t)(plan->meta.size >> 8), (uint8_t)plan->meta.size}};
+
+    text->max = RESP_COMMAND_MAX;
+    buffer_clear(text, RESP_COMMAND_MAX);
+    return buffer_append(text, plan, sizeof *plan) && buffer_append(text, sizes[0], 2) &&
+           buffer_append(text, plan->context.data, plan->context.size) &&
+           buffer_append(text, sizes[1], 2) &&
+           buffer_append(text, plan->meta.data, plan->meta.size) &&
+           buffer_append(text, plan->body.data, plan->body.size);
+}
+
+static struct modify_plan modify_load(const struct buffer *text)
+{
+    struct reader in = reader_over(slice_of(text->data, text->size));
+    struct modify_plan plan;
+
+    memcpy(&plan, read_slice(&in, sizeof plan).data, sizeof plan);
+    plan.context = read_slice(&in, read_u16(&in));
+    plan.meta = read_slice(&in, read_u16(&in));
+    plan.body = read_slice(&in, reader_left(&in));
+    return plan;
+}
+
+/* --- asking */
+
+static void modify_write(struct resp_call *call, const struct modify_rule *rule)
+{
+    struct modify_plan plan = modify_load(&call->slot->base.text);
+    bool is_put = plan.change == PLAN_PUT;
+    struct op *op = call->op;
+
+    op->kind = is_put ? OP_PUT : OP_DELETE;
+    if (is_put && plan.at_ms)
+        resp_end_put(call, plan.at_ms, plan.unit);
+    if (plan.is_typed && is_put) {
+        op->kind = OP_UPDATE;
+        op->kv.update = UPDATE_EXPIRY;
+        return;
+    }
+    if (plan.is_typed && rule->kind == MODIFY_END)
+        return;                 /* whatever was counted meanwhile: it is over */
+    op->kv.has_siblings = true; /* what is written replaces all of them */
+    op->condition = plan.is_there ? CONDITION_MATCH : CONDITION_ABSENT;
+    op->etags[0] = plan.etag;
+    op->etag_count = plan.is_there;
+    op->kv.context = plan.context;
+    if (is_put) {
+        op->kv.meta = rule->kind == MODIFY_STORE ? SLICE_NONE : plan.meta;
+        op->kv.body = rule->kind == MODIFY_STORE ? call->args[2] : plan.body;
+    }
+}
+
+RESP_BUILD(resp_modify)
+{
+    const struct modify_rule *rule = modify_rule(call);
+    struct resp_options options;
+
+    if (!resp_key(call, call->args[1]) || !modify_options(call, rule, &options))
+        return RESP_FAULT;
+    call->op->is_brief = false;
+    if (call->slot->resp.step % 2 == 0)
+        call->op->kv.has_siblings = true;
+    else
+        modify_write(call, rule);
+    return RESP_OP;
+}
+
+/* --- what is to be done */
+
+/* Of a key that ends at `ends`, 0: never; false: the new end does not suit it. */
+static bool modify_suits(unsigned has, int64_t ends, int64_t at_ms)
+{
+    return !((has & OPTION_NX) && ends) && !((has & OPTION_XX) && !ends) &&
+           !((has & OPTION_GT) && (!ends || at_ms <= ends)) &&
+           !((has & OPTION_LT) && ends && at_ms >= ends);
+}
+
+/* Ends the value at a time; DELETE, if that is over. */
+static void modify_until(const struct resp_call *call, int64_t at_ms, struct modify_plan *plan)
+{
+    bool is_over = at_ms <= (int64_t)call->conn->edge->wall_ms;
+
+    plan->change = is_over ? PLAN_DELETE : PLAN_PUT;
+    plan->at_ms = at_ms;
+}
+
+static void modify_decide(struct resp_call *call, const struct modify_rule *rule, int64_t ends,
+                          struct modify_plan *plan)
+{
+    struct resp_options options;
+    int64_t at_ms = 0;
+    unsigned time = rule->time;
+    struct slice text = call->count > 2 ? call->args[2] : SLICE_NONE;
+
+    (void)modify_options(call, rule, &options);
+    if (options.has & OPTIONS_TIME) {
+        time = options.has & OPTIONS_TIME;
+        text = options.end;
+    }
+    if (time)
+        (void)resp_end_at(call, text, time, &at_ms);
+    plan->unit = time;
+    if (!(options.has & OPTION_GET) && rule->kind == MODIFY_STORE)
+        plan->body = SLICE_NONE;
+    if (rule->kind == MODIFY_STORE) {
+        if ((options.has & (plan->is_there ? OPTION_NX : OPTION_XX)) == 0)
+            plan->change = PLAN_PUT;
+        plan->at_ms = options.has & OPTION_KEEPTTL ? ends : at_ms;
+    } else if (!plan->is_there) {
+        return;
+    } else if (rule->kind == MODIFY_TAKE) {
+        plan->change = PLAN_DELETE;
+    } else if (time) {
+        if (rule->kind == MODIFY_LOOK || modify_suits(options.has, ends, at_ms))
+            modify_until(call, at_ms, plan);
+    } else if (ends && (rule->kind == MODIFY_PERSIST || (options.has & OPTION_PERSIST))) {
+        plan->change = PLAN_PUT;
+    }
+}
+
+/* Tells whether a command is for what was read: a set or a hash has no end that could be taken. */
+static bool modify_fits(const struct modify_rule *rule, unsigned types)
+{
+    if (types == 1u << TYPE_VALUE)
+        return true;
+    if ((types & (types - 1)) != 0 || rule->kind == MODIFY_STORE)
+        return false;
+    if (rule->kind == MODIFY_TAKE || rule->kind == MODIFY_LOOK)
+        return types == 1u << TYPE_COUNTER;
+    return rule->kind == MODIFY_PERSIST || !(types & RESP_COLLECTIONS);
+}
+
+/* --- telling */
+
+static enum resp_verdict modify_end(struct resp_call *call, const struct modify_rule *rule,
+                                    const struct modify_plan *plan, bool is_changed)
+{
+    struct resp_options options;
+
+    (void)modify_options(call, rule, &options); /* they were read before */
+    if (rule->kind == MODIFY_END || rule->kind == MODIFY_PERSIST)
+        resp_put_number(call->out, is_changed);
+    else if (!(options.has & OPTION_GET) && is_changed)
+        EDGE_PUT(call->out, "+OK\r\n");
+    else if ((options.has & OPTION_GET) && plan->is_there)
+        resp_put_bulk(call->out, plan->body);
+    else
+        resp_put_null(call->out, call->resp);
+    return RESP_DONE;
+}
+
+static enum resp_verdict modify_read(struct resp_call *call, const struct modify_rule *rule,
+                                     const struct result *result)
+{
+    struct modify_plan plan = {.is_there = result->status == STATUS_OK, .context = result->context};
+    char number[EDGE_NUMBER_TEXT];
+    int64_t ends = 0;
+
+    if (plan.is_there) {
+        if (!modify_fits(rule, result->types))
+            return resp_other_type(call, result);
+        plan.is_typed = result->types != 1u << TYPE_VALUE;
+        plan.etag = result->values[0].etag;
+        plan.meta = result->values[0].meta;
+        plan.body = plan.is_typed ? slice_text(resp_number_text(number, result->number))
+                                  : result->values[0].body;
+        ends = (int64_t)result->values[0].expires_ms;
+    }
+    modify_decide(call, rule, ends, &plan);
+    if (plan.change == PLAN_NOTHING)
+        return modify_end(call, rule, &plan, false);
+    if (!modify_save(&call->slot->base.text, &plan))
+        return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    return RESP_OP;
+}
+
+RESP_RENDER(resp_modified)
+{
+    const struct modify_rule *rule = modify_rule(call);
+    bool is_read = call->slot->resp.step % 2 == 0;
+    struct modify_plan plan;
+
+    resp_args(call);
+    if (is_read && (result->status == STATUS_OK || result->status == STATUS_MISSING))
+        return modify_read(call, rule, result);
+    if (result->status == STATUS_PRECONDITION && !is_read) {
+        if (call->slot->resp.step < STEPS_MAX)
+            return RESP_OP;
+        return resp_fault(call, PROBLEM_OVERLOADED,
+                          "other clients keep changing this key: try again");
+    }
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return resp_refused(call, result);
+    plan = modify_load(&call->slot->base.text);
+    return modify_end(call, rule, &plan, result->status == STATUS_OK);
+}

@@ -1,4 +1,4 @@
-/* edge_pace_test.c: how long heads, bodies, idle clients and silent ones may take. */
+/* edge_deadline_test.c: how long heads, bodies, idle clients and silent ones may take. */
 #include "bounds.h"
 #include "edge_client.h"
 

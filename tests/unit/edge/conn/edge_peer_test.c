@@ -1,4 +1,4 @@
-/* edge_member_test.c: where other peers listen, as their tags tell. */
+/* edge_peer_test.c: where other peers listen, as their tags tell. */
 #include "edge_client.h"
 #include "http/edge_http.h"
 
