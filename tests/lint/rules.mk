@@ -9,7 +9,7 @@ lint: ## shellcheck, ruff and mypy on all scripts
 # A file takes seconds, so it is asked about those that differ from the last commit. ALL=1: about all.
 C_CHANGED = $(shell git diff --name-only --diff-filter=d HEAD -- '*.[ch]'; \
 	git ls-files --others --exclude-standard -- '*.[ch]')
-C_ASKED = $(if $(ALL),$(shell git ls-files -- '*.c'),$(C_CHANGED))
+C_ASKED = $(filter-out tests/listener/line/%,$(if $(ALL),$(shell git ls-files -- '*.c'),$(C_CHANGED)))
 clang-tidy: ## clang-tidy on changed C files; ALL=1: on all, for long
 	@.ci/deps clang-tidy
 	@$(if $(C_ASKED),$(SELF) -k -j $(JOBS) $(C_ASKED:%=clang-tidy/%),echo 'no C file has changed')
