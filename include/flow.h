@@ -71,7 +71,7 @@ struct lock_queue {
 
 /* flow_lock_queue decodes the queue in the result of any op of a lock flow. It returns STATUS_TYPE
  * if the key is not a lock, STATUS_TOO_LARGE if the queue is full, or the error of the op. */
-enum status flow_lock_queue(const struct result *result, struct lock_queue *queue);
+enum status flow_lock_queue(const struct result *result, struct lock_queue *queue) MUST_USE;
 
 enum lock_outcome {
     LOCK_FAILED,      /* `status` is the error, as of flow_lock_queue */
@@ -151,7 +151,7 @@ bool flow_is_modified(const struct result_value *value, uint64_t limit_s);
 enum strong_outcome {
     STRONG_CREATED,
     STRONG_RETRY,   /* the caller tries again later, unless the namespace has become strong */
-    STRONG_OVERDUE, /* the same, after so many failures that the operator should be told once */
+    STRONG_OVERDUE, /* the same, after so many failures that the caller logs one warning */
     STRONG_REFUSED, /* the namespace has keys (STATUS_CONFLICT) or settings (STATUS_PRECONDITION) */
 };
 

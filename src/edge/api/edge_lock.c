@@ -276,6 +276,7 @@ void edge_lock_show_reply(struct edge_answer *answer, const struct result *resul
 {
     SCRATCH struct lock_queue queue;
     const struct flow_lock *lock = lock_check(answer, result);
+    enum status status;
     json_t *body;
 
     if (!lock)
@@ -288,7 +289,8 @@ void edge_lock_show_reply(struct edge_answer *answer, const struct result *resul
         edge_answer_empty(answer);
         return;
     }
-    (void)flow_lock_queue(result, &queue);
+    status = flow_lock_queue(result, &queue);
+    ensure(status == STATUS_OK); /* the flow has decoded the same result */
     body = json_object();
     edge_json_put(body, "limit", queue.count ? json_integer(queue.entries[0].limit) : json_null());
     edge_json_put(body, "holders", lock_entries_json(&queue, 0, queue.holders));

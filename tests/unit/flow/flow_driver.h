@@ -34,7 +34,8 @@ static inline bool step(struct flow *flow, instant elapsed)
     else if ((flow->op.condition & CONDITION_NONE_MATCH) && flow->op.etags[0] == core.latest)
         result.status = STATUS_NOT_MODIFIED;
     result.etag = core.latest;
-    (void)flow_lock_queue(&result, &queue);
+    if (flow_lock_queue(&result, &queue) != STATUS_OK)
+        queue.count = queue.holders = 0;
     return flow_resume(flow, &result, elapsed);
 }
 
