@@ -5,8 +5,6 @@
 #include "edge_api.h"
 
 /* --- edge_route.c */
-/* edge_route_call finds the route of a head, checks who may use it and builds the op. */
-enum edge_verdict edge_route_call(struct edge_call *call);
 /* edge_route_at returns a row of the table, NULL behind the last. */
 const struct edge_route *edge_route_at(size_t index);
 /* edge_route_matches compares a path with a pattern; the segments' raw texts go to `parts`. */
@@ -44,7 +42,6 @@ void edge_json_data(json_t *object, struct slice body);
 json_t *edge_watch_id(const struct watch_cursor *cursor);
 
 /* --- edge_traces.c */
-const char *edge_trace_method(const struct edge_traced *kept);
 
 /* --- edge_txn.c, edge_txn_reply.c, edge_table.c */
 enum edge_verdict edge_txn(struct edge_call *call);

@@ -48,7 +48,7 @@ uint64_t edge_traces_count(const struct edge *edge)
 
 /* --- for people */
 
-const char *edge_trace_method(const struct edge_traced *kept)
+static const char *edge_trace_method(const struct edge_traced *kept)
 {
     unsigned methods = kept->route->methods;
 

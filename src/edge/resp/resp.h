@@ -536,11 +536,6 @@ bool resp_key_name(struct resp_call *call, struct slice key, struct slice *name)
 bool resp_name(struct resp_call *call, struct slice name);
 /* resp_text copies a few bytes of an op into the slot, where they stay until its next step. */
 bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy);
-/* resp_element makes the row of an element that of call->op: a member, or what a field holds. */
-bool resp_element(struct resp_call *call, enum value_type collection, struct slice name,
-                  enum value_type child);
-/* resp_amount makes call->op count. */
-bool resp_amount(struct resp_call *call, int64_t number, bool is_down);
 /* resp_refused makes the fault of a result that is no success, resp_other_type that of a key with
  * another type, resp_no_word that of an unknown subcommand, or the answer to HELP. */
 enum resp_verdict resp_refused(struct resp_call *call, const struct result *result);
@@ -560,12 +555,6 @@ RESP_RENDER(resp_quit);
 RESP_BUILD(resp_client_build);
 RESP_RENDER(resp_client);
 bool resp_client_name(struct resp_call *call, struct slice name);
-
-/* --- resp_clients.c: CLIENT INFO, LIST, KILL and UNBLOCK */
-enum resp_verdict resp_client_info(struct resp_call *call);
-enum resp_verdict resp_clients_list(struct resp_call *call);
-enum resp_verdict resp_clients_kill(struct resp_call *call);
-enum resp_verdict resp_clients_unblock(struct resp_call *call);
 RESP_RENDER(resp_auth);
 RESP_RENDER(resp_hello);
 RESP_RENDER(resp_cluster);

@@ -128,7 +128,7 @@ static enum resp_verdict clients_show(struct resp_call *call, const struct clien
     return is_whole ? RESP_DONE : resp_too_large(call);
 }
 
-enum resp_verdict resp_client_info(struct resp_call *call)
+static enum resp_verdict resp_client_info(struct resp_call *call)
 {
     char number[EDGE_NUMBER_TEXT];
     struct slice id = slice_text(edge_text_number(number, call->resp->number));
@@ -137,7 +137,7 @@ enum resp_verdict resp_client_info(struct resp_call *call)
 }
 
 /* LIST [TYPE type] [ID id ...] */
-enum resp_verdict resp_clients_list(struct resp_call *call)
+static enum resp_verdict resp_clients_list(struct resp_call *call)
 {
     struct clients_wish wish = {.id_count = 0};
     uint32_t at = 2;
@@ -205,7 +205,7 @@ static bool clients_names_me(const struct clients_wish *wish, const struct resp 
 }
 
 /* KILL address, KILL [ID id] [TYPE type] [USER name] [ADDR address] [LADDR address] [SKIPME yes] */
-enum resp_verdict resp_clients_kill(struct resp_call *call)
+static enum resp_verdict resp_clients_kill(struct resp_call *call)
 {
     const struct edge_config *config = &call->conn->edge->config;
     bool is_old = call->count == 3;
@@ -259,7 +259,7 @@ static void clients_unblock(struct resp_call *blocked, bool is_error)
 }
 
 /* UNBLOCK id [TIMEOUT | ERROR] */
-enum resp_verdict resp_clients_unblock(struct resp_call *call)
+static enum resp_verdict resp_clients_unblock(struct resp_call *call)
 {
     const struct clients_wish wish = {.ids = &call->args[2], .id_count = 1, .skips_me = true};
     bool is_error = call->count == 4 && resp_is_word(call->args[3], "error");

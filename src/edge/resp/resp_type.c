@@ -8,7 +8,8 @@
 
 /* --- counters */
 
-bool resp_amount(struct resp_call *call, int64_t number, bool is_down)
+/* resp_amount makes call->op count. */
+static bool resp_amount(struct resp_call *call, int64_t number, bool is_down)
 {
     struct op *op = call->op;
     uint8_t amount[AMOUNT_SIZE];
@@ -115,8 +116,9 @@ bool resp_name(struct resp_call *call, struct slice name)
     return false;
 }
 
-bool resp_element(struct resp_call *call, enum value_type collection, struct slice name,
-                  enum value_type child)
+/* resp_element makes the row of an element that of call->op: a member, or what a field holds. */
+static bool resp_element(struct resp_call *call, enum value_type collection, struct slice name,
+                         enum value_type child)
 {
     uint8_t room[2 * KEY_SIZE_MAX + 4];
     struct writer out = writer_over(room, sizeof room);
