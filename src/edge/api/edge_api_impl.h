@@ -41,8 +41,6 @@ void edge_json_data(json_t *object, struct slice body);
 /* edge_watch_id makes the text of a place among changes: the id of an event (edge_watch.c). */
 json_t *edge_watch_id(const struct watch_cursor *cursor);
 
-/* --- edge_traces.c */
-
 /* --- edge_txn.c, edge_txn_reply.c, edge_table.c */
 enum edge_verdict edge_txn(struct edge_call *call);
 enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body);
