@@ -5,6 +5,8 @@
 #include "edge_api.h"
 
 /* --- edge_route.c */
+/* edge_route_call finds the route of a head, checks who may use it and builds the op. */
+enum edge_verdict edge_route_call(struct edge_call *call);
 /* edge_route_at returns a row of the table, NULL behind the last. */
 const struct edge_route *edge_route_at(size_t index);
 /* edge_route_matches compares a path with a pattern; the segments' raw texts go to `parts`. */

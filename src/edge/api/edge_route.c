@@ -470,8 +470,7 @@ static bool edge_route_is_part(const struct edge_call *call)
            !edge_range_is_whole(call->head->fields[EDGE_FIELD_CONTENT_RANGE]);
 }
 
-/* edge_route_call finds the route of a head, checks who may use it and builds the op. */
-static enum edge_verdict edge_route_call(struct edge_call *call)
+enum edge_verdict edge_route_call(struct edge_call *call)
 {
     if (call->head->method == EDGE_OPTIONS)
         return edge_route_options(call);
