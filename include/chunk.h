@@ -9,24 +9,23 @@
 #include "bounds.h"
 #include "bytes.h"
 
-#define REDIS_PAGE_NAME 16u
-#define REDIS_PAGE_ROW_MAX (KEY_SIZE_MAX + 3u + REDIS_PAGE_NAME)
+#define CHUNK_NAME_SIZE 16u
+#define CHUNK_ROW_MAX (KEY_SIZE_MAX + 3u + CHUNK_NAME_SIZE)
 
 /* The chunks of one value. */
-struct redis_pages {
+struct chunk_store {
     /* Returns false if the chunk is not in memory. The caller's result is then void. */
-    bool (*read)(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes);
+    bool (*read)(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes);
     /* Stores `bytes` as a new chunk, and returns its name. */
-    void (*write)(void *context, struct slice bytes, uint8_t name[REDIS_PAGE_NAME]);
+    void (*write)(void *context, struct slice bytes, uint8_t name[CHUNK_NAME_SIZE]);
     void *context;
-    uint32_t inside_max; /* bytes that may be stored in the value itself */
+    uint32_t inline_max; /* bytes that may be stored in the value itself */
     bool is_missing;     /* set by the value type when a read has failed */
 };
 
 /* chunk_row returns the name of the row that stores a chunk of `key`. */
-struct slice redis_page_row(struct slice key, const uint8_t *name,
-                            uint8_t buffer[REDIS_PAGE_ROW_MAX]);
+struct slice chunk_row(struct slice key, const uint8_t *name, uint8_t buffer[CHUNK_ROW_MAX]);
 /* chunk_name_of_row is the inverse. It returns NULL for a row that is not a chunk. */
-const uint8_t *redis_page_of_row(struct slice row);
+const uint8_t *chunk_name_of_row(struct slice row);
 
 #endif

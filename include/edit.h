@@ -13,16 +13,16 @@ enum edit_kind {
     EDIT_DELETE = 3, /* Answers 1, or 0 if absent. With TTL the tombstone stays `number` ms. */
     /* Conditions. A false one answers STOP, and the remaining steps are skipped. */
     EDIT_IF_TEXT = 4,     /* The value equals `text`. */
-    EDIT_IF_THERE = 5,    /* The key exists. With NX: it does not. */
+    EDIT_IF_EXISTS = 5,   /* The key exists. With NX: it does not. */
     EDIT_IF_REVISION = 6, /* The key's revision is `number`; 0 if it was never written. */
     /* Commands of the value type. The answer is the text of their reply. */
-    EDIT_CALL = 7,   /* Runs the command `text`. Unless 0, `number` seeds its random choices. */
-    EDIT_SCRIPT = 8, /* Runs the script `text`. Answers NOT_LOCAL if it needs other keys. */
-    EDIT_FORGET = 9, /* Discards the changes so far, and keeps their answers. */
-    EDIT_CLOCK = 10, /* Sets the wall clock and the random seed to `number` ms. */
+    EDIT_CALL = 7,     /* Runs the command `text`. Unless 0, `number` seeds its random choices. */
+    EDIT_SCRIPT = 8,   /* Runs the script `text`. Answers NOT_LOCAL if it needs other keys. */
+    EDIT_ROLLBACK = 9, /* Discards the changes so far, and keeps their answers. */
+    EDIT_CLOCK = 10,   /* Sets the wall clock and the random seed to `number` ms. */
     /* A condition: the previous command replied `text`, or with NX anything but an error. If it is
      * false, the changes so far are discarded. */
-    EDIT_IF_SAID = 11,
+    EDIT_IF_REPLY = 11,
     EDIT_KINDS = 12,
 };
 
@@ -32,7 +32,7 @@ enum edit_kind {
 #define EDIT_FLAGS_AT 2  /* offset of the following flags */
 #define EDIT_QUIET 1u    /* omit the answer */
 #define EDIT_NX 2u
-#define EDIT_AFTER 4u
+#define EDIT_TTL 4u
 #define EDIT_RESP3 8u /* reply in RESP3 */
 /* With EDIT_IF_REPLY: a status or a score matches `text` of any type that has the same value. */
 #define EDIT_BY_VALUE 16u
@@ -48,8 +48,8 @@ enum edit_answer_kind {
     ANSWER_NOTHING,
     ANSWER_NUMBER,
     ANSWER_TEXT,
-    ANSWER_STOP, /* a condition is false */
-    ANSWER_ELSE, /* the script must run at the client's peer */
+    ANSWER_STOP,      /* a condition is false */
+    ANSWER_NOT_LOCAL, /* the script must run at the client's peer */
     ANSWER_KINDS,
 };
 struct edit_answer {

@@ -48,7 +48,7 @@ struct node_config {
     uint32_t recent_rows;     /* rows kept in memory after their commit: a power of two, 0: none */
     uint8_t hedge_percent, retry_percent; /* of what is asked: how much is asked again */
     enum balance_policy balance;          /* where nothing else is said; DEFAULT: hcl */
-    uint32_t pages_inside;      /* bytes of a large Redis value that lie in its own row; 0: 32 KB */
+    uint32_t chunks_inline_max; /* bytes of a large Redis value that lie in its own row; 0: 32 KB */
     struct place_cache *tables; /* borrowed; shared by the nodes of one process */
 };
 

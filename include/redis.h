@@ -17,19 +17,19 @@ extern const struct value_ops redis_value_type;
 
 struct redis_edit {
     struct slice steps;
-    struct redis_pages *pages; /* NULL: the value is never split into chunks */
+    struct chunk_store *chunks; /* NULL: the value is never split into chunks */
     uint64_t wall_ms;
-    struct date_clock *clock;   /* for TIME in scripts; NULL: it reports `wall_ms` */
-    uint64_t ends;              /* wall ms, for a new value without a time to live; 0: never */
-    uint64_t seed;              /* for random choices */
-    struct script_texts *texts; /* the cache of compiled scripts; may be NULL */
+    struct date_clock *clock;        /* for TIME in scripts; NULL: it reports `wall_ms` */
+    uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
+    uint64_t seed;                   /* for random choices */
+    struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */
-    void *(*room)(void *context, size_t size);
+    void *(*alloc)(void *context, size_t size);
     void *context;
 };
 
 /* redis_steps_are_valid returns whether the bytes are well-formed steps. */
-bool redis_steps_are_sound(struct slice steps);
+bool redis_steps_are_valid(struct slice steps);
 /* redis_steps_only_read returns whether the steps cannot change a value. */
 bool redis_steps_only_read(struct slice steps);
 /* redis_edit applies steps to an object, as value_ops.apply describes. */
@@ -40,9 +40,10 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
 
 struct redis_copy;
 /* redis_copy_new makes one from the payload of DUMP (empty: the key does not exist) and its expiry.
- * `wall_ms` and `ends` are as in struct redis_edit. NULL: no memory, or an invalid payload. */
+ * `wall_ms` and `default_expiry` are as in struct redis_edit. NULL: no memory, or an invalid
+ * payload. */
 struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
-                                  uint64_t ends);
+                                  uint64_t default_expiry);
 /* redis_copy_run runs one EDIT_CALL step, and returns the reply and the work (script.h). The reply
  * is valid until the next step. False: it is too large. */
 bool redis_copy_run(struct redis_copy *copy, struct slice step, struct slice *reply,
@@ -70,15 +71,16 @@ unsigned redis_key_at(struct slice name);
 /* redis_writes returns whether a command may change its key. */
 bool redis_writes(struct slice name);
 /* redis_list_chunks calls `visit` with the name of each chunk of a CRDT_REDIS value. */
-void redis_pages_of(struct slice body, void (*visit)(void *context, const uint8_t *name),
-                    void *context);
-bool redis_is_paged(struct slice body);
+void redis_list_chunks(struct slice body, void (*visit)(void *context, const uint8_t *name),
+                       void *context);
+bool redis_has_chunks(struct slice body);
 /* redis_weight returns the bytes of all entries of a CRDT_REDIS value, including those in
  * chunks. */
 uint64_t redis_weight(struct slice body);
 /* redis_inline_chunks replaces `body` by an equal one without chunks. It returns OK, COLD, or
  * TOO_LARGE if the result would exceed `most` bytes. */
-enum status redis_whole(const struct redis_edit *edit, struct slice *body, size_t most) MUST_USE;
+enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *body,
+                                size_t most) MUST_USE;
 /* redis_show appends the contents of a CRDT_REDIS value as the RESP3 reply of LRANGE, SMEMBERS,
  * HGETALL, ZRANGE or XRANGE. It uses only the allocator of `edit`. It returns false if the value is
  * too large, has chunks, or has a type that this version does not know. */

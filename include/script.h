@@ -38,9 +38,9 @@ enum script_state {
     /* The script has finished. script_reply returns its result or the error that it raised. */
     SCRIPT_DONE,
     /* The script is waiting for the reply to the command that script_call returns. */
-    SCRIPT_CALLS,
+    SCRIPT_CALLING,
     /* The script exceeded a limit. script_reply returns an error that names the limit. */
-    SCRIPT_OVER,
+    SCRIPT_ABORTED,
     /* The time slice is used up. Let other work run, then call script_resume with SLICE_NONE. */
     SCRIPT_PAUSED,
 };
@@ -52,7 +52,7 @@ enum script_state {
 #define SCRIPT_WORK_FACTOR 5u
 
 /* A script that exceeds one of these limits is aborted. */
-struct script_bounds {
+struct script_limits {
     /* The maximum number of instructions. It also determines the work limit. */
     uint64_t instructions;
     /* The maximum memory in bytes, including uncollected garbage. Every script needs 64 KiB. */
@@ -60,12 +60,12 @@ struct script_bounds {
 };
 
 /* A code cache. Any number of scripts can share one. */
-struct script_texts;
+struct script_code_cache;
 /* Creates a code cache that keeps at most `max` bytes of bytecode and script text. The initialized
  * Lua states do not count toward `max`. Returns NULL if memory runs out. */
-struct script_texts *script_texts_new(size_t max);
+struct script_code_cache *script_code_cache_new(size_t max);
 /* Frees a code cache, which may be NULL. Scripts that were started with it can continue to run. */
-void script_texts_delete(struct script_texts *cache);
+void script_code_cache_delete(struct script_code_cache *cache);
 
 /* Describes the script to run. Except for `slice_work`, nothing that this structure points to needs
  * to remain valid after script_new has returned. */
@@ -76,13 +76,13 @@ struct script_input {
     uint64_t seed;     /* This seeds math.random. */
     uint64_t wall_ms;  /* os.clock starts at this time and advances with the instruction count. */
     bool is_read_only; /* The client used EVAL_RO or EVALSHA_RO; see script_is_read_only. */
-    struct script_texts *texts; /* If this is NULL, nothing is cached. */
-    bool is_resp3;              /* The script's own reply is encoded in RESP3 instead of RESP2. */
+    struct script_code_cache *code_cache; /* If this is NULL, nothing is cached. */
+    bool is_resp3; /* The script's own reply is encoded in RESP3 instead of RESP2. */
     /* The script is part of Gossamer and implements a command, so its error messages omit the
      * script's hash and line number. It has two more functions. redis.tell(command, ...) finishes
      * the script with that command's reply, unchanged. After redis.list(n), the script instead
      * finishes with an array of the replies to the next n calls of redis.tell. */
-    bool is_ours;
+    bool is_builtin;
     /* The counter of the work done in the current time slice, or NULL if the script must never
      * pause. The script adds its work to the counter and pauses when the counter exceeds
      * SCRIPT_SLICE. The counter must outlive the script; reset it in each loop iteration. */
@@ -94,11 +94,11 @@ struct script;
 /* Creates a script and compiles its text, but does not run it. Returns NULL if memory runs out. If
  * compilation fails, script_reply returns the error immediately and the first script_resume
  * finishes the script. Otherwise script_reply returns an empty slice for now. */
-struct script *script_new(const struct script_input *input, const struct script_bounds *limits);
+struct script *script_new(const struct script_input *input, const struct script_limits *limits);
 /* Runs the script until it calls a command, pauses, finishes or is aborted. After SCRIPT_CALLING,
  * `reply` is the command's complete reply in RESP2 or RESP3, and is needed only during this call.
  * Otherwise pass SLICE_NONE. If the script has finished or was aborted, only returns its state. */
-enum script_state script_go(struct script *script, struct slice reply);
+enum script_state script_resume(struct script *script, struct slice reply);
 /* Charges the script for the work that the caller did to execute its last command. The work limit
  * is checked after the script resumes. */
 void script_spend(struct script *script, uint64_t work);
@@ -121,7 +121,7 @@ bool script_is_read_only(const struct script *script);
  * are valid until script_delete. */
 struct slice script_reply(const struct script *script);
 /* Returns true if the script was aborted because it exceeded a limit. */
-bool script_is_over(const struct script *script);
+bool script_is_aborted(const struct script *script);
 /* Returns the number of bytes of memory that the script holds, not counting its C stack. */
 size_t script_size(const struct script *script);
 /* Frees a script in any state. `script` may be NULL. */

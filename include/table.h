@@ -34,7 +34,7 @@
 /* The maximum length of an entry's name, in bytes. */
 #define TABLE_NAME_MAX 1024u
 /* The maximum length of each of the three lists in a request. etcd has the same default limit. */
-#define TABLE_ACTS_MAX 128u
+#define TABLE_OPS_MAX 128u
 /* A stored table keeps at most this many events, and at most this many bytes of the overwritten or
  * deleted values in them. */
 #define TABLE_EVENTS_MAX 256u
@@ -45,7 +45,7 @@
 #define TABLE_TTL_MIN_MS 1000u
 #define TABLE_TTL_MAX_MS (86400000u * 7)
 /* The length of a name that TABLE_SEQUENTIAL generates, in bytes. */
-#define TABLE_MADE_SIZE 16u
+#define TABLE_SEQUENTIAL_SIZE 16u
 
 struct table_entry {
     struct slice name, value;
@@ -73,18 +73,18 @@ struct table_event {
 /* A decoded table. The arrays have spare capacity, because limits are checked after a change. */
 struct table {
     /* All events after this revision are present. Earlier ones may have been discarded. */
-    uint64_t floor;
+    uint64_t compacted;
     /* The revision of the last change. It is not stored; the caller sets it after table_read. */
     uint64_t latest;
     uint32_t entry_count, lease_count, event_count;
     size_t size; /* This is the total number of bytes in the names and values of the entries. */
     /* The buffer for the name that TABLE_SEQUENTIAL generates during a request. */
-    uint8_t made[TABLE_MADE_SIZE];
+    uint8_t sequential_name[TABLE_SEQUENTIAL_SIZE];
     struct table_entry entries[TABLE_ENTRIES_MAX + 1]; /* The entries are sorted by name. */
     struct table_lease leases[TABLE_LEASES_MAX + 1];   /* The leases are unordered. */
     /* The events, oldest first. One request can add an event for each existing entry, by deleting
      * it, and two more for each operation. */
-    struct table_event events[TABLE_EVENTS_MAX + TABLE_ENTRIES_MAX + 2 * TABLE_ACTS_MAX];
+    struct table_event events[TABLE_EVENTS_MAX + TABLE_ENTRIES_MAX + 2 * TABLE_OPS_MAX];
 };
 
 /* --- Encoding and searching a table (table.c) */
@@ -93,11 +93,11 @@ struct table {
 bool table_read(struct slice value, struct table *table);
 /* Discards the oldest events until the rest are within TABLE_EVENTS_MAX and TABLE_EVENTS_SIZE, and
  * returns an upper bound on the size of the encoded table. */
-size_t table_room(struct table *table);
+size_t table_encoded_max(struct table *table);
 /* Discards the same events and encodes the table. `out` must have table_encoded_max bytes free. */
 void table_write(struct table *table, struct writer *out);
 /* Returns the size in bytes of an encoded table without its events. Quotas count this size. */
-size_t table_weight(struct slice value);
+size_t table_data_size(struct slice value);
 /* Returns true if an encoded table is a lock that is being held (docs/internals/tables.md#locks).
  * That is the case if TABLE_SEQUENTIAL generated both the name and the lease of its first entry. */
 bool table_is_lock(struct slice value);
@@ -126,7 +126,7 @@ enum table_relation { TABLE_EQUAL, TABLE_NOT_EQUAL, TABLE_LESS, TABLE_GREATER };
 
 /* A condition holds if the comparison is true for every entry in the range. If the range has no
  * entries, a numeric field is taken to be 0, and every comparison of TABLE_VALUE is false. */
-struct table_test {
+struct table_condition {
     struct table_range range;
     enum table_field field;
     enum table_relation relation;
@@ -135,7 +135,7 @@ struct table_test {
 };
 
 /* The kinds of operation. The names in backquotes are fields of struct table_op. */
-enum table_verb {
+enum table_op_kind {
     TABLE_GET,       /* Returns the entries in `range`. */
     TABLE_PUT,       /* Writes the entry named `range.from`, with `value` and `lease`. */
     TABLE_DELETE,    /* Deletes the entries in `range`. */
@@ -154,17 +154,17 @@ enum table_verb {
 /* PUT and GRANT use the revision of the request as the lease id. A PUT with an empty name also uses
  * it as the name, in 16 hexadecimal digits. Like ZooKeeper's sequential nodes, such entries sort in
  * order of creation, and one number identifies both the entry and its lease. */
-#define TABLE_MADE 32u
+#define TABLE_SEQUENTIAL 32u
 
 /* An operation. Its kind determines which of the other fields are used. */
-struct table_act {
-    enum table_verb verb;
+struct table_op {
+    enum table_op_kind kind;
     uint8_t flags;
     uint32_t limit; /* GET returns at most this many entries; 0 means all of them. */
     uint32_t ttl_ms;
     uint64_t lease;
     /* If this is not 0, REVOKE takes effect only if the lease was last renewed at this revision. */
-    uint64_t number;
+    uint64_t renewed;
     struct table_range range;
     struct slice value;
 };
@@ -175,33 +175,33 @@ struct table_act {
  *
  * `then` and `else` are required even if a branch is empty. If the buffer is too small,
  * `out.is_full` is set and the request must not be used. */
-struct table_ask {
+struct table_builder {
     struct writer out;
     size_t count_at; /* The length of the current list is stored at this offset in `out`. */
     uint16_t count;  /* The current list has this many items so far. */
 };
 /* Starts a request in a buffer of `size` bytes. */
-void table_ask_begin(struct table_ask *builder, void *buffer, size_t size);
+void table_build_begin(struct table_builder *builder, void *buffer, size_t size);
 /* Appends a condition. */
-void table_ask_test(struct table_ask *builder, const struct table_test *condition);
+void table_build_if(struct table_builder *builder, const struct table_condition *condition);
 /* Ends the conditions and starts the "then" branch. */
-void table_ask_then(struct table_ask *builder);
+void table_build_then(struct table_builder *builder);
 /* Ends the "then" branch and starts the "else" branch. */
-void table_ask_else(struct table_ask *builder);
+void table_build_else(struct table_builder *builder);
 /* Appends an operation to the current branch. */
-void table_ask_act(struct table_ask *builder, const struct table_act *op);
+void table_build_op(struct table_builder *builder, const struct table_op *op);
 /* Returns the encoded request, which points into the buffer. */
-struct slice table_ask_end(struct table_ask *builder);
+struct slice table_build_end(struct table_builder *builder);
 
 /* Returns the name that TABLE_SEQUENTIAL generates at a revision. The name is written to `buffer`,
  * which must have space for TABLE_SEQUENTIAL_SIZE bytes. */
-struct slice table_made_name(uint64_t revision, uint8_t *buffer);
+struct slice table_sequential_name(uint64_t revision, uint8_t *buffer);
 
 /* Returns true if the bytes, which may be untrusted, are a well-formed request whose lists, names
  * and TTLs are within the limits. */
-bool table_request_is_sound(struct slice request);
+bool table_request_is_valid(struct slice request);
 /* The three lists of a request. */
-enum table_part { TABLE_TESTS, TABLE_THEN_ACTS, TABLE_ELSE_ACTS };
+enum table_part { TABLE_CONDITIONS, TABLE_THEN_OPS, TABLE_ELSE_OPS };
 /* Writes and returns a request that consists of one list of a valid request: either its conditions
  * with two empty branches, or one of its branches as the "then" branch of a request without
  * conditions. `out` must have `request.size` bytes free. */
@@ -210,7 +210,7 @@ struct slice table_request_part(struct slice request, enum table_part part, stru
 /* --- Executing requests and decoding replies (table_change.c) */
 
 /* The outcome of a request. Only TABLE_ELSE and TABLE_THEN come with results. */
-enum table_end {
+enum table_outcome {
     TABLE_ELSE,       /* A condition was false, and the "else" branch ran. */
     TABLE_THEN,       /* All conditions held, and the "then" branch ran. */
     TABLE_LEASE_GONE, /* The request was rejected: a PUT specified a lease that does not exist. */
@@ -220,7 +220,7 @@ enum table_end {
 
 /* Returns the size of the reply buffer to pass to table_change, at most TABLE_REPLY_MAX. A request
  * whose reply does not fit in the buffer is rejected with TABLE_FULL. */
-size_t table_reply_room(const struct table *table, struct slice request);
+size_t table_reply_max(const struct table *table, struct slice request);
 /* Executes a valid request as the change with the given revision, and appends the reply. Returns
  * true if the table changed and must be stored. A rejected request returns false but may leave
  * `table` partly modified, so the caller must discard it. New entries point into `request`.
@@ -231,15 +231,15 @@ size_t table_reply_room(const struct table *table, struct slice request);
 bool table_change(struct table *table, struct slice request, uint64_t revision,
                   struct writer *reply);
 /* A buffer of this many bytes is large enough for table_reply_repeated. */
-#define TABLE_AGAIN_ROOM 16u
+#define TABLE_REPEATED_SIZE 16u
 /* Writes the TABLE_REPEATED reply to a retry of a request that already ran at `revision`. `is_then`
  * specifies whether its "then" branch ran. */
-void table_reply_again(uint64_t revision, bool is_then, struct writer *reply);
+void table_reply_repeated(uint64_t revision, bool is_then, struct writer *reply);
 
 /* A reply that is being decoded. Call table_reply_open first, and then table_reply_result `count`
  * times. After each result, call table_reply_entry once for each entry in that result. */
 struct table_reply {
-    enum table_end end;
+    enum table_outcome outcome;
     bool is_then;      /* The "then" branch ran. This is also set for TABLE_REPEATED. */
     uint64_t revision; /* This is the table's revision after the request; see table_change. */
     uint16_t count;    /* The reply contains this many results. */
@@ -247,7 +247,7 @@ struct table_reply {
 };
 /* The result of one operation. */
 struct table_result {
-    enum table_verb verb;
+    enum table_op_kind kind;
     /* RENEW, REVOKE or REMAINING did not find the lease, or `renewed` did not match. */
     bool is_missing;
     uint32_t ttl_ms; /* GRANT and RENEW return the lease's TTL; REMAINING returns the time left. */

@@ -48,11 +48,11 @@ struct slice txn_answer_take(struct txn_reply *reply);
 
 /* Transaction records and idempotency keys are stored in `_txn`, which has the cluster's number of
  * replicas, or in `_txn1` to `_txn7`, which have as many replicas as their names say. */
-#define TXN_SPACE "_txn"
+#define TXN_NAMESPACE "_txn"
 /* txn_is_record returns whether a namespace is one of these. */
 bool txn_is_record(struct slice ns);
 /* txn_record_namespace returns the one with 1 to 7 replicas, or `_txn` for 0. */
-struct slice txn_record_space(uint8_t replicas);
+struct slice txn_record_namespace(uint8_t replicas);
 /* txn_record_replicas is the inverse; it returns 0 for every other namespace. */
 uint8_t txn_record_replicas(struct slice ns);
 
@@ -63,32 +63,32 @@ enum script_step {
     /* Runs the steps of the first part on its working copy, and changes nothing. The revision in
      * the reply is the working copy's version; later requests begin with an EDIT_IF_REVISION of it.
      * The keys of further parts are prefetched. TOO_LARGE: send the steps to the key's owners. */
-    SCRIPT_ASK,
+    SCRIPT_QUERY,
     /* The same, as the first query of a script. It waits until the running scripts have finished or
      * are blocked. */
-    SCRIPT_FIRST,
+    SCRIPT_FIRST_QUERY,
     /* Commits the steps of all parts, or none if a working copy has changed. The answer of a key is
      * its revision at the owners (u64), or empty if that is not known yet. */
-    SCRIPT_END,
+    SCRIPT_COMMIT,
 };
 
 /* --- the messages of a coordinator to a participant, or to the record. Numbers are on the wire. */
 
 enum txn_step {
-    TXN_TRY = 1, /* Lock the key, or fail if it is locked. */
-    TXN_TAKE,    /* Lock the key, and wait if it is locked. */
-    TXN_DO,      /* Apply the change and unlock. */
-    TXN_UNLOCK,  /* Unlock without a change. */
-    TXN_LOOK,    /* When the key is unlocked, answer the steps but discard their changes. */
-    TXN_COMMIT,  /* To the record: commit. `then` has all that recovery needs. */
-    TXN_ABORT,   /* To the record: abort, unless the transaction has committed. */
+    TXN_TRY_LOCK = 1, /* Lock the key, or fail if it is locked. */
+    TXN_LOCK,         /* Lock the key, and wait if it is locked. */
+    TXN_APPLY,        /* Apply the change and unlock. */
+    TXN_UNLOCK,       /* Unlock without a change. */
+    TXN_READ,         /* When the key is unlocked, answer the steps but discard their changes. */
+    TXN_COMMIT,       /* To the record: commit. `then` has all that recovery needs. */
+    TXN_ABORT,        /* To the record: abort, unless the transaction has committed. */
     /* Outside a transaction: respond when the key's revision differs from the one that `then`
      * tests, or after `wall_ms`. With `is_then`, also wait for a value, which the client will
      * consume. */
     TXN_WAIT,
     TXN_STEPS,
 };
-struct txn_ask {
+struct txn_message {
     enum txn_step step;
     struct dot name;  /* the unique id of the transaction */
     uint64_t wall_ms; /* the time at which expiry is evaluated */
@@ -96,11 +96,11 @@ struct txn_ask {
     uint8_t type;     /* as in a part */
     struct slice then, other;
 };
-#define TXN_ASK_SIZE 31u /* bytes of a message without its slices */
+#define TXN_MESSAGE_SIZE 31u /* bytes of a message without its slices */
 
 /* txn_message_put encodes a message. txn_message_take decodes one, or returns false. */
-void txn_ask_put(struct writer *out, const struct txn_ask *message);
-bool txn_ask_take(struct slice bytes, struct txn_ask *message);
+void txn_message_put(struct writer *out, const struct txn_message *message);
+bool txn_message_take(struct slice bytes, struct txn_message *message);
 
 /* The first byte of a response, and what follows it. */
 enum txn_response {

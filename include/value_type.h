@@ -15,13 +15,13 @@
 struct crdt_object;
 struct dot;
 
-#define REDIS_SHOWN_MAX (1u << 20) /* bytes of a chunked value that a plain read returns */
-#define REDIS_DRAFT_MAX (1u << 20) /* bytes of a value of which a working copy is made */
+#define VALUE_INLINED_MAX (1u << 20) /* bytes of a chunked value that a plain read returns */
+#define VALUE_COPY_MAX (1u << 20)    /* bytes of a value of which a working copy is made */
 
 /* All that a change may depend on, apart from the value. */
 struct value_call {
     struct slice steps;
-    struct redis_pages *chunks; /* NULL: the value is never split into chunks */
+    struct chunk_store *chunks; /* NULL: the value is never split into chunks */
     uint64_t wall_ms;
     struct date_clock *clock; /* the time that commands report; NULL: they report `wall_ms` */
     uint64_t default_expiry;  /* wall ms, for a new value without a time to live; 0: never */

@@ -77,14 +77,14 @@ struct slice txn_answer_take(struct txn_reply *reply)
 
 bool txn_is_record(struct slice ns)
 {
-    return slice_equal(ns, slice_text(TXN_SPACE)) || txn_record_replicas(ns) > 0;
+    return slice_equal(ns, slice_text(TXN_NAMESPACE)) || txn_record_replicas(ns) > 0;
 }
 
-struct slice txn_record_space(uint8_t replicas)
+struct slice txn_record_namespace(uint8_t replicas)
 {
-    static const char names[][sizeof(TXN_SPACE) + 1] = {TXN_SPACE,     TXN_SPACE "1", TXN_SPACE "2",
-                                                        TXN_SPACE "3", TXN_SPACE "4", TXN_SPACE "5",
-                                                        TXN_SPACE "6", TXN_SPACE "7"};
+    static const char names[][sizeof(TXN_NAMESPACE) + 1] = {
+        TXN_NAMESPACE,     TXN_NAMESPACE "1", TXN_NAMESPACE "2", TXN_NAMESPACE "3",
+        TXN_NAMESPACE "4", TXN_NAMESPACE "5", TXN_NAMESPACE "6", TXN_NAMESPACE "7"};
 
     ensure(replicas < sizeof(names) / sizeof(names[0]));
     return slice_text(names[replicas]);
@@ -92,14 +92,14 @@ struct slice txn_record_space(uint8_t replicas)
 
 uint8_t txn_record_replicas(struct slice ns)
 {
-    uint8_t digit = ns.size == sizeof(TXN_SPACE) ? ns.data[ns.size - 1] : 0;
+    uint8_t digit = ns.size == sizeof(TXN_NAMESPACE) ? ns.data[ns.size - 1] : 0;
 
-    return digit >= '1' && digit <= '7' && slice_has_prefix(ns, slice_text(TXN_SPACE))
+    return digit >= '1' && digit <= '7' && slice_has_prefix(ns, slice_text(TXN_NAMESPACE))
                ? (uint8_t)(digit - '0')
                : 0;
 }
 
-void txn_ask_put(struct writer *out, const struct txn_ask *ask)
+void txn_message_put(struct writer *out, const struct txn_message *ask)
 {
     write_u8(out, (uint8_t)ask->step);
     write_u64(out, ask->name.actor);
@@ -112,7 +112,7 @@ void txn_ask_put(struct writer *out, const struct txn_ask *ask)
     write_slice(out, ask->other);
 }
 
-bool txn_ask_take(struct slice bytes, struct txn_ask *ask)
+bool txn_message_take(struct slice bytes, struct txn_message *ask)
 {
     struct reader in = reader_over(bytes);
 
@@ -124,5 +124,5 @@ bool txn_ask_take(struct slice bytes, struct txn_ask *ask)
     ask->type = read_u8(&in);
     ask->then = read_slice(&in, read_u32(&in));
     ask->other = read_slice(&in, reader_left(&in));
-    return !in.is_bad && ask->step >= TXN_TRY && ask->step < TXN_STEPS && ask->name.stamp > 0;
+    return !in.is_bad && ask->step >= TXN_TRY_LOCK && ask->step < TXN_STEPS && ask->name.stamp > 0;
 }

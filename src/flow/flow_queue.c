@@ -15,36 +15,36 @@
 
 /* --- requests */
 
-static struct table_ask request_begin(struct flow_lock *lock)
+static struct table_builder request_begin(struct flow_lock *lock)
 {
-    struct table_ask request;
+    struct table_builder request;
 
-    table_ask_begin(&request, lock->request, sizeof lock->request);
+    table_build_begin(&request, lock->request, sizeof lock->request);
     return request;
 }
 
-static void request_list(struct table_ask *request)
+static void request_list(struct table_builder *request)
 {
     uint8_t buffer[TABLE_NAME_MAX];
-    struct table_act get = {.verb = TABLE_GET, .range = table_range_of(SLICE_NONE, buffer)};
+    struct table_op get = {.kind = TABLE_GET, .range = table_range_of(SLICE_NONE, buffer)};
 
-    table_ask_act(request, &get);
+    table_build_op(request, &get);
 }
 
-static void request_lease(struct table_ask *request, enum table_verb verb, uint64_t token,
+static void request_lease(struct table_builder *request, enum table_op_kind verb, uint64_t token,
                           uint32_t ttl_ms)
 {
-    table_ask_act(request, &(struct table_act){.verb = verb, .lease = token, .ttl_ms = ttl_ms});
+    table_build_op(request, &(struct table_op){.kind = verb, .lease = token, .ttl_ms = ttl_ms});
 }
 
-static void request_end(struct flow_lock *lock, struct table_ask *request)
+static void request_end(struct flow_lock *lock, struct table_builder *request)
 {
     struct op *op = &lock->flow.op;
 
     *op = lock->base;
     op->kind = OP_UPDATE;
     op->kv.update = UPDATE_TABLE;
-    op->kv.body = table_ask_end(request);
+    op->kv.body = table_build_end(request);
     ensure(!request->out.is_full);
     op->kv.returns_value = true;
     op->condition = op->etag_count = 0;
@@ -52,10 +52,10 @@ static void request_end(struct flow_lock *lock, struct table_ask *request)
 }
 
 /* Ends a request that has no condition. */
-static void request_list_and_end(struct flow_lock *lock, struct table_ask *request)
+static void request_list_and_end(struct flow_lock *lock, struct table_builder *request)
 {
     request_list(request);
-    table_ask_else(request);
+    table_build_else(request);
     request_end(lock, request);
 }
 
@@ -75,37 +75,38 @@ static struct slice entry_encode(const struct flow_lock *lock, uint8_t buffer[EN
 void flow_queue_add(struct flow_lock *lock)
 {
     uint8_t buffer[ENTRY_SIZE_MAX];
-    struct table_ask request = request_begin(lock);
-    struct table_act grant = {.verb = TABLE_GRANT, .flags = TABLE_MADE, .ttl_ms = lock->ttl_ms};
-    struct table_act put = {.verb = TABLE_PUT, .flags = TABLE_MADE};
+    struct table_builder request = request_begin(lock);
+    struct table_op grant = {
+        .kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = lock->ttl_ms};
+    struct table_op put = {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL};
 
     put.value = entry_encode(lock, buffer);
-    table_ask_then(&request);
-    table_ask_act(&request, &grant);
-    table_ask_act(&request, &put);
+    table_build_then(&request);
+    table_build_op(&request, &grant);
+    table_build_op(&request, &put);
     request_list_and_end(lock, &request);
 }
 
 void flow_queue_renew(struct flow_lock *lock, uint64_t duplicate, bool rewrites)
 {
-    uint8_t buffer[ENTRY_SIZE_MAX], name[TABLE_MADE_SIZE];
-    struct table_ask request = request_begin(lock);
-    struct table_range range = {table_made_name(lock->token, name), SLICE_NONE};
-    struct table_test exists = {
+    uint8_t buffer[ENTRY_SIZE_MAX], name[TABLE_SEQUENTIAL_SIZE];
+    struct table_builder request = request_begin(lock);
+    struct table_range range = {table_sequential_name(lock->token, name), SLICE_NONE};
+    struct table_condition exists = {
         .range = range, .field = TABLE_CREATED, .relation = TABLE_EQUAL, .number = lock->token};
-    struct table_act put = {.verb = TABLE_PUT, .flags = TABLE_KEEP_LEASE, .range = range};
+    struct table_op put = {.kind = TABLE_PUT, .flags = TABLE_KEEP_LEASE, .range = range};
 
-    table_ask_test(&request, &exists);
-    table_ask_then(&request);
+    table_build_if(&request, &exists);
+    table_build_then(&request);
     request_lease(&request, lock->ttl_ms ? TABLE_GRANT : TABLE_RENEW, lock->token, lock->ttl_ms);
     if (duplicate)
         request_lease(&request, TABLE_REVOKE, duplicate, 0);
     if (rewrites) {
         put.value = entry_encode(lock, buffer);
-        table_ask_act(&request, &put);
+        table_build_op(&request, &put);
     }
     request_list(&request);
-    table_ask_else(&request);
+    table_build_else(&request);
     if (duplicate)
         request_lease(&request, TABLE_RENEW, duplicate, 0);
     request_list(&request);
@@ -114,18 +115,18 @@ void flow_queue_renew(struct flow_lock *lock, uint64_t duplicate, bool rewrites)
 
 void flow_queue_remove(struct flow_lock *lock)
 {
-    struct table_ask request = request_begin(lock);
+    struct table_builder request = request_begin(lock);
 
-    table_ask_then(&request);
+    table_build_then(&request);
     request_lease(&request, TABLE_REVOKE, lock->token, 0);
     request_list_and_end(lock, &request);
 }
 
 void flow_queue_probe(struct flow_lock *lock)
 {
-    struct table_ask request = request_begin(lock);
+    struct table_builder request = request_begin(lock);
 
-    table_ask_then(&request);
+    table_build_then(&request);
     request_list_and_end(lock, &request);
 }
 
@@ -144,7 +145,7 @@ struct op flow_queue_read(const struct op *base)
 static bool entry_decode(const struct table_entry *stored, struct lock_entry *entry)
 {
     struct reader in = reader_over(stored->value);
-    uint8_t name[TABLE_MADE_SIZE], version = read_u8(&in);
+    uint8_t name[TABLE_SEQUENTIAL_SIZE], version = read_u8(&in);
 
     entry->token = stored->created;
     entry->changed = stored->changed;
@@ -153,7 +154,7 @@ static bool entry_decode(const struct table_entry *stored, struct lock_entry *en
     entry->client = read_u64(&in);
     entry->note = read_slice(&in, reader_left(&in));
     return !in.is_bad && version == ENTRY_VERSION && stored->lease == stored->created &&
-           slice_equal(stored->name, table_made_name(stored->created, name));
+           slice_equal(stored->name, table_sequential_name(stored->created, name));
 }
 
 static enum status queue_append(struct lock_queue *queue, const struct table_entry *stored)
@@ -190,11 +191,12 @@ static enum status queue_of_reply(struct slice body, struct lock_queue *queue)
 
     if (!table_reply_open(body, &reply))
         return STATUS_CORRUPT;
-    if (reply.end == TABLE_FULL)
+    if (reply.outcome == TABLE_FULL)
         return STATUS_TOO_LARGE;
     queue->revision = reply.revision;
-    queue->is_applied = reply.end == TABLE_THEN || (reply.end == TABLE_REPEATED && reply.is_then);
-    queue->is_listed = reply.end == TABLE_THEN || reply.end == TABLE_ELSE;
+    queue->is_applied =
+        reply.outcome == TABLE_THEN || (reply.outcome == TABLE_REPEATED && reply.is_then);
+    queue->is_listed = reply.outcome == TABLE_THEN || reply.outcome == TABLE_ELSE;
     for (unsigned i = 0; i < reply.count; i++) {
         if (!table_reply_result(&reply, &result))
             return STATUS_CORRUPT;

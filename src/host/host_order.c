@@ -58,7 +58,7 @@ static void order_done(struct flow *flow, const struct result *result)
         order_refused(order, result->status == STATUS_CONFLICT);
 }
 
-void host_order_look(struct host_order *order)
+void host_order_check(struct host_order *order)
 {
     if (!node_is_ready(order->host->node))
         return;
@@ -81,7 +81,7 @@ static void order_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
         watcher->repeat = LATER_S;
         ev_timer_again(loop, watcher);
     }
-    host_order_look(order);
+    host_order_check(order);
 }
 
 bool host_order_is_due(const struct host_order *order, struct slice ns)

@@ -12,8 +12,8 @@ struct host_order;
  * host_order_close ends it; NULL is allowed, here and below. */
 struct host_order *host_order_open(struct host *host);
 void host_order_close(struct host_order *order);
-/* host_order_look asks the node, if there is anything to ask; a timer does it. */
-void host_order_look(struct host_order *order);
+/* host_order_check asks the node, if there is anything to ask; a timer does it. */
+void host_order_check(struct host_order *order);
 /* host_order_is_due tells whether a namespace may still get one order: until then no command may
  * use it. */
 bool host_order_is_due(const struct host_order *order, struct slice ns);

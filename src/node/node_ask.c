@@ -74,7 +74,7 @@ static void ask_row(struct node *node, struct node_task *task)
     const struct op *op = &task->op;
 
     if ((op->kind == OP_GET || node_op_is_write(op)) && node_space_is_strong(node, op->ns, op->key))
-        node_txn_allow(node, task, 0);
+        node_txn_add_time(node, task, 0);
     node_task_hash(node, task);
     node_idempotency_name(node, task);
     node_task_begin(node, task);

@@ -114,7 +114,8 @@ static bool datagram_echo(struct node *node, const struct seal_opened *opened,
     return true;
 }
 
-/* An older peer stores the idempotency keys of transactions elsewhere (strong/node_txn_once.c). */
+/* An older peer stores the idempotency keys of transactions elsewhere (txn/node_txn_idempotency.c).
+ */
 static void datagram_note_older(struct node *node, uint64_t from)
 {
     const struct swim_view *view = node->classes != 0 ? swim_find(node->swim, from) : NULL;

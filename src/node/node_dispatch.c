@@ -134,9 +134,9 @@ static void round_answered(struct node *node, struct node_task *round,
         metric_add(&node->metrics,
                    done->status == STATUS_CONFLICT ? METRIC_ROUNDS_REFUSED : METRIC_ROUNDS_FAILED,
                    1);
-    else if (round->round.phase != ROUND_READ)
+    else if (round->round.phase != ROUND_PREPARE)
         metric_add(&node->metrics, METRIC_ROUNDS_AGREED, 1);
-    node_strong_done(node, round, done);
+    node_strong_quorum_done(node, round, done);
 }
 
 // clang-format off
@@ -160,10 +160,10 @@ const struct task_handlers node_task_handlers[] = {
     [TASK_GET] = {.loaded = node_replica_show, .expired = node_task_end},
     [TASK_GIVE] = {.loaded = give_loaded, .expired = node_task_end},
     [TASK_HINT] = {.loaded = node_hint_row, .expired = hint_expired},
-    [TASK_ROUND] = {.begin = node_strong_again, .loaded = node_proposer_loaded,
+    [TASK_ROUND] = {.begin = node_strong_resume, .loaded = node_proposer_loaded,
                     .stored = node_proposer_stored, .answered = round_answered,
                     .expired = node_task_end},
-    [TASK_PROMISE] = {.loaded = node_strong_row, .stored = node_strong_stored,
+    [TASK_PROMISE] = {.loaded = node_strong_loaded, .stored = node_strong_stored,
                       .expired = node_task_end},
 };
 // clang-format on

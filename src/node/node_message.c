@@ -137,7 +137,7 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
     else if (message->kind == MESSAGE_PUBLISH)
         node_publish_message(node, peer, frame, &message->publish);
     else if (message->kind == MESSAGE_PREPARE)
-        node_strong_asked(node, peer, frame, &message->prepare);
+        node_strong_prepare(node, peer, frame, &message->prepare);
     else
         return false;
     return true;

@@ -68,14 +68,17 @@ static void copy_collect(struct redis_copy *copy)
 }
 
 struct redis_copy *redis_copy_new(struct slice dump, uint64_t expires, uint64_t wall_ms,
-                                  uint64_t ends)
+                                  uint64_t default_expiry)
 {
     struct redis_copy *copy = calloc(1, sizeof *copy);
 
     if (!copy)
         return NULL;
-    copy->edit = (struct redis_edit){
-        .wall_ms = wall_ms, .seed = wall_ms, .ends = ends, .room = copy_allocate, .context = copy};
+    copy->edit = (struct redis_edit){.wall_ms = wall_ms,
+                                     .seed = wall_ms,
+                                     .default_expiry = default_expiry,
+                                     .alloc = copy_allocate,
+                                     .context = copy};
     copy->call =
         (struct redis_call){.edit = &copy->edit, .value = &copy->value, .reply = &copy->reply};
     buffer_init(&copy->reply, VALUE_SIZE_MAX);
@@ -164,7 +167,7 @@ bool redis_copy_put(struct redis_copy *copy, struct slice key, struct buffer *st
     args[3] = slice_of(dump.data, dump.size);
     is_good = is_good && redis_step_put(steps, EDIT_CALL, false, args, 6);
     buffer_close(&dump);
-    if (!is_good || copy->value.expires || !copy->edit.ends)
+    if (!is_good || copy->value.expires || !copy->edit.default_expiry)
         return is_good;
     args[0] = slice_text("persist"); /* RESTORE has applied the TTL of the namespace */
     return redis_step_put(steps, EDIT_CALL, false, args, 2);

@@ -14,7 +14,7 @@ struct edit_work {
     enum status status;
 };
 
-bool redis_steps_are_sound(struct slice steps)
+bool redis_steps_are_valid(struct slice steps)
 {
     struct reader in = reader_over(steps);
 
@@ -35,7 +35,7 @@ bool redis_steps_only_read(struct slice steps)
     while (is_reading && reader_left(&in) > 0) {
         struct edit_step step = edit_take(&in);
 
-        is_reading = step.kind == EDIT_GET || step.kind == EDIT_FORGET ||
+        is_reading = step.kind == EDIT_GET || step.kind == EDIT_ROLLBACK ||
                      (step.kind >= EDIT_IF_TEXT && step.kind <= EDIT_IF_REVISION) ||
                      step.kind == EDIT_CLOCK ||
                      (step.kind == EDIT_CALL && !redis_call_writes(step.text));
@@ -64,14 +64,14 @@ static void edit_set(struct edit_work *work, const struct edit_step *step)
     (void)edit_is_string(work);
     redis_drop(&work->call);
     redis_put(&work->call, REDIS_STRING, step->text);
-    if (step->flags & EDIT_AFTER)
+    if (step->flags & EDIT_TTL)
         redis_until(&work->call, redis_end(&work->call, step->number));
     work->answer = (struct edit_answer){.kind = ANSWER_NUMBER, .number = 1};
 }
 
 static void edit_delete(struct edit_work *work, const struct edit_step *step)
 {
-    if (step->flags & EDIT_AFTER)
+    if (step->flags & EDIT_TTL)
         work->held_until = redis_end(&work->call, step->number);
     work->answer =
         (struct edit_answer){.kind = ANSWER_NUMBER, .number = work->value.type != REDIS_NONE};
@@ -115,7 +115,7 @@ static void edit_script(struct edit_work *work, const struct edit_step *step)
     before = work->value;
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
-    work->answer = (struct edit_answer){.kind = ANSWER_ELSE};
+    work->answer = (struct edit_answer){.kind = ANSWER_NOT_LOCAL};
     if (redis_script(&work->call))
         work->answer = (struct edit_answer){.kind = ANSWER_TEXT,
                                             .text = slice_of(work->reply.data, work->reply.size)};
@@ -169,12 +169,12 @@ static const struct {
     void (*make)(struct edit_work *work, const struct edit_step *step);
     bool is_silent; /* unless it stops */
 } EDITS[EDIT_KINDS] = {
-    [EDIT_GET] = {edit_get, false},          [EDIT_SET] = {edit_set, false},
-    [EDIT_DELETE] = {edit_delete, false},    [EDIT_IF_TEXT] = {edit_if_text, true},
-    [EDIT_IF_THERE] = {edit_if_there, true}, [EDIT_IF_REVISION] = {edit_if_revision, true},
-    [EDIT_CALL] = {edit_call, false},        [EDIT_SCRIPT] = {edit_script, false},
-    [EDIT_FORGET] = {edit_forget, true},     [EDIT_CLOCK] = {edit_clock, true},
-    [EDIT_IF_SAID] = {edit_if_said, true},
+    [EDIT_GET] = {edit_get, false},           [EDIT_SET] = {edit_set, false},
+    [EDIT_DELETE] = {edit_delete, false},     [EDIT_IF_TEXT] = {edit_if_text, true},
+    [EDIT_IF_EXISTS] = {edit_if_there, true}, [EDIT_IF_REVISION] = {edit_if_revision, true},
+    [EDIT_CALL] = {edit_call, false},         [EDIT_SCRIPT] = {edit_script, false},
+    [EDIT_ROLLBACK] = {edit_forget, true},    [EDIT_CLOCK] = {edit_clock, true},
+    [EDIT_IF_REPLY] = {edit_if_said, true},
 };
 
 /* --- the value */
@@ -231,7 +231,7 @@ static void edit_steps(struct edit_work *work, struct slice steps, struct buffer
     while (reader_left(&in) > 0 && work->status == STATUS_OK && work->answer.kind < ANSWER_STOP) {
         struct edit_step step = edit_take(&in);
 
-        if (step.kind != EDIT_IF_SAID)
+        if (step.kind != EDIT_IF_REPLY)
             work->reply.size = 0;
         work->answer = (struct edit_answer){.kind = ANSWER_NOTHING};
         EDITS[step.kind].make(work, &step);
@@ -254,12 +254,12 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     buffer_init(&work.reply, VALUE_SIZE_MAX);
     work.before = work.value;
     work.call = (struct redis_call){.edit = &work.edit, .value = &work.value, .reply = &work.reply};
-    if (edit->pages)
-        edit->pages->is_missing = false;
+    if (edit->chunks)
+        edit->chunks->is_missing = false;
     edit_steps(&work, edit->steps, answers);
     if (work.status == STATUS_OK)
         redis_page(&work.call);
-    if (edit->pages && edit->pages->is_missing)
+    if (edit->chunks && edit->chunks->is_missing)
         work.status = STATUS_COLD;
     buffer_close(&work.reply);
     if (work.status != STATUS_OK)

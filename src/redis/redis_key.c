@@ -157,7 +157,7 @@ void redis_tell_dump(struct redis_call *call, const struct redis_value *value)
         return;
     }
     if (value->type != REDIS_STRING &&
-        redis_whole(call->edit, &body, VALUE_SIZE_MAX) == STATUS_TOO_LARGE) {
+        redis_inline_chunks(call->edit, &body, VALUE_SIZE_MAX) == STATUS_TOO_LARGE) {
         reply_error(call, "ERR the value is too large to read at once: the limit is 8 MiB");
         return;
     }
@@ -180,8 +180,8 @@ void redis_cmd_drafted(struct redis_call *call)
     const struct redis_value *value = call->value;
 
     redis_shut(call);
-    if (value->body.size > REDIS_DRAFT_MAX ||
-        (value->type != REDIS_STRING && redis_is_paged(value->body)))
+    if (value->body.size > VALUE_COPY_MAX ||
+        (value->type != REDIS_STRING && redis_has_chunks(value->body)))
         reply_error(call, "ERR the value is too large to be used in a script");
     else
         redis_tell_dump(call, value);

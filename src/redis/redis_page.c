@@ -9,33 +9,33 @@
  * page anew, and one box. So a change writes a share of a page, and the value stays small.
  *
  * A page that is not at hand is read as if its boxes were empty. That is noted, and the steps are
- * made again when it is here (redis_pages.is_missing): what they have said and done is void. */
+ * made again when it is here (chunk_store.is_missing): what they have said and done is void. */
 #include "ensure.h"
 #include "redis_room.h"
 
-#define PAGE_FULL_MIN 4096u   /* bytes; else twice inside_max, unless one box has more */
+#define PAGE_FULL_MIN 4096u   /* bytes; else twice inline_max, unless one box has more */
 #define PAGE_FULL_MAX 262144u /* the same of very many pages */
 #define PAGE_GROWS 512u       /* for each page there is */
 #define PAGE_BOX_MAX (VALUE_SIZE_MAX - 64) /* bytes of a box that may have one */
-#define LOOSE_SHARE 200u                   /* of inside_max may be loose for each page, */
+#define LOOSE_SHARE 200u                   /* of inline_max may be loose for each page, */
 #define LOOSE_PAGES 12u                    /* as if there were so many at least */
 #define VOID_SHARE 64u                     /* so many void bytes of a page count as a loose one */
 #define BOX_HEAD_SIZE 16u                  /* bytes of the value for a box in a page */
-#define PAGE_HEAD_SIZE (REDIS_PAGE_NAME + 4u)
+#define PAGE_HEAD_SIZE (CHUNK_NAME_SIZE + 4u)
 
 void redis_shelf_read(const struct redis_call *call, struct reader *in, struct redis_shelf *shelf)
 {
     shelf->count = (uint32_t)(reader_left(in) / PAGE_HEAD_SIZE);
     shelf->pages = redis_room(call, shelf->count * sizeof *shelf->pages);
     for (uint32_t i = 0; i < shelf->count; i++) {
-        shelf->pages[i] = (struct redis_page){.name = read_slice(in, REDIS_PAGE_NAME).data};
+        shelf->pages[i] = (struct redis_page){.name = read_slice(in, CHUNK_NAME_SIZE).data};
         shelf->pages[i].size = read_u32(in);
     }
 }
 
 const uint8_t *redis_page_data(const struct redis_call *call, struct redis_page *page)
 {
-    struct redis_pages *pages = call->edit->pages;
+    struct chunk_store *pages = call->edit->chunks;
     struct slice bytes;
 
     if (page->data || page->is_missing)
@@ -85,7 +85,7 @@ void redis_pages_write(const struct redis_parts *parts, struct writer *out)
 
             if (!page || page->place != next)
                 continue;
-            write_bytes(out, page->name, REDIS_PAGE_NAME);
+            write_bytes(out, page->name, CHUNK_NAME_SIZE);
             write_u32(out, page->size);
             next++;
         }
@@ -132,9 +132,9 @@ static struct page_stretch page_stretch(const struct redis_seq *seq, uint32_t fr
 static struct redis_box page_make(const struct redis_seq *seq, struct redis_box *boxes,
                                   uint32_t count, size_t size)
 {
-    struct redis_pages *pages = seq->call->edit->pages;
+    struct chunk_store *pages = seq->call->edit->chunks;
     struct redis_page *page = redis_room(seq->call, sizeof *page);
-    uint8_t *name = redis_room(seq->call, REDIS_PAGE_NAME);
+    uint8_t *name = redis_room(seq->call, CHUNK_NAME_SIZE);
     struct writer out = writer_over(redis_room(seq->call, size), size);
     struct redis_box made = {.data = out.data, .page = page, .size = (uint32_t)size};
 
@@ -186,8 +186,8 @@ static void page_choose(struct page_stretch *all, uint32_t count, size_t over)
 
 bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts)
 {
-    size_t inside_max = call->edit->pages->inside_max, paged = redis_pages_count(parts), loose = 0;
-    size_t most = inside_max * (paged > LOOSE_PAGES ? paged : LOOSE_PAGES) / LOOSE_SHARE;
+    size_t inline_max = call->edit->chunks->inline_max, paged = redis_pages_count(parts), loose = 0;
+    size_t most = inline_max * (paged > LOOSE_PAGES ? paged : LOOSE_PAGES) / LOOSE_SHARE;
     size_t full = paged < PAGE_FULL_MAX / PAGE_GROWS ? paged * PAGE_GROWS : PAGE_FULL_MAX;
     struct page_stretch *all;
     uint32_t count = 0, room = 0;
@@ -195,7 +195,7 @@ bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts)
     for (uint32_t i = 0; i < parts->count; i++)
         room += parts->seqs[i].box_count;
     all = redis_room(call, room * sizeof *all);
-    full = full > 2 * inside_max ? full : 2 * inside_max;
+    full = full > 2 * inline_max ? full : 2 * inline_max;
     full = full > PAGE_FULL_MIN ? full : PAGE_FULL_MIN;
     for (uint32_t i = 0; i < parts->count; i++)
         for (uint32_t from = 0; from < parts->seqs[i].box_count; from = all[count++].to) {
@@ -203,7 +203,7 @@ bool redis_pages_make(const struct redis_call *call, struct redis_parts *parts)
             all[count].seq = i;
             loose += all[count].loose;
         }
-    if (loose <= (paged > 0 ? most : inside_max))
+    if (loose <= (paged > 0 ? most : inline_max))
         return false;
     page_choose(all, count, loose - most);
     while (count-- > 0) /* from behind, for boxes move */

@@ -112,7 +112,7 @@ static uint64_t pick_stop(const struct redis_seq *seq, struct redis_at at, uint3
 
 static struct redis_at pick_resume(const struct redis_seq *seq, uint64_t cursor)
 {
-    const struct redis_pages *pages = seq->call->edit->pages;
+    const struct chunk_store *pages = seq->call->edit->chunks;
     uint32_t was = cursor & ((1u << CURSOR_BOX_BITS) - 1);
     size_t size = 0;
     struct redis_at at;

@@ -71,7 +71,7 @@ uint64_t redis_call_measure(struct redis_call *call)
 
 bool redis_script(struct redis_call *call)
 {
-    static const struct script_bounds bounds = {STEPS_MAX, MEMORY_MAX};
+    static const struct script_limits bounds = {STEPS_MAX, MEMORY_MAX};
     struct slice key = call->args[1];
     struct script_input input = {.text = call->args[0],
                                  .keys = &key,
@@ -80,16 +80,16 @@ bool redis_script(struct redis_call *call)
                                  .arg_count = call->count - 2,
                                  .seed = call->edit->seed,
                                  .wall_ms = call->edit->wall_ms,
-                                 .texts = call->edit->texts,
+                                 .code_cache = call->edit->texts,
                                  .is_resp3 = call->is_resp3};
     struct script *script = script_new(&input, &bounds);
-    enum script_state state = script ? script_go(script, SLICE_NONE) : SCRIPT_OVER;
+    enum script_state state = script ? script_resume(script, SLICE_NONE) : SCRIPT_ABORTED;
     bool is_alone = true;
     bool is_large =
         call->value->type != REDIS_STRING && redis_weight(call->value->body) > LARGE_WEIGHT;
     uint32_t writes = 0;
 
-    while (state == SCRIPT_CALLS && is_alone) {
+    while (state == SCRIPT_CALLING && is_alone) {
         unsigned at;
 
         call->reply->size = 0;
@@ -108,9 +108,9 @@ bool redis_script(struct redis_call *call)
             is_alone = script_here(call);
         script_keep_value(call);
         if (is_alone)
-            state = script_go(script, slice_of(call->reply->data, call->reply->size));
+            state = script_resume(script, slice_of(call->reply->data, call->reply->size));
     }
-    is_alone = is_alone && state != SCRIPT_OVER;
+    is_alone = is_alone && state != SCRIPT_ABORTED;
     call->reply->size = 0;
     if (is_alone) {
         struct slice reply = script_reply(script);

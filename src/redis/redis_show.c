@@ -20,7 +20,7 @@ bool redis_show(struct slice body, const struct redis_edit *edit, struct buffer 
     struct writer out = writer_over(text, sizeof text);
 
     if (body.size == 0 || body.data[0] >= REDIS_STRING || !SHOWS[body.data[0]].words[0] ||
-        redis_is_paged(body))
+        redis_has_chunks(body))
         return false;
     value.type = (enum redis_type)body.data[0];
     while (call.count < 5 && SHOWS[value.type].words[call.count]) {

@@ -5,12 +5,12 @@
 static struct redis_edit type_edit(const struct value_call *call)
 {
     return (struct redis_edit){.steps = call->steps,
-                               .pages = call->chunks,
+                               .chunks = call->chunks,
                                .wall_ms = call->wall_ms,
                                .clock = call->clock,
-                               .ends = call->default_expiry,
+                               .default_expiry = call->default_expiry,
                                .seed = call->seed,
-                               .room = call->alloc,
+                               .alloc = call->alloc,
                                .context = call->context};
 }
 
@@ -20,7 +20,7 @@ static enum status type_apply(struct crdt_object *object, const struct dot *dot,
     struct redis_edit edit = type_edit(call);
 
     if (!*call->cache)
-        *call->cache = script_texts_new(RESP_SCRIPT_TEXTS);
+        *call->cache = script_code_cache_new(RESP_SCRIPT_TEXTS);
     edit.texts = *call->cache;
     return redis_edit(object, dot, &edit, answers);
 }
@@ -30,7 +30,7 @@ static enum status type_inline_chunks(const struct value_call *call, struct slic
 {
     struct redis_edit edit = type_edit(call);
 
-    return redis_whole(&edit, body, size_max);
+    return redis_inline_chunks(&edit, body, size_max);
 }
 
 /* DRAFTED is like DUMP, but refuses values that have chunks or exceed VALUE_COPY_MAX. */
@@ -88,16 +88,16 @@ static bool type_import(struct crdt_object *object, const struct dot *dot,
 
 static void type_free_cache(void *cache)
 {
-    script_texts_delete(cache);
+    script_code_cache_delete(cache);
 }
 
 const struct value_ops redis_value_type = {.kind = CRDT_REDIS,
-                                           .is_valid = redis_steps_are_sound,
+                                           .is_valid = redis_steps_are_valid,
                                            .is_read_only = redis_steps_only_read,
                                            .apply = type_apply,
                                            .weight = redis_weight,
-                                           .has_chunks = redis_is_paged,
-                                           .list_chunks = redis_pages_of,
+                                           .has_chunks = redis_has_chunks,
+                                           .list_chunks = redis_list_chunks,
                                            .inline_chunks = type_inline_chunks,
                                            .put_export = type_put_export,
                                            .import = type_import,

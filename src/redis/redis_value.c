@@ -12,7 +12,7 @@
 
 void *redis_room(const struct redis_call *call, size_t size)
 {
-    return call->edit->room(call->edit->context, size);
+    return call->edit->alloc(call->edit->context, size);
 }
 
 void redis_put(struct redis_call *call, enum redis_type type, struct slice body)
@@ -21,7 +21,7 @@ void redis_put(struct redis_call *call, enum redis_type type, struct slice body)
 
     if (value->type == REDIS_NONE) {
         value->meta = SLICE_NONE;
-        value->expires = call->edit->ends;
+        value->expires = call->edit->default_expiry;
     }
     value->type = type;
     value->body = body;
@@ -83,7 +83,7 @@ static bool value_read(const struct redis_call *call, enum redis_type type, stru
         is_good = read_u8(&in) == type;
     for (uint32_t i = 0; i < parts->count && body.size > 0; i++)
         seqs[i] = read_slice(&in, read_u32(&in));
-    if (reader_left(&in) > 0 && call->edit->pages)
+    if (reader_left(&in) > 0 && call->edit->chunks)
         redis_shelf_read(call, &in, &shelf);
     for (uint32_t i = 0; i < parts->count && is_good; i++)
         is_good = redis_seq_open(&parts->seqs[i], call, seqs[i], &shelf);
@@ -96,7 +96,7 @@ bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct 
 
     if (type == REDIS_STRING)
         return true;
-    if (body.size == 0 || redis_is_paged(body) || !value_read(call, type, body, &parts))
+    if (body.size == 0 || redis_has_chunks(body) || !value_read(call, type, body, &parts))
         return false;
     for (uint32_t i = 0; i < parts.count; i++)
         if (!redis_seq_is_sound(&parts.seqs[i]))
@@ -170,18 +170,18 @@ void redis_shut(struct redis_call *call)
 
 void redis_page(struct redis_call *call)
 {
-    const struct redis_pages *pages = call->edit->pages;
+    const struct chunk_store *pages = call->edit->chunks;
     struct redis_value *value = call->value;
     struct redis_parts parts;
 
     if (pages && value->is_changed && VALUE_SEQS[value->type] > 0 &&
-        (value->body.size == 0 || value->body.size > pages->inside_max) &&
+        (value->body.size == 0 || value->body.size > pages->inline_max) &&
         redis_open(call, value->type, &parts) && redis_pages_make(call, &parts))
         redis_close(call, &parts);
 }
 
-void redis_pages_of(struct slice body, void (*tell)(void *context, const uint8_t *name),
-                    void *context)
+void redis_list_chunks(struct slice body, void (*tell)(void *context, const uint8_t *name),
+                       void *context)
 {
     struct reader in = reader_over(body);
     uint8_t type = read_u8(&in);
@@ -189,7 +189,7 @@ void redis_pages_of(struct slice body, void (*tell)(void *context, const uint8_t
     for (uint32_t i = 0; type < REDIS_TYPES && i < VALUE_SEQS[type]; i++)
         (void)read_slice(&in, read_u32(&in));
     while (type < REDIS_TYPES && reader_left(&in) > 0) {
-        struct slice name = read_slice(&in, REDIS_PAGE_NAME);
+        struct slice name = read_slice(&in, CHUNK_NAME_SIZE);
 
         (void)read_u32(&in);
         if (!in.is_bad)
@@ -222,21 +222,21 @@ static void value_has_page(void *context, const uint8_t *name)
     *(bool *)context = true;
 }
 
-bool redis_is_paged(struct slice body)
+bool redis_has_chunks(struct slice body)
 {
     bool has_page = false;
 
-    redis_pages_of(body, value_has_page, &has_page);
+    redis_list_chunks(body, value_has_page, &has_page);
     return has_page;
 }
 
-enum status redis_whole(const struct redis_edit *edit, struct slice *body, size_t most)
+enum status redis_inline_chunks(const struct redis_edit *edit, struct slice *body, size_t most)
 {
     const struct redis_call call = {.edit = edit};
     struct redis_parts parts;
     size_t size = 0;
 
-    if (!redis_is_paged(*body))
+    if (!redis_has_chunks(*body))
         return STATUS_OK;
     if (body->data[0] >= REDIS_STRING ||
         !value_read(&call, (enum redis_type)body->data[0], *body, &parts))
@@ -248,7 +248,7 @@ enum status redis_whole(const struct redis_edit *edit, struct slice *body, size_
         return STATUS_TOO_LARGE;
     for (uint32_t i = 0; i < parts.count; i++)
         redis_seq_whole(&parts.seqs[i]);
-    if (edit->pages->is_missing)
+    if (edit->chunks->is_missing)
         return STATUS_COLD;
     *body = value_write(&call, &parts);
     return STATUS_OK;

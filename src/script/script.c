@@ -2,7 +2,7 @@
  * caller goes on with other things meanwhile (docs/internals/scripts.md#separate-stacks).
  *
  *   script_new   -> script_life: environment, text ... script_wait
- *   script_go    ->              the script runs   ... script_wait: a command, or the end
+ *   script_resume    ->              the script runs   ... script_wait: a command, or the end
  *
  * What is beyond a bound is left where it stands and never entered again. */
 #include "script_room.h"
@@ -34,7 +34,7 @@ _Noreturn void script_stop(struct script *script, uint64_t bound, const char *un
 
     script->reply = slice_of(script->last, (size_t)size);
     for (;;)
-        script_wait(script, SCRIPT_OVER);
+        script_wait(script, SCRIPT_ABORTED);
 }
 
 /* Adds its newest work to that of all scripts in this loop iteration. */
@@ -109,7 +109,7 @@ void script_live(struct script *script)
     script->work_resumed = script->work;
     if (!is_sound)
         script->reply = slice_of(script->said.data, script->said.size);
-    script_wait(script, SCRIPT_CALLS);
+    script_wait(script, SCRIPT_CALLING);
     if (is_sound)
         life_run(script);
     script->reply = slice_of(script->said.data, script->said.size);
@@ -117,11 +117,11 @@ void script_live(struct script *script)
         script_wait(script, SCRIPT_DONE);
 }
 
-struct script *script_new(const struct script_input *input, const struct script_bounds *bounds)
+struct script *script_new(const struct script_input *input, const struct script_limits *bounds)
 {
     struct script *script = calloc(1, sizeof *script);
 
-    if (!script || !script_ready_take(script, script_texts_ready(input->texts))) {
+    if (!script || !script_ready_take(script, script_code_cache_ready(input->code_cache))) {
         free(script);
         return NULL;
     }
@@ -140,7 +140,7 @@ struct script *script_new(const struct script_input *input, const struct script_
     script->random = input->seed;
     script->is_read_only = input->is_read_only;
     script->is_resp3 = input->is_resp3;
-    script->is_ours = input->is_ours;
+    script->is_ours = input->is_builtin;
     script_stack_enter(&script->stack);
     return script;
 }
@@ -157,11 +157,11 @@ static void life_take_reply(struct script *script, struct slice reply)
         script->heard.data = memcpy(script->heard_copy, reply.data, reply.size);
 }
 
-enum script_state script_go(struct script *script, struct slice reply)
+enum script_state script_resume(struct script *script, struct slice reply)
 {
-    if (script->state == SCRIPT_CALLS)
+    if (script->state == SCRIPT_CALLING)
         life_take_reply(script, reply);
-    if (script->state == SCRIPT_CALLS || script->state == SCRIPT_PAUSED) {
+    if (script->state == SCRIPT_CALLING || script->state == SCRIPT_PAUSED) {
         script_stack_enter(&script->stack);
         life_share(script);
     }
@@ -194,9 +194,9 @@ struct slice script_reply(const struct script *script)
     return script->reply;
 }
 
-bool script_is_over(const struct script *script)
+bool script_is_aborted(const struct script *script)
 {
-    return script->state == SCRIPT_OVER;
+    return script->state == SCRIPT_ABORTED;
 }
 
 size_t script_size(const struct script *script)

@@ -79,7 +79,7 @@ bool script_compile(struct script *script)
 {
     struct slice text = script->input->text;
     uint8_t sha[SHA1_SIZE];
-    bool is_loaded = script_texts_load(script, sha);
+    bool is_loaded = script_code_cache_load(script, sha);
 
     if (!is_loaded)
         hash_sha1(text, sha);
@@ -91,6 +91,6 @@ bool script_compile(struct script *script)
     if (!script_load(script->lua, text, "@user_script"))
         return first_fault(script, "ERR Error compiling script (new function): ",
                            slice_text(lua_tostring(script->lua, -1)));
-    script_texts_keep(script, sha);
+    script_code_cache_keep(script, sha);
     return true;
 }

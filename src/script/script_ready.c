@@ -21,7 +21,7 @@ struct ready_machine {
 
 struct script_ready {
     bool is_used; /* a script is in it */
-    bool is_kept; /* by a script_texts */
+    bool is_kept; /* by a script_code_cache */
     struct ready_machine machines[MACHINES];
     _Alignas(16) uint8_t region[SCRIPT_REGION_SIZE];
 };

@@ -91,7 +91,7 @@ static bool call_read(lua_State *lua, struct slice *words, int count)
     return true;
 }
 
-/* Asks the caller of script_go; false: an error was pushed instead. */
+/* Asks the caller of script_resume; false: an error was pushed instead. */
 static bool call_send(lua_State *lua)
 {
     struct script *script = script_of(lua);
@@ -111,7 +111,7 @@ static bool call_send(lua_State *lua)
     script->call = words;
     script->call_size = (uint32_t)count;
     script->is_call_ignored = vm_thread_of(lua)->frame->results == 0;
-    script_wait(script, SCRIPT_CALLS);
+    script_wait(script, SCRIPT_CALLING);
     lua_settop(lua, 0);
     return true;
 }

@@ -96,7 +96,7 @@ struct script {
 
 /* script_of returns the script whose machine this is. */
 struct script *script_of(lua_State *lua);
-/* script_wait gives the word to the caller of script_go; it returns when that calls again. */
+/* script_wait gives the word to the caller of script_resume; it returns when that calls again. */
 void script_wait(struct script *script, enum script_state state);
 /* script_stop ends the script for good, where it stands: it was beyond `bound`, so many of `unit`.
  */
@@ -212,14 +212,14 @@ bool script_compile(struct script *script);
 
 /* --- script_texts.c */
 
-/* script_texts_ready returns where they keep a machine; NULL: there are none. */
-struct script_ready **script_texts_ready(struct script_texts *texts);
+/* script_code_cache_ready returns where they keep a machine; NULL: there are none. */
+struct script_ready **script_code_cache_ready(struct script_code_cache *texts);
 
-/* script_texts_load pushes the function of a text that was compiled before, and sets its SHA-1.
- * False: it was not. */
-bool script_texts_load(struct script *script, uint8_t sha[SHA1_SIZE]);
-/* script_texts_keep remembers the function at the top. */
-void script_texts_keep(struct script *script, const uint8_t sha[SHA1_SIZE]);
+/* script_code_cache_load pushes the function of a text that was compiled before, and sets its
+ * SHA-1. False: it was not. */
+bool script_code_cache_load(struct script *script, uint8_t sha[SHA1_SIZE]);
+/* script_code_cache_keep remembers the function at the top. */
+void script_code_cache_keep(struct script *script, const uint8_t sha[SHA1_SIZE]);
 
 /* --- script_redis.c */
 

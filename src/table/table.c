@@ -120,11 +120,11 @@ bool table_read(struct slice value, struct table *table)
     uint16_t count;
 
     table->entry_count = table->lease_count = table->event_count = 0;
-    table->floor = table->latest = table->size = 0;
+    table->compacted = table->latest = table->size = 0;
     if (value.size == 0)
         return true;
     in.is_bad = read_u8(&in) != TABLE_FORMAT;
-    table->floor = read_u64(&in);
+    table->compacted = read_u64(&in);
     count = read_u16(&in);
     in.is_bad |= count > TABLE_LEASES_MAX;
     for (uint16_t i = 0; i < count && !in.is_bad; i++) {
@@ -142,7 +142,7 @@ bool table_read(struct slice value, struct table *table)
     return reader_is_done(&in);
 }
 
-size_t table_weight(struct slice value)
+size_t table_data_size(struct slice value)
 {
     struct reader in = reader_over(value);
 
@@ -156,7 +156,7 @@ size_t table_weight(struct slice value)
 bool table_is_lock(struct slice value)
 {
     struct reader in = reader_over(value);
-    uint8_t name[TABLE_MADE_SIZE];
+    uint8_t name[TABLE_SEQUENTIAL_SIZE];
     struct table_entry first;
 
     (void)read_slice(&in, 1 + sizeof(uint64_t));
@@ -165,7 +165,7 @@ bool table_is_lock(struct slice value)
         return false;
     first = table_entry_read(&in);
     return !in.is_bad && first.lease == first.created &&
-           slice_equal(first.name, table_made_name(first.created, name));
+           slice_equal(first.name, table_sequential_name(first.created, name));
 }
 
 /* Forgets the oldest events, so that the others are within the bounds. */
@@ -185,12 +185,12 @@ static void write_trim(struct table *table)
     }
     if (keep == count)
         return;
-    table->floor = table->events[count - keep - 1].revision;
+    table->compacted = table->events[count - keep - 1].revision;
     memmove(table->events, table->events + count - keep, keep * sizeof(*table->events));
     table->event_count = keep;
 }
 
-size_t table_room(struct table *table)
+size_t table_encoded_max(struct table *table)
 {
     size_t size = TABLE_FIXED + table->lease_count * TABLE_LEASE_SIZE +
                   table->entry_count * TABLE_ENTRY_SIZE + table->size;
@@ -206,7 +206,7 @@ void table_write(struct table *table, struct writer *out)
 {
     write_trim(table);
     write_u8(out, TABLE_FORMAT);
-    write_u64(out, table->floor);
+    write_u64(out, table->compacted);
     write_u16(out, (uint16_t)table->lease_count);
     for (uint32_t i = 0; i < table->lease_count; i++) {
         write_u64(out, table->leases[i].id);

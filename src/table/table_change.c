@@ -18,12 +18,12 @@ struct change {
     struct writer *reply;
     uint64_t revision;
     bool is_changed;
-    enum table_end refusal; /* THEN: there is none */
+    enum table_outcome refusal; /* THEN: there is none */
 };
 
 /* --- tests */
 
-static bool test_number(uint64_t there, const struct table_test *test)
+static bool test_number(uint64_t there, const struct table_condition *test)
 {
     switch (test->relation) {
     case TABLE_EQUAL:
@@ -38,9 +38,9 @@ static bool test_number(uint64_t there, const struct table_test *test)
     ensure_unreachable();
 }
 
-static bool test_entry(const struct table_entry *entry, const struct table_test *test)
+static bool test_entry(const struct table_entry *entry, const struct table_condition *test)
 {
-    struct table_test compared = {.relation = test->relation, .number = 1};
+    struct table_condition compared = {.relation = test->relation, .number = 1};
     int order;
 
     switch (test->field) {
@@ -59,7 +59,7 @@ static bool test_entry(const struct table_entry *entry, const struct table_test 
     ensure_unreachable();
 }
 
-static bool test_holds(const struct table *table, const struct table_test *test)
+static bool test_holds(const struct table *table, const struct table_condition *test)
 {
     static const struct table_entry NONE;
     bool is_there;
@@ -75,7 +75,7 @@ static bool test_holds(const struct table *table, const struct table_test *test)
 
 static void tell_result(struct change *change, const struct table_result *result)
 {
-    write_u8(change->reply, (uint8_t)result->verb);
+    write_u8(change->reply, (uint8_t)result->kind);
     write_u8(change->reply, result->is_missing);
     write_u32(change->reply, result->ttl_ms);
     write_u64(change->reply, result->lease);
@@ -104,10 +104,10 @@ static void act_remove(struct change *change, uint32_t at)
     memmove(entry, entry + 1, (--table->entry_count - at) * sizeof(*entry));
 }
 
-static void act_get(struct change *change, const struct table_act *act)
+static void act_get(struct change *change, const struct table_op *act)
 {
     const struct table *table = change->table;
-    struct table_result result = {.verb = TABLE_GET};
+    struct table_result result = {.kind = TABLE_GET};
     bool is_there;
     uint32_t first = table_find(table, act->range.from, &is_there), at = first;
 
@@ -126,7 +126,7 @@ static void act_get(struct change *change, const struct table_act *act)
     }
 }
 
-static void act_put(struct change *change, const struct table_act *act)
+static void act_put(struct change *change, const struct table_op *act)
 {
     struct table *table = change->table;
     struct table_entry new = {.name = act->range.from,
@@ -138,7 +138,7 @@ static void act_put(struct change *change, const struct table_act *act)
     bool is_there;
     uint32_t at = table_find(table, new.name, &is_there);
     struct table_entry *entry = &table->entries[at];
-    struct table_result result = {.verb = TABLE_PUT, .total = is_there};
+    struct table_result result = {.kind = TABLE_PUT, .total = is_there};
 
     result.count = is_there && (act->flags & TABLE_OLD);
     tell_result(change, &result);
@@ -162,10 +162,10 @@ static void act_put(struct change *change, const struct table_act *act)
     act_note(change, entry, false);
 }
 
-static void act_delete(struct change *change, const struct table_act *act)
+static void act_delete(struct change *change, const struct table_op *act)
 {
     struct table *table = change->table;
-    struct table_result result = {.verb = TABLE_DELETE};
+    struct table_result result = {.kind = TABLE_DELETE};
     bool is_there;
     uint32_t first = table_find(table, act->range.from, &is_there), end = first;
 
@@ -180,13 +180,13 @@ static void act_delete(struct change *change, const struct table_act *act)
         act_remove(change, first);
 }
 
-static void act_lease(struct change *change, const struct table_act *act)
+static void act_lease(struct change *change, const struct table_op *act)
 {
     struct table *table = change->table;
     struct table_lease *lease = table_lease_find(table, act->lease);
-    struct table_result result = {.verb = act->verb, .lease = act->lease};
+    struct table_result result = {.kind = act->kind, .lease = act->lease};
 
-    if (!lease && act->verb == TABLE_GRANT) {
+    if (!lease && act->kind == TABLE_GRANT) {
         lease = &table->leases[table->lease_count];
         *lease = (struct table_lease){.id = act->lease};
         if (table->lease_count++ == TABLE_LEASES_MAX)
@@ -194,7 +194,7 @@ static void act_lease(struct change *change, const struct table_act *act)
     }
     if (lease) {
         lease->renewed = change->revision;
-        lease->ttl_ms = act->verb == TABLE_GRANT ? act->ttl_ms : lease->ttl_ms;
+        lease->ttl_ms = act->kind == TABLE_GRANT ? act->ttl_ms : lease->ttl_ms;
         result.ttl_ms = lease->ttl_ms;
         change->is_changed = true;
     }
@@ -202,13 +202,13 @@ static void act_lease(struct change *change, const struct table_act *act)
     tell_result(change, &result);
 }
 
-static void act_revoke(struct change *change, const struct table_act *act)
+static void act_revoke(struct change *change, const struct table_op *act)
 {
     struct table *table = change->table;
     struct table_lease *lease = table_lease_find(table, act->lease);
-    struct table_result result = {.verb = TABLE_REVOKE, .lease = act->lease};
+    struct table_result result = {.kind = TABLE_REVOKE, .lease = act->lease};
 
-    result.is_missing = !lease || (act->number != 0 && lease->renewed != act->number);
+    result.is_missing = !lease || (act->renewed != 0 && lease->renewed != act->renewed);
     tell_result(change, &result);
     if (result.is_missing)
         return;
@@ -219,10 +219,10 @@ static void act_revoke(struct change *change, const struct table_act *act)
             act_remove(change, i);
 }
 
-static void act_remaining(struct change *change, const struct table_act *act)
+static void act_remaining(struct change *change, const struct table_op *act)
 {
     const struct table_lease *lease = table_lease_find(change->table, act->lease);
-    struct table_result result = {.verb = act->verb, .lease = act->lease, .is_missing = !lease};
+    struct table_result result = {.kind = act->kind, .lease = act->lease, .is_missing = !lease};
 
     if (lease && lease->elapsed_ms < lease->ttl_ms)
         result.ttl_ms = lease->ttl_ms - lease->elapsed_ms;
@@ -230,14 +230,14 @@ static void act_remaining(struct change *change, const struct table_act *act)
 }
 
 /* Names what an act is about after the revision. */
-static void act_make(const struct change *change, struct table_act *act)
+static void act_make(const struct change *change, struct table_op *act)
 {
     act->lease = change->revision;
-    if (act->verb == TABLE_PUT && act->range.from.size == 0)
-        act->range.from = table_made_name(change->revision, change->table->made);
+    if (act->kind == TABLE_PUT && act->range.from.size == 0)
+        act->range.from = table_sequential_name(change->revision, change->table->sequential_name);
 }
 
-static void (*const ACTS[])(struct change *, const struct table_act *) = {
+static void (*const ACTS[])(struct change *, const struct table_op *) = {
     [TABLE_GET] = act_get,
     [TABLE_PUT] = act_put,
     [TABLE_DELETE] = act_delete,
@@ -249,14 +249,15 @@ static void (*const ACTS[])(struct change *, const struct table_act *) = {
 
 /* --- a request */
 
-static void reply_begin(struct writer *reply, enum table_end end, bool is_then, uint64_t revision)
+static void reply_begin(struct writer *reply, enum table_outcome end, bool is_then,
+                        uint64_t revision)
 {
     write_u8(reply, (uint8_t)end);
     write_u8(reply, is_then);
     write_u64(reply, revision);
 }
 
-static void reply_refuse(struct writer *reply, size_t start, enum table_end why)
+static void reply_refuse(struct writer *reply, size_t start, enum table_outcome why)
 {
     reply->size = start;
     reply->is_full = false;
@@ -264,9 +265,9 @@ static void reply_refuse(struct writer *reply, size_t start, enum table_end why)
     write_u16(reply, 0);
 }
 
-size_t table_reply_room(const struct table *table, struct slice request)
+size_t table_reply_max(const struct table *table, struct slice request)
 {
-    size_t room = REPLY_FIXED + TABLE_ACTS_MAX * RESULT_FIXED +
+    size_t room = REPLY_FIXED + TABLE_OPS_MAX * RESULT_FIXED +
                   4 * (table->size + request.size + table->entry_count * TABLE_ENTRY_SIZE) + 4096;
 
     return room < TABLE_REPLY_MAX ? room : TABLE_REPLY_MAX;
@@ -276,7 +277,7 @@ size_t table_reply_room(const struct table *table, struct slice request)
 static void change_skip(struct reader *in)
 {
     for (uint16_t left = read_u16(in); left > 0 && !in->is_bad; left--)
-        (void)table_act_read(in);
+        (void)table_op_read(in);
 }
 
 bool table_change(struct table *table, struct slice request, uint64_t revision,
@@ -290,9 +291,9 @@ bool table_change(struct table *table, struct slice request, uint64_t revision,
     bool is_then = true;
     uint16_t count;
 
-    ensure(table_request_is_sound(request));
+    ensure(table_request_is_valid(request));
     for (uint16_t left = read_u16(&in); left > 0; left--) {
-        struct table_test test = table_test_read(&in);
+        struct table_condition test = table_condition_read(&in);
 
         is_then = is_then && test_holds(table, &test);
     }
@@ -302,11 +303,11 @@ bool table_change(struct table *table, struct slice request, uint64_t revision,
     reply_begin(reply, is_then ? TABLE_THEN : TABLE_ELSE, is_then, revision);
     write_u16(reply, count);
     for (; count > 0 && change.refusal == TABLE_THEN; count--) {
-        struct table_act act = table_act_read(&in);
+        struct table_op act = table_op_read(&in);
 
-        if (act.flags & TABLE_MADE)
+        if (act.flags & TABLE_SEQUENTIAL)
             act_make(&change, &act);
-        ACTS[act.verb](&change, &act);
+        ACTS[act.kind](&change, &act);
     }
     if (reply->is_full && change.refusal == TABLE_THEN)
         change.refusal = TABLE_FULL;
@@ -319,7 +320,7 @@ bool table_change(struct table *table, struct slice request, uint64_t revision,
     return change.is_changed;
 }
 
-void table_reply_again(uint64_t revision, bool is_then, struct writer *reply)
+void table_reply_repeated(uint64_t revision, bool is_then, struct writer *reply)
 {
     reply_begin(reply, TABLE_REPEATED, is_then, revision);
     write_u16(reply, 0);
@@ -332,18 +333,18 @@ bool table_reply_open(struct slice bytes, struct table_reply *reply)
     struct reader *in = &reply->in;
 
     *in = reader_over(bytes);
-    reply->end = (enum table_end)read_u8(in);
+    reply->outcome = (enum table_outcome)read_u8(in);
     reply->is_then = read_u8(in);
     reply->revision = read_u64(in);
     reply->count = read_u16(in);
-    return !in->is_bad && reply->end <= TABLE_REPEATED;
+    return !in->is_bad && reply->outcome <= TABLE_REPEATED;
 }
 
 bool table_reply_result(struct table_reply *reply, struct table_result *result)
 {
     struct reader *in = &reply->in;
 
-    *result = (struct table_result){.verb = (enum table_verb)read_u8(in)};
+    *result = (struct table_result){.kind = (enum table_op_kind)read_u8(in)};
     result->is_missing = read_u8(in);
     result->ttl_ms = read_u32(in);
     result->lease = read_u64(in);

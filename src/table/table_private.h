@@ -10,7 +10,7 @@ void table_entry_write(const struct table_entry *entry, struct writer *out);
 struct table_entry table_entry_read(struct reader *in);
 
 /* table_request.c: reading a request. */
-struct table_test table_test_read(struct reader *in);
-struct table_act table_act_read(struct reader *in);
+struct table_condition table_condition_read(struct reader *in);
+struct table_op table_op_read(struct reader *in);
 
 #endif

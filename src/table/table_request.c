@@ -57,14 +57,14 @@ static struct slice range_read(struct reader *in, struct table_range *range)
 
 /* --- writing */
 
-static void ask_part(struct table_ask *ask)
+static void ask_part(struct table_builder *ask)
 {
     ask->count_at = ask->out.size;
     ask->count = 0;
     write_u16(&ask->out, 0);
 }
 
-static void ask_count(struct table_ask *ask)
+static void ask_count(struct table_builder *ask)
 {
     struct writer count = writer_over(ask->out.data + ask->count_at, 2);
 
@@ -73,13 +73,13 @@ static void ask_count(struct table_ask *ask)
         write_u16(&count, ask->count);
 }
 
-void table_ask_begin(struct table_ask *ask, void *room, size_t size)
+void table_build_begin(struct table_builder *ask, void *room, size_t size)
 {
     ask->out = writer_over(room, size);
     ask_part(ask);
 }
 
-void table_ask_test(struct table_ask *ask, const struct table_test *test)
+void table_build_if(struct table_builder *ask, const struct table_condition *test)
 {
     write_u8(&ask->out, (uint8_t)test->field);
     write_u8(&ask->out, (uint8_t)test->relation);
@@ -88,38 +88,38 @@ void table_ask_test(struct table_ask *ask, const struct table_test *test)
     ask_count(ask);
 }
 
-void table_ask_then(struct table_ask *ask)
+void table_build_then(struct table_builder *ask)
 {
     ask_part(ask);
 }
 
-void table_ask_else(struct table_ask *ask)
+void table_build_else(struct table_builder *ask)
 {
     ask_part(ask);
 }
 
-void table_ask_act(struct table_ask *ask, const struct table_act *act)
+void table_build_op(struct table_builder *ask, const struct table_op *act)
 {
-    write_u8(&ask->out, (uint8_t)act->verb);
+    write_u8(&ask->out, (uint8_t)act->kind);
     write_u8(&ask->out, act->flags);
     write_u32(&ask->out, act->limit);
     write_u32(&ask->out, act->ttl_ms);
     write_u64(&ask->out, act->lease);
-    write_u64(&ask->out, act->number);
+    write_u64(&ask->out, act->renewed);
     range_write(&act->range, act->value, &ask->out);
     ask_count(ask);
 }
 
-struct slice table_ask_end(struct table_ask *ask)
+struct slice table_build_end(struct table_builder *ask)
 {
     return writer_done(&ask->out);
 }
 
 /* --- reading */
 
-struct table_test table_test_read(struct reader *in)
+struct table_condition table_condition_read(struct reader *in)
 {
-    struct table_test test = {.field = (enum table_field)read_u8(in)};
+    struct table_condition test = {.field = (enum table_field)read_u8(in)};
 
     test.relation = (enum table_relation)read_u8(in);
     test.number = read_u64(in);
@@ -129,50 +129,50 @@ struct table_test table_test_read(struct reader *in)
 }
 
 /* Tells whether it says neither which entry nor which lease it is about. */
-static bool act_lacks_name(const struct table_act *act)
+static bool act_lacks_name(const struct table_op *act)
 {
-    return (act->verb == TABLE_PUT && act->range.from.size == 0) ||
-           (act->verb == TABLE_GRANT && act->lease == 0);
+    return (act->kind == TABLE_PUT && act->range.from.size == 0) ||
+           (act->kind == TABLE_GRANT && act->lease == 0);
 }
 
-struct table_act table_act_read(struct reader *in)
+struct table_op table_op_read(struct reader *in)
 {
-    struct table_act act = {.verb = (enum table_verb)read_u8(in)};
+    struct table_op act = {.kind = (enum table_op_kind)read_u8(in)};
 
     act.flags = read_u8(in);
     act.limit = read_u32(in);
     act.ttl_ms = read_u32(in);
     act.lease = read_u64(in);
-    act.number = read_u64(in);
+    act.renewed = read_u64(in);
     act.value = range_read(in, &act.range);
-    in->is_bad |= act.verb > TABLE_REMAINING ||
-                  (act.flags & TABLE_MADE ? act.verb != TABLE_PUT && act.verb != TABLE_GRANT
-                                          : act_lacks_name(&act));
+    in->is_bad |= act.kind > TABLE_REMAINING ||
+                  (act.flags & TABLE_SEQUENTIAL ? act.kind != TABLE_PUT && act.kind != TABLE_GRANT
+                                                : act_lacks_name(&act));
     in->is_bad |=
-        act.verb == TABLE_GRANT && (act.ttl_ms < TABLE_TTL_MIN_MS || act.ttl_ms > TABLE_TTL_MAX_MS);
+        act.kind == TABLE_GRANT && (act.ttl_ms < TABLE_TTL_MIN_MS || act.ttl_ms > TABLE_TTL_MAX_MS);
     return act;
 }
 
-struct slice table_made_name(uint64_t revision, uint8_t *into)
+struct slice table_sequential_name(uint64_t revision, uint8_t *into)
 {
-    for (unsigned i = TABLE_MADE_SIZE; i-- > 0; revision >>= 4)
+    for (unsigned i = TABLE_SEQUENTIAL_SIZE; i-- > 0; revision >>= 4)
         into[i] = (uint8_t) "0123456789abcdef"[revision & 15];
-    return slice_of(into, TABLE_MADE_SIZE);
+    return slice_of(into, TABLE_SEQUENTIAL_SIZE);
 }
 
-bool table_request_is_sound(struct slice request)
+bool table_request_is_valid(struct slice request)
 {
     struct reader in = reader_over(request);
     uint16_t count = read_u16(&in);
 
-    in.is_bad |= count > TABLE_ACTS_MAX;
+    in.is_bad |= count > TABLE_OPS_MAX;
     for (uint16_t i = 0; i < count && !in.is_bad; i++)
-        (void)table_test_read(&in);
+        (void)table_condition_read(&in);
     for (unsigned part = 0; part < 2; part++) {
         count = read_u16(&in);
-        in.is_bad |= count > TABLE_ACTS_MAX;
+        in.is_bad |= count > TABLE_OPS_MAX;
         for (uint16_t i = 0; i < count && !in.is_bad; i++)
-            (void)table_act_read(&in);
+            (void)table_op_read(&in);
     }
     return reader_is_done(&in);
 }
@@ -181,21 +181,21 @@ struct slice table_request_part(struct slice request, enum table_part part, stru
 {
     struct reader in = reader_over(request);
 
-    for (enum table_part at = TABLE_TESTS; at <= TABLE_ELSE_ACTS; at++) {
+    for (enum table_part at = TABLE_CONDITIONS; at <= TABLE_ELSE_OPS; at++) {
         size_t from = in.at;
 
         for (uint16_t count = read_u16(&in); count > 0; count--)
-            if (at == TABLE_TESTS)
-                (void)table_test_read(&in);
+            if (at == TABLE_CONDITIONS)
+                (void)table_condition_read(&in);
             else
-                (void)table_act_read(&in);
-        if (at == TABLE_TESTS && part != TABLE_TESTS)
+                (void)table_op_read(&in);
+        if (at == TABLE_CONDITIONS && part != TABLE_CONDITIONS)
             write_u16(out, 0);
         if (at == part)
             write_bytes(out, request.data + from, in.at - from);
     }
     write_u16(out, 0);
-    if (part == TABLE_TESTS)
+    if (part == TABLE_CONDITIONS)
         write_u16(out, 0);
     return writer_done(out);
 }

@@ -29,13 +29,13 @@ static inline struct slice table_core_change(struct table_core *core, struct sli
     struct writer out = writer_over(core->value, sizeof core->value);
 
     memcpy(before, core->value, core->size);
-    assert_true(table_request_is_sound(request));
+    assert_true(table_request_is_valid(request));
     assert_true(table_read(slice_of(before, core->size), &table));
     table.latest = core->latest;
     core->changes++;
     if (table_change(&table, request, ++core->revision, &reply)) {
         core->latest = core->revision;
-        assert_in_range(table_room(&table), 1, sizeof core->value);
+        assert_in_range(table_encoded_max(&table), 1, sizeof core->value);
         table_write(&table, &out);
         core->size = table_core_is_over(&table) ? 0 : out.size;
     }

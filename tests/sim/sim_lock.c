@@ -69,25 +69,25 @@ void sim_lock_close(struct sim *sim)
 
 static struct slice lock_request(const struct lock_client *client, uint8_t *room, size_t size)
 {
-    static const struct table_act PLACE[] = {
-        {.verb = TABLE_GRANT, .flags = TABLE_MADE, .ttl_ms = TTL_MS},
-        {.verb = TABLE_PUT, .flags = TABLE_MADE},
+    static const struct table_op PLACE[] = {
+        {.kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = TTL_MS},
+        {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL},
     };
-    struct table_act act = {.verb = client->asks == ASKS_RELEASE ? TABLE_REVOKE : TABLE_RENEW,
-                            .lease = client->token};
-    struct table_act all = {.verb = TABLE_GET, .range = {SLICE_NONE, slice_of("", 1)}};
-    struct table_ask ask;
+    struct table_op act = {.kind = client->asks == ASKS_RELEASE ? TABLE_REVOKE : TABLE_RENEW,
+                           .lease = client->token};
+    struct table_op all = {.kind = TABLE_GET, .range = {SLICE_NONE, slice_of("", 1)}};
+    struct table_builder ask;
 
-    table_ask_begin(&ask, room, size);
-    table_ask_then(&ask);
+    table_build_begin(&ask, room, size);
+    table_build_then(&ask);
     for (unsigned i = 0; client->asks == ASKS_PLACE && i < 2; i++)
-        table_ask_act(&ask, &PLACE[i]);
+        table_build_op(&ask, &PLACE[i]);
     if (client->asks != ASKS_PLACE)
-        table_ask_act(&ask, &act);
-    table_ask_act(&ask, &all);
-    table_ask_else(&ask);
+        table_build_op(&ask, &act);
+    table_build_op(&ask, &all);
+    table_build_else(&ask);
     ensure(!ask.out.is_full);
-    return table_ask_end(&ask);
+    return table_build_end(&ask);
 }
 
 static void lock_ask(struct sim *sim, struct lock_client *client, struct sim_node *peer)
@@ -220,7 +220,7 @@ static void lock_answered(struct sim *sim, struct lock_client *client, const str
         client->until = client->sent + INSTANT_MS(TTL_MS);
         lock->tokens[lock->count++] = reply.revision;
     }
-    if (reply.end == TABLE_THEN)
+    if (reply.outcome == TABLE_THEN)
         lock_place(sim, client, &reply);
 }
 
@@ -236,7 +236,7 @@ static void lock_follow(struct sim *sim, const struct result *result)
     for (uint32_t i = 0; i < table.event_count; i++)
         for (uint32_t k = 0; k < lock->count; k++)
             lock->are_seen[k] |= lock->tokens[k] == table.events[i].revision;
-    for (uint32_t k = 0; k < lock->count && table.floor <= lock->followed; k++)
+    for (uint32_t k = 0; k < lock->count && table.compacted <= lock->followed; k++)
         if (lock->tokens[k] > lock->followed && lock->tokens[k] <= result->revision &&
             !lock->are_seen[k])
             sim_fail(sim, "L9: nobody tells of %llx, all since %llx is known",

@@ -76,7 +76,7 @@ static void pages_script(const struct pages_client *client, struct op *op, struc
     struct writer steps = writer_over(room, sizeof(room));
     struct txn_part part = {.ns = op->ns, .key = op->key, .type = UPDATE_EDIT};
 
-    if (client->script == SCRIPT_END)
+    if (client->script == SCRIPT_COMMIT)
         edit_put(&steps,
                  &(struct edit_step){.kind = EDIT_IF_REVISION, .number = (int64_t)client->turn});
     write_slice(&steps, op->kv.body);
@@ -158,7 +158,7 @@ void sim_pages_act(struct sim *sim, uint32_t index)
         return;
     pages_draw(pages, client);
     client->script =
-        index >= CLIENTS - SCRIPTERS && client->ask != ASK_ALL ? SCRIPT_FIRST : SCRIPT_NONE;
+        index >= CLIENTS - SCRIPTERS && client->ask != ASK_ALL ? SCRIPT_FIRST_QUERY : SCRIPT_NONE;
     client->tries = 0;
     pages_ask(sim, index, peer);
 }
@@ -257,12 +257,12 @@ static bool pages_ran(struct pages_client *client, struct result *result,
 
     if (result->status != STATUS_OK)
         return true;
-    if (client->script == SCRIPT_FIRST) {
+    if (client->script == SCRIPT_FIRST_QUERY) {
         client->told_size = result->values[0].body.size;
         ensure(client->told_size <= sizeof(client->told));
         memcpy(client->told, result->values[0].body.data, client->told_size);
         client->turn = result->revision;
-        client->script = SCRIPT_END;
+        client->script = SCRIPT_COMMIT;
         return false;
     }
     ensure(txn_reply_open(result->values[0].body, &told));
@@ -271,7 +271,7 @@ static bool pages_ran(struct pages_client *client, struct result *result,
     if (told.is_then)
         return true;
     *result = (struct result){.status = STATUS_CONFLICT, .outcome = OUTCOME_NOT_STORED};
-    client->script = SCRIPT_FIRST;
+    client->script = SCRIPT_FIRST_QUERY;
     return ++client->tries == TRIES;
 }
 

@@ -76,7 +76,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .clock_drift = sim->plan.skew ? 250 : 0,
                                    .sync_interval_ms = sim->plan.sync_ms ? sim->plan.sync_ms : 5000,
                                    .hedge_percent = 5,
-                                   .pages_inside = 6000,
+                                   .chunks_inline_max = 6000,
                                    .retry_percent = 20,
                                    .hints_count_max = sim->plan.hints,
                                    .hints_age_max_ms = 3u * 3600 * 1000,

@@ -82,7 +82,7 @@ static void script_put_part(struct writer *out, const struct script_client *clie
     edit_put(&steps, &(struct edit_step){.kind = EDIT_CLOCK, .number = 1});
     edit_put(&steps, &(struct edit_step){.kind = EDIT_CALL, .text = writer_done(&text)});
     if (!is_end)
-        edit_put(&steps, &(struct edit_step){.kind = EDIT_FORGET});
+        edit_put(&steps, &(struct edit_step){.kind = EDIT_ROLLBACK});
     own.key = slice_text(key);
     own.then = writer_done(&steps);
     txn_part_put(out, &own);
@@ -108,9 +108,9 @@ static void script_ask(struct sim *sim, uint32_t index)
                     .kv.is_multi_row = true,
                     .kv.returns_value = true,
                     .is_brief = true,
-                    .kv.txn.script = client->step == 0       ? SCRIPT_FIRST
-                                     : client->step == PARTS ? SCRIPT_END
-                                                             : SCRIPT_ASK,
+                    .kv.txn.script = client->step == 0       ? SCRIPT_FIRST_QUERY
+                                     : client->step == PARTS ? SCRIPT_COMMIT
+                                                             : SCRIPT_QUERY,
                     .ns = slice_text(SIM_STRONG_SPACE),
                     .timeout_ms = (client->is_last ? LAST_S : 1) * SIM_WRITE_US / 1000u,
                     .kv.body = writer_done(&out)};

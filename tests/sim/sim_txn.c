@@ -137,7 +137,7 @@ static void txn_transfer(struct sim *sim, uint32_t index, struct writer *out)
     txn_part(out, key, one, more);
 }
 
-static void txn_ask(struct sim *sim, uint32_t index, struct sim_node *peer)
+static void txn_issue(struct sim *sim, uint32_t index, struct sim_node *peer)
 {
     static const struct edit_step GET[] = {{.kind = EDIT_GET}, {0}};
     struct txn_client *client = &sim->txn->clients[index];
@@ -193,7 +193,7 @@ void sim_txn_act(struct sim *sim, uint32_t index)
     else
         txn_later(sim, index, prng_between(&sim->txn->rng, THINK_US / 2, THINK_US * 2));
     if (sim->are_clients_on && !sim->txn->clients[index].ticket && peer)
-        txn_ask(sim, index, peer);
+        txn_issue(sim, index, peer);
 }
 
 /* --- judging */
@@ -374,7 +374,7 @@ void sim_txn_final(struct sim *sim, void (*samples)(struct sim *sim, instant unt
         while (!sim->nodes[at].node)
             at = (at + 1) % sim->node_count;
         client->is_last = i != READER; /* who has made nothing has no count */
-        txn_ask(sim, i, &sim->nodes[at]);
+        txn_issue(sim, i, &sim->nodes[at]);
         for (unsigned s = 0; client->ticket && s <= LAST_S; s++)
             samples(sim, sim->now + INSTANT_S(1));
         if (client->ticket)

@@ -38,7 +38,7 @@ static void backup_take_page(void *context, const struct result *result)
         const struct result_item *item = &result->scan.items[i];
 
         ensure(crdt_object_decode(item->object, &object) == STATUS_OK);
-        if (!redis_page_of_row(item->key) || crdt_object_live_count(&object) > 0)
+        if (!chunk_name_of_row(item->key) || crdt_object_live_count(&object) > 0)
             backup_append(&backup->rows, &(struct row){item->ns, item->key, item->object});
     }
     backup->is_complete = !result->scan.is_truncated;
@@ -92,8 +92,8 @@ static void backup_find_chunk(void *context, const uint8_t *name)
     struct row row;
 
     while (row_read(&in, &row) == STATUS_OK)
-        if (redis_page_of_row(row.name) &&
-            memcmp(redis_page_of_row(row.name), name, REDIS_PAGE_NAME) == 0)
+        if (chunk_name_of_row(row.name) &&
+            memcmp(chunk_name_of_row(row.name), name, CHUNK_NAME_SIZE) == 0)
             return;
     chunks->is_missing = true;
 }
@@ -107,7 +107,7 @@ static bool backup_is_whole(const struct backup *backup, const struct row *row)
 
     ensure(crdt_object_decode(row->object, &object) == STATUS_OK);
     if (object.value_count == 1 && object.values[0].kind == CRDT_REDIS)
-        redis_pages_of(object.values[0].body, backup_find_chunk, &chunks);
+        redis_list_chunks(object.values[0].body, backup_find_chunk, &chunks);
     return !chunks.is_missing;
 }
 
@@ -129,10 +129,10 @@ static void backup_rename_chunks(struct backup *backup)
 
     while (row_read(&in, &row) == STATUS_OK) {
         ensure(crdt_object_decode(row.object, &object) == STATUS_OK);
-        if (redis_page_of_row(row.name))
-            backup_rename_chunk(backup, redis_page_of_row(row.name));
+        if (chunk_name_of_row(row.name))
+            backup_rename_chunk(backup, chunk_name_of_row(row.name));
         else if (object.value_count == 1 && object.values[0].kind == CRDT_REDIS)
-            redis_pages_of(object.values[0].body, backup_rename_chunk, backup);
+            redis_list_chunks(object.values[0].body, backup_rename_chunk, backup);
     }
 }
 
@@ -148,7 +148,7 @@ static bool backup_restore(struct sim *sim, const struct backup *backup, bool ar
     while (is_good && reader_left(&in) > 0) {
         batch.size = 0;
         for (uint32_t i = 0; i < BATCH_ROWS && row_read(&in, &row) == STATUS_OK; i++)
-            if (!redis_page_of_row(row.name) == !are_chunks && backup_is_whole(backup, &row))
+            if (!chunk_name_of_row(row.name) == !are_chunks && backup_is_whole(backup, &row))
                 backup_append(&batch, &row);
         if (batch.size > 0)
             is_good = backup_call(

@@ -238,7 +238,7 @@ static bool check_count_row(void *context, const struct store_row *row)
     ensure(store_key_split(row->key, &prefix, &ns, &name) == STATUS_OK &&
            store_record_open(STORE_OBJ, row->key, row->value, &body) == STATUS_OK &&
            crdt_object_decode(body, &object) == STATUS_OK);
-    is_chunk = redis_page_of_row(name);
+    is_chunk = chunk_name_of_row(name);
     name = store_name_key(name);
     if (rows->key.size > 0 && !slice_equal(name, rows->key))
         return true;

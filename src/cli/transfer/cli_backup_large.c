@@ -19,7 +19,7 @@ struct slice cli_large_body(struct slice bytes)
     static struct crdt_object object;
 
     return crdt_object_decode(bytes, &object) == STATUS_OK && object.value_count == 1 &&
-                   object.values[0].kind == CRDT_REDIS && redis_is_paged(object.values[0].body)
+                   object.values[0].kind == CRDT_REDIS && redis_has_chunks(object.values[0].body)
                ? object.values[0].body
                : SLICE_NONE;
 }
@@ -75,7 +75,7 @@ static void large_flush(struct cli_large *large)
 /* Passes a row on to the archive, but no page that was deleted. */
 static void large_put(struct cli_large *large, const struct row *row)
 {
-    const uint8_t *page = redis_page_of_row(row->name);
+    const uint8_t *page = chunk_name_of_row(row->name);
 
     if (page && !large_is_live(row->object))
         return;
@@ -83,7 +83,7 @@ static void large_put(struct cli_large *large, const struct row *row)
         large_flush(large);
     large_append(large, &large->rows, row);
     if (page && large->held.size > 0)
-        (void)json_object_setn_new_nocheck(large->pages, (const char *)page, REDIS_PAGE_NAME,
+        (void)json_object_setn_new_nocheck(large->pages, (const char *)page, CHUNK_NAME_SIZE,
                                            json_true());
 }
 
@@ -118,14 +118,14 @@ static bool large_read(struct cli_large *large, struct slice name, struct cli_re
 static void large_fetch(void *context, const uint8_t *name)
 {
     struct cli_large *large = context;
-    uint8_t room[REDIS_PAGE_ROW_MAX];
+    uint8_t room[CHUNK_ROW_MAX];
     struct cli_reply reply;
     struct row row;
 
     if (large->code != CLI_DONE ||
-        json_object_getn(large->pages, (const char *)name, REDIS_PAGE_NAME))
+        json_object_getn(large->pages, (const char *)name, CHUNK_NAME_SIZE))
         return;
-    if (large_read(large, redis_page_row(large_held(large).name, name, room), &reply, &row) &&
+    if (large_read(large, chunk_row(large_held(large).name, name, room), &reply, &row) &&
         large_is_live(row.object))
         large_put(large, &row);
     else
@@ -158,7 +158,7 @@ static void large_settle(struct cli_large *large)
 
     do {
         large->is_short = false;
-        redis_pages_of(cli_large_body(large_held(large).object), large_fetch, large);
+        redis_list_chunks(cli_large_body(large_held(large).object), large_fetch, large);
     } while (large->is_short && large->code == CLI_DONE && ++tries < TRIES && large_renew(large));
     row = large_held(large);
     if (large->is_short && large->code == CLI_DONE) {

@@ -291,7 +291,7 @@ static void restore_rename(void *context, const uint8_t *name)
 
 static int restore_add(struct restore *restore, const struct row *row)
 {
-    bool is_large = redis_page_of_row(row->name) || cli_large_body(row->object).size > 0;
+    bool is_large = chunk_name_of_row(row->name) || cli_large_body(row->object).size > 0;
     size_t start = restore->request.size;
     bool is_wanted = true;
     int code = is_large ? restore_wants_large(restore, row, &is_wanted) : CLI_DONE;
@@ -310,10 +310,10 @@ static int restore_add(struct restore *restore, const struct row *row)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
     in = reader_over(slice_of(restore->request.data + start, restore->request.size - start));
     if (is_large && row_read(&in, &copy) == STATUS_OK) {
-        if (redis_page_of_row(copy.name))
-            restore_rename(restore, redis_page_of_row(copy.name));
+        if (chunk_name_of_row(copy.name))
+            restore_rename(restore, chunk_name_of_row(copy.name));
         else
-            redis_pages_of(cli_large_body(copy.object), restore_rename, restore);
+            redis_list_chunks(cli_large_body(copy.object), restore_rename, restore);
     }
     return ++restore->request_rows == REQUEST_ROWS_MAX ? restore_flush(restore) : CLI_DONE;
 }

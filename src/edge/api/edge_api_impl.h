@@ -90,8 +90,8 @@ void edge_watch_reply(struct edge_answer *answer, const struct result *result);
  * edge_guard_only is a `finish` that does nothing else. edge_fence_refuses renders the error of a
  * write that was fenced off, or returns false. */
 bool edge_fence_parse(struct edge_call *call);
-enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdict);
-enum edge_verdict edge_fence_only(struct edge_call *call, struct slice body);
+enum edge_verdict edge_guard_write(struct edge_call *call, enum edge_verdict verdict);
+enum edge_verdict edge_guard_only(struct edge_call *call, struct slice body);
 bool edge_fence_refuses(struct edge_answer *answer);
 enum edge_verdict edge_crdt_get(struct edge_call *call);
 enum edge_verdict edge_crdt_post(struct edge_call *call);
@@ -208,16 +208,16 @@ void edge_service_list_reply(struct edge_answer *answer, const struct result *re
 void edge_load_reply(struct edge_answer *answer, const struct result *result);
 void edge_service_reply(struct edge_answer *answer, const struct result *result);
 
-enum edge_verdict edge_lock_take(struct edge_call *call);
-enum edge_verdict edge_lock_take_body(struct edge_call *call, struct slice body);
+enum edge_verdict edge_lock_acquire(struct edge_call *call);
+enum edge_verdict edge_lock_acquire_body(struct edge_call *call, struct slice body);
 enum edge_verdict edge_lock_renew(struct edge_call *call);
 enum edge_verdict edge_lock_renew_body(struct edge_call *call, struct slice body);
 enum edge_verdict edge_lock_release(struct edge_call *call);
-enum edge_verdict edge_lock_show(struct edge_call *call);
-void edge_lock_take_reply(struct edge_answer *answer, const struct result *result);
+enum edge_verdict edge_lock_observe(struct edge_call *call);
+void edge_lock_acquire_reply(struct edge_answer *answer, const struct result *result);
 void edge_lock_renew_reply(struct edge_answer *answer, const struct result *result);
 void edge_lock_release_reply(struct edge_answer *answer, const struct result *result);
-void edge_lock_show_reply(struct edge_answer *answer, const struct result *result);
+void edge_lock_observe_reply(struct edge_answer *answer, const struct result *result);
 
 enum edge_verdict edge_proxy_list(struct edge_call *call);
 enum edge_verdict edge_proxy_put(struct edge_call *call);

@@ -119,7 +119,7 @@ static enum edge_verdict crdt_body(struct edge_call *call, struct slice body)
 
 enum edge_verdict edge_crdt_post_body(struct edge_call *call, struct slice body)
 {
-    return edge_fence_ask(call, crdt_body(call, body));
+    return edge_guard_write(call, crdt_body(call, body));
 }
 
 /* --- reading */

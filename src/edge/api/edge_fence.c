@@ -63,7 +63,7 @@ bool edge_fence_parse(struct edge_call *call)
     return false;
 }
 
-enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdict)
+enum edge_verdict edge_guard_write(struct edge_call *call, enum edge_verdict verdict)
 {
     struct http_slot *slot = call->slot;
     struct flow_guard *guard = slot->route_data;
@@ -82,10 +82,10 @@ enum edge_verdict edge_fence_ask(struct edge_call *call, enum edge_verdict verdi
     return edge_call_flow(call, &guard->flow);
 }
 
-enum edge_verdict edge_fence_only(struct edge_call *call, struct slice body)
+enum edge_verdict edge_guard_only(struct edge_call *call, struct slice body)
 {
     (void)body;
-    return edge_fence_ask(call, VERDICT_OP);
+    return edge_guard_write(call, VERDICT_OP);
 }
 
 bool edge_fence_refuses(struct edge_answer *answer)

@@ -178,7 +178,7 @@ enum edge_verdict edge_kv_body(struct edge_call *call, struct slice body)
     if ((call->slot->is_echo || call->slot->unmodified || call->slot->route_data) &&
         !buffer_append(&call->slot->base.body, body.data, body.size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for a copy of the body");
-    return edge_fence_ask(call, VERDICT_OP);
+    return edge_guard_write(call, VERDICT_OP);
 }
 
 /* "n1." and the last key in base64url, or "p1." and a prefix, to go on behind everything that

@@ -56,7 +56,7 @@ static enum edge_verdict lock_start(struct edge_call *call, struct slice body,
     return edge_call_flow(call, &lock->flow);
 }
 
-enum edge_verdict edge_lock_take(struct edge_call *call)
+enum edge_verdict edge_lock_acquire(struct edge_call *call)
 {
     static const uint8_t seed[HASH_SEED_SIZE];
     struct slice once = call->op->idempotency;
@@ -84,7 +84,7 @@ enum edge_verdict edge_lock_take(struct edge_call *call)
     return VERDICT_OP;
 }
 
-enum edge_verdict edge_lock_take_body(struct edge_call *call, struct slice body)
+enum edge_verdict edge_lock_acquire_body(struct edge_call *call, struct slice body)
 {
     return lock_start(call, body, flow_lock_acquire);
 }
@@ -116,7 +116,7 @@ enum edge_verdict edge_lock_release(struct edge_call *call)
                                                : VERDICT_FAULT;
 }
 
-enum edge_verdict edge_lock_show(struct edge_call *call)
+enum edge_verdict edge_lock_observe(struct edge_call *call)
 {
     struct flow_lock *lock = lock_parse(call);
 
@@ -234,7 +234,7 @@ static json_t *lock_entries_json(const struct lock_queue *queue, uint32_t from, 
     return entries;
 }
 
-void edge_lock_take_reply(struct edge_answer *answer, const struct result *result)
+void edge_lock_acquire_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct flow_lock *lock = lock_check(answer, result);
     char number[EDGE_NUMBER_TEXT];
@@ -272,7 +272,7 @@ void edge_lock_release_reply(struct edge_answer *answer, const struct result *re
     edge_answer_empty(answer);
 }
 
-void edge_lock_show_reply(struct edge_answer *answer, const struct result *result)
+void edge_lock_observe_reply(struct edge_answer *answer, const struct result *result)
 {
     SCRATCH struct lock_queue queue;
     const struct flow_lock *lock = lock_check(answer, result);

@@ -119,13 +119,13 @@ const char *edge_redis_type(struct slice body)
 json_t *edge_redis_value(struct slice body)
 {
     struct redis_rooms *rooms = NULL;
-    struct redis_edit edit = {.room = redis_room_new, .context = &rooms};
+    struct redis_edit edit = {.alloc = redis_room_new, .context = &rooms};
     struct buffer reply;
     struct reader in;
     json_t *json = NULL;
 
     buffer_init(&reply, EDGE_REPLY_MAX);
-    if (body.size <= REDIS_SHOWN_MAX && redis_show(body, &edit, &reply)) {
+    if (body.size <= VALUE_INLINED_MAX && redis_show(body, &edit, &reply)) {
         in = reader_over(slice_of(reply.data, reply.size));
         json = redis_json(&in, REDIS_DEPTH);
     }
@@ -238,7 +238,7 @@ static bool redis_step_append(struct buffer *steps, const struct edit_step *step
 /* Appends the condition that the previous command replied `item`. */
 static bool redis_expect(struct edge_call *call, const json_t *item, struct buffer *steps)
 {
-    struct edit_step step = {.kind = EDIT_IF_SAID,
+    struct edit_step step = {.kind = EDIT_IF_REPLY,
                              .flags = json_is_true(item) ? EDIT_NX : EDIT_BY_VALUE};
     struct buffer reply;
     bool is_good;
@@ -259,7 +259,7 @@ static bool redis_expect(struct edge_call *call, const json_t *item, struct buff
 static enum edge_verdict redis_compile(struct edge_call *call, const json_t *list,
                                        const json_t *expect)
 {
-    static const struct edit_step absent = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
+    static const struct edit_step absent = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
     struct buffer *steps = &call->slot->base.body;
     size_t from = steps->size, i;
     const json_t *words;

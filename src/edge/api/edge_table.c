@@ -84,7 +84,7 @@ static void watch_tell(struct edge_answer *answer, const struct table *table, ui
     json_t *events, *event, *state;
     size_t i;
 
-    if (watch->next == 0 || watch->next <= table->floor ||
+    if (watch->next == 0 || watch->next <= table->compacted ||
         (revision == 0 && watch->next > 1)) { /* it is gone, and nobody knows since when */
         state = json_object();
         edge_json_put(state, "revision", edge_txn_revision(revision));

@@ -11,7 +11,7 @@
 /* The document on its way into a request. */
 struct txn_in {
     struct edge_call *call;
-    struct table_ask ask;
+    struct table_builder ask;
     struct buffer bytes; /* what was base64 */
     bool has_grant;      /* in the present list */
 };
@@ -102,7 +102,7 @@ static const struct {
                   {"changed", TABLE_CHANGED},
                   {"lease", TABLE_LEASE}};
 
-static bool txn_relation(struct txn_in *in, const json_t *part, struct table_test *test)
+static bool txn_relation(struct txn_in *in, const json_t *part, struct table_condition *test)
 {
     static const char *const WORDS[] = {"=", "!=", "<", ">"};
     const json_t *is = json_object_get(part, "is");
@@ -119,7 +119,7 @@ static bool txn_relation(struct txn_in *in, const json_t *part, struct table_tes
 
 static bool txn_test(struct txn_in *in, const json_t *part)
 {
-    struct table_test test = {.field = TABLE_VERSION};
+    struct table_condition test = {.field = TABLE_VERSION};
     const json_t *exists = json_object_get(part, "exists"), *value;
     uint8_t room[TABLE_NAME_MAX];
     unsigned count = json_is_boolean(exists);
@@ -150,14 +150,14 @@ static bool txn_test(struct txn_in *in, const json_t *part)
     if (count != 1)
         return txn_fault(in, "a condition must compare exactly one field",
                          "exists, data, data_b64, version, created, changed or lease");
-    table_ask_test(&in->ask, &test);
+    table_build_if(&in->ask, &test);
     return true;
 }
 
 /* --- acts */
 
 /* A lease by its number; "new": the one that this request grants. */
-static bool txn_lease(struct txn_in *in, const json_t *value, struct table_act *act)
+static bool txn_lease(struct txn_in *in, const json_t *value, struct table_op *act)
 {
     if (!value)
         return true;
@@ -166,39 +166,39 @@ static bool txn_lease(struct txn_in *in, const json_t *value, struct table_act *
             return txn_fault(
                 in, "the lease \"new\" requires an earlier `grant` operation in the same request",
                 "{\"grant\":\"10s\"}");
-        act->flags |= TABLE_MADE;
+        act->flags |= TABLE_SEQUENTIAL;
     } else if (!edge_txn_number(value, &act->lease) || act->lease == 0)
         return txn_fault(in, "a lease must be a number or \"new\"", NULL);
     return true;
 }
 
-static bool txn_put(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)
+static bool txn_put(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
 {
-    act->verb = TABLE_PUT;
+    act->kind = TABLE_PUT;
     return txn_knows(in, part, "put data data_b64 lease") &&
            txn_range(in, part, "put", &act->range, room) && txn_data(in, part, &act->value) &&
            txn_lease(in, json_object_get(part, "lease"), act);
 }
 
-static bool txn_get(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)
+static bool txn_get(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
 {
-    act->verb = TABLE_GET;
+    act->kind = TABLE_GET;
     return txn_knows(in, part, "get prefix") && txn_range(in, part, "get", &act->range, room);
 }
 
-static bool txn_delete(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)
+static bool txn_delete(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
 {
-    act->verb = TABLE_DELETE;
+    act->kind = TABLE_DELETE;
     return txn_knows(in, part, "delete prefix") && txn_range(in, part, "delete", &act->range, room);
 }
 
-static bool txn_grant(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)
+static bool txn_grant(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
 {
     uint64_t ttl;
 
     (void)room;
-    act->verb = TABLE_GRANT;
-    act->flags = TABLE_MADE;
+    act->kind = TABLE_GRANT;
+    act->flags = TABLE_SEQUENTIAL;
     if (!txn_knows(in, part, "grant"))
         return false;
     if (!edge_duration_ms(edge_txn_text(part, "grant"), &ttl) || ttl < TABLE_TTL_MIN_MS ||
@@ -209,15 +209,15 @@ static bool txn_grant(struct txn_in *in, const json_t *part, struct table_act *a
     return true;
 }
 
-static bool txn_renew(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room)
+static bool txn_renew(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room)
 {
     const json_t *renew = json_object_get(part, "renew");
 
     (void)room;
-    act->verb = renew ? TABLE_RENEW : TABLE_REVOKE;
+    act->kind = renew ? TABLE_RENEW : TABLE_REVOKE;
     return txn_knows(in, part, renew ? "renew" : "revoke") &&
            txn_lease(in, renew ? renew : json_object_get(part, "revoke"), act) &&
-           (!(act->flags & TABLE_MADE) ||
+           (!(act->flags & TABLE_SEQUENTIAL) ||
             txn_fault(in, "the lease \"new\" cannot be renewed or revoked", NULL));
 }
 
@@ -225,10 +225,10 @@ static bool txn_act(struct txn_in *in, const json_t *part)
 {
     static const struct {
         const char *name;
-        bool (*read)(struct txn_in *in, const json_t *part, struct table_act *act, uint8_t *room);
+        bool (*read)(struct txn_in *in, const json_t *part, struct table_op *act, uint8_t *room);
     } VERBS[] = {{"put", txn_put},     {"get", txn_get},     {"delete", txn_delete},
                  {"grant", txn_grant}, {"renew", txn_renew}, {"revoke", txn_renew}};
-    struct table_act act = {.verb = TABLE_GET};
+    struct table_op act = {.kind = TABLE_GET};
     uint8_t room[TABLE_NAME_MAX];
 
     for (unsigned i = 0; i < sizeof VERBS / sizeof *VERBS; i++) {
@@ -236,7 +236,7 @@ static bool txn_act(struct txn_in *in, const json_t *part)
             continue;
         if (!VERBS[i].read(in, part, &act, room))
             return false;
-        table_ask_act(&in->ask, &act);
+        table_build_op(&in->ask, &act);
         return true;
     }
     return txn_fault(in,
@@ -252,7 +252,7 @@ static bool txn_list(struct txn_in *in, const json_t *list,
     const json_t *part;
     size_t i;
 
-    if (list && (!json_is_array(list) || json_array_size(list) > TABLE_ACTS_MAX))
+    if (list && (!json_is_array(list) || json_array_size(list) > TABLE_OPS_MAX))
         return txn_fault(in, "`if`, `then` and `else` must be lists of up to 128 objects", NULL);
     json_array_foreach(list, i, part)
     {
@@ -270,10 +270,10 @@ static bool txn_read(struct txn_in *in, const json_t *document)
     if (!txn_knows(in, document, "if then else") ||
         !txn_list(in, json_object_get(document, "if"), txn_test))
         return false;
-    table_ask_then(&in->ask);
+    table_build_then(&in->ask);
     if (!txn_list(in, json_object_get(document, "then"), txn_act))
         return false;
-    table_ask_else(&in->ask);
+    table_build_else(&in->ask);
     in->has_grant = false;
     return txn_list(in, json_object_get(document, "else"), txn_act) &&
            (!in->ask.out.is_full || txn_fault(in, "the request is too long", NULL));
@@ -285,10 +285,10 @@ bool edge_txn_compile(struct edge_call *call, const json_t *document, struct wri
     bool is_good;
 
     buffer_init(&in.bytes, VALUE_SIZE_MAX);
-    table_ask_begin(&in.ask, out->data + out->size, out->capacity - out->size);
+    table_build_begin(&in.ask, out->data + out->size, out->capacity - out->size);
     is_good = txn_read(&in, document);
     buffer_close(&in.bytes);
-    out->size += table_ask_end(&in.ask).size;
+    out->size += table_build_end(&in.ask).size;
     return is_good;
 }
 

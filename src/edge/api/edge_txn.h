@@ -5,7 +5,7 @@
 #include "edge_api_impl.h"
 #include "table.h"
 
-#define EDGE_TXN_ROOM (3 * TABLE_ACTS_MAX * 64u + 64u)
+#define EDGE_TXN_ROOM (3 * TABLE_OPS_MAX * 64u + 64u)
 
 /* edge_txn_number reads a number that may be text: JSON's are too small for revisions. */
 bool edge_txn_number(const json_t *value, uint64_t *number);
@@ -18,7 +18,8 @@ bool edge_txn_compile(struct edge_call *call, const json_t *document, struct wri
 /* --- edge_txn_reply.c */
 /* edge_txn_result says what came of the next act. edge_txn_refuse: why nothing was done. */
 json_t *edge_txn_result(struct table_reply *reply);
-void edge_txn_refuse(struct edge_answer *answer, enum table_end end, const struct result *result);
+void edge_txn_refuse(struct edge_answer *answer, enum table_outcome end,
+                     const struct result *result);
 /* edge_txn_revision spells a number of 64 bits. */
 json_t *edge_txn_revision(uint64_t number);
 /* edge_txn_mismatch says that the key holds no table. */

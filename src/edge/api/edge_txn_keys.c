@@ -13,13 +13,13 @@
 #include "edit.h"
 #include "txn.h"
 
-#define PART_ROOM 256u /* bytes that a key or an act takes beside those of its text */
-#define KEYS_MAX (3 * TABLE_ACTS_MAX) /* each condition and each act may name another */
+#define PART_ROOM 256u               /* bytes that a key or an act takes beside those of its text */
+#define KEYS_MAX (3 * TABLE_OPS_MAX) /* each condition and each act may name another */
 
 /* The acts in the order of the request, as the key or table that each is about. */
 struct keys_order {
-    uint16_t count[2], part[2][TABLE_ACTS_MAX]; /* `else` first */
-    enum edit_kind did[2][TABLE_ACTS_MAX];
+    uint16_t count[2], part[2][TABLE_OPS_MAX]; /* `else` first */
+    enum edit_kind did[2][TABLE_OPS_MAX];
     bool is_table[KEYS_MAX];
     struct writer out; /* over the bytes behind this */
 };
@@ -83,7 +83,7 @@ static bool keys_sort(struct edge_call *call, json_t *documents, const json_t *w
     for (unsigned list = 0; list < 3; list++) {
         const json_t *items = json_object_get(whole, LISTS[list]);
 
-        if (items && (!json_is_array(items) || json_array_size(items) > TABLE_ACTS_MAX))
+        if (items && (!json_is_array(items) || json_array_size(items) > TABLE_OPS_MAX))
             return keys_fault(call, "`if`, `then` and `else` must be lists of up to 128 objects",
                               NULL);
         json_array_foreach(items, i, item)
@@ -145,7 +145,7 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
         return keys_fault(call, "a condition on a key must compare exactly one field",
                           "exists, data, data_b64 or revision");
     if (exists) {
-        step->kind = EDIT_IF_THERE;
+        step->kind = EDIT_IF_EXISTS;
         step->flags = json_is_true(exists) ? 0 : EDIT_NX;
         return json_is_boolean(exists) || keys_fault(call, "`exists` must be true or false", NULL);
     }
@@ -155,7 +155,7 @@ static bool keys_test(struct edge_call *call, const json_t *item, struct buffer 
             return keys_fault(call, "a revision must be a number, with or without quotes", NULL);
         step->number = (int64_t)number;
         if (number == 0) /* absent, whether or not a tombstone is left */
-            *step = (struct edit_step){.kind = EDIT_IF_THERE, .flags = EDIT_NX};
+            *step = (struct edit_step){.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
         return true;
     }
     step->kind = EDIT_IF_TEXT;
@@ -170,7 +170,7 @@ static bool keys_act(struct edge_call *call, const json_t *item, struct buffer *
     if (json_object_get(item, "put")) {
         step->kind = EDIT_SET;
         if (json_object_get(item, "ttl")) {
-            step->flags = EDIT_AFTER;
+            step->flags = EDIT_TTL;
             if (!edge_duration_ms(edge_txn_text(item, "ttl"), &ttl) || ttl < TTL_MIN_MS ||
                 ttl > TTL_MAX_MS)
                 return keys_fault(
@@ -277,7 +277,7 @@ enum edge_verdict edge_txn_keys(struct edge_call *call)
 
 enum edge_verdict edge_txn_keys_body(struct edge_call *call, struct slice body)
 {
-    size_t size = body.size + (3 * TABLE_ACTS_MAX + 1) * PART_ROOM;
+    size_t size = body.size + (3 * TABLE_OPS_MAX + 1) * PART_ROOM;
     json_t *whole = edge_json_read(call, body), *documents = json_object();
     struct keys_order *order = calloc(1, sizeof *order + 2 * size);
     bool is_good = whole && documents && order;

@@ -34,27 +34,28 @@ json_t *edge_txn_result(struct table_reply *reply)
     struct table_result result;
     struct table_entry entry;
 
-    if (!table_reply_result(reply, &result) || result.verb > TABLE_REVOKE)
+    if (!table_reply_result(reply, &result) || result.kind > TABLE_REVOKE)
         return object;
-    edge_json_put(object, "did", json_string(NAMES[result.verb]));
-    if (result.verb == TABLE_DELETE)
+    edge_json_put(object, "did", json_string(NAMES[result.kind]));
+    if (result.kind == TABLE_DELETE)
         edge_json_put(object, "deleted", json_integer(result.total));
     if (result.lease)
         edge_json_put(object, "lease", edge_txn_revision(result.lease));
     if (result.ttl_ms)
         edge_json_put(object, "ttl_ms", json_integer(result.ttl_ms));
-    if (result.verb >= TABLE_GRANT)
+    if (result.kind >= TABLE_GRANT)
         edge_json_put(object, "found", json_boolean(!result.is_missing));
     for (uint32_t i = 0; i < result.count && table_reply_entry(reply, &entry); i++)
         (void)json_array_append_new(entries, txn_entry(&entry));
-    if (result.verb == TABLE_GET)
+    if (result.kind == TABLE_GET)
         edge_json_put(object, "entries", entries);
     else
         json_decref(entries);
     return object;
 }
 
-void edge_txn_refuse(struct edge_answer *answer, enum table_end end, const struct result *result)
+void edge_txn_refuse(struct edge_answer *answer, enum table_outcome end,
+                     const struct result *result)
 {
     struct edge_fault fault;
 
@@ -83,16 +84,16 @@ void edge_txn_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_refuse(answer, result);
         return;
     }
-    if (reply.end == TABLE_LEASE_GONE || reply.end == TABLE_FULL) {
-        edge_txn_refuse(answer, reply.end, result);
+    if (reply.outcome == TABLE_LEASE_GONE || reply.outcome == TABLE_FULL) {
+        edge_txn_refuse(answer, reply.outcome, result);
         return;
     }
     body = json_object();
     results = json_array();
     edge_json_put(body, "succeeded",
-                  json_boolean(reply.end == TABLE_REPEATED ? reply.is_then : reply.end));
+                  json_boolean(reply.outcome == TABLE_REPEATED ? reply.is_then : reply.outcome));
     edge_json_put(body, "revision", edge_txn_revision(reply.revision));
-    if (reply.end == TABLE_REPEATED) /* it was done by an earlier try, whose answer got lost */
+    if (reply.outcome == TABLE_REPEATED) /* it was done by an earlier try, whose answer got lost */
         edge_json_put(body, "repeated", json_true());
     for (uint16_t i = 0; i < reply.count; i++)
         (void)json_array_append_new(results, edge_txn_result(&reply));

@@ -49,7 +49,7 @@ struct etcd_view {
 
 /* One act of a request, as far as its answer needs it. */
 struct etcd_act {
-    enum table_verb verb;
+    enum table_op_kind verb;
     bool wants_old;
     struct etcd_view view; /* GET */
 };
@@ -112,9 +112,9 @@ enum edge_verdict etcd_begin(struct edge_call *call);
 struct etcd_ask *etcd_ask_new(struct edge_call *call, unsigned act_count);
 /* etcd_ask_read asks for the whole table, etcd_ask_change for what `ask` says. */
 enum edge_verdict etcd_ask_read(struct edge_call *call);
-enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_ask *ask);
+enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_builder *ask);
 /* etcd_ask_act does so for a single act. */
-enum edge_verdict etcd_ask_act(struct edge_call *call, const struct table_act *act);
+enum edge_verdict etcd_ask_act(struct edge_call *call, const struct table_op *act);
 /* etcd_ask_keep copies the range of the request to where it lives until the answer. */
 bool etcd_ask_keep(struct edge_call *call, const struct table_range *range);
 /* etcd_table reads the table of a result; false: it holds none. */
@@ -177,8 +177,8 @@ enum edge_verdict etcd_compact(struct edge_call *call, struct slice body);
 void etcd_change_reply(struct edge_answer *answer, const struct result *result);
 void etcd_compact_reply(struct edge_answer *answer, const struct result *result);
 /* etcd_put_read and etcd_delete_read make the act, and note what its answer needs. */
-bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_act *act);
-bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_act *act);
+bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_op *act);
+bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_op *act);
 /* etcd_act_show adds the next result of a reply to a document. */
 void etcd_act_show(const struct etcd_act *act, struct table_reply *reply, json_t *into);
 /* etcd_reply_open reads what a change came to; false: the client was told that it came to nothing.

@@ -2,11 +2,11 @@
  */
 #include "etcd_impl.h"
 
-bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_act *act)
+bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_op *act)
 {
     bool wants_old, keeps_value, keeps_lease;
 
-    *act = (struct table_act){.verb = TABLE_PUT};
+    *act = (struct table_op){.kind = TABLE_PUT};
     if (!etcd_field_range(in, object, &act->range) ||
         !etcd_field_bytes(in, object, "value", &act->value) ||
         !etcd_field_number(in, object, "lease", &act->lease) ||
@@ -24,11 +24,11 @@ bool etcd_put_read(struct etcd_in *in, const json_t *object, struct table_act *a
     return true;
 }
 
-bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_act *act)
+bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_op *act)
 {
     bool wants_old;
 
-    *act = (struct table_act){.verb = TABLE_DELETE};
+    *act = (struct table_op){.kind = TABLE_DELETE};
     if (!etcd_field_range(in, object, &act->range) ||
         !etcd_field_flag(in, object, "prev_kv", &wants_old))
         return false;
@@ -37,14 +37,14 @@ bool etcd_delete_read(struct etcd_in *in, const json_t *object, struct table_act
 }
 
 /* Asks for one act. What keeps a part of its entry needs one: there is a test for that. */
-static enum edge_verdict kv_ask(struct edge_call *call, const struct table_act *act)
+static enum edge_verdict kv_ask(struct edge_call *call, const struct table_op *act)
 {
-    struct table_test test = {
+    struct table_condition test = {
         .range = act->range, .field = TABLE_VERSION, .relation = TABLE_GREATER};
     size_t size = 256 + 2 * act->range.from.size + act->range.to.size + act->value.size;
     struct etcd_ask *asked = etcd_ask_new(call, 1);
     enum edge_verdict verdict;
-    struct table_ask ask;
+    struct table_builder ask;
     struct buffer room;
 
     if (!asked)
@@ -52,14 +52,14 @@ static enum edge_verdict kv_ask(struct edge_call *call, const struct table_act *
     buffer_init(&room, ETCD_BODY_MAX * 2);
     if (!buffer_reserve(&room, size))
         return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
-    asked->acts[0] = (struct etcd_act){.verb = act->verb, .wants_old = act->flags & TABLE_OLD};
+    asked->acts[0] = (struct etcd_act){.verb = act->kind, .wants_old = act->flags & TABLE_OLD};
     asked->then_count = 1;
-    table_ask_begin(&ask, room.data, size);
+    table_build_begin(&ask, room.data, size);
     if (act->flags & (TABLE_KEEP_VALUE | TABLE_KEEP_LEASE))
-        table_ask_test(&ask, &test);
-    table_ask_then(&ask);
-    table_ask_act(&ask, act);
-    table_ask_else(&ask);
+        table_build_if(&ask, &test);
+    table_build_then(&ask);
+    table_build_op(&ask, act);
+    table_build_else(&ask);
     verdict = etcd_ask_change(call, &ask);
     buffer_close(&room);
     return verdict;
@@ -68,12 +68,12 @@ static enum edge_verdict kv_ask(struct edge_call *call, const struct table_act *
 /* A request that is one act, as `read` makes it. */
 static enum edge_verdict kv_change(struct edge_call *call, struct slice body,
                                    bool (*read)(struct etcd_in *, const json_t *,
-                                                struct table_act *))
+                                                struct table_op *))
 {
     struct etcd_in in;
     json_t *json = etcd_in_open(&in, call, body);
     enum edge_verdict verdict = VERDICT_FAULT;
-    struct table_act act;
+    struct table_op act;
 
     if (!json)
         return VERDICT_FAULT;
@@ -116,12 +116,12 @@ void etcd_act_show(const struct etcd_act *act, struct table_reply *reply, json_t
 
     if (!table_reply_result(reply, &result))
         return;
-    if (result.verb == TABLE_GET) {
+    if (result.kind == TABLE_GET) {
         act_show_range(&act->view, reply, &result, into);
-    } else if (result.verb == TABLE_PUT) {
+    } else if (result.kind == TABLE_PUT) {
         if (result.count > 0 && table_reply_entry(reply, &entry))
             edge_json_put(into, "prev_kv", etcd_entry(&entry, true));
-    } else if (result.verb == TABLE_DELETE) {
+    } else if (result.kind == TABLE_DELETE) {
         etcd_number(into, "deleted", result.total);
         old = json_array();
         while (result.count-- > 0 && table_reply_entry(reply, &entry))
@@ -139,9 +139,9 @@ bool etcd_reply_open(struct edge_answer *answer, const struct result *result,
         return false;
     if (result->value_count == 0 || !table_reply_open(result->values[0].body, reply))
         etcd_error(answer, ETCD_LOST);
-    else if (reply->end == TABLE_LEASE_GONE)
+    else if (reply->outcome == TABLE_LEASE_GONE)
         etcd_error(answer, ETCD_LEASE_MISSING);
-    else if (reply->end == TABLE_FULL)
+    else if (reply->outcome == TABLE_FULL)
         etcd_error(answer, ETCD_FULL);
     else
         return true;
@@ -156,9 +156,9 @@ void etcd_change_reply(struct edge_answer *answer, const struct result *result)
 
     if (!etcd_reply_open(answer, result, &reply))
         return;
-    if (reply.end == TABLE_ELSE || (reply.end == TABLE_REPEATED && !reply.is_then)) {
+    if (reply.outcome == TABLE_ELSE || (reply.outcome == TABLE_REPEATED && !reply.is_then)) {
         etcd_error(answer, ETCD_KEY_MISSING);
-    } else if (reply.end == TABLE_REPEATED && ask->acts[0].wants_old) {
+    } else if (reply.outcome == TABLE_REPEATED && ask->acts[0].wants_old) {
         etcd_error(answer, ETCD_LOST); /* it is done, and what was there is not known any more */
     } else {
         body = etcd_document(answer->edge, result->revision);

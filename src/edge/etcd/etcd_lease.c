@@ -45,7 +45,7 @@ static bool grant_next(struct flow *flow, const struct result *result)
 enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
 {
     struct etcd_ask *ask = lease_begin(call, body);
-    struct table_act act = {.verb = TABLE_GRANT};
+    struct table_op act = {.kind = TABLE_GRANT};
     enum edge_verdict verdict;
     bool is_chosen;
 
@@ -87,13 +87,14 @@ void etcd_grant_reply(struct edge_answer *answer, const struct result *result)
 
 /* --- renewing and revoking */
 
-static enum edge_verdict lease_act(struct edge_call *call, struct slice body, enum table_verb verb)
+static enum edge_verdict lease_act(struct edge_call *call, struct slice body,
+                                   enum table_op_kind verb)
 {
     const struct etcd_ask *ask = lease_begin(call, body);
 
     if (!ask)
         return VERDICT_FAULT;
-    return etcd_ask_act(call, &(struct table_act){.verb = verb, .lease = ask->lease});
+    return etcd_ask_act(call, &(struct table_op){.kind = verb, .lease = ask->lease});
 }
 
 enum edge_verdict etcd_renew(struct edge_call *call, struct slice body)
@@ -174,7 +175,7 @@ enum edge_verdict etcd_remaining(struct edge_call *call, struct slice body)
     if (!ask)
         return VERDICT_FAULT;
     ask->next = remaining_next;
-    return etcd_ask_act(call, &(struct table_act){.verb = TABLE_REMAINING, .lease = ask->lease});
+    return etcd_ask_act(call, &(struct table_op){.kind = TABLE_REMAINING, .lease = ask->lease});
 }
 
 void etcd_lease_reply(struct edge_answer *answer, const struct result *result)

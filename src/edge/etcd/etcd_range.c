@@ -128,7 +128,7 @@ enum edge_verdict etcd_range(struct edge_call *call, struct slice body)
 /* Leases that are renewed count revisions up as well; keys are as they were. */
 bool etcd_view_is_known(const struct table *table, uint64_t revision)
 {
-    return revision >= table->floor &&
+    return revision >= table->compacted &&
            (table->event_count == 0 || revision >= table->events[table->event_count - 1].revision);
 }
 

@@ -59,19 +59,20 @@ struct etcd_ask *etcd_ask_new(struct edge_call *call, unsigned act_count)
 static struct op turn_mark(const struct edge *edge, uint8_t *room, size_t size)
 {
     struct op op = turn_op(edge, OP_UPDATE);
-    struct table_test test = {.range = {slice_of(MARK, 1), SLICE_NONE}, .field = TABLE_CREATED};
-    struct table_act act = {.verb = TABLE_PUT, .range = test.range};
-    struct table_ask ask;
+    struct table_condition test = {.range = {slice_of(MARK, 1), SLICE_NONE},
+                                   .field = TABLE_CREATED};
+    struct table_op act = {.kind = TABLE_PUT, .range = test.range};
+    struct table_builder ask;
 
-    table_ask_begin(&ask, room, size);
-    table_ask_test(&ask, &test);
-    table_ask_then(&ask);
-    table_ask_act(&ask, &act);
-    table_ask_else(&ask);
-    act.verb = TABLE_GET;
-    table_ask_act(&ask, &act);
+    table_build_begin(&ask, room, size);
+    table_build_if(&ask, &test);
+    table_build_then(&ask);
+    table_build_op(&ask, &act);
+    table_build_else(&ask);
+    act.kind = TABLE_GET;
+    table_build_op(&ask, &act);
     op.kv.update = UPDATE_TABLE;
-    op.kv.body = table_ask_end(&ask);
+    op.kv.body = table_build_end(&ask);
     op.kv.returns_value = true;
     return op;
 }
@@ -84,9 +85,9 @@ static uint64_t turn_born(const struct result *result)
     struct table_entry mark;
 
     if (result->value_count == 0 || !table_reply_open(result->values[0].body, &reply) ||
-        reply.end == TABLE_LEASE_GONE || reply.end == TABLE_FULL)
+        reply.outcome == TABLE_LEASE_GONE || reply.outcome == TABLE_FULL)
         return 0;
-    if (reply.end == TABLE_ELSE && table_reply_result(&reply, &got) && got.count == 1 &&
+    if (reply.outcome == TABLE_ELSE && table_reply_result(&reply, &got) && got.count == 1 &&
         table_reply_entry(&reply, &mark))
         return mark.created;
     return reply.revision;
@@ -174,12 +175,12 @@ enum edge_verdict etcd_ask_read(struct edge_call *call)
     return turn_begin(call);
 }
 
-enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_ask *ask)
+enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_builder *ask)
 {
     struct etcd_ask *asked = etcd_ask_of(call->slot);
-    struct slice body = table_ask_end(ask);
+    struct slice body = table_build_end(ask);
 
-    if (ask->out.is_full || !table_request_is_sound(body))
+    if (ask->out.is_full || !table_request_is_valid(body))
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "etcdserver: too many operations in txn request");
     /* One more is reserved at once, so that the mark does not move it. */
@@ -193,15 +194,15 @@ enum edge_verdict etcd_ask_change(struct edge_call *call, struct table_ask *ask)
     return turn_begin(call);
 }
 
-enum edge_verdict etcd_ask_act(struct edge_call *call, const struct table_act *act)
+enum edge_verdict etcd_ask_act(struct edge_call *call, const struct table_op *act)
 {
-    struct table_ask ask;
+    struct table_builder ask;
     uint8_t room[128];
 
-    table_ask_begin(&ask, room, sizeof room);
-    table_ask_then(&ask);
-    table_ask_act(&ask, act);
-    table_ask_else(&ask);
+    table_build_begin(&ask, room, sizeof room);
+    table_build_then(&ask);
+    table_build_op(&ask, act);
+    table_build_else(&ask);
     return etcd_ask_change(call, &ask);
 }
 

@@ -5,8 +5,8 @@
 struct txn {
     struct etcd_in in;
     struct etcd_ask *asked;
-    struct table_ask ask;
-    struct table_act acts[TABLE_ACTS_MAX]; /* of the part at hand */
+    struct table_builder ask;
+    struct table_op acts[TABLE_OPS_MAX]; /* of the part at hand */
 };
 
 static bool txn_test(struct txn *txn, const json_t *compare)
@@ -17,7 +17,7 @@ static bool txn_test(struct txn *txn, const json_t *compare)
                                             TABLE_VALUE, TABLE_LEASE};
     static const enum table_relation relations[] = {TABLE_EQUAL, TABLE_GREATER, TABLE_LESS,
                                                     TABLE_NOT_EQUAL};
-    struct table_test test = {0};
+    struct table_condition test = {0};
     uint8_t target, relation;
 
     if (!etcd_field_range(&txn->in, compare, &test.range) ||
@@ -32,14 +32,14 @@ static bool txn_test(struct txn *txn, const json_t *compare)
             ? !etcd_field_bytes(&txn->in, compare, fields[target], &test.value)
             : !etcd_field_number(&txn->in, compare, fields[target], &test.number))
         return false;
-    table_ask_test(&txn->ask, &test);
+    table_build_if(&txn->ask, &test);
     return true;
 }
 
-static bool txn_get(struct txn *txn, const json_t *object, struct table_act *act,
+static bool txn_get(struct txn *txn, const json_t *object, struct table_op *act,
                     struct etcd_view *view)
 {
-    *act = (struct table_act){.verb = TABLE_GET};
+    *act = (struct table_op){.kind = TABLE_GET};
     if (!etcd_field_range(&txn->in, object, &act->range) || !etcd_view_read(&txn->in, object, view))
         return false;
     if (view->revision != 0)
@@ -49,7 +49,7 @@ static bool txn_get(struct txn *txn, const json_t *object, struct table_act *act
 }
 
 /* {"request_put": {...}} and its siblings */
-static bool txn_act(struct txn *txn, const json_t *request, struct table_act *act,
+static bool txn_act(struct txn *txn, const json_t *request, struct table_op *act,
                     struct etcd_act *shown)
 {
     const json_t *get = etcd_field(request, "request_range");
@@ -70,17 +70,17 @@ static bool txn_act(struct txn *txn, const json_t *request, struct table_act *ac
     if (is_good && act->flags & (TABLE_KEEP_VALUE | TABLE_KEEP_LEASE))
         return etcd_refuse(&txn->in, PROBLEM_NOT_IMPLEMENTED,
                            "ignore_value and ignore_lease are not supported in transactions");
-    shown->verb = act->verb;
+    shown->verb = act->kind;
     shown->wants_old = act->flags & TABLE_OLD;
     return is_good;
 }
 
 /* Tells whether a key is put twice, or put and deleted: the order would count. */
-static bool txn_is_mixed(const struct table_act *acts, unsigned count)
+static bool txn_is_mixed(const struct table_op *acts, unsigned count)
 {
     for (unsigned i = 0; i < count; i++)
         for (unsigned k = 0; k < count; k++)
-            if (i != k && acts[i].verb == TABLE_PUT && acts[k].verb != TABLE_GET &&
+            if (i != k && acts[i].kind == TABLE_PUT && acts[k].kind != TABLE_GET &&
                 table_range_has(&acts[k].range, acts[i].range.from))
                 return true;
     return false;
@@ -97,7 +97,7 @@ static bool txn_part(struct txn *txn, const json_t *requests, struct etcd_act *s
         return etcd_refuse(&txn->in, PROBLEM_BAD_REQUEST,
                            "etcdserver: duplicate key given in txn request");
     for (size_t i = 0; i < count; i++)
-        table_ask_act(&txn->ask, &txn->acts[i]);
+        table_build_op(&txn->ask, &txn->acts[i]);
     return true;
 }
 
@@ -107,8 +107,8 @@ static enum edge_verdict txn_read(struct txn *txn, struct edge_call *call, const
     const json_t *success = etcd_field(json, "success"), *failure = etcd_field(json, "failure");
     size_t tests = json_array_size(compare);
 
-    if (tests > TABLE_ACTS_MAX || json_array_size(success) > TABLE_ACTS_MAX ||
-        json_array_size(failure) > TABLE_ACTS_MAX)
+    if (tests > TABLE_OPS_MAX || json_array_size(success) > TABLE_OPS_MAX ||
+        json_array_size(failure) > TABLE_OPS_MAX)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,
                                "etcdserver: too many operations in txn request");
     txn->asked =
@@ -120,10 +120,10 @@ static enum edge_verdict txn_read(struct txn *txn, struct edge_call *call, const
     for (size_t i = 0; i < tests; i++)
         if (!txn_test(txn, json_array_get(compare, i)))
             return VERDICT_FAULT;
-    table_ask_then(&txn->ask);
+    table_build_then(&txn->ask);
     if (!txn_part(txn, success, txn->asked->acts))
         return VERDICT_FAULT;
-    table_ask_else(&txn->ask);
+    table_build_else(&txn->ask);
     if (!txn_part(txn, failure, txn->asked->acts + txn->asked->then_count))
         return VERDICT_FAULT;
     return etcd_ask_change(call, &txn->ask);
@@ -141,7 +141,7 @@ enum edge_verdict etcd_txn(struct edge_call *call, struct slice body)
         return VERDICT_FAULT;
     buffer_init(&room, 4 * ETCD_BODY_MAX + 256);
     if (buffer_reserve(&room, size)) {
-        table_ask_begin(&txn.ask, room.data, size);
+        table_build_begin(&txn.ask, room.data, size);
         verdict = txn_read(&txn, call, json);
     } else {
         verdict = edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
@@ -161,7 +161,7 @@ static json_t *txn_response(const struct etcd_act *act, struct table_reply *repl
 
     etcd_number(header, "revision", revision);
     edge_json_put(body, "header", header);
-    if (reply->end != TABLE_REPEATED)
+    if (reply->outcome != TABLE_REPEATED)
         etcd_act_show(act, reply, body);
     edge_json_put(response,
                   act->verb == TABLE_GET   ? "response_range"
@@ -192,7 +192,7 @@ void etcd_txn_reply(struct edge_answer *answer, const struct result *result)
         return;
     count = reply.is_then ? ask->then_count : ask->else_count;
     acts += reply.is_then ? 0 : ask->then_count;
-    if (reply.end == TABLE_REPEATED && !txn_is_told(acts, count)) {
+    if (reply.outcome == TABLE_REPEATED && !txn_is_told(acts, count)) {
         etcd_error(answer, ETCD_LOST);
         return;
     }

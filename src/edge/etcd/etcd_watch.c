@@ -131,10 +131,10 @@ static bool watch_next(struct flow *flow, const struct result *result)
         watch_created(&answer, result);
     if (ask->watch.next == 0)
         ask->watch.next = after;
-    ask->revision = table.floor + 1;
-    if (ask->watch.next > table.floor)
+    ask->revision = table.compacted + 1;
+    if (ask->watch.next > table.compacted)
         watch_tell(&answer, &table, result->revision);
-    if (!edge_out_end(&answer.out, answer.start) || ask->watch.next <= table.floor)
+    if (!edge_out_end(&answer.out, answer.start) || ask->watch.next <= table.compacted)
         return false;
     if (ask->watch.next < after)
         ask->watch.next = after;

@@ -99,7 +99,7 @@ struct resp_peer {
     struct edge_script scripts[RESP_SCRIPTS_MAX];          /* the newest ones */
     unsigned script_next;
     size_t script_bytes;                  /* of their texts, which count in the memory budget */
-    struct script_texts *texts;           /* those that have run, in Lua's own form */
+    struct script_code_cache *texts;      /* those that have run, in Lua's own form */
     struct edge_slow slow[RESP_SLOW_MAX]; /* the newest at (slow_count - 1) % RESP_SLOW_MAX */
     uint64_t slow_count, slow_from;       /* that ever were; since SLOWLOG RESET */
     int64_t slow_us;                      /* what they took at least; -1: none is kept */

@@ -90,7 +90,7 @@ bool resp_group_require_absent(struct resp_call *call, struct slice key)
     uint8_t bytes[2 * EDIT_STEP_SIZE];
     struct writer out = writer_over(bytes, sizeof bytes);
 
-    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_THERE, .flags = EDIT_NX});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_IF_EXISTS, .flags = EDIT_NX});
     edit_put(&out, &(struct edit_step){.kind = EDIT_GET}); /* every entry has one answer */
     if (!step || buffer_append(step, bytes, out.size))
         return step;

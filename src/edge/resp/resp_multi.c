@@ -77,7 +77,7 @@ enum resp_verdict resp_watch_mark(struct resp_call *call)
     static const struct edit_step steps[] = {
         {.kind = EDIT_IF_REVISION},
         {.kind = EDIT_SET},
-        {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
+        {.kind = EDIT_DELETE, .flags = EDIT_TTL, .number = EDIT_HOLD_MS}};
     uint8_t bytes[sizeof steps / sizeof steps[0] * EDIT_STEP_SIZE];
     struct writer out = writer_over(bytes, sizeof bytes);
     struct slice kept;

@@ -51,7 +51,7 @@ bool resp_program_input(const struct resp_call *call, struct slice names[2],
     names[0] = slice_text(command->name);
     names[1] = slice_text(input->is_resp3 ? "3" : "2");
     input->text = resp_program_find(names[0]);
-    input->is_ours = true;
+    input->is_builtin = true;
     input->keys = names;
     input->key_count = 2;
     input->args = call->args + 1;

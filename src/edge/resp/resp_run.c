@@ -14,7 +14,7 @@
 
 static bool run_push(struct resp_call *call, struct resp_run *run, const struct script_input *input)
 {
-    static const struct script_bounds bounds = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
+    static const struct script_limits bounds = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
     struct script_input whole = *input;
 
     struct script *script;
@@ -22,15 +22,15 @@ static bool run_push(struct resp_call *call, struct resp_run *run, const struct 
     whole.wall_ms = run->wall_ms;
     whole.seed = prng_next(&call->conn->edge->prng);
     if (!resp_peer(call->conn->edge)->texts)
-        resp_peer(call->conn->edge)->texts = script_texts_new(RESP_SCRIPT_TEXTS);
-    whole.texts = resp_peer(call->conn->edge)->texts;
+        resp_peer(call->conn->edge)->texts = script_code_cache_new(RESP_SCRIPT_TEXTS);
+    whole.code_cache = resp_peer(call->conn->edge)->texts;
     call->conn->is_urgent = run->losses >= URGENT_LOSSES;
     whole.slice_work = call->conn->is_urgent ? NULL : &call->conn->edge->work;
     script = run->depth < RUN_DEPTH ? script_new(&whole, &bounds) : NULL;
     if (script && !whole.slice_work)
         script_allow(script, (SCRIPT_WORK_FACTOR - 1) * bounds.instructions);
     if (script) {
-        run->are_ours[run->depth] = input->is_ours;
+        run->are_ours[run->depth] = input->is_builtin;
         run->stack[run->depth++] = script;
     }
     run->pushes++;
@@ -75,7 +75,7 @@ static bool run_start(struct resp_call *call, struct resp_run *run)
         run->named = input.key_count;
     } else { /* EXEC: errors stand among the replies */
         input.text = resp_program_find(slice_text("exec"));
-        input.is_ours = true;
+        input.is_builtin = true;
         if (!resp_queue_input(call, &input) || !run_watch(call, run))
             return false;
     }
@@ -224,7 +224,7 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
     struct script *over = NULL;
 
     for (;;) {
-        enum script_state state = script_go(run->stack[run->depth - 1], reply);
+        enum script_state state = script_resume(run->stack[run->depth - 1], reply);
 
         run->fed += run->depth == 1 ? reply.size : 0;
         script_delete(over);
@@ -233,9 +233,9 @@ static void run_on(struct resp_call *call, struct resp_run *run, struct slice re
             run->asked = RUN_PAUSE;
             return;
         }
-        if (state == SCRIPT_CALLS && run_want(call, run, &reply) == RESP_OP)
+        if (state == SCRIPT_CALLING && run_want(call, run, &reply) == RESP_OP)
             return;
-        if (state == SCRIPT_CALLS)
+        if (state == SCRIPT_CALLING)
             continue;
         if (run->depth == 1)
             break;
@@ -458,7 +458,7 @@ static enum resp_verdict run_again(struct resp_call *call, struct resp_run *run)
 {
     if (run->asked == RUN_WAIT && call->resp->is_ended)
         return resp_fault(call, PROBLEM_REQUEST_TIMEOUT, "the client has disconnected");
-    if (run->asked == RUN_ALL && run->joined == 0 && script_is_over(run->stack[0])) {
+    if (run->asked == RUN_ALL && run->joined == 0 && script_is_aborted(run->stack[0])) {
         edge_put_slice(call->out, script_reply(run->stack[0])); /* too slow to run again */
         return RESP_DONE;
     }

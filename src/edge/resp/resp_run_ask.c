@@ -34,7 +34,7 @@ bool resp_run_put_question(const struct resp_run *run, const struct run_key *key
 {
     return resp_run_put_key(run, key, text) &&
            buffer_append(text, run->step.data, run->step.size) &&
-           run_put_step(text, (struct edit_step){.kind = EDIT_FORGET});
+           run_put_step(text, (struct edit_step){.kind = EDIT_ROLLBACK});
 }
 
 static bool run_put_part(const struct resp_call *call, struct slice name, struct slice steps,
@@ -78,8 +78,8 @@ bool resp_run_is_move(const struct resp_call *call, const struct resp_run *run)
  * a test of their revisions would hardly ever hold. */
 bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struct buffer *text)
 {
-    const struct edit_step tests[] = {{.kind = EDIT_IF_SAID, .text = script_reply(run->stack[0])},
-                                      {.kind = EDIT_IF_SAID, .flags = EDIT_NX}};
+    const struct edit_step tests[] = {{.kind = EDIT_IF_REPLY, .text = script_reply(run->stack[0])},
+                                      {.kind = EDIT_IF_REPLY, .flags = EDIT_NX}};
     bool is_good = true;
 
     for (unsigned i = 0; i < 2 && is_good; i++) {
@@ -175,7 +175,7 @@ enum resp_verdict resp_run_ask_draft(struct resp_call *call, struct resp_run *ru
     buffer_close(&steps);
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
-    run_ask_many(call, run->key_count == 1 && !key->is_seen ? SCRIPT_FIRST : SCRIPT_ASK);
+    run_ask_many(call, run->key_count == 1 && !key->is_seen ? SCRIPT_FIRST_QUERY : SCRIPT_QUERY);
     return RESP_OP;
 }
 
@@ -197,7 +197,7 @@ enum resp_verdict resp_run_end_drafts(struct resp_call *call, struct resp_run *r
     }
     if (!is_good)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the script changes more than 8 MiB");
-    run_ask_many(call, SCRIPT_END);
+    run_ask_many(call, SCRIPT_COMMIT);
     /* Writers would starve a script that only reads, so it takes the locks too. A blocking command
      * does not: it needs the revisions that only a validation without locks reports. */
     call->op->kv.txn.locks_reads = run->losses >= URGENT_LOSSES && run->until == 0;

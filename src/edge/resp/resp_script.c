@@ -76,14 +76,14 @@ void resp_scripts_close(struct edge *edge)
 {
     for (unsigned i = 0; i < RESP_SCRIPTS_MAX; i++)
         script_evict(edge, &resp_peer(edge)->scripts[i]);
-    script_texts_delete(resp_peer(edge)->texts);
+    script_code_cache_delete(resp_peer(edge)->texts);
     resp_peer(edge)->texts = NULL;
 }
 
 /* Compiles a text without running it, and caches it if it is valid. */
 static enum resp_verdict script_load(struct resp_call *call)
 {
-    static const struct script_bounds bounds = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
+    static const struct script_limits bounds = {RESP_SCRIPT_STEPS, RESP_SCRIPT_MEMORY};
     const struct script_input input = {.text = call->args[2]};
     struct script *script = script_new(&input, &bounds);
 
@@ -203,7 +203,7 @@ RESP_RENDER(resp_evaled)
         return resp_ran(call, result);
     if (result->status == STATUS_OK && result->value_count > 0) {
         in = reader_over(result->values[0].body);
-        call->slot->resp.is_run = edit_take_answer(&in).kind == ANSWER_ELSE;
+        call->slot->resp.is_run = edit_take_answer(&in).kind == ANSWER_NOT_LOCAL;
         if (call->slot->resp.is_run)
             return RESP_OP;
     }

@@ -3,7 +3,7 @@
  *
  *   request  rows r1 r2 r3 ...    validated as a whole before the first is written
  *      |---- TASK_ROW r1: quorum read, decide (node_replace.c), quorum write
- *      |---- TASK_ROW r2: a strong key: one Paxos round decides (strong/node_strong_edit.c)
+ *      |---- TASK_ROW r2: a strong key: one Paxos round decides (strong/node_strong_restore.c)
  *      '---- all durable: OK, with the rows that were left alone; else the first failure
  *
  * Misplaced rows (move/node_misplaced.c) use the same task, but are only written. */
@@ -54,7 +54,7 @@ static bool restore_page_is_safe(const struct node *node, const struct crdt_obje
 
     return present->value_count == 1 && value->actor == node_restored_chunk_actor() &&
            value->kind == CRDT_VALUE &&
-           node->wall_ms < crdt_stamp_ms(value->stamp) + PAGE_YOUNG_MS / 2;
+           node->wall_ms < crdt_stamp_ms(value->stamp) + CHUNK_YOUNG_MS / 2;
 }
 
 /* Makes object_a the archived chunk (object_b) with a fresh timestamp. Otherwise it might
@@ -479,7 +479,7 @@ static enum status restore_plan_internal(struct node *node, const struct node_ta
                                          struct restore_plan *plan)
 {
     struct crdt_object *present = &node->object_a, *saved = restore_archived(node, child);
-    bool is_page = redis_page_of_row(child->op.key);
+    bool is_page = chunk_name_of_row(child->op.key);
 
     plan->step = RESTORE_SAME;
     if (crdt_object_is_dead(saved, node_wall_ms(node)) ||
@@ -519,7 +519,7 @@ static void restore_decide(struct node *node, struct node_task *child,
             restore_propose(node, child);
         return;
     }
-    is_present_page = redis_page_of_row(child->op.key) && crdt_object_live_count(present) > 0;
+    is_present_page = chunk_name_of_row(child->op.key) && crdt_object_live_count(present) > 0;
     if (node_space_is_lww(node, child->op.ns, child->op.key))
         plan.stamp = child->row.read_stamp;
     status = restore_is_internal(child->op.ns, child->op.key)

@@ -27,13 +27,13 @@ enum chunk_state {
 };
 
 struct chunk_entry {
-    uint8_t name[REDIS_PAGE_NAME];
+    uint8_t name[CHUNK_NAME_SIZE];
     enum chunk_state state;
     struct blob *bytes;
 };
 
 /* The chunks that a round uses. */
-struct strong_pages {
+struct round_chunks {
     struct chunk_entry *all;
     uint32_t count, capacity;
     uint32_t last;              /* index of the last hit; chunks are mostly read in order */
@@ -46,20 +46,20 @@ struct strong_pages {
 
 /* --- the chunks of a round */
 
-static struct strong_pages *chunks_of(struct node_task *round)
+static struct round_chunks *chunks_of(struct node_task *round)
 {
-    if (!round->round.pages)
-        round->round.pages = calloc(1, sizeof(struct strong_pages));
-    ensure(round->round.pages);
-    return round->round.pages;
+    if (!round->round.chunks)
+        round->round.chunks = calloc(1, sizeof(struct round_chunks));
+    ensure(round->round.chunks);
+    return round->round.chunks;
 }
 
-static struct chunk_entry *chunks_find(struct strong_pages *chunks, const uint8_t *name)
+static struct chunk_entry *chunks_find(struct round_chunks *chunks, const uint8_t *name)
 {
     for (uint32_t i = 0; chunks && i < chunks->count; i++) {
         uint32_t at = (chunks->last + i) % chunks->count;
 
-        if (memcmp(chunks->all[at].name, name, REDIS_PAGE_NAME) != 0)
+        if (memcmp(chunks->all[at].name, name, CHUNK_NAME_SIZE) != 0)
             continue;
         chunks->last = at;
         return &chunks->all[at];
@@ -67,7 +67,7 @@ static struct chunk_entry *chunks_find(struct strong_pages *chunks, const uint8_
     return NULL;
 }
 
-static struct chunk_entry *chunks_add(struct strong_pages *chunks, const uint8_t *name,
+static struct chunk_entry *chunks_add(struct round_chunks *chunks, const uint8_t *name,
                                       enum chunk_state state)
 {
     struct chunk_entry *chunk;
@@ -79,35 +79,35 @@ static struct chunk_entry *chunks_add(struct strong_pages *chunks, const uint8_t
     }
     chunk = &chunks->all[chunks->count++];
     *chunk = (struct chunk_entry){.state = state};
-    memcpy(chunk->name, name, REDIS_PAGE_NAME);
+    memcpy(chunk->name, name, CHUNK_NAME_SIZE);
     return chunk;
 }
 
 void node_chunks_free(struct node_task *round)
 {
-    struct strong_pages *chunks = round->round.pages;
+    struct round_chunks *chunks = round->round.chunks;
 
     for (uint32_t i = 0; chunks && i < chunks->count; i++)
         blob_drop(&chunks->all[i].bytes);
     free(chunks ? chunks->all : NULL);
     free(chunks);
-    round->round.pages = NULL;
+    round->round.chunks = NULL;
 }
 
 /* --- the cache. Finding a position in a large value reads many chunks, whose rows would otherwise
  * be decoded and verified each time. */
 
-struct strong_kept {
+struct chunk_cache {
     struct chunk_entry chunks[CHUNKS_CACHED]; /* by hash of the name */
 };
 
 static struct chunk_entry *cache_slot(struct node *node, const uint8_t *name)
 {
-    if (!node->kept) {
-        node->kept = calloc(1, sizeof(*node->kept));
-        ensure(node->kept);
+    if (!node->chunk_cache) {
+        node->chunk_cache = calloc(1, sizeof(*node->chunk_cache));
+        ensure(node->chunk_cache);
     }
-    return &node->kept->chunks[hash_xxh64(0, name, REDIS_PAGE_NAME) % CHUNKS_CACHED];
+    return &node->chunk_cache->chunks[hash_xxh64(0, name, CHUNK_NAME_SIZE) % CHUNKS_CACHED];
 }
 
 static void cache_put(struct node *node, const uint8_t *name, struct blob *bytes)
@@ -115,16 +115,16 @@ static void cache_put(struct node *node, const uint8_t *name, struct blob *bytes
     struct chunk_entry *slot = cache_slot(node, name);
 
     blob_drop(&slot->bytes);
-    memcpy(slot->name, name, REDIS_PAGE_NAME);
+    memcpy(slot->name, name, CHUNK_NAME_SIZE);
     slot->bytes = blob_take(bytes);
 }
 
 static void cache_close(struct node *node)
 {
-    for (uint32_t i = 0; node->kept && i < CHUNKS_CACHED; i++)
-        blob_drop(&node->kept->chunks[i].bytes);
-    free(node->kept);
-    node->kept = NULL;
+    for (uint32_t i = 0; node->chunk_cache && i < CHUNKS_CACHED; i++)
+        blob_drop(&node->chunk_cache->chunks[i].bytes);
+    free(node->chunk_cache);
+    node->chunk_cache = NULL;
 }
 
 /* --- the chunk store of a round */
@@ -153,24 +153,24 @@ struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slic
                             struct slice key, const uint8_t *name)
 {
     const struct chunk_entry *kept = cache_slot(node, name);
-    uint8_t row[REDIS_PAGE_ROW_MAX], buffer[STORE_KEY_SIZE_MAX];
+    uint8_t row[CHUNK_ROW_MAX], buffer[STORE_KEY_SIZE_MAX];
     struct slice object, bytes;
     struct blob *chunk = NULL;
 
-    if (kept->bytes && memcmp(kept->name, name, REDIS_PAGE_NAME) == 0)
+    if (kept->bytes && memcmp(kept->name, name, CHUNK_NAME_SIZE) == 0)
         return blob_take(kept->bytes);
-    if (node_row_get(node, store_key_obj(hash_prefix, ns, redis_page_row(key, name, row), buffer),
-                     true, &object) == STATUS_OK &&
+    if (node_row_get(node, store_key_obj(hash_prefix, ns, chunk_row(key, name, row), buffer), true,
+                     &object) == STATUS_OK &&
         chunk_decode(object, &bytes) && (chunk = blob_copy(bytes)))
         cache_put(node, name, chunk);
     return chunk;
 }
 
-static bool chunk_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
+static bool chunk_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
 {
     const struct chunk_context *reader = context;
     struct node_task *round = reader->round;
-    struct chunk_entry *chunk = chunks_find(round->round.pages, name);
+    struct chunk_entry *chunk = chunks_find(round->round.chunks, name);
 
     if (!chunk) {
         chunk = chunks_add(chunks_of(round), name, CHUNK_MISSING);
@@ -182,7 +182,7 @@ static bool chunk_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struc
     return chunk->bytes != NULL;
 }
 
-static void chunk_write(void *context, struct slice bytes, uint8_t name[REDIS_PAGE_NAME])
+static void chunk_write(void *context, struct slice bytes, uint8_t name[CHUNK_NAME_SIZE])
 {
     const struct chunk_context *reader = context;
     struct node *node = reader->node;
@@ -194,17 +194,18 @@ static void chunk_write(void *context, struct slice bytes, uint8_t name[REDIS_PA
     cache_put(node, name, chunk);
 }
 
-struct redis_pages *node_chunks_store(struct node *node, struct node_task *round)
+struct chunk_store *node_chunks_store(struct node *node, struct node_task *round)
 {
-    struct redis_pages *chunks = effects_alloc(node->fx, sizeof *chunks);
+    struct chunk_store *chunks = effects_alloc(node->fx, sizeof *chunks);
     struct chunk_context *reader = effects_alloc(node->fx, sizeof *reader);
 
     *reader = (struct chunk_context){node, round};
-    *chunks = (struct redis_pages){
-        .read = chunk_read,
-        .write = chunk_write,
-        .context = reader,
-        .inside_max = node->config.pages_inside ? node->config.pages_inside : CHUNKS_INLINE_MAX};
+    *chunks = (struct chunk_store){.read = chunk_read,
+                                   .write = chunk_write,
+                                   .context = reader,
+                                   .inline_max = node->config.chunks_inline_max
+                                                     ? node->config.chunks_inline_max
+                                                     : CHUNKS_INLINE_MAX};
     return chunks;
 }
 
@@ -223,7 +224,7 @@ static const uint8_t **names_slot(const struct chunk_names *names, const uint8_t
     for (at *= 0x9e3779b97f4a7c15u, at >>= 32;; at++) {
         const uint8_t **slot = &names->slots[at & names->mask];
 
-        if (!*slot || memcmp(*slot, name, REDIS_PAGE_NAME) == 0)
+        if (!*slot || memcmp(*slot, name, CHUNK_NAME_SIZE) == 0)
             return slot;
     }
 }
@@ -254,30 +255,30 @@ static struct chunk_names names_of(struct node *node, const struct crdt_object *
 static node_task_done deletion_done;
 
 /* The queue of chunks that are to be deleted. */
-struct strong_going {
+struct chunk_deletions {
     struct buffer names; /* n x (hash prefix u64 | length u8 | ns | length u16 | row name) */
     size_t at;           /* the entries before this are deleted or in flight */
     uint32_t in_flight;
     bool is_running;
 };
 
-static struct strong_going *deletions_of(struct node *node)
+static struct chunk_deletions *deletions_of(struct node *node)
 {
-    if (!node->going) {
-        node->going = calloc(1, sizeof(*node->going));
-        ensure(node->going);
-        buffer_init(&node->going->names, DELETES_SIZE_MAX);
+    if (!node->chunk_deletions) {
+        node->chunk_deletions = calloc(1, sizeof(*node->chunk_deletions));
+        ensure(node->chunk_deletions);
+        buffer_init(&node->chunk_deletions->names, DELETES_SIZE_MAX);
     }
-    return node->going;
+    return node->chunk_deletions;
 }
 
 void node_chunks_close(struct node *node)
 {
     cache_close(node);
-    if (node->going)
-        buffer_close(&node->going->names);
-    free(node->going);
-    node->going = NULL;
+    if (node->chunk_deletions)
+        buffer_close(&node->chunk_deletions->names);
+    free(node->chunk_deletions);
+    node->chunk_deletions = NULL;
 }
 
 /* Creates a task for one operation, without starting it. Returns NULL if no task is free. */
@@ -309,7 +310,7 @@ static bool chunk_start(struct node *node, const struct op *op, uint64_t hash_pr
 /* Deletes queued chunks, a few at a time. */
 static void deletions_run(struct node *node)
 {
-    struct strong_going *deletions = deletions_of(node);
+    struct chunk_deletions *deletions = deletions_of(node);
 
     if (deletions->is_running)
         return;
@@ -353,8 +354,8 @@ static void deletion_done(struct node *node, struct node_task *child,
 static void deletions_add(struct node *node, const struct node_task *round, const uint8_t *name)
 {
     struct buffer *names = &deletions_of(node)->names;
-    uint8_t row[REDIS_PAGE_ROW_MAX];
-    struct slice key = redis_page_row(round->op.key, name, row);
+    uint8_t row[CHUNK_ROW_MAX];
+    struct slice key = chunk_row(round->op.key, name, row);
     size_t size = 11 + round->op.ns.size + key.size;
     struct writer out = writer_over(buffer_reserve(names, size), size);
 
@@ -381,7 +382,7 @@ static void chunks_checked(struct node *node, struct node_task *child,
     if ((outcome->status == STATUS_OK || outcome->status == STATUS_MISSING) &&
         crdt_object_decode(outcome->object, &object) == STATUS_OK) {
         names = names_of(node, &object);
-        for (size_t at = 0; at < child->op.kv.body.size; at += REDIS_PAGE_NAME)
+        for (size_t at = 0; at < child->op.kv.body.size; at += CHUNK_NAME_SIZE)
             if (!*names_slot(&names, child->op.kv.body.data + at))
                 deletions_add(node, child, child->op.kv.body.data + at);
     }
@@ -417,25 +418,25 @@ static void chunk_prefetched(struct node *node, struct node_task *child,
 
 void node_chunk_prefetch(struct node *node, struct slice ns, struct slice key, const uint8_t *name)
 {
-    uint8_t row[REDIS_PAGE_ROW_MAX];
+    uint8_t row[CHUNK_ROW_MAX];
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true, .ns = ns};
 
-    op.key = redis_page_row(key, name, row);
-    op.kv.body = slice_of(name, REDIS_PAGE_NAME);
+    op.key = chunk_row(key, name, row);
+    op.kv.body = slice_of(name, CHUNK_NAME_SIZE);
     (void)chunk_start(node, &op, node_key_prefix(node, ns, key), chunk_prefetched);
 }
 
 static bool chunk_request(struct node *node, struct node_task *round, struct chunk_entry *chunk)
 {
-    uint8_t row[REDIS_PAGE_ROW_MAX];
+    uint8_t row[CHUNK_ROW_MAX];
     struct op op = {.kind = chunk->state == CHUNK_MISSING ? OP_GET : OP_PUT,
                     .consistency = CONSISTENCY_QUORUM,
                     .sloppy = SLOPPY_NO,
                     .kv.ttl_ms = CRDT_EXPIRES_MAX, /* as long as the value names it */
                     .ns = round->op.ns,
-                    .key = redis_page_row(round->op.key, chunk->name, row),
+                    .key = chunk_row(round->op.key, chunk->name, row),
                     .is_brief = true};
-    struct strong_pages *chunks = round->round.pages;
+    struct round_chunks *chunks = round->round.chunks;
     struct node_task *child;
 
     if (op.kind == OP_PUT)
@@ -454,7 +455,7 @@ static bool chunk_request(struct node *node, struct node_task *round, struct chu
  * finishes at once re-enters this function; the outer loop then continues. */
 static bool chunks_run(struct node *node, struct node_task *round)
 {
-    struct strong_pages *chunks = round->round.pages;
+    struct round_chunks *chunks = round->round.chunks;
 
     if (chunks->is_running)
         return true;
@@ -473,7 +474,7 @@ static bool chunks_run(struct node *node, struct node_task *round)
 static enum chunks_progress chunks_begin(struct node *node, struct node_task *round,
                                          enum chunk_state requested, node_task_done *done)
 {
-    struct strong_pages *chunks = round->round.pages;
+    struct round_chunks *chunks = round->round.chunks;
     uint32_t first = 0;
 
     while (chunks && first < chunks->count && chunks->all[first].state != requested)
@@ -503,7 +504,7 @@ enum chunks_progress node_chunks_write(struct node *node, struct node_task *roun
 
 enum status node_chunks_status(const struct node_task *round)
 {
-    return round->round.pages->status;
+    return round->round.chunks->status;
 }
 
 /* A result for an abandoned attempt finds no round, and is ignored. */
@@ -511,7 +512,7 @@ struct node_task *node_chunk_done(struct node *node, struct node_task *child,
                                   const struct node_outcome *outcome)
 {
     struct node_task *round = node_task_find(node, child->parent);
-    struct strong_pages *chunks = round ? round->round.pages : NULL;
+    struct round_chunks *chunks = round ? round->round.chunks : NULL;
     struct chunk_entry *chunk = chunks ? &chunks->all[child->part] : NULL;
     enum status status = outcome->status;
     struct slice body;
@@ -549,7 +550,7 @@ static void change_note_replaced(void *context, const uint8_t *name)
 void node_chunks_compare(struct node *node, struct node_task *round,
                          const struct crdt_object *before, const struct crdt_object *now)
 {
-    struct strong_pages *chunks = round->round.pages;
+    struct round_chunks *chunks = round->round.chunks;
     struct chunk_change change = {.round = round};
 
     if (!chunks && !node_value_has_chunks(node, before))
@@ -563,18 +564,18 @@ void node_chunks_compare(struct node *node, struct node_task *round,
 
 bool node_chunks_are_old(const struct node *node, const struct node_task *round)
 {
-    const struct strong_pages *chunks = round->round.pages;
+    const struct round_chunks *chunks = round->round.chunks;
 
     for (uint32_t i = 0; chunks && i < chunks->count; i++)
         if (chunks->all[i].state == CHUNK_STORED)
             return node->wall_ms >=
-                   crdt_stamp_ms(bytes_load_u64(chunks->all[i].name + 8)) + PAGE_YOUNG_MS / 2;
+                   crdt_stamp_ms(bytes_load_u64(chunks->all[i].name + 8)) + CHUNK_YOUNG_MS / 2;
     return false;
 }
 
 void node_chunks_finish(struct node *node, struct node_task *round, enum chunks_outcome outcome)
 {
-    struct strong_pages *chunks = round->round.pages;
+    struct round_chunks *chunks = round->round.chunks;
     uint32_t kept = 0;
 
     for (uint32_t i = 0; chunks && i < chunks->count; i++) {

@@ -31,7 +31,7 @@ enum chunks_outcome {
 };
 
 /* Returns the store through which the value type reads and creates the round's chunks. */
-struct redis_pages *node_chunks_store(struct node *node, struct node_task *round);
+struct chunk_store *node_chunks_store(struct node *node, struct node_task *round);
 /* Reads the chunks that the value type has missed from their owners. */
 enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round,
                                        node_task_done *done);

@@ -34,7 +34,7 @@ static bool orphan_split(struct slice row_key, struct orphan_chunk *chunk)
     if (store_key_split(row_key, &chunk->prefix, &chunk->ns, &name) != STATUS_OK)
         return false;
     chunk->key = store_name_key(name);
-    chunk->name = redis_page_of_row(name);
+    chunk->name = chunk_name_of_row(name);
     return chunk->name != NULL;
 }
 
@@ -48,7 +48,7 @@ static uint64_t orphan_young_until(const struct node *node, const struct crdt_ob
         uint64_t ms = crdt_stamp_ms(chunk->values[i].stamp);
 
         if (chunk->values[i].actor == node_restored_chunk_actor())
-            return ms + PAGE_YOUNG_MS;
+            return ms + CHUNK_YOUNG_MS;
         if (ms <= node->wall_ms + 2 * ORPHAN_YOUNG_MS) /* else its clock was far ahead */
             until = ms + ORPHAN_YOUNG_MS;
     }
@@ -100,7 +100,7 @@ static void orphan_match(void *context, const uint8_t *name)
 {
     const uint8_t **wanted = context;
 
-    if (*wanted && memcmp(*wanted, name, REDIS_PAGE_NAME) == 0)
+    if (*wanted && memcmp(*wanted, name, CHUNK_NAME_SIZE) == 0)
         *wanted = NULL;
 }
 
@@ -140,7 +140,7 @@ static void orphan_suspect(struct node *node, struct orphan_scan *scan, const st
     if (!slice_equal(chunk->ns, scan->first.ns) || !slice_equal(chunk->key, scan->first.key))
         orphan_check(node, scan);
     scan->first = *chunk;
-    write_bytes(&scan->suspects, chunk->name, REDIS_PAGE_NAME);
+    write_bytes(&scan->suspects, chunk->name, CHUNK_NAME_SIZE);
 }
 
 /* Keeps the last root for the next page of rows: key size u16 | row key | record. */
@@ -164,7 +164,7 @@ static void orphan_keep(const struct node *node, const struct orphan_scan *scan,
 void node_orphans_scan(struct node *node, const struct store_row *rows, uint32_t count,
                        struct blob **kept)
 {
-    struct orphan_scan scan = {.suspects = effects_writer(node->fx, count * REDIS_PAGE_NAME + 1)};
+    struct orphan_scan scan = {.suspects = effects_writer(node->fx, count * CHUNK_NAME_SIZE + 1)};
     struct orphan_root root = {0};
 
     if (*kept) {

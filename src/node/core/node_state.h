@@ -143,9 +143,9 @@ struct node {
     /* Stamps above all that was promised for rows that are not there: by earlier starts, and as far
      * as the disk knows it (node_strong_absent.c). */
     uint64_t promised_before, promised_synced;
-    struct strong_going *going;   /* owned: pages that are to be deleted; NULL: none was */
-    struct strong_kept *kept;     /* owned: pages that were used last; NULL: none was */
-    struct strong_absent *absent; /* owned; NULL: none was promised yet */
+    struct chunk_deletions *chunk_deletions; /* owned; NULL until it is used */
+    struct chunk_cache *chunk_cache;         /* owned; NULL until it is used */
+    struct strong_absent *absent;            /* owned; NULL: none was promised yet */
     uint64_t named;         /* stamp of the latest name that we gave a change with one order */
     struct list open_names; /* tasks that have such a name, the oldest first */
     instant older_at;   /* when a peer without FEATURE_TXN_REPLICAS last sent a packet; 0: never */

@@ -25,8 +25,8 @@ enum node_task_kind {
     TASK_QUARANTINE, /* a damaged row of ours is fetched from the others */
     TASK_SPAN,       /* a listing of a subtree of cells, for `origin` */
     TASK_SETTLE,     /* a row loses what all owners agreed to; `object` is the marks */
-    TASK_ROUND,      /* owners agree on the next version of a key with one order */
-    TASK_PROMISE,    /* another owner runs such a round, and asks for our word */
+    TASK_ROUND,      /* a Paxos round on a strong key, at its proposer */
+    TASK_PROMISE,    /* the prepare phase of such a round, at an acceptor */
 };
 enum node_task_step {
     STEP_START,       /* nothing has happened */
@@ -74,54 +74,58 @@ struct task_coord {
     uint64_t alone;        /* the layout in which nobody else owns the row; 0: somebody does */
     struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */
     uint64_t expires;      /* of the value written: wall ms, 0 never */
-    struct dot next;       /* of a write that a round makes (node_strong.c); stamp 0: it is ours */
-    enum status verdict;   /* and what became of it, once a quorum has it */
-    uint64_t given, given_in; /* version from which who asked goes on itself, and the layout */
     bool is_created;
-    bool is_quiet;  /* a change that clients see nothing of: leases of a table were renewed */
-    instant parked; /* until when it waits for news; 0: it does not */
-    bool adds_data; /* the change of a strong key needs free disk space (node_strong_space.c) */
-    bool takes;     /* and will take it: the next one waits on */
+    /* The following fields are for strong keys. */
+    struct dot next;     /* the version that a round gives this change; timestamp 0: no round */
+    enum status verdict; /* the result, which is final when a quorum has accepted that version */
+    uint64_t handover, handover_layout; /* the version from which the entry peer may propose */
+    bool is_quiet;        /* the change keeps the revision, as a lock or a lease renewal does */
+    bool adds_data;       /* the change needs free disk space (node_strong_space.c) */
+    instant parked_until; /* it waits for a change of the key until then; 0: it does not */
+    bool consumes;        /* and will remove the new data, so the next waiter is not woken */
     struct {
         bool is_known;
         uint64_t revision;
         struct dot lock;
-    } first;          /* OP_GET of a strong key: what its quorum read found (node_txn_holds_up) */
-    uint64_t wall_ms; /* when it is, for a part of a transaction; 0: now */
+    } first;          /* OP_GET: what its quorum read found (node_participant_blocks) */
+    uint64_t wall_ms; /* the time of the transaction that it is part of; 0: now */
+
     bool is_head_checked; /* OP_UPDATE of an element: its collection is there */
     uint16_t path_size;   /* bytes of path cut off op.key while the head is looked at */
 };
 
-enum round_phase { /* node_strong.c draws them */
-                   ROUND_LOOK,
-                   ROUND_PROMISE,
-                   ROUND_READ,
-                   ROUND_BASE,
-                   ROUND_CHECK,
-                   ROUND_FETCH,
-                   ROUND_PAGES,
-                   ROUND_PAGED,
-                   ROUND_WRITE,
-                   ROUND_BARRED
+/* node_strong_proposer.c has a diagram of the phases. */
+enum round_phase {
+    ROUND_LOAD,          /* reads the local row */
+    ROUND_PROMISE,       /* stores this peer's own promise */
+    ROUND_PREPARE,       /* waits for the promises of a quorum */
+    ROUND_PREPARED,      /* reads the local row again, before it applies the changes */
+    ROUND_CONFIRM,       /* checks that a quorum has no later version */
+    ROUND_FETCH_CHUNKS,  /* reads chunks that a change needs */
+    ROUND_STORE_CHUNKS,  /* writes the chunks that the changes have created */
+    ROUND_CHUNKS_STORED, /* reads the local row again, before it sends the version */
+    ROUND_ACCEPT,        /* waits until a quorum has accepted the version */
+    ROUND_BLOCKED        /* all tasks wait for a lock or for a change */
 };
 
-/* How far a round is. */
+/* The state of a Paxos round (strong/node_strong.h). Each of its tasks is in one of the lists. */
 struct task_round {
-    struct list waiting, working; /* tasks; the second have looked at, or are in, what is written */
-    struct list barred;           /* tasks: a transaction has the key (node_txn_key.c) */
-    struct list parked;           /* tasks: they wait for news of the key */
-    struct dot bar;               /* that one */
-    instant barred_since;
+    struct list waiting;    /* for the next version */
+    struct list batch;      /* applied to the version that is being proposed */
+    struct list blocked;    /* by the lock of a transaction */
+    struct list parked;     /* until the key changes */
+    struct dot lock_holder; /* the name of that transaction */
+    instant blocked_since;
     enum round_phase phase;
-    uint64_t ballot, version;   /* the last one that was used */
-    uint64_t above;             /* the next ballot is */
-    uint64_t layout;            /* in which it holds */
-    struct strong_pages *pages; /* of a large value: node_strong_pages.c; NULL: none */
-    bool is_full;               /* replicas refused the last attempt for lack of space */
-    bool is_unpromised;         /* this peer could not store its own promise of `ballot` */
-    bool is_read_only;          /* this attempt has no ballot and refuses every change */
+    uint64_t ballot, version;    /* the last ones that were used */
+    uint64_t ballot_floor;       /* the next ballot must be higher */
+    uint64_t layout;             /* in which the ballot is valid */
+    struct round_chunks *chunks; /* of a large value; NULL: none */
+    bool is_full;                /* replicas refused the last attempt for lack of space */
+    bool is_unpromised;          /* this peer could not store its own promise of `ballot` */
+    bool is_read_only;           /* this attempt has no ballot and refuses every change */
     uint8_t tries;
-    uint8_t changes; /* tasks that are in the version whose pages are being written */
+    uint8_t batch_size; /* when the chunks of the version began to be written */
 };
 
 /* An idempotent write and its record (node_idempotency.c). */

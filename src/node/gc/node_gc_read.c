@@ -2,7 +2,6 @@
  * was written meanwhile is told by node_gc_touch, so that a row is dropped only as it was read. */
 #include "edit.h"
 #include "node_gc_impl.h"
-#include "redis.h"
 #include "watch/node_watch.h"
 
 #define GC_PAGE_BYTES (1u << 20)   /* bytes of rows in one page */
@@ -155,8 +154,7 @@ static bool gc_has_chunks(const struct node *node, const struct store_row *row)
     struct slice ns, key;
     uint64_t prefix;
 
-    return object->value_count == 1 && object->values[0].kind == CRDT_REDIS &&
-           redis_is_paged(object->values[0].body) &&
+    return node_value_has_chunks(node, object) &&
            store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
            node_space_is_strong(node, ns, key);
 }
@@ -215,7 +213,7 @@ static bool gc_is_young(const struct node *node, const struct store_row *row)
 
 /* Reads a dead key that cannot be dropped yet, because no client may ever read it again. The read
  * deletes an expired collection with its chunks, and resolves the lock of a transaction whose
- * coordinator has died (strong/node_strong.c). */
+ * coordinator has died (strong/node_strong_proposer.c). */
 static void gc_row_read(struct node *node, struct gc_round *round, const struct store_row *row)
 {
     struct op op = {.kind = OP_GET, .consistency = CONSISTENCY_QUORUM, .is_brief = true};

@@ -147,7 +147,7 @@ void node_quota_show(const struct node *node, struct slice ns, struct result *re
 /* Only what a table holds now: else nothing could be deleted from one that is remembered. */
 static uint64_t quota_body(const struct crdt_value *value)
 {
-    return value->kind == CRDT_TABLE && value->body.size > 0 ? table_weight(value->body)
+    return value->kind == CRDT_TABLE && value->body.size > 0 ? table_data_size(value->body)
                                                              : value->body_size;
 }
 

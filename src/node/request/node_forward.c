@@ -30,11 +30,11 @@ static bool forward_takes_turns(const struct op *op)
 /* Tells whether an owner that is silent may be one where others stand in line before this. */
 static bool forward_queues(const struct op *op)
 {
-    struct txn_ask ask;
+    struct txn_message ask;
 
     return op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN &&
-           txn_ask_take(op->kv.body, &ask) &&
-           (ask.step == TXN_TAKE || ask.step == TXN_LOOK || ask.step == TXN_WAIT);
+           txn_message_take(op->kv.body, &ask) &&
+           (ask.step == TXN_LOCK || ask.step == TXN_READ || ask.step == TXN_WAIT);
 }
 
 /* How long an owner gets of the time that is left, in microseconds. All changes of a key with one

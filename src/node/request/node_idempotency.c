@@ -191,7 +191,7 @@ static struct slice idempotency_failure(struct node *node, const struct op *op, 
     reply = shown->values[0].body;
     if (op->kv.update == UPDATE_TABLE)
         has_failed = table_reply_open(reply, &table) &&
-                     (table.end == TABLE_LEASE_GONE || table.end == TABLE_FULL);
+                     (table.outcome == TABLE_LEASE_GONE || table.outcome == TABLE_FULL);
     for (struct reader in = reader_over(reply);
          op->kv.update == UPDATE_EDIT && reader_left(&in) > 0 && !in.is_bad;) {
         size_t start = in.at;
@@ -211,10 +211,10 @@ static struct slice idempotency_reply(struct node *node, const struct node_recor
 {
     struct crdt_object *shown = &node->object_b;
     struct crdt_value value = {.kind = CRDT_VALUE};
-    struct writer reply = effects_writer(node->fx, TABLE_AGAIN_ROOM), out;
+    struct writer reply = effects_writer(node->fx, TABLE_REPEATED_SIZE), out;
 
     if (is_table)
-        table_reply_again(done->dot.stamp, done->result.is_created, &reply);
+        table_reply_repeated(done->dot.stamp, done->result.is_created, &reply);
     value.body = done->result.object.size > 0 ? done->result.object : writer_done(&reply);
     value.body_size = (uint32_t)value.body.size;
     crdt_object_clear(shown);

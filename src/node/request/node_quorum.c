@@ -82,8 +82,8 @@ static void quorum_refused(struct node *node, uint64_t request, uint64_t promise
 {
     struct node_task *round = promised ? node_task_find(node, request) : NULL;
 
-    if (round && round->kind == TASK_ROUND && promised > round->round.above)
-        round->round.above = promised;
+    if (round && round->kind == TASK_ROUND && promised > round->round.ballot_floor)
+        round->round.ballot_floor = promised;
 }
 
 void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *frame,

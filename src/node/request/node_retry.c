@@ -38,11 +38,11 @@ static bool retry_may_help(struct node *node, const struct node_task *task)
  * failed earlier, the transaction's unlock would overtake it and the key would be left locked. */
 static bool retry_waits_for_lock(const struct node_task *task, const struct node_outcome *outcome)
 {
-    struct txn_ask ask;
+    struct txn_message ask;
 
     return outcome->status == STATUS_DEADLINE && task->op.kind == OP_UPDATE &&
-           task->op.kv.update == UPDATE_TXN && txn_ask_take(task->op.kv.body, &ask) &&
-           ask.step == TXN_TAKE;
+           task->op.kv.update == UPDATE_TXN && txn_message_take(task->op.kv.body, &ask) &&
+           ask.step == TXN_LOCK;
 }
 
 bool node_retry(struct node *node, struct node_task *task, const struct node_outcome *outcome)

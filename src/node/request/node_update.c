@@ -39,7 +39,7 @@ bool node_update_is_part(const struct node *node, uint8_t type, struct slice the
                          struct slice other)
 {
     if (type == TYPE_TABLE)
-        return table_request_is_sound(then);
+        return table_request_is_valid(then);
     return type == UPDATE_EDIT && (then.size == 0 || node->value_type->is_valid(then)) &&
            (other.size == 0 || node->value_type->is_valid(other));
 }
@@ -47,11 +47,11 @@ bool node_update_is_part(const struct node *node, uint8_t type, struct slice the
 /* Tells whether a transaction asks a key for something that it can be asked for. */
 static bool update_is_asked(const struct node *node, struct slice body)
 {
-    struct txn_ask ask;
+    struct txn_message ask;
 
-    return txn_ask_take(body, &ask) &&
-           ((ask.step != TXN_TRY && ask.step != TXN_TAKE && ask.step != TXN_DO &&
-             ask.step != TXN_LOOK && ask.step != TXN_WAIT) ||
+    return txn_message_take(body, &ask) &&
+           ((ask.step != TXN_TRY_LOCK && ask.step != TXN_LOCK && ask.step != TXN_APPLY &&
+             ask.step != TXN_READ && ask.step != TXN_WAIT) ||
             node_update_is_part(node, ask.type, ask.then, ask.other));
 }
 
@@ -70,7 +70,7 @@ bool node_update_is_sound(const struct node *node, const struct op *op)
     if (op->kv.update == UPDATE_EDIT)
         return !store_name_is_element(op->key) && node->value_type->is_valid(op->kv.body);
     if (op->kv.update == UPDATE_TABLE)
-        return !store_name_is_element(op->key) && table_request_is_sound(op->kv.body);
+        return !store_name_is_element(op->key) && table_request_is_valid(op->kv.body);
     if (store_name_is_element(op->key) && (op->kv.update == UPDATE_EXPIRY || op->kv.ttl_ms > 0))
         return false; /* a collection has many rows, and no time of its own */
     return (!store_name_is_element(op->key) || collection == CRDT_SET || collection == CRDT_MAP) &&

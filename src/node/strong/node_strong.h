@@ -23,35 +23,36 @@
 /* --- node_strong_proposer.c */
 
 /* Queues a read or a change for the next Paxos round on its key. */
-void node_strong_agree(struct node *node, struct node_task *task);
+void node_strong_propose(struct node *node, struct node_task *task);
 /* Continues a round after a pause. */
-void node_strong_again(struct node *node, struct node_task *round);
+void node_strong_resume(struct node *node, struct node_task *round);
 /* These continue a round after its local row has been read, or written. */
 void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,
                           struct slice row);
 void node_proposer_stored(struct node *node, struct node_task *round, enum status status);
 /* Continues a round whose quorum read or write has finished. */
-void node_strong_done(struct node *node, struct node_task *round, const struct quorum_output *done);
+void node_strong_quorum_done(struct node *node, struct node_task *round,
+                             const struct quorum_output *done);
 void node_strong_close(struct node *node);
 
 /* --- node_strong_acceptor.c */
 
 /* Handles a PREPARE message. */
-void node_strong_asked(struct node *node, uint64_t peer, const struct frame *frame,
-                       const struct message_prepare *prepare);
+void node_strong_prepare(struct node *node, uint64_t peer, const struct frame *frame,
+                         const struct message_prepare *prepare);
 /* The local row has been read for a prepare, an accept or a repair. */
-void node_strong_row(struct node *node, struct node_task *task, enum status status,
-                     struct slice row);
+void node_strong_loaded(struct node *node, struct node_task *task, enum status status,
+                        struct slice row);
 /* The local write of a promise or an accepted version has finished. */
 void node_strong_stored(struct node *node, struct node_task *task, enum status status);
 
 /* --- node_strong_handover.c */
 
 /* Returns the peer that should propose a change, or 0 for the key's first owner. */
-uint64_t node_strong_writer(struct node *node, const struct node_task *task);
+uint64_t node_strong_proposer(struct node *node, const struct node_task *task);
 /* The proposer has handed its ballot over to this peer, which may continue from `version`. */
-void node_strong_given(struct node *node, const struct node_task *task, uint64_t version,
-                       uint64_t layout);
+void node_strong_take_over(struct node *node, const struct node_task *task, uint64_t version,
+                           uint64_t layout);
 
 /* --- node_strong_lease.c */
 

@@ -47,8 +47,8 @@ static void acceptor_reply(struct node *node, struct node_task *task, enum statu
     node_task_end(node, task);
 }
 
-void node_strong_asked(struct node *node, uint64_t peer, const struct frame *frame,
-                       const struct message_prepare *prepare)
+void node_strong_prepare(struct node *node, uint64_t peer, const struct frame *frame,
+                         const struct message_prepare *prepare)
 {
     struct op op = {.ns = prepare->ns, .key = prepare->key};
     struct node_task *task = NULL;
@@ -201,7 +201,7 @@ static void acceptor_wake(struct node *node, const struct node_task *task)
 {
     struct node_task *round = node->strong ? node_strong_round(node, task) : NULL;
 
-    if (!round || round->round.phase != ROUND_BARRED || !list_is_empty(&round->round.barred))
+    if (!round || round->round.phase != ROUND_BLOCKED || !list_is_empty(&round->round.blocked))
         return;
     round->deadline = node->now + 2 * CHANGED_US; /* the old one has passed if this peer stalled */
     node_task_pause_for(node, round, CHANGED_US);
@@ -209,8 +209,8 @@ static void acceptor_wake(struct node *node, const struct node_task *task)
 
 /* --- dispatch by the kind of task */
 
-void node_strong_row(struct node *node, struct node_task *task, enum status status,
-                     struct slice row)
+void node_strong_loaded(struct node *node, struct node_task *task, enum status status,
+                        struct slice row)
 {
     if (task->kind == TASK_PROMISE)
         acceptor_promise(node, task, status, row);

@@ -184,11 +184,11 @@ static bool apply_remember_refusal(struct node_task *task, struct crdt_order *or
  * answer is not kept, and every repeat would then have an unknown outcome. */
 static bool apply_only_reads(const struct node *node, const struct op *op)
 {
-    struct txn_ask message;
+    struct txn_message message;
 
     if (op->kind == OP_UPDATE && op->kv.update == UPDATE_TXN)
-        return txn_ask_take(op->kv.body, &message) &&
-               (message.step == TXN_LOOK || message.step == TXN_WAIT);
+        return txn_message_take(op->kv.body, &message) &&
+               (message.step == TXN_READ || message.step == TXN_WAIT);
     return op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT &&
            node->value_type->is_read_only(op->kv.body);
 }
@@ -274,8 +274,8 @@ static bool apply_first(struct node *node, struct crdt_object *object, struct cr
 
 void node_strong_unblock(struct node_task *round)
 {
-    while (!list_is_empty(&round->round.barred)) {
-        struct list *last = round->round.barred.prev;
+    while (!list_is_empty(&round->round.blocked)) {
+        struct list *last = round->round.blocked.prev;
 
         list_remove(last);
         list_push_front(&round->round.waiting, last);
@@ -287,7 +287,7 @@ void node_strong_unpark(struct node_task *round, bool is_all)
     bool has_consumer = false;
 
     list_for_each_safe (&round->round.parked, link) {
-        bool consumes = list_entry(link, struct node_task, in_load)->coord.takes;
+        bool consumes = list_entry(link, struct node_task, in_load)->coord.consumes;
 
         if (consumes && has_consumer && !is_all)
             continue;
@@ -310,7 +310,7 @@ static struct node_task *apply_next(struct node *node, struct node_task *round,
 
         if (!node_participant_blocks(node, task, &node->object_b, order))
             return task;
-        list_push_back(&round->round.barred, link);
+        list_push_back(&round->round.blocked, link);
     }
     return NULL;
 }
@@ -319,10 +319,11 @@ static struct node_task *apply_next(struct node *node, struct node_task *round,
 static void apply_note_lock(const struct node *node, struct node_task *round,
                             const struct dot *lock)
 {
-    if (round->round.bar.stamp == lock->stamp && round->round.bar.actor == lock->actor)
+    if (round->round.lock_holder.stamp == lock->stamp &&
+        round->round.lock_holder.actor == lock->actor)
         return;
-    round->round.bar = *lock;
-    round->round.barred_since = node->now;
+    round->round.lock_holder = *lock;
+    round->round.blocked_since = node->now;
 }
 
 /* Builds a copy of a chunked value that includes the contents of its chunks. Returns OK, COLD,
@@ -338,7 +339,7 @@ static enum status apply_inline_chunks(struct node *node, struct node_task *roun
         return STATUS_MISSING;
     crdt_object_copy(shown, object);
     call.chunks = node_chunks_store(node, round);
-    status = node->value_type->inline_chunks(&call, &shown->values[0].body, REDIS_SHOWN_MAX);
+    status = node->value_type->inline_chunks(&call, &shown->values[0].body, VALUE_INLINED_MAX);
     shown->values[0].body_size = (uint32_t)shown->values[0].body.size;
     if (status == STATUS_OK)
         *inlined = node_object_blob(shown);
@@ -383,7 +384,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
     struct crdt_order order;
     /* After a prepare, the version may already be outdated for tasks that arrived later. Only a
      * successful accept proves that it was the latest. */
-    bool is_new = round->round.phase != ROUND_LOOK;
+    bool is_new = round->round.phase != ROUND_LOAD;
     unsigned count = 0;
     struct blob *shown = round->object;
     struct node_task *task;
@@ -404,7 +405,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
         shown = NULL;
     }
     while (count++ < CRDT_ONCE_MAX && (task = apply_next(node, round, &order))) {
-        list_push_back(&round->round.working, &task->in_load);
+        list_push_back(&round->round.batch, &task->in_load);
         if (!node_task_runs(task)) {
             is_new = true; /* a repair rewrites the row */
         } else if (node_participant_waits(node, task, object)) {
@@ -486,7 +487,7 @@ void node_strong_reply(struct node *node, struct node_task *round, const struct 
     struct list batch, *link;
 
     node_quorum_outcome(node, done, &outcome);
-    list_take_all(&batch, &round->round.working);
+    list_take_all(&batch, &round->round.batch);
     while ((link = list_pop_front(&batch))) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 

@@ -26,7 +26,7 @@ static struct strong_proposer *handover_slot(struct node *node, const struct nod
     return slot;
 }
 
-uint64_t node_strong_writer(struct node *node, const struct node_task *task)
+uint64_t node_strong_proposer(struct node *node, const struct node_task *task)
 {
     const struct strong_proposer *slot = handover_slot(node, task);
 
@@ -60,7 +60,7 @@ static uint64_t handover_entry_peer(const struct node_task *round)
 {
     uint64_t entry_peer = 0;
 
-    list_for_each (&round->round.working, link) {
+    list_for_each (&round->round.batch, link) {
         const struct node_task *task = list_entry(link, struct node_task, in_load);
 
         if (task->kind != TASK_OP || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
@@ -80,23 +80,23 @@ bool node_strong_hand_over(struct node *node, struct node_task *round)
     if (slot)
         slot->entry_peer = entry_peer;
     if (!entry_peer || entry_peer != before || slot->moves > 0 ||
-        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.barred))
+        !list_is_empty(&round->round.waiting) || !list_is_empty(&round->round.blocked))
         return false;
     place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
     if (!node_forward_all_own(node, &owners) || place_owners_find(&owners, entry_peer) < 0)
         return false;
     node_strong_note_proposer(node, round, entry_peer);
-    list_for_each (&round->round.working, link) {
+    list_for_each (&round->round.batch, link) {
         struct node_task *task = list_entry(link, struct node_task, in_load);
 
-        task->coord.given = round->round.version;
-        task->coord.given_in = round->round.layout;
+        task->coord.handover = round->round.version;
+        task->coord.handover_layout = round->round.layout;
     }
     return true;
 }
 
-void node_strong_given(struct node *node, const struct node_task *task, uint64_t version,
-                       uint64_t layout)
+void node_strong_take_over(struct node *node, const struct node_task *task, uint64_t version,
+                           uint64_t layout)
 {
     node_strong_set_chosen(node, task, version, layout);
     node_strong_note_proposer(node, task, node->self);

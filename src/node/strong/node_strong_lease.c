@@ -264,20 +264,20 @@ static void lease_due(struct node *node, struct lease_table *table)
     struct blob *row_key = blob_take(table->row_key);
     int rank = lease_rank(node, blob_slice(row_key));
     instant next = node->now + LEASE_RETRY_US;
-    struct table_ask ask;
-    uint8_t buffer[64 * TABLE_ACTS_MAX];
+    struct table_builder ask;
+    uint8_t buffer[64 * TABLE_OPS_MAX];
 
-    table_ask_begin(&ask, buffer, sizeof(buffer));
-    table_ask_then(&ask);
+    table_build_begin(&ask, buffer, sizeof(buffer));
+    table_build_then(&ask);
     for (uint32_t i = 0; i < table->count; i++) {
         const struct lease_seen *lease = &table->leases[i];
         instant end = lease_expiry(node, lease) + (uint64_t)rank * LEASE_RANK_US;
-        struct table_act act = {.verb = TABLE_REVOKE, .lease = lease->id, .number = lease->renewed};
+        struct table_op act = {.kind = TABLE_REVOKE, .lease = lease->id, .renewed = lease->renewed};
 
         if (end > node->now)
             next = instant_min(next, end);
-        else if (ask.count < TABLE_ACTS_MAX)
-            table_ask_act(&ask, &act);
+        else if (ask.count < TABLE_OPS_MAX)
+            table_build_op(&ask, &act);
     }
     heap_set(&node->leases->due, &table->in_due, next);
     if (rank < 0) {
@@ -285,9 +285,9 @@ static void lease_due(struct node *node, struct lease_table *table)
     } else if (ask.count > 0) { /* the proposal may write the row at once, and so free `table` */
         metric_add(&node->metrics, METRIC_LEASES_ENDED, ask.count);
         node->lease_ended = node->now;
-        table_ask_else(&ask);
+        table_build_else(&ask);
         ensure(!ask.out.is_full);
-        lease_propose(node, blob_slice(row_key), table_ask_end(&ask));
+        lease_propose(node, blob_slice(row_key), table_build_end(&ask));
     }
     blob_drop(&row_key);
 }

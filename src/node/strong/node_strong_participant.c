@@ -19,17 +19,17 @@
 #include "node_strong_impl.h"
 #include "table.h"
 
-static bool key_is_locked_by(const struct crdt_order *order, const struct txn_ask *message)
+static bool key_is_locked_by(const struct crdt_order *order, const struct txn_message *message)
 {
     return order->lock.stamp == message->name.stamp && order->lock.actor == message->name.actor;
 }
 
-static bool key_is_delete(const struct txn_ask *message)
+static bool key_is_delete(const struct txn_message *message)
 {
     struct reader in = reader_over(message->other);
 
-    return message->step == TXN_TAKE && message->other.size == EDIT_STEP_SIZE &&
-           edit_take(&in).kind == EDIT_FORGET;
+    return message->step == TXN_LOCK && message->other.size == EDIT_STEP_SIZE &&
+           edit_take(&in).kind == EDIT_ROLLBACK;
 }
 
 /* Returns whether a task is a read by the garbage collector that would abort a running large
@@ -72,19 +72,20 @@ bool node_participant_blocks(struct node *node, struct node_task *task,
                              const struct crdt_object *object, const struct crdt_order *order)
 {
     const struct task_round *round;
-    struct txn_ask message;
+    struct txn_message message;
 
     if (order->lock.stamp == 0 || !node_task_runs(task))
         return false;
     if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN)
         return !key_is_read_before(node, task, object, order) &&
                !key_spares_delete(node, task, order);
-    if (!txn_ask_take(task->op.kv.body, &message) || key_is_locked_by(order, &message))
+    if (!txn_message_take(task->op.kv.body, &message) || key_is_locked_by(order, &message))
         return false;
     round = key_is_delete(&message) ? &node_strong_round(node, task)->round : NULL;
-    if (round && round->bar.stamp == order->lock.stamp && round->bar.actor == order->lock.actor)
-        node_txn_wound(node, &order->lock, node->now - round->barred_since);
-    return message.step == TXN_TAKE || message.step == TXN_LOOK;
+    if (round && round->lock_holder.stamp == order->lock.stamp &&
+        round->lock_holder.actor == order->lock.actor)
+        node_txn_wound(node, &order->lock, node->now - round->blocked_since);
+    return message.step == TXN_LOCK || message.step == TXN_READ;
 }
 
 static void key_respond(struct node *node, struct node_task *task, enum txn_response response,
@@ -101,24 +102,24 @@ bool node_participant_waits(struct node *node, struct node_task *task,
                             const struct crdt_object *object)
 {
     uint64_t revision = crdt_object_stamp_max(object);
-    struct txn_ask message;
+    struct txn_message message;
     struct reader in;
 
     if (task->op.kind != OP_UPDATE || task->op.kv.update != UPDATE_TXN ||
-        !txn_ask_take(task->op.kv.body, &message) || message.step != TXN_WAIT)
+        !txn_message_take(task->op.kv.body, &message) || message.step != TXN_WAIT)
         return false;
     in = reader_over(message.then);
-    if (task->coord.parked == 0)
-        task->coord.parked = node->now + INSTANT_MS(message.wall_ms);
-    task->coord.takes = message.is_then;
+    if (task->coord.parked_until == 0)
+        task->coord.parked_until = node->now + INSTANT_MS(message.wall_ms);
+    task->coord.consumes = message.is_then;
     return ((message.is_then && crdt_object_is_dead(object, node_wall_ms(node))) ||
             edit_take(&in).number == (int64_t)(revision > 1 ? revision : 0)) &&
-           node->now < task->coord.parked;
+           node->now < task->coord.parked_until;
 }
 
 /* --- the two branches of a part */
 
-static struct slice key_table(struct node *node, const struct txn_ask *message,
+static struct slice key_table(struct node *node, const struct txn_message *message,
                               enum table_part part)
 {
     struct writer out = effects_writer(node->fx, message->then.size + 6);
@@ -128,7 +129,7 @@ static struct slice key_table(struct node *node, const struct txn_ask *message,
 
 /* Applies one branch as an operation of its own type, and sets the task's answer. */
 static enum status key_run(struct node *node, struct node_task *task, struct crdt_object *object,
-                           const struct txn_ask *message, bool is_then)
+                           const struct txn_message *message, bool is_then)
 {
     struct op whole = task->op;
     enum status status = STATUS_NOT_MODIFIED;
@@ -137,7 +138,7 @@ static enum status key_run(struct node *node, struct node_task *task, struct crd
     task->op.kv.body = is_then ? message->then : message->other;
     task->coord.wall_ms = message->wall_ms;
     if (message->type == TYPE_TABLE) {
-        task->op.kv.body = key_table(node, message, is_then ? TABLE_THEN_ACTS : TABLE_ELSE_ACTS);
+        task->op.kv.body = key_table(node, message, is_then ? TABLE_THEN_OPS : TABLE_ELSE_OPS);
         status = node_strong_table(node, task, object);
     } else if (task->op.kv.body.size > 0) {
         status = node_strong_edit(node, task, object);
@@ -165,14 +166,14 @@ static enum status key_refusal(struct slice answer)
 
     if (!table_reply_open(answer, &reply))
         return STATUS_CORRUPT;
-    return reply.end == TABLE_FULL         ? STATUS_TOO_LARGE
-           : reply.end == TABLE_LEASE_GONE ? STATUS_CONFLICT
-                                           : STATUS_OK;
+    return reply.outcome == TABLE_FULL         ? STATUS_TOO_LARGE
+           : reply.outcome == TABLE_LEASE_GONE ? STATUS_CONFLICT
+                                               : STATUS_OK;
 }
 
 /* Returns whether a branch could be applied, and leaves the object unchanged. */
 static enum status key_dry_run(struct node *node, struct node_task *task,
-                               struct crdt_object *object, const struct txn_ask *message,
+                               struct crdt_object *object, const struct txn_message *message,
                                bool is_then)
 {
     struct crdt_object *before = &node->object_a;
@@ -190,15 +191,15 @@ static enum status key_dry_run(struct node *node, struct node_task *task,
 }
 
 static bool key_table_holds(struct node *node, const struct crdt_object *object,
-                            const struct txn_ask *message)
+                            const struct txn_message *message)
 {
     SCRATCH struct table table;
     struct table_reply response;
-    struct writer reply = effects_writer(node->fx, TABLE_AGAIN_ROOM);
+    struct writer reply = effects_writer(node->fx, TABLE_REPEATED_SIZE);
 
     (void)table_read(object->value_count > 0 ? object->values[0].body : SLICE_NONE, &table);
-    (void)table_change(&table, key_table(node, message, TABLE_TESTS), 1, &reply);
-    return table_reply_open(writer_done(&reply), &response) && response.end == TABLE_THEN;
+    (void)table_change(&table, key_table(node, message, TABLE_CONDITIONS), 1, &reply);
+    return table_reply_open(writer_done(&reply), &response) && response.outcome == TABLE_THEN;
 }
 
 /* Returns whether the conditions were true in the steps that have just run. */
@@ -215,7 +216,7 @@ static bool key_steps_hold(const struct node_task *task)
 /* --- the coordinator's messages */
 
 static enum status key_lock(struct node *node, struct node_task *task, struct crdt_object *object,
-                            struct crdt_order *order, const struct txn_ask *message)
+                            struct crdt_order *order, const struct txn_message *message)
 {
     struct slice answers = SLICE_NONE;
     enum status other, then;
@@ -256,7 +257,7 @@ static enum status key_lock(struct node *node, struct node_task *task, struct cr
 /* Locks a key and deletes its value, of whatever type, unless that is a client's lock. */
 static enum status key_lock_and_delete(struct node *node, struct node_task *task,
                                        struct crdt_object *object, struct crdt_order *order,
-                                       const struct txn_ask *message)
+                                       const struct txn_message *message)
 {
     struct crdt_value *value = object->values;
     enum status status;
@@ -285,7 +286,7 @@ static enum status key_lock_and_delete(struct node *node, struct node_task *task
  * the next row after a collection gets a higher one (node_strong_apply). The timestamp 1 proves
  * nothing: a repeated request is answered with it. */
 static enum status key_read(struct node *node, struct node_task *task, struct crdt_object *object,
-                            const struct crdt_order *order, const struct txn_ask *message)
+                            const struct crdt_order *order, const struct txn_message *message)
 {
     enum status status = key_dry_run(node, task, object, message, true);
     struct slice answers;
@@ -304,7 +305,7 @@ static enum status key_read(struct node *node, struct node_task *task, struct cr
 }
 
 static enum status key_apply(struct node *node, struct node_task *task, struct crdt_object *object,
-                             struct crdt_order *order, const struct txn_ask *message)
+                             struct crdt_order *order, const struct txn_message *message)
 {
     enum status status;
 
@@ -320,7 +321,7 @@ static enum status key_apply(struct node *node, struct node_task *task, struct c
 
 /* Writes a commit or an abort into a transaction record. The first decision is final. */
 static enum status key_decide(struct node *node, struct node_task *task, struct crdt_object *object,
-                              struct crdt_order *order, const struct txn_ask *message)
+                              struct crdt_order *order, const struct txn_message *message)
 {
     struct dot *dot = &task->coord.next;
     struct crdt_value value = {.kind = CRDT_VALUE, .body = message->then};
@@ -352,27 +353,27 @@ static enum status key_decide(struct node *node, struct node_task *task, struct 
 enum status node_participant_apply(struct node *node, struct node_task *task,
                                    struct crdt_object *object, struct crdt_order *order)
 {
-    struct txn_ask message;
+    struct txn_message message;
     enum status status;
 
-    ensure(txn_ask_take(task->op.kv.body, &message)); /* node_update_is_sound */
+    ensure(txn_message_take(task->op.kv.body, &message)); /* node_update_is_sound */
     task->coord.is_quiet = true;
     task->coord.is_created = false;
     if (message.step == TXN_COMMIT || message.step == TXN_ABORT) {
         status = key_decide(node, task, object, order, &message);
     } else if (key_is_delete(&message)) {
         status = key_lock_and_delete(node, task, object, order, &message);
-    } else if (message.step == TXN_TRY || message.step == TXN_TAKE) {
+    } else if (message.step == TXN_TRY_LOCK || message.step == TXN_LOCK) {
         status = key_lock(node, task, object, order, &message);
     } else if (message.step == TXN_WAIT) {
         key_respond(node, task, TXN_VALUE, SLICE_NONE);
         return STATUS_NOT_MODIFIED;
-    } else if (message.step == TXN_LOOK) {
+    } else if (message.step == TXN_READ) {
         return key_read(node, task, object, order, &message);
     } else if (!key_is_locked_by(order, &message)) {
         key_respond(node, task, TXN_FINISHED, SLICE_NONE);
         return STATUS_NOT_MODIFIED;
-    } else if (message.step == TXN_DO) {
+    } else if (message.step == TXN_APPLY) {
         status = key_apply(node, task, object, order, &message);
     } else {
         order->lock = (struct dot){0};

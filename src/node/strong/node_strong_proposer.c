@@ -49,8 +49,8 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
 
     if (has_memory && is_new && (round = node_task_for(node, TASK_ROUND, &op))) {
         list_init(&round->round.waiting);
-        list_init(&round->round.working);
-        list_init(&round->round.barred);
+        list_init(&round->round.batch);
+        list_init(&round->round.blocked);
         list_init(&round->round.parked);
         round->hash_prefix = task->hash_prefix;
         if (map_put(&strong->rounds, row_key, round) != STATUS_OK) {
@@ -65,15 +65,15 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
             node_replica_stored(node, task, STATUS_OVERLOAD);
         return;
     }
-    if (floor > round->round.above)
-        round->round.above = floor;
+    if (floor > round->round.ballot_floor)
+        round->round.ballot_floor = floor;
     node_task_go(task, STEP_ROUND);
     list_push_back(&round->round.waiting, &task->in_load);
-    if (is_new || round->round.phase == ROUND_BARRED)
+    if (is_new || round->round.phase == ROUND_BLOCKED)
         round_start(node, round);
 }
 
-void node_strong_agree(struct node *node, struct node_task *task)
+void node_strong_propose(struct node *node, struct node_task *task)
 {
     node_strong_enqueue(node, task, 0);
 }
@@ -84,7 +84,7 @@ static void round_start(struct node *node, struct node_task *round)
     struct place_owners owners;
     struct list *link;
 
-    ensure(list_is_empty(&round->round.working));
+    ensure(list_is_empty(&round->round.batch));
     if (list_is_empty(&round->round.waiting)) {
         round_idle(node, round);
         return;
@@ -111,13 +111,13 @@ static void round_start(struct node *node, struct node_task *round)
     node_task_number(node, round); /* so that late replies to the last attempt are ignored */
     round->started = node->now;
     round->deadline = node->now + ATTEMPT_US;
-    round->round.phase = ROUND_LOOK;
+    round->round.phase = ROUND_LOAD;
     round->round.is_unpromised = round->round.is_read_only = false;
     node_task_go(round, STEP_START);
     node_task_load(node, round);
 }
 
-void node_strong_again(struct node *node, struct node_task *round)
+void node_strong_resume(struct node *node, struct node_task *round)
 {
     node_strong_unblock(round);
     node_strong_unpark(round, true);
@@ -178,7 +178,7 @@ static uint8_t round_batch_size(const struct node_task *round)
 {
     uint8_t count = 0;
 
-    list_for_each (&round->round.working, link)
+    list_for_each (&round->round.batch, link)
         count++;
     return count;
 }
@@ -194,12 +194,12 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
     if ((status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) ||
         node_gc_is_purging(node, round->hash_prefix)) {
         round_retry(node, round, STATUS_LAYOUT);
-    } else if (round->round.phase == ROUND_LOOK && is_found &&
+    } else if (round->round.phase == ROUND_LOAD && is_found &&
                round_can_skip_prepare(node, round)) {
         blob_drop(&round->object);
         round->object = blob_copy(row);
         round_apply(node, round, &before);
-    } else if (round->round.phase == ROUND_LOOK && is_found && status != STATUS_CORRUPT &&
+    } else if (round->round.phase == ROUND_LOAD && is_found && status != STATUS_CORRUPT &&
                node_strong_only_reads(node, round)) {
         round->round.is_read_only = true;
         round->round.version = crdt_order_version(&node->object_a);
@@ -207,19 +207,19 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
         blob_drop(&round->object);
         round->object = blob_copy(row);
         round_apply(node, round, &before);
-    } else if (round->round.phase == ROUND_LOOK && round_hand_back(node, round)) {
+    } else if (round->round.phase == ROUND_LOAD && round_hand_back(node, round)) {
         round_start(node, round); /* for the remaining tasks */
-    } else if (round->round.phase == ROUND_LOOK) {
+    } else if (round->round.phase == ROUND_LOAD) {
         round_prepare(node, round, &before);
     } else if (node_strong_promised(node, round) > round->round.ballot) {
         round_retry(node, round, STATUS_CONFLICT);
     } else if (round->gc < node_gc_number(node, round->hash_prefix)) {
         round_retry(node, round, STATUS_LAYOUT); /* the version may predate a GC round */
-    } else if (round->round.phase == ROUND_PAGED &&
-               (round_batch_size(round) < round->round.changes ||
+    } else if (round->round.phase == ROUND_CHUNKS_STORED &&
+               (round_batch_size(round) < round->round.batch_size ||
                 node_chunks_are_old(node, round))) {
         round_retry(node, round, STATUS_LAYOUT); /* a task has failed, or the chunks are old */
-    } else if (round->round.phase == ROUND_PAGED) {
+    } else if (round->round.phase == ROUND_CHUNKS_STORED) {
         if (crdt_object_decode(blob_slice(round->object), &node->object_b) != STATUS_OK)
             ensure_unreachable(); /* node_strong_apply */
         round_accept(node, round, &before);
@@ -237,15 +237,15 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
     uint64_t floor = node_strong_promised(node, round), stamp;
     bool is_absent;
 
-    floor = floor > round->round.above ? floor : round->round.above;
+    floor = floor > round->round.ballot_floor ? floor : round->round.ballot_floor;
     stamp = crdt_clock_next(&node->clock, node->wall_ms, floor);
     round->round.ballot = crdt_stamp_of(crdt_stamp_ms(stamp) + 1) |
                           ((node->self ^ node->actor) & 15) * CRDT_BALLOT_VERSIONS;
-    round->round.above = round->round.version = round->round.ballot;
+    round->round.ballot_floor = round->round.version = round->round.ballot;
     round->gc = node_gc_number(node, round->hash_prefix);
     blob_drop(&round->object);
     if (!node_strong_may_vote(node, round)) {
-        round_query(node, round, ROUND_READ);
+        round_query(node, round, ROUND_PREPARE);
         return;
     }
     is_absent = ours->entry_count == 0;
@@ -253,7 +253,7 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
     round->object = node_object_blob(ours);
     if (is_absent && round->object &&
         node_strong_absent_promise(node, round, round->round.ballot)) {
-        round_query(node, round, ROUND_READ);
+        round_query(node, round, ROUND_PREPARE);
         return;
     }
     round->round.phase = ROUND_PROMISE;
@@ -287,7 +287,7 @@ static void round_query(struct node *node, struct node_task *round, enum round_p
     node_balance_order(node, round, &request, owners);
     request.hedge_us = balance_hedge_after(node->balance, BALANCE_COPY);
     request.is_local_counted &= !round->round.is_unpromised;
-    request.ballot = phase == ROUND_READ ? round->round.ballot : 0;
+    request.ballot = phase == ROUND_PREPARE ? round->round.ballot : 0;
     round->round.layout = request.layout;
     round->round.phase = phase;
     node_task_go(round, STEP_READ);
@@ -305,16 +305,16 @@ static void round_apply(struct node *node, struct node_task *round, const struct
     bool is_new = node_strong_apply(node, round);
     enum chunks_progress progress;
 
-    if (!is_new && !list_is_empty(&round->round.working)) {
-        round_query(node, round, ROUND_CHECK);
+    if (!is_new && !list_is_empty(&round->round.batch)) {
+        round_query(node, round, ROUND_CONFIRM);
         return;
     }
     if (is_new && round->round.is_read_only) {
         round_retry(node, round, STATUS_NO_SPACE); /* it has no ballot */
         return;
     }
-    round->round.phase = is_new ? ROUND_PAGES : ROUND_FETCH;
-    round->round.changes = round_batch_size(round);
+    round->round.phase = is_new ? ROUND_STORE_CHUNKS : ROUND_FETCH_CHUNKS;
+    round->round.batch_size = round_batch_size(round);
     round->may_use_reserve = node_strong_may_use_reserve(round);
     progress = is_new ? node_chunks_write(node, round, round_chunk_done)
                       : node_chunks_fetch(node, round, round_chunk_done);
@@ -338,10 +338,10 @@ static void round_chunks_ready(struct node *node, struct node_task *round)
     }
     if (status != STATUS_OK) {
         round_retry(node, round, status);
-    } else if (round->round.phase == ROUND_FETCH) {
+    } else if (round->round.phase == ROUND_FETCH_CHUNKS) {
         round_start(node, round);
     } else {
-        round->round.phase = ROUND_PAGED;
+        round->round.phase = ROUND_CHUNKS_STORED;
         round->deadline = node->now + ATTEMPT_US;
         node_task_load(node, round);
     }
@@ -364,7 +364,7 @@ static void round_accept(struct node *node, struct node_task *round, const struc
     enum status status;
 
     round_request(node, round, &request, owners);
-    round->round.phase = ROUND_WRITE;
+    round->round.phase = ROUND_ACCEPT;
     node_task_go(round, STEP_WRITE);
     status = request.layout != round->round.layout ? STATUS_LAYOUT
                                                    : quorum_put(node->quorum, node->now, &request);
@@ -372,7 +372,7 @@ static void round_accept(struct node *node, struct node_task *round, const struc
         round_retry(node, round, status);
         return;
     }
-    list_for_each (&round->round.working, link)
+    list_for_each (&round->round.batch, link)
         if (node_task_runs(list_entry(link, struct node_task, in_load)))
             list_entry(link, struct node_task, in_load)->coord.is_sent = true;
     status = node_write_object(node, round, blob_slice(round->object), &node->object_b, before);
@@ -382,16 +382,16 @@ static void round_accept(struct node *node, struct node_task *round, const struc
 
 void node_proposer_stored(struct node *node, struct node_task *round, enum status status)
 {
-    if (round->round.phase == ROUND_WRITE) {
+    if (round->round.phase == ROUND_ACCEPT) {
         if (status == STATUS_OK && !node_strong_may_vote(node, round))
             status = STATUS_RECOVERING;
         quorum_stored(node->quorum, node->now, round->id, status);
     } else if (status == STATUS_OK) {
-        round_query(node, round, ROUND_READ);
+        round_query(node, round, ROUND_PREPARE);
     } else if (status == STATUS_NO_SPACE && node_strong_has_client(round)) {
         round->round.is_unpromised = true; /* a quorum of the other replicas is enough */
         blob_drop(&round->object);
-        round_query(node, round, ROUND_READ);
+        round_query(node, round, ROUND_PREPARE);
     } else {
         round_retry(node, round, status);
     }
@@ -417,7 +417,8 @@ static bool round_is_tied(struct node *node, const struct node_task *round, stru
            crdt_stamp_ms(crdt_order_version(&node->object_a)) == crdt_stamp_ms(round->round.ballot);
 }
 
-void node_strong_done(struct node *node, struct node_task *round, const struct quorum_output *done)
+void node_strong_quorum_done(struct node *node, struct node_task *round,
+                             const struct quorum_output *done)
 {
     uint64_t row;
     struct strong_chosen *chosen = node_strong_chosen(node, round, &row);
@@ -426,19 +427,19 @@ void node_strong_done(struct node *node, struct node_task *round, const struct q
         if (chosen->row == row)
             chosen->row = 0;
         round_retry(node, round, done->status == STATUS_OK ? STATUS_DEADLINE : done->status);
-    } else if (round->round.phase == ROUND_CHECK && !round_is_confirmed(node, round, done)) {
+    } else if (round->round.phase == ROUND_CONFIRM && !round_is_confirmed(node, round, done)) {
         chosen->row = 0;
         round_retry(node, round, STATUS_CONFLICT);
-    } else if (round->round.phase == ROUND_READ && round_is_tied(node, round, done->object)) {
+    } else if (round->round.phase == ROUND_PREPARE && round_is_tied(node, round, done->object)) {
         round_retry(node, round, STATUS_CONFLICT);
-    } else if (round->round.phase == ROUND_READ) {
+    } else if (round->round.phase == ROUND_PREPARE) {
         round->gc = done->gc;
         blob_drop(&round->object);
         round->object = blob_copy(done->object);
-        round->round.phase = ROUND_BASE;
+        round->round.phase = ROUND_PREPARED;
         node_task_load(node, round);
     } else {
-        if (round->round.phase == ROUND_WRITE) {
+        if (round->round.phase == ROUND_ACCEPT) {
             *chosen = (struct strong_chosen){row, round->round.version, round->round.layout};
             node_strong_note_proposer(node, round, node->self);
             if (node_strong_hand_over(node, round))
@@ -464,7 +465,7 @@ static void round_retry(struct node *node, struct node_task *round, enum status 
     struct list *link, failed;
 
     list_init(&failed);
-    while ((link = round->round.working.prev) != &round->round.working) {
+    while ((link = round->round.batch.prev) != &round->round.batch) {
         list_remove(link);
         list_push_front(&round->round.waiting, link);
     }
@@ -473,7 +474,7 @@ static void round_retry(struct node *node, struct node_task *round, enum status 
         status = STATUS_NO_SPACE;
     round->round.is_full = status == STATUS_NO_SPACE;
     node_chunks_finish(node, round,
-                       round->round.phase == ROUND_WRITE ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
+                       round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
     if (status == STATUS_CONFLICT)
         pause += instant_min(node_strong_contended(node, round), ATTEMPT_US);
     list_for_each_safe (&round->round.waiting, waiting) {
@@ -503,8 +504,8 @@ static void round_end(struct node *node, struct node_task *round)
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    ensure(list_is_empty(&round->round.waiting) && list_is_empty(&round->round.working) &&
-           list_is_empty(&round->round.barred) && list_is_empty(&round->round.parked));
+    ensure(list_is_empty(&round->round.waiting) && list_is_empty(&round->round.batch) &&
+           list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked));
     (void)map_remove(&node->strong->rounds, strong_key(round, buffer));
     node_chunks_free(round);
     node_task_end(node, round);
@@ -516,7 +517,7 @@ static uint64_t round_park_time(const struct node *node, const struct node_task 
     uint64_t pause = PARKED_US;
 
     list_for_each (&round->round.parked, link) {
-        instant until = list_entry(link, struct node_task, in_load)->coord.parked;
+        instant until = list_entry(link, struct node_task, in_load)->coord.parked_until;
 
         pause = until > node->now + pause ? pause : until > node->now ? until - node->now : 1;
     }
@@ -529,24 +530,24 @@ static void round_idle(struct node *node, struct node_task *round)
 {
     struct slice ns = effects_copy(node->fx, round->op.ns);
     struct slice key = effects_copy(node->fx, round->op.key);
-    struct dot holder = round->round.bar;
-    bool is_unused = list_is_empty(&round->round.barred) && list_is_empty(&round->round.parked);
+    struct dot holder = round->round.lock_holder;
+    bool is_unused = list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked);
     bool is_stuck =
         holder.stamp != 0 &&
-        node_txn_is_stuck(node, &holder, is_unused ? 0 : node->now - round->round.barred_since);
+        node_txn_is_stuck(node, &holder, is_unused ? 0 : node->now - round->round.blocked_since);
 
     if (is_unused) {
         round_end(node, round);
-    } else if (list_is_empty(&round->round.barred)) {
+    } else if (list_is_empty(&round->round.blocked)) {
         uint64_t pause = round_park_time(node, round);
 
-        round->round.phase = ROUND_BARRED;
+        round->round.phase = ROUND_BLOCKED;
         round->deadline = node->now + pause + ATTEMPT_US;
         node_task_pause_for(node, round, pause);
         return;
     } else {
-        round->round.phase = ROUND_BARRED;
-        round->round.barred_since = is_stuck ? node->now : round->round.barred_since;
+        round->round.phase = ROUND_BLOCKED;
+        round->round.blocked_since = is_stuck ? node->now : round->round.blocked_since;
         round->deadline = node->now + BLOCKED_US + ATTEMPT_US;
         node_task_pause_for(node, round, BLOCKED_US);
     }

@@ -46,9 +46,9 @@ static bool archived_drop_events(struct node *node, struct crdt_value *value, ui
 
     if (!table_read(value->body, &table))
         return false;
-    table.floor = revision;
+    table.compacted = revision;
     table.event_count = 0;
-    out = effects_writer(node->fx, table_room(&table));
+    out = effects_writer(node->fx, table_encoded_max(&table));
     table_write(&table, &out);
     value->body = writer_done(&out);
     value->body_size = (uint32_t)value->body.size;

@@ -12,7 +12,7 @@ static uint64_t space_weight(const struct node *node, const struct crdt_value *v
 {
     if (value->kind == node->value_type->kind)
         return node->value_type->weight(value->body);
-    return value->kind == CRDT_TABLE && value->body.size > 0 ? table_weight(value->body)
+    return value->kind == CRDT_TABLE && value->body.size > 0 ? table_data_size(value->body)
                                                              : value->body.size;
 }
 
@@ -83,7 +83,7 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
 
 bool node_strong_may_use_reserve(const struct node_task *round)
 {
-    list_for_each (&round->round.working, link) {
+    list_for_each (&round->round.batch, link) {
         const struct node_task *task = list_entry(link, struct node_task, in_load);
 
         if (node_task_runs(task) && task->coord.adds_data)

@@ -8,7 +8,7 @@ void node_strong_table_replay(struct node_task *task, const struct crdt_once *kn
     uint8_t buffer[32];
     struct writer reply = writer_over(buffer, sizeof(buffer));
 
-    table_reply_again(known->revision, known->is_created, &reply);
+    table_reply_repeated(known->revision, known->is_created, &reply);
     node_task_answer(task, writer_done(&reply), known->revision);
 }
 
@@ -28,7 +28,7 @@ static enum status table_put(struct node *node, const struct node_task *task,
     struct crdt_value value = {.kind = CRDT_TOMBSTONE};
 
     if (!table_is_disposable(table)) {
-        struct writer out = effects_writer(node->fx, table_room(table));
+        struct writer out = effects_writer(node->fx, table_encoded_max(table));
 
         table_write(table, &out);
         value.kind = CRDT_TABLE;
@@ -60,15 +60,15 @@ enum status node_strong_table(struct node *node, struct node_task *task, struct 
         return STATUS_CORRUPT;
     table.latest = crdt_object_stamp_max(object);
     if (!types) /* only the revision of the deletion is known, or not even that if it is 1 */
-        table.floor = table.latest > 1 ? table.latest : revision - 1;
+        table.compacted = table.latest > 1 ? table.latest : revision - 1;
     node_leases_elapsed(node, task, &table);
     events = table.event_count;
-    reply = effects_writer(node->fx, table_reply_room(&table, task->op.kv.body));
+    reply = effects_writer(node->fx, table_reply_max(&table, task->op.kv.body));
     is_changed = table_change(&table, task->op.kv.body, revision, &reply);
     task->coord.is_quiet = types && table.event_count == events && !table_is_disposable(&table);
     task->coord.is_created =
-        table_reply_open(writer_done(&reply), &parsed) && parsed.end == TABLE_THEN;
-    if (parsed.end == TABLE_FULL)
+        table_reply_open(writer_done(&reply), &parsed) && parsed.outcome == TABLE_THEN;
+    if (parsed.outcome == TABLE_FULL)
         metric_add(&node->metrics, METRIC_TABLES_FULL, 1);
     node_task_answer(task, writer_done(&reply), parsed.revision ? parsed.revision : revision);
     return is_changed ? table_put(node, task, object, &table) : STATUS_NOT_MODIFIED;

@@ -40,7 +40,7 @@ void node_script_begin(struct node *node, struct node_task *task);
 
 /* Adds to the default timeout of a request the time for its `keys`, and for waiting behind the
  * transactions of other peers on a slow network. A timeout that the client has set stays. */
-void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys);
+void node_txn_add_time(struct node *node, struct node_task *task, uint32_t keys);
 
 /* --- node_txn_recovery.c */
 

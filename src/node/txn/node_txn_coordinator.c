@@ -21,8 +21,8 @@
 
 /* The message that each phase sends. */
 static const enum txn_step STEPS[] = {
-    [PHASE_READ] = TXN_LOOK,     [PHASE_LOCK] = TXN_TRY, [PHASE_BACK_OFF] = TXN_UNLOCK,
-    [PHASE_COMMIT] = TXN_COMMIT, [PHASE_APPLY] = TXN_DO, [PHASE_UNLOCK] = TXN_UNLOCK,
+    [PHASE_READ] = TXN_READ,     [PHASE_LOCK] = TXN_TRY_LOCK, [PHASE_BACK_OFF] = TXN_UNLOCK,
+    [PHASE_COMMIT] = TXN_COMMIT, [PHASE_APPLY] = TXN_APPLY,   [PHASE_UNLOCK] = TXN_UNLOCK,
     [PHASE_RECOVER] = TXN_ABORT, [PHASE_WAIT] = TXN_WAIT};
 
 static void txn_run(struct node *node, struct node_txn *txn);
@@ -87,7 +87,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
         return;
     }
     node_task_go(task, STEP_GROUP);
-    node_txn_allow(node, task, txn->count);
+    node_txn_add_time(node, task, txn->count);
     task->txn = txn->number;
     txn->client = task;
     txn->is_delete = task->op.kv.txn.is_drop;
@@ -168,18 +168,18 @@ static bool txn_skips(const struct node_txn *txn, const struct txn_key *key)
 
 /* Marks a request for a lock as part of a large deletion. The mark is an `other` branch that no
  * client can send and that changes nothing. */
-static void txn_mark_delete(struct node *node, struct txn_ask *message)
+static void txn_mark_delete(struct node *node, struct txn_message *message)
 {
     struct writer out = effects_writer(node->fx, EDIT_STEP_SIZE);
 
-    edit_put(&out, &(struct edit_step){.kind = EDIT_FORGET});
-    message->step = TXN_TAKE;
+    edit_put(&out, &(struct edit_step){.kind = EDIT_ROLLBACK});
+    message->step = TXN_LOCK;
     message->other = writer_done(&out);
 }
 
 /* Adds the steps of a key to a message that locks it or applies the change. */
 static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn_key *key,
-                             struct txn_ask *message)
+                             struct txn_message *message)
 {
     message->then = key->part.then;
     message->other = key->part.other;
@@ -196,19 +196,19 @@ static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn
 static void txn_send_next(struct node *node, struct node_txn *txn)
 {
     struct txn_key *key = &txn->keys[txn->next++];
-    struct txn_ask message = {.step = STEPS[txn->phase],
-                              .name = txn->name,
-                              .wall_ms = txn->wall_ms,
-                              .is_then = txn->is_then,
-                              .type = key->part.type};
+    struct txn_message message = {.step = STEPS[txn->phase],
+                                  .name = txn->name,
+                                  .wall_ms = txn->wall_ms,
+                                  .is_then = txn->is_then,
+                                  .type = key->part.type};
 
     if (txn_skips(txn, key))
         return;
     if (txn->phase == PHASE_BACK_OFF && key == &txn->keys[txn->busy])
-        message.step = TXN_TAKE;
+        message.step = TXN_LOCK;
     if (txn->phase == PHASE_READ || txn->phase == PHASE_WAIT)
         message.then = key->part.then;
-    if (message.step == TXN_TRY || message.step == TXN_TAKE || message.step == TXN_DO)
+    if (message.step == TXN_TRY_LOCK || message.step == TXN_LOCK || message.step == TXN_APPLY)
         txn_put_branches(node, txn, key, &message);
     if (txn->phase == PHASE_WAIT && txn->client)
         message.wall_ms = txn->client->op.wait_ms;

@@ -17,7 +17,7 @@ static struct edit_step idempotency_step(bool is_then, uint8_t *buffer)
 {
     buffer[0] = is_then;
     return (struct edit_step){.kind = EDIT_SET,
-                              .flags = EDIT_AFTER | EDIT_QUIET,
+                              .flags = EDIT_TTL | EDIT_QUIET,
                               .number = IDEMPOTENCY_TTL_MS,
                               .text = slice_of(buffer, IDEMPOTENCY_SIZE)};
 }
@@ -36,7 +36,7 @@ static bool idempotency_may_be_older(const struct node *node)
  * writes it there too, unless that quorum is down and there has been no recent upgrade. */
 static bool idempotency_needs_default(struct node *node, struct slice key)
 {
-    struct txn_owners owners = node_txn_owners(node, txn_record_space(0), key);
+    struct txn_owners owners = node_txn_owners(node, txn_record_namespace(0), key);
 
     return owners.reachable >= owners.quorum || idempotency_may_be_older(node);
 }
@@ -44,12 +44,12 @@ static bool idempotency_needs_default(struct node *node, struct slice key)
 struct slice node_txn_with_idempotency(struct node *node, struct node_task *task)
 {
     const struct edit_step before = {.kind = EDIT_GET};
-    const struct edit_step fresh = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
+    const struct edit_step fresh = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
     struct slice request = task->op.kv.body;
     struct hash16 hash = hash_sip128(node->founding.hash_seed, request.data, request.size);
     uint8_t value[2][IDEMPOTENCY_SIZE], steps[2][3 * EDIT_STEP_SIZE + IDEMPOTENCY_SIZE];
     char name[5 + 2 * sizeof(struct hash16)] = "once-"; /* longer than the name of a record */
-    struct txn_part part = {.ns = slice_text(TXN_SPACE), .type = UPDATE_EDIT};
+    struct txn_part part = {.ns = slice_text(TXN_NAMESPACE), .type = UPDATE_EDIT};
     struct writer out;
     uint8_t replicas;
 
@@ -76,7 +76,7 @@ struct slice node_txn_with_idempotency(struct node *node, struct node_task *task
     write_slice(&out, request);
     if (replicas == 0 || idempotency_needs_default(node, part.key))
         txn_part_put(&out, &part);
-    part.ns = txn_record_space(replicas);
+    part.ns = txn_record_namespace(replicas);
     if (replicas > 0)
         txn_part_put(&out, &part);
     return writer_done(&out);

@@ -195,7 +195,7 @@ void node_txn_renew(struct node *node, struct node_task *task);
 bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending);
 /* Sends a message to a key, or to the record. False: no task is free. */
 bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
-                   const struct txn_ask *message);
+                   const struct txn_message *message);
 /* Returns the contents of a commit record, from which any peer can apply the transaction. */
 struct slice node_txn_record_value(struct node *node, const struct node_txn *txn);
 /* Returns the answers of all keys, in the order of the request. Empty: some are lost. */
@@ -264,9 +264,9 @@ struct txn_replica {
 bool node_replica_snapshot(struct node *node, const struct txn_part *part,
                            struct txn_replica *replica);
 /* Returns a store that reads the chunks of a key from memory, and never creates any. */
-struct redis_pages *node_replica_chunks(struct node *node, const struct txn_part *part);
+struct chunk_store *node_replica_chunks(struct node *node, const struct txn_part *part);
 /* Starts to read the chunk for which a command on this store has returned COLD. */
-void node_replica_prefetch(const struct redis_pages *chunks);
+void node_replica_prefetch(const struct chunk_store *chunks);
 
 /* --- node_txn_working_copy.c */
 

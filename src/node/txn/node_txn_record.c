@@ -35,7 +35,7 @@ struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME
     bytes_store_u64(bytes, name->actor);
     bytes_store_u64(bytes + 8, name->stamp);
     field_put_hex(bytes, sizeof(bytes), key);
-    return (struct txn_part){.ns = txn_record_space((uint8_t)replicas),
+    return (struct txn_part){.ns = txn_record_namespace((uint8_t)replicas),
                              .key = slice_of(key, TXN_RECORD_NAME)};
 }
 

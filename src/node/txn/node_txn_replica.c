@@ -39,7 +39,7 @@ bool node_replica_snapshot(struct node *node, const struct txn_part *part,
     *replica = (struct txn_replica){.revision = order.revision, .is_stable = order.lock.stamp == 0};
     if (object.value_count > 0 && value->kind != CRDT_TOMBSTONE) {
         if ((value->kind != CRDT_VALUE && value->kind != node->value_type->kind) ||
-            value->body.size > REDIS_DRAFT_MAX)
+            value->body.size > VALUE_COPY_MAX)
             return false;
         replica->has_chunks =
             value->kind != CRDT_VALUE && node->value_type->has_chunks(value->body);
@@ -54,11 +54,11 @@ bool node_replica_snapshot(struct node *node, const struct txn_part *part,
 struct replica_reader {
     struct node *node;
     struct txn_part part;
-    uint8_t missed[REDIS_PAGE_NAME]; /* the first chunk that was not in memory */
+    uint8_t missed[CHUNK_NAME_SIZE]; /* the first chunk that was not in memory */
     bool has_missed;
 };
 
-static bool replica_chunk(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
+static bool replica_chunk(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
 {
     struct replica_reader *reader = context;
     struct slice ns = reader->part.ns, key = reader->part.key;
@@ -68,24 +68,24 @@ static bool replica_chunk(void *context, const uint8_t name[REDIS_PAGE_NAME], st
     if (chunk)
         effects_hold_blob(reader->node->fx, chunk);
     else if (!reader->has_missed)
-        memcpy(reader->missed, name, REDIS_PAGE_NAME);
+        memcpy(reader->missed, name, CHUNK_NAME_SIZE);
     reader->has_missed |= !chunk;
     *bytes = blob_slice(chunk);
     return chunk != NULL;
 }
 
-struct redis_pages *node_replica_chunks(struct node *node, const struct txn_part *part)
+struct chunk_store *node_replica_chunks(struct node *node, const struct txn_part *part)
 {
-    struct redis_pages *chunks = effects_alloc(node->fx, sizeof *chunks);
+    struct chunk_store *chunks = effects_alloc(node->fx, sizeof *chunks);
     struct replica_reader *reader = effects_alloc(node->fx, sizeof *reader);
 
     *reader = (struct replica_reader){.node = node, .part = *part};
     *chunks =
-        (struct redis_pages){.read = replica_chunk, .context = reader, .inside_max = UINT32_MAX};
+        (struct chunk_store){.read = replica_chunk, .context = reader, .inline_max = UINT32_MAX};
     return chunks;
 }
 
-void node_replica_prefetch(const struct redis_pages *chunks)
+void node_replica_prefetch(const struct chunk_store *chunks)
 {
     const struct replica_reader *reader = chunks->context;
 

@@ -28,12 +28,12 @@ void node_script_begin(struct node *node, struct node_task *task)
 
     if (!copies && !(copies = node_working_copies_new(node))) {
         node_script_fail(node, task, STATUS_OVERLOAD, OUTCOME_NOT_STORED);
-    } else if (task->op.kv.txn.script == SCRIPT_FIRST && copies->running > 0) {
+    } else if (task->op.kv.txn.script == SCRIPT_FIRST_QUERY && copies->running > 0) {
         script_enqueue(node, task);
     } else {
         copies->last_query = node->now;
-        copies->running -= task->op.kv.txn.script != SCRIPT_FIRST && copies->running > 0;
-        if (task->op.kv.txn.script == SCRIPT_END)
+        copies->running -= task->op.kv.txn.script != SCRIPT_FIRST_QUERY && copies->running > 0;
+        if (task->op.kv.txn.script == SCRIPT_COMMIT)
             script_commit(node, task);
         else
             script_query(node, task);
@@ -356,7 +356,7 @@ static void script_commit(struct node *node, struct node_task *task)
         return;
     }
     node_task_go(task, STEP_GROUP);
-    node_txn_allow(node, task, script->count);
+    node_txn_add_time(node, task, script->count);
     task->txn = WAITS_FOR_COPY;
     if (holder) {
         for (uint32_t i = 0; i < script->count; i++)

@@ -150,7 +150,7 @@ static void txn_postpone(struct node *node, struct node_task *task, instant dead
     task->deadline = deadline;
 }
 
-void node_txn_allow(struct node *node, struct node_task *task, uint32_t keys)
+void node_txn_add_time(struct node *node, struct node_task *task, uint32_t keys)
 {
     if (task->op.timeout_ms == 0 && node_txns(node))
         txn_postpone(node, task, task->deadline + keys * KEY_US + node_txn_slack(node));
@@ -180,7 +180,7 @@ bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
 /* --- messages */
 
 bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
-                   const struct txn_ask *message)
+                   const struct txn_message *message)
 {
     bool is_record = message->step == TXN_COMMIT || message->step == TXN_ABORT;
     char name[TXN_RECORD_NAME];
@@ -188,7 +188,7 @@ bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
     bool is_for_client = txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF);
     struct node_task *child;
     struct writer out =
-        effects_writer(node->fx, TXN_ASK_SIZE + message->then.size + message->other.size);
+        effects_writer(node->fx, TXN_MESSAGE_SIZE + message->then.size + message->other.size);
     struct op op = {.kind = OP_UPDATE,
                     .kv.update = UPDATE_TXN,
                     .kv.returns_value = true,
@@ -196,7 +196,7 @@ bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
                     .ns = part.ns,
                     .key = part.key};
 
-    txn_ask_put(&out, message);
+    txn_message_put(&out, message);
     op.kv.body = writer_done(&out);
     child = node_own_task(node, &op,
                           is_for_client ? txn->client->deadline

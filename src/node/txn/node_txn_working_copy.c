@@ -195,9 +195,9 @@ static enum status copy_run(struct node *node, const struct working_copy *copy,
     if (status != STATUS_OK || !updated)
         return status;
     *updated = node_object_blob(&object);
-    return !*updated                            ? STATUS_MEMORY
-           : (*updated)->size > REDIS_DRAFT_MAX ? STATUS_TOO_LARGE
-                                                : STATUS_OK;
+    return !*updated                           ? STATUS_MEMORY
+           : (*updated)->size > VALUE_COPY_MAX ? STATUS_TOO_LARGE
+                                               : STATUS_OK;
 }
 
 enum status node_copy_run(struct node *node, const struct working_copy *copy, struct slice steps,
@@ -411,7 +411,7 @@ struct slice node_copy_lock_steps(struct node *node, const struct node_txn *txn,
     struct slice then = txn->keys[i].part.then;
     struct slice key = node_copy_part(copy).key, result;
     struct edit_step is_same = {.kind = EDIT_IF_REVISION, .number = -1}; /* matches no value */
-    struct edit_step exists = {.kind = EDIT_IF_THERE, .flags = EDIT_NX};
+    struct edit_step exists = {.kind = EDIT_IF_EXISTS, .flags = EDIT_NX};
     SCRATCH struct crdt_object object;
     uint8_t buffer[2 * EDIT_STEP_SIZE];
     struct writer out = writer_over(buffer, sizeof(buffer));

@@ -9,7 +9,7 @@ TEST(test_steps)
     struct writer out = writer_over(room, sizeof(room));
     const struct edit_step steps[] = {
         {.kind = EDIT_CLOCK, .number = -5},
-        {.kind = EDIT_SET, .flags = EDIT_NX | EDIT_AFTER, .number = 9, .text = slice_text("value")},
+        {.kind = EDIT_SET, .flags = EDIT_NX | EDIT_TTL, .number = 9, .text = slice_text("value")},
         {.kind = EDIT_CALL, .flags = EDIT_QUIET, .number = INT64_MIN},
     };
     struct reader in;

@@ -65,25 +65,25 @@ TEST(test_a_reply_has_an_answer_for_each_part)
 
 TEST(test_what_is_asked_of_a_key_is_read_whole_or_not_at_all)
 {
-    struct txn_ask ask = {.step = TXN_DO,
-                          .name = {7, 8},
-                          .wall_ms = 9,
-                          .is_then = true,
-                          .type = 11,
-                          .then = slice_text("then"),
-                          .other = slice_text("other")},
-                   read;
-    uint8_t room[TXN_ASK_SIZE + 9];
+    struct txn_message ask = {.step = TXN_APPLY,
+                              .name = {7, 8},
+                              .wall_ms = 9,
+                              .is_then = true,
+                              .type = 11,
+                              .then = slice_text("then"),
+                              .other = slice_text("other")},
+                       read;
+    uint8_t room[TXN_MESSAGE_SIZE + 9];
     struct writer out = writer_over(room, sizeof(room));
 
-    txn_ask_put(&out, &ask);
+    txn_message_put(&out, &ask);
     assert_int_equal(out.size, sizeof(room));
-    assert_true(txn_ask_take(writer_done(&out), &read));
-    assert_int_equal(read.step, TXN_DO);
+    assert_true(txn_message_take(writer_done(&out), &read));
+    assert_int_equal(read.step, TXN_APPLY);
     assert_true(read.name.actor == 7 && read.name.stamp == 8 && read.wall_ms == 9 && read.is_then);
     assert_true(slice_equal(read.then, ask.then) && slice_equal(read.other, ask.other));
-    for (size_t size = 0; size < TXN_ASK_SIZE + 4; size++)
-        assert_false(txn_ask_take(slice_of(room, size), &read));
+    for (size_t size = 0; size < TXN_MESSAGE_SIZE + 4; size++)
+        assert_false(txn_message_take(slice_of(room, size), &read));
     room[0] = TXN_STEPS;
-    assert_false(txn_ask_take(writer_done(&out), &read));
+    assert_false(txn_message_take(writer_done(&out), &read));
 }

@@ -8,15 +8,15 @@
 /* Ends a lease that nobody renews. */
 static inline void core_expire(struct table_core *core, uint64_t token)
 {
-    struct table_act act = {.verb = TABLE_REVOKE, .lease = token};
-    struct table_ask ask;
+    struct table_op act = {.kind = TABLE_REVOKE, .lease = token};
+    struct table_builder ask;
     uint8_t room[128];
 
-    table_ask_begin(&ask, room, sizeof room);
-    table_ask_then(&ask);
-    table_ask_act(&ask, &act);
-    table_ask_else(&ask);
-    (void)table_core_change(core, table_ask_end(&ask));
+    table_build_begin(&ask, room, sizeof room);
+    table_build_then(&ask);
+    table_build_op(&ask, &act);
+    table_build_else(&ask);
+    (void)table_core_change(core, table_build_end(&ask));
 }
 
 /* Answers the client's op at a time; returns whether it asks on. */

@@ -43,17 +43,17 @@ TEST_ANEW(test_an_entry_with_another_limit_blocks_later_ones)
 
 TEST_ANEW(test_a_table_with_other_entries_is_not_a_lock)
 {
-    struct table_act put = {
-        .verb = TABLE_PUT, .range.from = slice_text("name"), .value = slice_text("value")};
+    struct table_op put = {
+        .kind = TABLE_PUT, .range.from = slice_text("name"), .value = slice_text("value")};
     struct flow_lock lock = {0};
-    struct table_ask request;
+    struct table_builder request;
     uint8_t buffer[256];
 
-    table_ask_begin(&request, buffer, sizeof buffer);
-    table_ask_then(&request);
-    table_ask_act(&request, &put);
-    table_ask_else(&request);
-    (void)table_core_change(&core, table_ask_end(&request));
+    table_build_begin(&request, buffer, sizeof buffer);
+    table_build_then(&request);
+    table_build_op(&request, &put);
+    table_build_else(&request);
+    (void)table_core_change(&core, table_build_end(&request));
     flow_lock_observe(&lock, &BASE);
     assert_false(waits(&lock, 0));
     assert_int_equal(lock.outcome, LOCK_FAILED);

@@ -28,7 +28,7 @@ static uint64_t page_count;
 size_t call_written, call_roomed;
 uint32_t call_fetched, call_looked;
 
-static bool page_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struct slice *bytes)
+static bool page_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struct slice *bytes)
 {
     uint64_t at = bytes_load_u64(name);
     bool is_far;
@@ -43,7 +43,7 @@ static bool page_read(void *context, const uint8_t name[REDIS_PAGE_NAME], struct
     return !is_far;
 }
 
-static void page_write(void *context, struct slice bytes, uint8_t name[REDIS_PAGE_NAME])
+static void page_write(void *context, struct slice bytes, uint8_t name[CHUNK_NAME_SIZE])
 {
     (void)context;
     assert_in_range(page_count, 0, PAGES_MAX - 1);
@@ -53,15 +53,15 @@ static void page_write(void *context, struct slice bytes, uint8_t name[REDIS_PAG
     pages[page_count].size = bytes.size;
     pages[page_count].is_far = page_count % 2;
     call_written += bytes.size;
-    memset(name, 0, REDIS_PAGE_NAME);
+    memset(name, 0, CHUNK_NAME_SIZE);
     bytes_store_u64(name, page_count++);
 }
 
-static struct redis_pages beside = {.read = page_read, .write = page_write};
+static struct chunk_store beside = {.read = page_read, .write = page_write};
 
-void call_pages(uint32_t inside_max)
+void call_pages(uint32_t inline_max)
 {
-    beside.inside_max = inside_max;
+    beside.inline_max = inline_max;
     for (uint64_t i = 0; i < page_count; i++)
         pages[i].is_far = i % 2;
     call_written = call_roomed = call_fetched = call_looked = 0;
@@ -139,14 +139,14 @@ const char *call_exec(void)
 {
     struct dot dot = {CRDT_SHOWN_ACTOR, 10 + ++turn};
     struct redis_edit edit = {.steps = slice_of(steps.data, steps.size),
-                              .pages = &beside,
+                              .chunks = &beside,
                               .wall_ms = CALL_NOW,
                               .seed = seed,
-                              .room = call_room};
+                              .alloc = call_room};
     struct buffer answers;
     enum status status;
 
-    assert_true(redis_steps_are_sound(edit.steps));
+    assert_true(redis_steps_are_valid(edit.steps));
     buffer_init(&answers, REPLY_MAX);
     while ((status = redis_edit(&object, &dot, &edit, &answers)) == STATUS_COLD)
         answers.size = 0;
@@ -199,13 +199,13 @@ struct slice call_row(void)
 
 struct slice call_value(void)
 {
-    const struct redis_edit edit = {.pages = &beside, .room = call_room};
+    const struct redis_edit edit = {.chunks = &beside, .alloc = call_room};
     struct slice body = call_row();
     enum status status;
 
     do {
         beside.is_missing = false;
-        status = redis_whole(&edit, &body, REPLY_MAX);
+        status = redis_inline_chunks(&edit, &body, REPLY_MAX);
     } while (status == STATUS_COLD);
     assert_int_equal(status, STATUS_OK);
     return body;

@@ -13,7 +13,7 @@ void call_seed(uint64_t seed);
 void call_protocol(int version);
 /* call_pages says when pieces of the value become pages (redis.h); before that all do at once.
  * Half of them have to be asked for first. */
-void call_pages(uint32_t inside_max);
+void call_pages(uint32_t inline_max);
 extern size_t call_written;   /* bytes of pages since then */
 extern size_t call_roomed;    /* bytes of room that commands have asked for */
 extern uint32_t call_fetched; /* pages that had to be asked for */

@@ -47,12 +47,12 @@ static void command(const char *name, const char *argument)
 
 static enum status make(void)
 {
-    struct redis_edit edit = {.steps = writer_done(&program), .wall_ms = NOW, .room = room};
+    struct redis_edit edit = {.steps = writer_done(&program), .wall_ms = NOW, .alloc = room};
     struct dot dot = {CRDT_SHOWN_ACTOR, crdt_object_stamp_max(&object) + 10};
     enum status status;
 
     turn++;
-    assert_true(redis_steps_are_sound(edit.steps));
+    assert_true(redis_steps_are_valid(edit.steps));
     buffer_close(&told);
     buffer_init(&told, 4096);
     status = redis_edit(&object, &dot, &edit, &told);
@@ -73,8 +73,8 @@ TEST(test_conditions)
 {
     crdt_object_clear(&object);
     begin();
-    step(EDIT_IF_THERE, EDIT_NX, 0, "");
-    step(EDIT_SET, EDIT_AFTER, 100, "mine");
+    step(EDIT_IF_EXISTS, EDIT_NX, 0, "");
+    step(EDIT_SET, EDIT_TTL, 100, "mine");
     assert_int_equal(make(), STATUS_OK);
     hears(ANSWER_NUMBER, 1, "");
     assert_int_equal(object.values[0].expires, NOW + 100);
@@ -119,8 +119,8 @@ static bool matches(const struct slice *args, uint32_t count, unsigned flags, co
     edit_put(&program, &(struct edit_step){.kind = EDIT_CALL,
                                            .flags = EDIT_RESP3 | EDIT_QUIET,
                                            .text = writer_done(&out)});
-    step(EDIT_IF_SAID, flags, 0, expected);
-    step(EDIT_FORGET, 0, 0, "");
+    step(EDIT_IF_REPLY, flags, 0, expected);
+    step(EDIT_ROLLBACK, 0, 0, "");
     (void)make();
     return reader_left(&answers) == 0;
 }
@@ -148,7 +148,7 @@ TEST(test_what_is_forgotten)
     step(EDIT_CLOCK, 0, 5000, "");
     command("set", "v");
     command("get", "");
-    step(EDIT_FORGET, 0, 0, "");
+    step(EDIT_ROLLBACK, 0, 0, "");
     assert_int_equal(make(), STATUS_NOT_MODIFIED);
     hears(ANSWER_TEXT, 0, "+OK\r\n");
     hears(ANSWER_TEXT, 0, "$1\r\nv\r\n");
@@ -168,7 +168,7 @@ TEST(test_other_types_are_left_alone)
     command("incr", "");
     assert_int_equal(make(), STATUS_TYPE);
     assert_int_equal(object.values[0].stamp, 5);
-    assert_false(redis_steps_are_sound(SLICE_NONE));
-    assert_false(redis_steps_are_sound(slice_text("\1\1\1")));
+    assert_false(redis_steps_are_valid(SLICE_NONE));
+    assert_false(redis_steps_are_valid(slice_text("\1\1\1")));
     buffer_close(&told);
 }

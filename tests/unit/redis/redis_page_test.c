@@ -10,7 +10,7 @@ static uint32_t named_count;
 static void name_page(void *context, const uint8_t *name)
 {
     (void)context;
-    named[named_count++] = slice_of(name, REDIS_PAGE_NAME);
+    named[named_count++] = slice_of(name, CHUNK_NAME_SIZE);
 }
 
 static void fill(const char *command, unsigned count)
@@ -123,7 +123,7 @@ TEST(test_pages_are_in_use)
     (void)cost("ZADD", "m", 20000);
     whole = call_value().size;
     named_count = 0;
-    redis_pages_of(call_row(), name_page, NULL);
+    redis_list_chunks(call_row(), name_page, NULL);
     assert_in_range(named_count, whole / INSIDE / 2, 4 * whole / INSIDE + 4);
 }
 

@@ -23,7 +23,7 @@ static void *seq_room(void *context, size_t size)
     return blocks[block_count++];
 }
 
-static const struct redis_edit edit = {.room = seq_room};
+static const struct redis_edit edit = {.alloc = seq_room};
 static const struct redis_call call = {.edit = &edit};
 static struct redis_seq seq;
 static struct prng prng;

@@ -17,7 +17,7 @@ static void *take(void *context, size_t size)
 static const char *shown(const char *line)
 {
     static char text[256];
-    struct redis_edit edit = {.room = take};
+    struct redis_edit edit = {.alloc = take};
     struct buffer reply;
 
     call_new();
@@ -43,7 +43,7 @@ TEST(test_each_type)
 
 TEST(test_what_cannot_be_shown)
 {
-    struct redis_edit edit = {.room = take};
+    struct redis_edit edit = {.alloc = take};
     struct buffer reply;
 
     buffer_init(&reply, 16);

@@ -43,7 +43,7 @@ static const char *drawn(struct prng *prng, const char *const *forms)
 }
 
 /* The replies to all commands and what the value holds behind them, as a hash. */
-static uint64_t made_in(unsigned together, unsigned type, uint32_t inside_max)
+static uint64_t made_in(unsigned together, unsigned type, uint32_t inline_max)
 {
     static const char *const all[] = {"LRANGE k 0 -1", "SMEMBERS k", "HGETALL k",
                                       "ZRANGE k 0 -1 WITHSCORES", "XINFO STREAM k FULL COUNT 0"};
@@ -53,13 +53,13 @@ static uint64_t made_in(unsigned together, unsigned type, uint32_t inside_max)
 
     prng_init(&prng, type);
     call_new();
-    call_pages(inside_max);
+    call_pages(inline_max);
     for (unsigned i = 1; i <= COMMANDS; i++) {
         call_queue(drawn(&prng, FORMS_OF[type]));
         for (const char *at = i % together == 0 ? call_exec() : ""; *at; at++)
             sum = *at == ' ' ? sum : sum * 31 + (uint8_t)*at;
     }
-    assert_int_equal(redis_is_paged(call_row()), inside_max < UINT32_MAX);
+    assert_int_equal(redis_has_chunks(call_row()), inline_max < UINT32_MAX);
     told = call(all[type]);
     assert_in_range(strlen(told), 8192, SIZE_MAX);
     return hash_xxh64(sum, told, strlen(told));

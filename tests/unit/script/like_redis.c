@@ -8,7 +8,7 @@
 
 #define LINE_MAX_SIZE (64u << 10)
 
-static const struct script_bounds BOUNDS = {1000000, 8u << 20};
+static const struct script_limits BOUNDS = {1000000, 8u << 20};
 static const struct slice KEYS[] = {{(const uint8_t *)"k1", 2}, {(const uint8_t *)"k2", 2}};
 static const struct slice ARGS[] = {{(const uint8_t *)"a1", 2}, {(const uint8_t *)"2", 1}};
 
@@ -200,11 +200,11 @@ static bool run_trial(const struct trial *trial)
                                  .is_resp3 = trial->is_resp3};
     struct slice wanted = trial->out ? expected_reply(trial) : SLICE_NONE;
     struct script *script = script_new(&input, &BOUNDS);
-    enum script_state state = script_go(script, SLICE_NONE);
+    enum script_state state = script_resume(script, SLICE_NONE);
     bool is_equal;
 
-    while (state == SCRIPT_CALLS)
-        state = script_go(script, answer_call(trial, script));
+    while (state == SCRIPT_CALLING)
+        state = script_resume(script, answer_call(trial, script));
     if (trial->out)
         line_write(trial->out, name_of(trial), wanted);
     else
@@ -261,12 +261,12 @@ const char *run_script_within(const char *text, uint64_t instructions, unsigned 
     static char reply[4096];
     uint64_t work = 0;
     struct script_input input = {.text = slice_text(text), .slice_work = &work};
-    struct script *script = script_new(&input, &(struct script_bounds){instructions, 8u << 20});
+    struct script *script = script_new(&input, &(struct script_limits){instructions, 8u << 20});
     enum script_state state;
 
-    for (*pauses = 0; (state = script_go(script, SLICE_NONE)) == SCRIPT_PAUSED; ++*pauses)
+    for (*pauses = 0; (state = script_resume(script, SLICE_NONE)) == SCRIPT_PAUSED; ++*pauses)
         work = 0;
-    assert_int_not_equal(state, SCRIPT_CALLS);
+    assert_int_not_equal(state, SCRIPT_CALLING);
     snprintf(reply, sizeof reply, "%.*s", (int)script_reply(script).size,
              (const char *)script_reply(script).data);
     script_delete(script);

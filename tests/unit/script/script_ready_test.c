@@ -2,22 +2,22 @@
 #include "test.h"
 #include "script_room.h"
 
-static const struct script_bounds BOUNDS = {1000000, 1u << 20};
+static const struct script_limits BOUNDS = {1000000, 1u << 20};
 
-static struct script *begin(struct script_texts *texts, const char *text)
+static struct script *begin(struct script_code_cache *texts, const char *text)
 {
     struct slice args[] = {slice_text("x")};
     struct script_input input = {
-        .text = slice_text(text), .args = args, .arg_count = 1, .texts = texts};
+        .text = slice_text(text), .args = args, .arg_count = 1, .code_cache = texts};
 
     return script_new(&input, &BOUNDS);
 }
 
-static void assert_run(struct script_texts *texts, const char *text, const char *reply)
+static void assert_run(struct script_code_cache *texts, const char *text, const char *reply)
 {
     struct script *script = begin(texts, text);
 
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_DONE);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
     assert_true(slice_equal(script_reply(script), slice_text(reply)));
     script_delete(script);
 }
@@ -25,7 +25,7 @@ static void assert_run(struct script_texts *texts, const char *text, const char 
 TEST(test_a_script_leaves_nothing_to_the_next)
 {
     static const char LOOK[] = "return {string.n == nil, math.abs(-1), #ARGV, type(redis.call)}";
-    struct script_texts *texts = script_texts_new(1u << 20);
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
 
     for (unsigned i = 0; i < 3; i++) {
         assert_run(texts, "string.n = 5 math.abs = 1 redis.call = 1 ARGV[2] = 1 return string.n",
@@ -33,7 +33,7 @@ TEST(test_a_script_leaves_nothing_to_the_next)
         assert_run(texts, LOOK, "*4\r\n:1\r\n:1\r\n:1\r\n$8\r\nfunction\r\n");
         assert_run(texts, "", "$-1\r\n");
     }
-    script_texts_delete(texts);
+    script_code_cache_delete(texts);
 }
 
 /* Scripts that wait for a reply have machines of their own, in any order. */
@@ -41,18 +41,18 @@ TEST(test_scripts_that_wait_are_apart)
 {
     static const char TEXT[] = "local a = {} for i = 1, 9000 do a[i] = i end "
                                "return redis.call('get', 'k') + #a";
-    struct script_texts *texts = script_texts_new(1u << 20);
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
     struct script *scripts[3];
 
     for (unsigned turn = 0; turn < 2; turn++) {
         for (unsigned i = 0; i < 3; i++) {
             scripts[i] = begin(texts, TEXT);
-            assert_int_equal(script_go(scripts[i], SLICE_NONE), SCRIPT_CALLS);
+            assert_int_equal(script_resume(scripts[i], SLICE_NONE), SCRIPT_CALLING);
         }
         if (turn == 1)
-            script_texts_delete(texts);
+            script_code_cache_delete(texts);
         for (unsigned i = 0; i < 3; i++) {
-            assert_int_equal(script_go(scripts[i], slice_text(":1\r\n")), SCRIPT_DONE);
+            assert_int_equal(script_resume(scripts[i], slice_text(":1\r\n")), SCRIPT_DONE);
             assert_true(slice_equal(script_reply(scripts[i]), slice_text(":9001\r\n")));
             script_delete(scripts[i]);
         }
@@ -61,9 +61,9 @@ TEST(test_scripts_that_wait_are_apart)
 
 TEST(test_a_text_that_only_reads_stays_so)
 {
-    struct script_texts *texts = script_texts_new(1u << 20);
+    struct script_code_cache *texts = script_code_cache_new(1u << 20);
     const char *text = "#!lua flags=no-writes\nreturn 1";
-    struct script_input input = {.text = slice_text("return 1"), .texts = texts};
+    struct script_input input = {.text = slice_text("return 1"), .code_cache = texts};
 
     for (unsigned i = 0; i < 4; i++) {
         struct script *script = begin(texts, text);
@@ -75,5 +75,5 @@ TEST(test_a_text_that_only_reads_stays_so)
         assert_int_equal(script_is_read_only(script), i % 2);
         script_delete(script);
     }
-    script_texts_delete(texts);
+    script_code_cache_delete(texts);
 }

@@ -12,14 +12,15 @@ TEST(test_replies_are_those_of_redis)
 /* Runs a script of ours, whose commands are all answered alike. */
 static void assert_tells(const char *text, const char *reply)
 {
-    static const struct script_bounds bounds = {100000, 10u << 20};
-    const struct script_input input = {.text = slice_text(text), .is_ours = true, .is_resp3 = true};
+    static const struct script_limits bounds = {100000, 10u << 20};
+    const struct script_input input = {
+        .text = slice_text(text), .is_builtin = true, .is_resp3 = true};
     struct script *script = script_new(&input, &bounds);
-    enum script_state state = script_go(script, SLICE_NONE);
+    enum script_state state = script_resume(script, SLICE_NONE);
 
-    while (state == SCRIPT_CALLS) {
+    while (state == SCRIPT_CALLING) {
         assert_true(script_call_is_resp3(script));
-        state = script_go(script, slice_text(",1.50\r\n"));
+        state = script_resume(script, slice_text(",1.50\r\n"));
     }
     assert_true(slice_equal(script_reply(script), slice_text(reply)));
     script_delete(script);

@@ -10,16 +10,16 @@ TEST(test_scripts_wait_inside_of_each_others_time)
     struct script *scripts[8];
 
     for (unsigned i = 0; i < 8; i++) {
-        scripts[i] = script_new(&input, &(struct script_bounds){1000000, 1u << 20});
-        assert_int_equal(script_go(scripts[i], SLICE_NONE), SCRIPT_CALLS);
+        scripts[i] = script_new(&input, &(struct script_limits){1000000, 1u << 20});
+        assert_int_equal(script_resume(scripts[i], SLICE_NONE), SCRIPT_CALLING);
     }
     for (unsigned turn = 1; turn <= 100; turn++) {
         for (unsigned i = 0; i < 8; i++) {
             char reply[20];
 
             snprintf(reply, sizeof reply, ":%u\r\n", i);
-            assert_int_equal(script_go(scripts[i], slice_text(reply)),
-                             turn < 100 ? SCRIPT_CALLS : SCRIPT_DONE);
+            assert_int_equal(script_resume(scripts[i], slice_text(reply)),
+                             turn < 100 ? SCRIPT_CALLING : SCRIPT_DONE);
         }
     }
     for (unsigned i = 0; i < 8; i++) {
@@ -57,10 +57,10 @@ TEST(test_the_deepest_calls_fit)
                  "f() return most",
                  LAST[i]);
         input.text = slice_text(text);
-        script = script_new(&input, &(struct script_bounds){100000000, 64u << 20});
+        script = script_new(&input, &(struct script_limits){100000000, 64u << 20});
         memset(script->stack.memory, 0xA5, sizeof untouched);
         memset(untouched, 0xA5, sizeof untouched);
-        assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_DONE);
+        assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
         assert_true(slice_has_prefix(script_reply(script), slice_text(":")));
         assert_memory_equal(script->stack.memory, untouched, sizeof untouched);
         script_delete(script);

@@ -3,7 +3,7 @@
 #include "like_redis.h"
 #include "bytes.h"
 
-static const struct script_bounds BOUNDS = {1000000, 4u << 20};
+static const struct script_limits BOUNDS = {1000000, 4u << 20};
 
 static struct script *begin(const char *text)
 {
@@ -18,15 +18,15 @@ TEST(test_commands_wait_for_their_replies)
     uint32_t count;
     const struct slice *words;
 
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_CALLS);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_CALLING);
     words = script_call(script, &count);
     assert_int_equal(count, 2);
     assert_true(slice_equal(words[1], slice_text("a")));
-    assert_int_equal(script_go(script, slice_text("$1\r\nx\r\n")), SCRIPT_CALLS);
+    assert_int_equal(script_resume(script, slice_text("$1\r\nx\r\n")), SCRIPT_CALLING);
     assert_true(slice_equal(script_call(script, &count)[1], slice_text("b")));
-    assert_int_equal(script_go(script, slice_text("$1\r\ny\r\n")), SCRIPT_DONE);
+    assert_int_equal(script_resume(script, slice_text("$1\r\ny\r\n")), SCRIPT_DONE);
     assert_true(slice_equal(script_reply(script), slice_text("$2\r\nxy\r\n")));
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_DONE);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
     script_delete(script);
 }
 
@@ -36,10 +36,10 @@ TEST(test_many_run_beside_each_other)
 
     for (unsigned i = 0; i < 20; i++) {
         scripts[i] = begin("return pcall(redis.call, 'PING') and 5");
-        assert_int_equal(script_go(scripts[i], SLICE_NONE), SCRIPT_CALLS);
+        assert_int_equal(script_resume(scripts[i], SLICE_NONE), SCRIPT_CALLING);
     }
     for (unsigned i = 0; i < 20; i += 2) {
-        assert_int_equal(script_go(scripts[i], slice_text("+PONG\r\n")), SCRIPT_DONE);
+        assert_int_equal(script_resume(scripts[i], slice_text("+PONG\r\n")), SCRIPT_DONE);
         assert_true(slice_equal(script_reply(scripts[i]), slice_text(":5\r\n")));
     }
     for (unsigned i = 0; i < 20; i++)
@@ -89,12 +89,12 @@ TEST(test_a_script_pauses_in_a_large_reply_that_its_caller_has_freed)
 
     for (int i = 1; i <= COUNT; i++)
         size += (size_t)snprintf(reply + size, 16, "$5\r\n%05d\r\n", i);
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_CALLS);
-    assert_int_equal(script_go(script, slice_of(reply, size)), SCRIPT_PAUSED);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_CALLING);
+    assert_int_equal(script_resume(script, slice_of(reply, size)), SCRIPT_PAUSED);
     memset(reply, 0, size);
     do
         work = 0;
-    while (script_go(script, SLICE_NONE) == SCRIPT_PAUSED);
+    while (script_resume(script, SLICE_NONE) == SCRIPT_PAUSED);
     assert_true(slice_equal(script_reply(script), slice_text("$5\r\n50000\r\n")));
     script_delete(script);
     free(reply);
@@ -106,20 +106,20 @@ TEST(test_a_short_script_does_not_pause_when_others_have_used_the_slice)
     struct script_input input = {.text = slice_text("return ('x'):rep(3)"), .slice_work = &work};
     struct script *script = script_new(&input, &BOUNDS);
 
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_DONE);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_DONE);
     script_delete(script);
     input.text = slice_text("for i = 1, 20000 do end");
     script = script_new(&input, &BOUNDS);
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_PAUSED);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_PAUSED);
     script_delete(script);
 }
 
 TEST(test_a_bound_below_the_least_is_told)
 {
     struct script_input input = {.text = slice_text("return 1")};
-    struct script *script = script_new(&input, &(struct script_bounds){1000, 1000});
+    struct script *script = script_new(&input, &(struct script_limits){1000, 1000});
 
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_OVER);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_ABORTED);
     assert_true(slice_has_prefix(script_reply(script), slice_text("-ERR the script needs more")));
     script_delete(script);
 }
@@ -164,7 +164,7 @@ TEST(test_who_may_write)
     script_delete(script);
     script = begin("redis.setresp(3) redis.call('PING')");
     assert_false(script_is_read_only(script));
-    assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_CALLS);
+    assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_CALLING);
     assert_true(script_call_is_resp3(script));
     script_delete(script);
     script = script_new(&input, &BOUNDS);
@@ -187,8 +187,8 @@ TEST(test_bytes_that_are_no_reply_are_an_error)
     for (unsigned i = 0; i < sizeof REPLIES / sizeof REPLIES[0]; i++) {
         struct script *script = begin("return redis.pcall('X').err");
 
-        assert_int_equal(script_go(script, SLICE_NONE), SCRIPT_CALLS);
-        assert_int_equal(script_go(script, slice_text(REPLIES[i])), SCRIPT_DONE);
+        assert_int_equal(script_resume(script, SLICE_NONE), SCRIPT_CALLING);
+        assert_int_equal(script_resume(script, slice_text(REPLIES[i])), SCRIPT_DONE);
         assert_non_null(
             memmem(script_reply(script).data, script_reply(script).size, "cannot be read", 14));
         script_delete(script);

@@ -8,7 +8,7 @@ static struct table table;
 static uint8_t value[2][1 << 20], reply_room[TABLE_REPLY_MAX + 1000], ask_room[1 << 20];
 static size_t value_size;
 static uint64_t latest; /* revision of the last change */
-static struct table_ask ask;
+static struct table_builder ask;
 static struct table_reply reply;
 static struct table_result result;
 
@@ -20,18 +20,18 @@ static void begin(void)
 /* Does what `ask` says to the value, as an owner does. */
 static bool change(uint64_t revision)
 {
-    struct slice request = table_ask_end(&ask);
+    struct slice request = table_build_end(&ask);
     struct writer out, next = writer_over(value[1], sizeof(value[1]));
     bool is_changed;
 
     assert_false(ask.out.is_full);
-    assert_true(table_request_is_sound(request));
+    assert_true(table_request_is_valid(request));
     assert_true(table_read(slice_of(value[0], value_size), &table));
     table.latest = latest;
-    out = writer_over(reply_room, table_reply_room(&table, request));
+    out = writer_over(reply_room, table_reply_max(&table, request));
     is_changed = table_change(&table, request, revision, &out);
     if (is_changed) {
-        assert_in_range(table_room(&table), 1, sizeof(value[1]));
+        assert_in_range(table_encoded_max(&table), 1, sizeof(value[1]));
         table_write(&table, &next);
         memcpy(value[0], value[1], value_size = next.size);
         latest = table.event_count > 0 && table.events[table.event_count - 1].revision == revision
@@ -44,29 +44,29 @@ static bool change(uint64_t revision)
     return is_changed;
 }
 
-static void act(enum table_verb verb, const char *name, const char *text, uint64_t lease)
+static void act(enum table_op_kind verb, const char *name, const char *text, uint64_t lease)
 {
-    struct table_act asked = {.verb = verb,
-                              .range = {slice_text(name), SLICE_NONE},
-                              .value = slice_text(text),
-                              .lease = lease,
-                              .ttl_ms = 5000};
+    struct table_op asked = {.kind = verb,
+                             .range = {slice_text(name), SLICE_NONE},
+                             .value = slice_text(text),
+                             .lease = lease,
+                             .ttl_ms = 5000};
 
-    table_ask_act(&ask, &asked);
+    table_build_op(&ask, &asked);
 }
 
 static void ask_begin(void)
 {
-    table_ask_begin(&ask, ask_room, sizeof(ask_room));
+    table_build_begin(&ask, ask_room, sizeof(ask_room));
 }
 
 /* One act without a test. */
-static bool only(enum table_verb verb, const char *name, const char *text, uint64_t revision)
+static bool only(enum table_op_kind verb, const char *name, const char *text, uint64_t revision)
 {
     ask_begin();
-    table_ask_then(&ask);
+    table_build_then(&ask);
     act(verb, name, text, 0);
-    table_ask_else(&ask);
+    table_build_else(&ask);
     return change(revision);
 }
 
@@ -88,7 +88,7 @@ TEST(test_put_get_delete)
     assert_true(only(TABLE_PUT, "a", "1", 5));
     assert_true(only(TABLE_PUT, "a", "2", 6));
     assert_false(only(TABLE_GET, "a", "", 7));
-    assert_int_equal(reply.end, TABLE_THEN);
+    assert_int_equal(reply.outcome, TABLE_THEN);
     assert_true(table_reply_result(&reply, &result));
     assert_int_equal(result.count, 1);
     assert_true(table_reply_entry(&reply, &shown));
@@ -104,21 +104,21 @@ TEST(test_put_get_delete)
 }
 
 /* Tells which way a request with one test goes. */
-static enum table_end tested(enum table_field field, enum table_relation relation, uint64_t number,
-                             const char *name, const char *text)
+static enum table_outcome tested(enum table_field field, enum table_relation relation,
+                                 uint64_t number, const char *name, const char *text)
 {
-    struct table_test test = {.range = {slice_text(name), SLICE_NONE},
-                              .field = field,
-                              .relation = relation,
-                              .number = number,
-                              .value = slice_text(text)};
+    struct table_condition test = {.range = {slice_text(name), SLICE_NONE},
+                                   .field = field,
+                                   .relation = relation,
+                                   .number = number,
+                                   .value = slice_text(text)};
 
     ask_begin();
-    table_ask_test(&ask, &test);
-    table_ask_then(&ask);
-    table_ask_else(&ask);
+    table_build_if(&ask, &test);
+    table_build_then(&ask);
+    table_build_else(&ask);
     assert_false(change(99));
-    return reply.end;
+    return reply.outcome;
 }
 
 TEST(test_fields_are_compared)
@@ -157,62 +157,62 @@ TEST(test_fields_are_compared)
 
 TEST(test_one_test_that_fails_is_enough_and_the_other_acts_are_done)
 {
-    struct table_test there = {
+    struct table_condition there = {
         .range = {slice_text("a"), SLICE_NONE}, .field = TABLE_VERSION, .relation = TABLE_GREATER};
-    struct table_test none = there;
+    struct table_condition none = there;
 
     begin();
     assert_true(only(TABLE_PUT, "a", "x", 5));
     none.range.from = slice_text("b");
     ask_begin();
-    table_ask_test(&ask, &none);
-    table_ask_test(&ask, &there);
-    table_ask_then(&ask);
+    table_build_if(&ask, &none);
+    table_build_if(&ask, &there);
+    table_build_then(&ask);
     act(TABLE_PUT, "then", "x", 0);
-    table_ask_else(&ask);
+    table_build_else(&ask);
     act(TABLE_PUT, "else", "x", 0);
     assert_true(change(6));
-    assert_int_equal(reply.end, TABLE_ELSE);
+    assert_int_equal(reply.outcome, TABLE_ELSE);
     assert_null(entry("then"));
     assert_non_null(entry("else"));
 }
 
 TEST(test_entries_go_with_their_lease)
 {
-    struct table_act revoke = {.verb = TABLE_REVOKE, .lease = 7, .number = 5};
+    struct table_op revoke = {.kind = TABLE_REVOKE, .lease = 7, .renewed = 5};
 
     begin();
     ask_begin();
-    table_ask_then(&ask);
+    table_build_then(&ask);
     act(TABLE_GRANT, "", "", 7);
     act(TABLE_PUT, "a", "x", 7);
     act(TABLE_PUT, "b", "x", 0);
     act(TABLE_PUT, "c", "x", 7);
-    table_ask_else(&ask);
+    table_build_else(&ask);
     assert_true(change(5));
 
     ask_begin();
-    table_ask_then(&ask);
+    table_build_then(&ask);
     act(TABLE_RENEW, "", "", 7);
-    table_ask_else(&ask);
+    table_build_else(&ask);
     assert_true(change(6));
     assert_true(table_reply_result(&reply, &result));
     assert_int_equal(result.ttl_ms, 5000);
 
     ask_begin(); /* whoever ends a lease that was not renewed since 5 comes too late */
-    table_ask_then(&ask);
-    table_ask_act(&ask, &revoke);
-    table_ask_else(&ask);
+    table_build_then(&ask);
+    table_build_op(&ask, &revoke);
+    table_build_else(&ask);
     assert_false(change(7));
     assert_true(table_reply_result(&reply, &result));
     assert_true(result.is_missing);
     assert_non_null(entry("a"));
 
-    revoke.number = 6;
+    revoke.renewed = 6;
     ask_begin();
-    table_ask_then(&ask);
-    table_ask_act(&ask, &revoke);
-    table_ask_else(&ask);
+    table_build_then(&ask);
+    table_build_op(&ask, &revoke);
+    table_build_else(&ask);
     assert_true(change(8));
     assert_null(entry("a"));
     assert_null(entry("c"));
@@ -225,16 +225,16 @@ TEST(test_entries_go_with_their_lease)
 /* One number names the entry and the lease, and rises. */
 TEST(test_entries_are_named_after_their_revision)
 {
-    struct table_act grant = {.verb = TABLE_GRANT, .flags = TABLE_MADE, .ttl_ms = 5000};
-    struct table_act put = {.verb = TABLE_PUT, .flags = TABLE_MADE, .value = slice_text("me")};
+    struct table_op grant = {.kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = 5000};
+    struct table_op put = {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL, .value = slice_text("me")};
 
     begin();
     for (uint64_t revision = 0x1f; revision < 0x22; revision++) {
         ask_begin();
-        table_ask_then(&ask);
-        table_ask_act(&ask, &grant);
-        table_ask_act(&ask, &put);
-        table_ask_else(&ask);
+        table_build_then(&ask);
+        table_build_op(&ask, &grant);
+        table_build_op(&ask, &put);
+        table_build_else(&ask);
         assert_true(change(revision));
     }
     assert_int_equal(entry("000000000000001f")->lease, 0x1f);
@@ -246,12 +246,12 @@ TEST(test_nothing_is_done_where_a_lease_is_gone)
 {
     begin();
     ask_begin();
-    table_ask_then(&ask);
+    table_build_then(&ask);
     act(TABLE_PUT, "a", "x", 0);
     act(TABLE_PUT, "b", "x", 9);
-    table_ask_else(&ask);
+    table_build_else(&ask);
     assert_false(change(5));
-    assert_int_equal(reply.end, TABLE_LEASE_GONE);
+    assert_int_equal(reply.outcome, TABLE_LEASE_GONE);
     assert_null(entry("a"));
 }
 
@@ -266,11 +266,11 @@ TEST(test_a_full_table_takes_nothing_more)
         assert_true(only(TABLE_PUT, name, "", i + 1));
     }
     assert_false(only(TABLE_PUT, "one more", "", 5000));
-    assert_int_equal(reply.end, TABLE_FULL);
+    assert_int_equal(reply.outcome, TABLE_FULL);
     assert_true(only(TABLE_PUT, "7", "x", 5001)); /* it is there already */
     memset(large, 'x', sizeof(large) - 1);
     assert_false(only(TABLE_PUT, "7", large, 5002));
-    assert_int_equal(reply.end, TABLE_FULL);
+    assert_int_equal(reply.outcome, TABLE_FULL);
     assert_memory_equal(entry("7")->value.data, "x", 1);
 }
 
@@ -326,12 +326,12 @@ TEST(test_random_requests_do_what_a_plain_list_does)
         uint32_t live = 0;
 
         ask_begin();
-        table_ask_then(&ask);
+        table_build_then(&ask);
         for (uint64_t left = prng_below(&prng, 6) + 1; left > 0; left--)
             model_act(&prng, revision);
-        table_ask_else(&ask);
+        table_build_else(&ask);
         (void)change(revision);
-        assert_int_equal(reply.end, TABLE_THEN);
+        assert_int_equal(reply.outcome, TABLE_THEN);
         for (unsigned i = 0; i < 8; i++) {
             const struct table_entry *found = entry((char[]){(char)('a' + i), 0});
 

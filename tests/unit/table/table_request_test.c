@@ -32,46 +32,47 @@ TEST(test_a_prefix_is_a_range)
     assert_true(has(range, "a") && has(range, "\xff"));
 }
 
-static struct slice request(void *room, size_t size, const struct table_act *act, unsigned count)
+static struct slice request(void *room, size_t size, const struct table_op *act, unsigned count)
 {
-    struct table_ask ask;
-    struct table_test test = {.range = {slice_text("a"), SLICE_NONE}, .value = slice_text("x")};
+    struct table_builder ask;
+    struct table_condition test = {.range = {slice_text("a"), SLICE_NONE},
+                                   .value = slice_text("x")};
 
-    table_ask_begin(&ask, room, size);
-    table_ask_test(&ask, &test);
-    table_ask_then(&ask);
+    table_build_begin(&ask, room, size);
+    table_build_if(&ask, &test);
+    table_build_then(&ask);
     for (unsigned i = 0; i < count; i++)
-        table_ask_act(&ask, act);
-    table_ask_else(&ask);
-    return ask.out.is_full ? SLICE_NONE : table_ask_end(&ask);
+        table_build_op(&ask, act);
+    table_build_else(&ask);
+    return ask.out.is_full ? SLICE_NONE : table_build_end(&ask);
 }
 
 TEST(test_a_request_is_sound_as_a_whole_only)
 {
-    struct table_act put = {.verb = TABLE_PUT, .range = {slice_text("name"), SLICE_NONE}};
+    struct table_op put = {.kind = TABLE_PUT, .range = {slice_text("name"), SLICE_NONE}};
     uint8_t room[8192];
     struct slice bytes = request(room, sizeof(room), &put, 2);
 
-    assert_true(table_request_is_sound(bytes));
+    assert_true(table_request_is_valid(bytes));
     for (size_t size = 0; size < bytes.size; size++)
-        assert_false(table_request_is_sound(slice_of(bytes.data, size)));
+        assert_false(table_request_is_valid(slice_of(bytes.data, size)));
     assert_int_equal(request(room, 50, &put, 2).size, 0); /* there was no room */
 }
 
 TEST(test_what_a_request_may_not_ask)
 {
-    static const struct table_act BAD[] = {
-        {.verb = TABLE_PUT}, /* without a name */
-        {.verb = TABLE_REMAINING + 1},
-        {.verb = TABLE_GRANT, .ttl_ms = 5000}, /* lease 0 is none */
-        {.verb = TABLE_GRANT, .lease = 1, .ttl_ms = TABLE_TTL_MIN_MS - 1},
-        {.verb = TABLE_GRANT, .lease = 1, .ttl_ms = TABLE_TTL_MAX_MS + 1},
+    static const struct table_op BAD[] = {
+        {.kind = TABLE_PUT}, /* without a name */
+        {.kind = TABLE_REMAINING + 1},
+        {.kind = TABLE_GRANT, .ttl_ms = 5000}, /* lease 0 is none */
+        {.kind = TABLE_GRANT, .lease = 1, .ttl_ms = TABLE_TTL_MIN_MS - 1},
+        {.kind = TABLE_GRANT, .lease = 1, .ttl_ms = TABLE_TTL_MAX_MS + 1},
     };
-    struct table_act get = {.verb = TABLE_GET};
+    struct table_op get = {.kind = TABLE_GET};
     uint8_t room[8192];
 
     for (unsigned i = 0; i < sizeof(BAD) / sizeof(*BAD); i++)
-        assert_false(table_request_is_sound(request(room, sizeof(room), &BAD[i], 1)));
-    assert_true(table_request_is_sound(request(room, sizeof(room), &get, TABLE_ACTS_MAX)));
-    assert_false(table_request_is_sound(request(room, sizeof(room), &get, TABLE_ACTS_MAX + 1)));
+        assert_false(table_request_is_valid(request(room, sizeof(room), &BAD[i], 1)));
+    assert_true(table_request_is_valid(request(room, sizeof(room), &get, TABLE_OPS_MAX)));
+    assert_false(table_request_is_valid(request(room, sizeof(room), &get, TABLE_OPS_MAX + 1)));
 }

@@ -7,30 +7,30 @@ static uint8_t bytes[1 << 20], reply_room[1 << 20];
 static uint8_t asked[1 << 20]; /* requests: entries point into them */
 static size_t asked_size;
 
-static void change(const struct table_act *act, uint64_t revision)
+static void change(const struct table_op *act, uint64_t revision)
 {
-    struct table_ask ask;
+    struct table_builder ask;
     struct writer reply = writer_over(reply_room, sizeof(reply_room));
 
-    table_ask_begin(&ask, asked + asked_size, sizeof(asked) - asked_size);
-    table_ask_then(&ask);
-    table_ask_act(&ask, act);
-    table_ask_else(&ask);
-    assert_true(table_change(&table, table_ask_end(&ask), revision, &reply));
+    table_build_begin(&ask, asked + asked_size, sizeof(asked) - asked_size);
+    table_build_then(&ask);
+    table_build_op(&ask, act);
+    table_build_else(&ask);
+    assert_true(table_change(&table, table_build_end(&ask), revision, &reply));
     asked_size += ask.out.size;
 }
 
 static void put(const char *name, struct slice value, uint64_t revision)
 {
-    change(&(struct table_act){.verb = TABLE_PUT,
-                               .range = {slice_text(name), SLICE_NONE},
-                               .value = value},
+    change(&(struct table_op){.kind = TABLE_PUT,
+                              .range = {slice_text(name), SLICE_NONE},
+                              .value = value},
            revision);
 }
 
 static void drop(const char *name, uint64_t revision)
 {
-    change(&(struct table_act){.verb = TABLE_DELETE, .range = {slice_text(name), SLICE_NONE}},
+    change(&(struct table_op){.kind = TABLE_DELETE, .range = {slice_text(name), SLICE_NONE}},
            revision);
 }
 
@@ -45,7 +45,7 @@ static struct slice written(void)
 {
     struct writer out = writer_over(bytes, sizeof(bytes));
 
-    assert_in_range(table_room(&table), 1, sizeof(bytes));
+    assert_in_range(table_encoded_max(&table), 1, sizeof(bytes));
     table_write(&table, &out);
     return writer_done(&out);
 }
@@ -67,7 +67,7 @@ TEST(test_a_value_is_read_as_it_was_written)
     assert_memory_equal(again.events[0].entry.value.data, "two", 3);
     assert_int_equal(again.events[0].revision, 10);
     assert_memory_equal(again.events[2].entry.value.data, "three", 5);
-    assert_int_equal(again.floor, 0);
+    assert_int_equal(again.compacted, 0);
 }
 
 /* A delete makes the value larger, and takes away from what counts. */
@@ -76,15 +76,15 @@ TEST(test_events_weigh_nothing)
     size_t before, size;
 
     begin();
-    assert_int_equal(table_weight(SLICE_NONE), 0);
+    assert_int_equal(table_data_size(SLICE_NONE), 0);
     put("a", slice_text("one"), 10);
-    before = table_weight(written());
+    before = table_data_size(written());
     put("b", slice_text("two"), 11);
-    assert_true(table_weight(written()) > before);
+    assert_true(table_data_size(written()) > before);
     size = written().size;
     drop("b", 12);
     assert_true(written().size > size);
-    assert_int_equal(table_weight(written()), before);
+    assert_int_equal(table_data_size(written()), before);
 }
 
 TEST(test_old_events_are_forgotten_and_the_floor_says_so)
@@ -95,7 +95,7 @@ TEST(test_old_events_are_forgotten_and_the_floor_says_so)
         assert_true(table_read(written(), &again));
         assert_true(again.event_count <= TABLE_EVENTS_MAX);
     }
-    assert_int_equal(again.floor, 10);
+    assert_int_equal(again.compacted, 10);
     assert_int_equal(again.events[0].revision, 11);
 }
 
@@ -107,7 +107,7 @@ TEST(test_large_values_are_kept_for_watchers_only_up_to_a_bound)
     for (uint64_t revision = 1; revision <= 5; revision++)
         put("a", slice_of(large, sizeof(large)), revision);
     assert_true(table_read(written(), &again));
-    assert_int_equal(again.floor, 2); /* the latest costs nothing, two more are below 64 KiB */
+    assert_int_equal(again.compacted, 2); /* the latest costs nothing, two more are below 64 KiB */
     assert_int_equal(again.event_count, 3);
 }
 
@@ -146,25 +146,25 @@ TEST(test_names_in_the_wrong_order_are_no_table)
 /* A lease alone makes no lock: any table may have entries that hang on one. */
 TEST(test_a_lock_is_known_by_its_first_entry)
 {
-    struct table_act grant = {.verb = TABLE_GRANT, .flags = TABLE_MADE, .ttl_ms = 9000};
-    struct table_ask ask;
+    struct table_op grant = {.kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = 9000};
+    struct table_builder ask;
     struct writer reply = writer_over(reply_room, sizeof(reply_room));
     bool has_name[] = {false, true};
 
     for (unsigned i = 0; i < 2; i++) {
-        struct table_act act = {.verb = TABLE_PUT, .flags = TABLE_MADE};
+        struct table_op act = {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL};
 
         begin();
         assert_false(table_is_lock(SLICE_NONE));
         assert_false(table_is_lock(written()));
         if (has_name[i])
             act.range.from = slice_text("name");
-        table_ask_begin(&ask, asked, sizeof(asked));
-        table_ask_then(&ask);
-        table_ask_act(&ask, &grant);
-        table_ask_act(&ask, &act);
-        table_ask_else(&ask);
-        assert_true(table_change(&table, table_ask_end(&ask), 20, &reply));
+        table_build_begin(&ask, asked, sizeof(asked));
+        table_build_then(&ask);
+        table_build_op(&ask, &grant);
+        table_build_op(&ask, &act);
+        table_build_else(&ask);
+        assert_true(table_change(&table, table_build_end(&ask), 20, &reply));
         assert_int_equal(table_is_lock(written()), !has_name[i]);
     }
 }

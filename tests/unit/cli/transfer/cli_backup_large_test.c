@@ -23,7 +23,7 @@ static void put_row(struct writer *out, struct slice name, uint8_t kind, struct 
 
 static void put_list(struct writer *out, const char *pages)
 {
-    uint8_t room[200], name[REDIS_PAGE_NAME] = {0};
+    uint8_t room[200], name[CHUNK_NAME_SIZE] = {0};
     struct writer body = writer_over(room, sizeof(room));
 
     write_u8(&body, 1);
@@ -38,9 +38,9 @@ static void put_list(struct writer *out, const char *pages)
 
 static void put_page(struct writer *out, uint8_t letter)
 {
-    uint8_t room[REDIS_PAGE_ROW_MAX], name[REDIS_PAGE_NAME] = {letter};
+    uint8_t room[CHUNK_ROW_MAX], name[CHUNK_NAME_SIZE] = {letter};
 
-    put_row(out, redis_page_row(slice_text("k"), name, room),
+    put_row(out, chunk_row(slice_text("k"), name, room),
             letter == 'b' ? CRDT_TOMBSTONE : CRDT_VALUE,
             letter == 'b' ? SLICE_NONE : slice_text("page"));
 }
@@ -96,8 +96,8 @@ static const char *saved(const char *pages, struct told *told)
         for (struct reader in = reader_over(rows);
              kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;) {
             assert_int_equal(crdt_object_decode(row.object, &object), STATUS_OK);
-            write_u8(&out, redis_page_of_row(row.name) ? redis_page_of_row(row.name)[0] : ':');
-            redis_pages_of(object.values[0].body, note_page, &out);
+            write_u8(&out, chunk_name_of_row(row.name) ? chunk_name_of_row(row.name)[0] : ':');
+            redis_list_chunks(object.values[0].body, note_page, &out);
         }
     if (told->code == CLI_DONE)
         archive_close(&archive);

@@ -162,7 +162,7 @@ static void show_present(int fd, const char *path)
 
 static void copy_name(void *into, const uint8_t *chunk)
 {
-    memcpy(into, chunk, REDIS_PAGE_NAME);
+    memcpy(into, chunk, CHUNK_NAME_SIZE);
 }
 
 /* The cluster may still be deleting the chunks under their old names. */
@@ -172,7 +172,7 @@ TEST(test_chunks_get_new_names)
     static const char root[] = "\1\0\0\0\0"
                                "0123456789abcdef"
                                "\0\0\0\1";
-    uint8_t bytes[1000], chunk[REDIS_PAGE_ROW_MAX], named[REDIS_PAGE_NAME];
+    uint8_t bytes[1000], chunk[CHUNK_ROW_MAX], named[CHUNK_NAME_SIZE];
     struct writer rows = writer_over(bytes, sizeof(bytes));
     struct stub stub;
     struct told told;
@@ -180,7 +180,7 @@ TEST(test_chunks_get_new_names)
     struct row first, second;
     size_t root_at;
 
-    put_row(&rows, redis_page_row(slice_text("k"), (const uint8_t *)root + 5, chunk), CRDT_VALUE,
+    put_row(&rows, chunk_row(slice_text("k"), (const uint8_t *)root + 5, chunk), CRDT_VALUE,
             slice_text("x"));
     root_at = rows.size;
     put_row(&rows, slice_text("k"), CRDT_REDIS, slice_of(root, sizeof(root) - 1));
@@ -192,9 +192,9 @@ TEST(test_chunks_get_new_names)
     in = reader_over(slice_of(shared->received, shared->received_size));
     assert_int_equal(row_read(&in, &first), STATUS_OK);
     assert_int_equal(row_read(&in, &second), STATUS_OK);
-    redis_pages_of(cli_large_body(second.object), copy_name, named);
-    assert_memory_equal(named, redis_page_of_row(first.name), REDIS_PAGE_NAME);
-    assert_memory_not_equal(named, root + 5, REDIS_PAGE_NAME);
+    redis_list_chunks(cli_large_body(second.object), copy_name, named);
+    assert_memory_equal(named, chunk_name_of_row(first.name), CHUNK_NAME_SIZE);
+    assert_memory_not_equal(named, root + 5, CHUNK_NAME_SIZE);
     assert_string_equal(received_keys(), "k k ");
     shared->present = slice_of(bytes + root_at, rows.size - root_at);
     tool(&told, "restore", name, "--addr", stub.addr, NULL);

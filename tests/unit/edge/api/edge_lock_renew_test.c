@@ -31,7 +31,7 @@ TEST(test_a_renewal_that_is_repeated_inside_the_cluster)
 
     client_open(&client, NULL);
     assert_true(client_ask(&client, "PUT /v1/locks/app/a?token=1", ""));
-    table_reply_again(7, true, &reply);
+    table_reply_repeated(7, true, &reply);
     value.body = writer_done(&reply);
     client_reply(&client, &(struct result){.kind = OP_UPDATE, .value_count = 1, .values = &value});
     assert_has(client_take(&client), " 200 ");

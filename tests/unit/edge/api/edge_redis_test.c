@@ -48,10 +48,10 @@ TEST_ANEW(test_commands_are_steps_of_one_change)
     assert_int_equal(client.op.kv.update, UPDATE_EDIT);
     assert_int_equal(client.op.condition, 0);
     assert_slice(client.op.key, "k");
-    assert_true(redis_steps_are_sound(client.op.kv.body));
+    assert_true(redis_steps_are_valid(client.op.kv.body));
     in = reader_over(client.op.kv.body);
     step = edit_take(&in);
-    assert_int_equal(step.kind, EDIT_IF_THERE);
+    assert_int_equal(step.kind, EDIT_IF_EXISTS);
     assert_int_equal(step.flags, EDIT_NX);
     step = edit_take(&in);
     assert_int_equal(step.kind, EDIT_CALL);
@@ -76,7 +76,7 @@ TEST_ANEW(test_expected_replies_are_conditions)
 
         assert_int_equal(edit_take(&in).kind, EDIT_CALL);
         step = edit_take(&in);
-        assert_int_equal(step.kind, EDIT_IF_SAID);
+        assert_int_equal(step.kind, EDIT_IF_REPLY);
         assert_int_equal(step.flags, replies[i][0] ? EDIT_BY_VALUE : EDIT_NX);
         assert_slice(step.text, replies[i]);
     }

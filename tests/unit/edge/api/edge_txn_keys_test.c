@@ -75,7 +75,7 @@ TEST_ANEW(test_each_key_and_table_is_asked_once)
     assert_true(txn_part_take(&in, &part));
     assert_int_equal(part.type, TYPE_TABLE);
     assert_slice(part.key, "t");
-    assert_true(table_request_is_sound(part.then));
+    assert_true(table_request_is_valid(part.then));
 }
 
 static void answer(bool is_then, const struct edit_answer *answers, unsigned count)

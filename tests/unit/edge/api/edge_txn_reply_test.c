@@ -15,7 +15,7 @@ TEST(test_what_was_done_before_is_told_as_such)
     txn_open(&txn);
     assert_true(client_ask(&txn.client, "POST /v1/txn/app/shop", "Content-Length: 2\r\n") ||
                 client_send(&txn.client, "{}"));
-    table_reply_again(77, true, &out);
+    table_reply_repeated(77, true, &out);
     value.body = writer_done(&out);
     client_reply(&txn.client, &result);
     reply = client_take(&txn.client);

@@ -60,7 +60,7 @@ static inline struct slice etcd_change(struct etcd *etcd, struct slice request)
 
     if (!etcd->is_repeated)
         return reply;
-    table_reply_again(etcd->core.latest, true, &again);
+    table_reply_repeated(etcd->core.latest, true, &again);
     return writer_done(&again);
 }
 

@@ -71,7 +71,7 @@ static inline struct slice owner_edit(struct owner *owner, struct crdt_object *o
 {
     struct redis_edit edit = {.wall_ms = owner->client.conn->edge->wall_ms,
                               .seed = 1,
-                              .room = owner_room,
+                              .alloc = owner_room,
                               .context = owner};
     struct dot dot = {CRDT_SHOWN_ACTOR, ++owner->stamp};
     struct buffer answers;
@@ -81,7 +81,7 @@ static inline struct slice owner_edit(struct owner *owner, struct crdt_object *o
 
     memcpy(copy, steps.data, steps.size); /* values lie in it */
     edit.steps = slice_of(copy, steps.size);
-    assert_true(redis_steps_are_sound(edit.steps));
+    assert_true(redis_steps_are_valid(edit.steps));
     buffer_init(&answers, 1u << 20);
     status = redis_edit(object, &dot, &edit, &answers);
     assert_true(status == STATUS_OK || status == STATUS_NOT_MODIFIED);
@@ -164,7 +164,7 @@ static inline bool owner_answer(struct owner *owner)
     }
     owner->ops++;
     result.types = 1u << TYPE_VALUE;
-    if (op.kv.txn.script == SCRIPT_ASK || op.kv.txn.script == SCRIPT_FIRST) {
+    if (op.kv.txn.script == SCRIPT_QUERY || op.kv.txn.script == SCRIPT_FIRST_QUERY) {
         value.body = owner_script(owner, op.kv.body, &result.revision);
     } else if (op.kind == OP_UPDATE && op.kv.is_multi_row) {
         value.body = op.wait_ms ? SLICE_NONE : owner_txn(owner, op.kv.body);

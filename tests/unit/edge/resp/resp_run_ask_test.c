@@ -13,13 +13,13 @@ TEST(test_keys_are_named_at_once)
 
     (void)owner_ask(owner, "RPUSH a 1");
     assert_true(redis_ask(&owner->client, "RPOPLPUSH a b"));
-    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_FIRST);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_FIRST_QUERY);
     assert_int_equal(parts_of(&owner->client.op), 2);
     assert_true(owner_answer(owner));
-    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_ASK);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_QUERY);
     assert_int_equal(parts_of(&owner->client.op), 1);
     assert_true(owner_answer(owner));
-    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_END);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_COMMIT);
     assert_int_equal(parts_of(&owner->client.op), 2);
     assert_false(owner_answer(owner));
     redis_hears(&owner->client, "$1\r\n1\r\n");
@@ -38,7 +38,7 @@ TEST(test_keys_of_one_command_are_named_at_once)
     assert_int_equal(parts_of(&owner->client.op), 2);
     assert_true(owner_answer(owner));
     for (uint32_t soon = 3; soon > 0; soon = soon == 3 ? 1 : 0) {
-        assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_ASK);
+        assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_QUERY);
         assert_int_equal(parts_of(&owner->client.op), soon);
         assert_true(owner_answer(owner));
     }
@@ -55,7 +55,7 @@ TEST(test_also_who_changes_nothing_comes_to_an_end)
 
     assert_true(redis_ask(&owner->client, "RPOPLPUSH a b"));
     assert_true(owner_answer(owner));
-    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_END);
+    assert_int_equal(owner->client.op.kv.txn.script, SCRIPT_COMMIT);
     assert_false(owner_answer(owner));
     redis_hears(&owner->client, "$-1\r\n");
     owner_close(owner);
@@ -130,7 +130,7 @@ TEST(test_a_refusal_looks_at_few_keys)
     struct owner *owner = owner_open();
 
     assert_true(redis_ask(&owner->client, "EVAL for~i=0,10000~do~redis.call('GET',i)end 0"));
-    while (owner->client.op.kv.txn.script != SCRIPT_END)
+    while (owner->client.op.kv.txn.script != SCRIPT_COMMIT)
         assert_true(owner_answer(owner));
     assert_in_range(parts_of(&owner->client.op), 1, 100);
     assert_false(owner_answer(owner));
@@ -202,7 +202,7 @@ TEST(test_a_read_only_script_that_keeps_losing_asks_for_locks)
 
     assert_true(redis_ask(&owner->client, "EVAL return~redis.call('exists','a','b') 0"));
     for (unsigned losses = 0; losses <= 3; losses++) {
-        while (op->kv.txn.script != SCRIPT_END)
+        while (op->kv.txn.script != SCRIPT_COMMIT)
             assert_true(owner_answer(owner));
         assert_int_equal(op->kv.txn.locks_reads, losses == 3);
         if (losses < 3)

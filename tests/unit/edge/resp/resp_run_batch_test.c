@@ -8,7 +8,7 @@
 /* Answers up to the end of a script. False: nothing more is asked. */
 static bool until_end(struct owner *owner, bool is_open)
 {
-    while (is_open && owner->client.op.kv.txn.script != SCRIPT_END)
+    while (is_open && owner->client.op.kv.txn.script != SCRIPT_COMMIT)
         is_open = owner_answer(owner);
     return is_open;
 }

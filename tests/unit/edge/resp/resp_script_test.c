@@ -100,7 +100,7 @@ static const char *run_against_a_writer(struct owner *owner, const char *words, 
     buffer_init(&step, VALUE_SIZE_MAX);
     assert_true(redis_step_put(&step, EDIT_CALL, false, args, 2));
     for (*tries = 0; is_open; is_open = owner_answer(owner)) {
-        *tries += owner->client.op.kv.txn.script == SCRIPT_FIRST;
+        *tries += owner->client.op.kv.txn.script == SCRIPT_FIRST_QUERY;
         if (owner->client.op.kind == OP_PAUSE)
             (void)owner_edit(owner, owner_object(owner, args[1]), slice_of(step.data, step.size));
     }

@@ -150,7 +150,7 @@ TEST(test_words_of_a_full_namespace)
 
 TEST(test_words_of_a_lock_that_is_deleted)
 {
-    uint8_t room[512], name[TABLE_MADE_SIZE];
+    uint8_t room[512], name[TABLE_SEQUENTIAL_SIZE];
     struct writer out = writer_over(room, sizeof room);
     SCRATCH struct table table;
     struct result_value value = {.type = TYPE_TABLE};
@@ -162,7 +162,7 @@ TEST(test_words_of_a_lock_that_is_deleted)
     edge_fault_of_result(&fault, &result);
     assert_int_equal(fault.problem, PROBLEM_PRECONDITION_FAILED);
     table.entries[0] = (struct table_entry){
-        .name = table_made_name(7, name), .created = 7, .changed = 7, .lease = 7};
+        .name = table_sequential_name(7, name), .created = 7, .changed = 7, .lease = 7};
     table.entry_count = 1;
     table_write(&table, &out);
     value.body = writer_done(&out);

@@ -30,7 +30,7 @@ static void turns(enum status status, unsigned tries)
     answered = status;
     asked = 0;
     for (unsigned i = 0; i < tries; i++)
-        host_order_look(world.order);
+        host_order_check(world.order);
 }
 
 static bool is_due(const char *ns)

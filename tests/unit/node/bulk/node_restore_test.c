@@ -294,7 +294,7 @@ TEST(test_strong_keys_are_replaced)
 /* Its row stays for watchers, who must not mistake the archived events for what happened. */
 TEST(test_an_emptied_table_comes_back_without_its_events)
 {
-    const struct table_act clear = {.verb = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
+    const struct table_op clear = {.kind = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
     struct net *net = strong_net(3);
     static struct table table;
     uint64_t cleared;
@@ -307,7 +307,7 @@ TEST(test_an_emptied_table_comes_back_without_its_events)
     net_run(net, 100);
     assert_true(table_read(strong_row(net, 0)->values[0].body, &table));
     assert_int_equal(table.event_count, 0);
-    assert_true(table.floor > cleared);
+    assert_true(table.compacted > cleared);
     assert_int_equal(restore(net, 1, archive_size)->rows_known, 1);
     assert_int_equal(net->reply.number, 0);
     net_delete(net);
@@ -315,8 +315,8 @@ TEST(test_an_emptied_table_comes_back_without_its_events)
 
 TEST(test_the_etcd_marker_does_not_prevent_a_restore)
 {
-    const struct table_act clear = {.verb = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
-    const struct table_act marker = {.verb = TABLE_PUT, .range = {slice_of("", 1), SLICE_NONE}};
+    const struct table_op clear = {.kind = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
+    const struct table_op marker = {.kind = TABLE_PUT, .range = {slice_of("", 1), SLICE_NONE}};
     struct net *net = strong_net(3);
 
     assert_int_equal(table_put(net, 1, "a", "x", 0).status, STATUS_OK);
@@ -471,10 +471,11 @@ TEST(test_a_restored_lock_ends)
  * given back, and nothing is left of it. */
 TEST(test_a_lock_that_is_held_is_not_restored)
 {
-    const struct table_act lock[] = {{.verb = TABLE_GRANT, .flags = TABLE_MADE, .ttl_ms = 5000},
-                                     {.verb = TABLE_PUT, .flags = TABLE_MADE}};
-    const struct table_act holders = {.verb = TABLE_GET,
-                                      .range = {slice_text("0"), slice_text("1")}};
+    const struct table_op lock[] = {
+        {.kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = 5000},
+        {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL}};
+    const struct table_op holders = {.kind = TABLE_GET,
+                                     .range = {slice_text("0"), slice_text("1")}};
     struct net *net = strong_net(3);
 
     assert_int_equal(table_do_all(net, 1, lock, 2, 0).status, STATUS_OK);
@@ -557,7 +558,7 @@ TEST(test_what_transactions_keep_does_not_stand_in_the_way_of_replacing)
     struct net *net = strong_net(3);
     struct op op = strong_op(OP_PUT, "made");
 
-    op.ns = slice_text(TXN_SPACE);
+    op.ns = slice_text(TXN_NAMESPACE);
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     take(net, 0, "", 0);
     op = (struct op){.kind = OP_RESTORE,

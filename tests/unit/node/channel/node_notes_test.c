@@ -247,7 +247,7 @@ TEST(test_reading_or_watching_an_absent_key_is_no_event)
     const struct edit_step steps[] = {
         {.kind = EDIT_GET},
         {.kind = EDIT_SET},
-        {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
+        {.kind = EDIT_DELETE, .flags = EDIT_TTL, .number = EDIT_HOLD_MS}};
     struct op strong = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
@@ -309,7 +309,7 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
     const struct edit_step steps[] = {
         {.kind = EDIT_GET},
         {.kind = EDIT_SET},
-        {.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = EDIT_HOLD_MS}};
+        {.kind = EDIT_DELETE, .flags = EDIT_TTL, .number = EDIT_HOLD_MS}};
     struct op strong = {.kind = OP_SPACE_PUT,
                         .ns = slice_text("n"),
                         .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};

@@ -49,7 +49,7 @@ static struct slice lock_of(uint8_t room[512])
 
     (void)table_read(SLICE_NONE, &table);
     table.entries[0] = (struct table_entry){.created = 5, .changed = 5, .lease = 5, .version = 1};
-    table.entries[0].name = table_made_name(5, table.made);
+    table.entries[0].name = table_sequential_name(5, table.sequential_name);
     table.entry_count = 1;
     table_write(&table, &out);
     return writer_done(&out);

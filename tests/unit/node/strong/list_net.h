@@ -93,7 +93,7 @@ NET_MAYBE struct net *filled(unsigned peers)
     struct net *net = strong_net(peers);
 
     for (unsigned i = 0; i < peers; i++)
-        net->peers[i].node->config.pages_inside = INSIDE;
+        net->peers[i].node->config.chunks_inline_max = INSIDE;
     for (unsigned i = 0; i < ITEMS; i++)
         (void)list_do(net, i % peers, "rpush", item(i), "");
     net_run(net, 1000);

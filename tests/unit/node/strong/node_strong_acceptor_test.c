@@ -24,7 +24,7 @@ TEST(test_a_promise_is_on_the_disk_first)
     net->peers[first].is_held = false;
     net_run(net, 200);
     assert_int_equal(strong_round(net, &phase), first);
-    assert_int_equal(phase, ROUND_READ);
+    assert_int_equal(phase, ROUND_PREPARE);
     net->peers[(first + 1) % 3].is_held = false;
     net_run(net, 200);
     assert_int_equal(net->reply.status, STATUS_OK);

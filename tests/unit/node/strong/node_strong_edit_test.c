@@ -134,7 +134,7 @@ TEST(test_a_held_tombstone_is_collected_late)
     for (unsigned i = 0; i < 3; i++)
         gc_on(net, i);
     edit_put(&out, &(struct edit_step){.kind = EDIT_SET});
-    edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE, .flags = EDIT_AFTER, .number = 20000});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE, .flags = EDIT_TTL, .number = 20000});
     op.kv.body = writer_done(&out);
     assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     net_run(net, 500);

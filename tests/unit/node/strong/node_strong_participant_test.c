@@ -24,11 +24,11 @@ static struct slice set_to(const char *text)
 static struct op asks(enum txn_step step, const struct dot *name, struct slice then)
 {
     struct op op = strong_op(OP_UPDATE, NULL);
-    struct txn_ask ask = {.step = step, .name = *name, .is_then = true, .type = UPDATE_EDIT};
+    struct txn_message ask = {.step = step, .name = *name, .is_then = true, .type = UPDATE_EDIT};
     struct writer out = writer_over(room, sizeof(room));
 
     ask.then = then;
-    txn_ask_put(&out, &ask);
+    txn_message_put(&out, &ask);
     op.kv.update = UPDATE_TXN;
     op.kv.returns_value = true;
     op.kv.body = writer_done(&out);
@@ -58,17 +58,17 @@ TEST(test_nobody_else_reads_or_changes_a_key_that_is_had)
     ticket asked;
 
     assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
-    assert_int_equal(ask(net, 1, TXN_TRY, &FIRST), TXN_LOCKED);
+    assert_int_equal(ask(net, 1, TXN_TRY_LOCK, &FIRST), TXN_LOCKED);
     assert_int_equal(told[1], 1); /* nothing was tested */
-    assert_int_equal(ask(net, 2, TXN_TRY, &SECOND), TXN_BUSY);
+    assert_int_equal(ask(net, 2, TXN_TRY_LOCK, &SECOND), TXN_BUSY);
     asked = net_ask(net, 0, &get);
     assert_int_equal(net_ask(net, 3, &put), asked + 1);
-    take = asks(TXN_TAKE, &SECOND, set_to("late"));
+    take = asks(TXN_LOCK, &SECOND, set_to("late"));
     assert_int_equal(net_ask(net, 4, &take), asked + 2);
     net_run(net, 30);
     for (ticket i = asked; i < asked + 3; i++)
         assert_false(is_answered(net, i));
-    done = asks(TXN_DO, &FIRST, set_to("new"));
+    done = asks(TXN_APPLY, &FIRST, set_to("new"));
     (void)net_ask(net, 2, &done);
     net_run(net, 100);
     assert_true(is_answered(net, asked + 2)); /* the next one has it */
@@ -76,7 +76,7 @@ TEST(test_nobody_else_reads_or_changes_a_key_that_is_had)
     (void)net_ask(net, 2, &done);
     net_run(net, 100);
     assert_true(is_answered(net, asked) && is_answered(net, asked + 1));
-    assert_int_equal(ask(net, 0, TXN_DO, &FIRST), TXN_FINISHED); /* it is done once */
+    assert_int_equal(ask(net, 0, TXN_APPLY, &FIRST), TXN_FINISHED); /* it is done once */
     assert_string_equal(strong_do(net, 1, OP_GET, NULL)->bodies[0], "other");
     net_delete(net);
 }
@@ -85,20 +85,20 @@ TEST(test_nobody_else_reads_or_changes_a_key_that_is_had)
 TEST(test_a_read_waits_for_a_lock_that_has_deleted_the_value)
 {
     struct net *net = strong_net(3);
-    struct op get = strong_op(OP_GET, NULL), op = asks(TXN_TAKE, &SECOND, SLICE_NONE);
+    struct op get = strong_op(OP_GET, NULL), op = asks(TXN_LOCK, &SECOND, SLICE_NONE);
     uint8_t steps[2 * EDIT_STEP_SIZE];
     struct writer out = writer_over(steps, sizeof(steps));
-    struct txn_ask drop = {.step = TXN_TAKE, .name = SECOND, .type = UPDATE_EDIT};
+    struct txn_message drop = {.step = TXN_LOCK, .name = SECOND, .type = UPDATE_EDIT};
     ticket reading;
 
     edit_put(&out, &(struct edit_step){.kind = EDIT_DELETE});
-    edit_put(&out, &(struct edit_step){.kind = EDIT_FORGET});
+    edit_put(&out, &(struct edit_step){.kind = EDIT_ROLLBACK});
     drop.then = slice_of(steps, EDIT_STEP_SIZE);
     drop.other = slice_of(steps + EDIT_STEP_SIZE, EDIT_STEP_SIZE);
     assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
-    assert_int_equal(ask(net, 0, TXN_TRY, &FIRST), TXN_LOCKED);
+    assert_int_equal(ask(net, 0, TXN_TRY_LOCK, &FIRST), TXN_LOCKED);
     out = writer_over(room, sizeof(room));
-    txn_ask_put(&out, &drop);
+    txn_message_put(&out, &drop);
     op.kv.body = writer_done(&out);
     (void)net_ask(net, 0, &op);
     net_run(net, 10);
@@ -108,7 +108,7 @@ TEST(test_a_read_waits_for_a_lock_that_has_deleted_the_value)
     (void)net_ask(net, 0, &op);
     net_run(net, 60);
     assert_true(is_answered(net, reading - 1) && crdt_object_is_dead(strong_row(net, 0), 0));
-    op = asks(TXN_DO, &SECOND, drop.then);
+    op = asks(TXN_APPLY, &SECOND, drop.then);
     (void)net_ask(net, 0, &op);
     net_run(net, 100);
     assert_true(net->reply.ticket == reading && net->reply.status == STATUS_MISSING);
@@ -120,7 +120,7 @@ TEST(test_who_lets_a_key_go_changes_nothing_that_clients_see)
     struct net *net = strong_net(3);
     uint64_t etag = strong_do(net, 0, OP_PUT, "old")->etag;
 
-    assert_int_equal(ask(net, 1, TXN_TRY, &FIRST), TXN_LOCKED);
+    assert_int_equal(ask(net, 1, TXN_TRY_LOCK, &FIRST), TXN_LOCKED);
     assert_int_equal(ask(net, 2, TXN_UNLOCK, &FIRST), TXN_FINISHED);
     assert_int_equal(strong_do(net, 2, OP_GET, NULL)->etag, etag);
     net_delete(net);
@@ -144,28 +144,29 @@ TEST(test_a_record_is_decided_once)
 TEST(test_a_table_has_two_sides)
 {
     struct net *net = strong_net(3);
-    struct table_test test = {.range = {slice_text("a"), SLICE_NONE}, .field = TABLE_VERSION};
-    struct table_act act = {.verb = TABLE_PUT, .range = {slice_text("a"), SLICE_NONE}};
-    struct txn_ask side = {.name = FIRST, .type = TYPE_TABLE};
+    struct table_condition test = {.range = {slice_text("a"), SLICE_NONE}, .field = TABLE_VERSION};
+    struct table_op act = {.kind = TABLE_PUT, .range = {slice_text("a"), SLICE_NONE}};
+    struct txn_message side = {.name = FIRST, .type = TYPE_TABLE};
     uint8_t request[512];
-    struct table_ask asked;
+    struct table_builder asked;
 
-    table_ask_begin(&asked, request, sizeof(request));
+    table_build_begin(&asked, request, sizeof(request));
     test.relation = TABLE_GREATER; /* it is there */
-    table_ask_test(&asked, &test);
-    table_ask_then(&asked);
-    table_ask_else(&asked);
-    table_ask_act(&asked, &act);
-    side.then = table_ask_end(&asked);
-    for (side.step = TXN_TRY; side.step <= TXN_DO; side.step += TXN_DO - TXN_TRY) {
-        struct op op = asks(TXN_TRY, &FIRST, SLICE_NONE);
+    table_build_if(&asked, &test);
+    table_build_then(&asked);
+    table_build_else(&asked);
+    table_build_op(&asked, &act);
+    side.then = table_build_end(&asked);
+    for (side.step = TXN_TRY_LOCK; side.step <= TXN_APPLY; side.step += TXN_APPLY - TXN_TRY_LOCK) {
+        struct op op = asks(TXN_TRY_LOCK, &FIRST, SLICE_NONE);
         struct writer out = writer_over(room, sizeof(room));
 
-        txn_ask_put(&out, &side);
+        txn_message_put(&out, &side);
         op.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
-        assert_int_equal(net->reply.bodies[0][0], side.step == TXN_TRY ? TXN_LOCKED : TXN_APPLIED);
-        assert_int_equal(net->reply.bodies[0][1], side.step == TXN_TRY ? 0 : TABLE_THEN);
+        assert_int_equal(net->reply.bodies[0][0],
+                         side.step == TXN_TRY_LOCK ? TXN_LOCKED : TXN_APPLIED);
+        assert_int_equal(net->reply.bodies[0][1], side.step == TXN_TRY_LOCK ? 0 : TABLE_THEN);
     }
     assert_int_equal(strong_do(net, 1, OP_GET, NULL)->status, STATUS_OK);
     net_delete(net);
@@ -179,7 +180,7 @@ TEST(test_a_deleted_key_that_a_dead_peer_had_is_collected)
 
     assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
     assert_int_equal(strong_do(net, 1, OP_DELETE, NULL)->status, STATUS_OK);
-    assert_int_equal(ask(net, 1, TXN_TRY, &dead), TXN_LOCKED);
+    assert_int_equal(ask(net, 1, TXN_TRY_LOCK, &dead), TXN_LOCKED);
     net_run(net, 3000);
     assert_true(gc_left(net, 0) > 0);
     for (unsigned i = 0; i < 3; i++)

@@ -283,7 +283,7 @@ TEST(test_a_repeat_finds_what_a_dead_peer_did)
     op.idempotency = slice_text("key-1");
     op.condition = CONDITION_ABSENT;
     (void)net_ask(net, 0, &op);
-    for (unsigned i = 0; i < 1000 && phase != ROUND_WRITE; i++) {
+    for (unsigned i = 0; i < 1000 && phase != ROUND_ACCEPT; i++) {
         net_run(net, 1);
         first = strong_round(net, &phase);
     }

@@ -11,7 +11,7 @@ static void restart_all(struct net *net)
         net_boot(net, i);
     net_run(net, 20000);
     for (unsigned i = 0; i < net->count; i++)
-        net->peers[i].node->config.pages_inside = INSIDE;
+        net->peers[i].node->config.chunks_inline_max = INSIDE;
 }
 
 static void set_full(struct net *net, unsigned count, bool is_full)

@@ -7,7 +7,7 @@ TEST(test_every_peer_sees_what_was_put)
     struct table_told told = table_put(net, 0, "a", "one", 0), got;
 
     assert_int_equal(told.status, STATUS_OK);
-    assert_int_equal(told.reply.end, TABLE_THEN);
+    assert_int_equal(told.reply.outcome, TABLE_THEN);
     for (unsigned i = 0; i < 5; i++) {
         got = table_get(net, i, "a");
         assert_int_equal(got.result.total, 1);
@@ -20,11 +20,11 @@ TEST(test_every_peer_sees_what_was_put)
 TEST(test_a_request_that_is_repeated_is_done_once)
 {
     struct net *net = strong_net(3);
-    struct table_act act = {
-        .verb = TABLE_PUT, .range = {slice_text("a"), SLICE_NONE}, .value = slice_text("x")};
+    struct table_op act = {
+        .kind = TABLE_PUT, .range = {slice_text("a"), SLICE_NONE}, .value = slice_text("x")};
     struct table_told first = table_do(net, 0, &act, 1000), again = table_do(net, 1, &act, 1000);
 
-    assert_int_equal(again.reply.end, TABLE_THEN);
+    assert_int_equal(again.reply.outcome, TABLE_THEN);
     assert_int_equal(again.reply.revision, first.reply.revision);
     assert_int_equal(table_get(net, 2, "a").entry.version, 1);
 
@@ -32,7 +32,7 @@ TEST(test_a_request_that_is_repeated_is_done_once)
     first = table_do(net, 0, &act, 2000);
     assert_int_equal(first.result.count, 1);
     again = table_do(net, 1, &act, 2000);
-    assert_int_equal(again.reply.end, TABLE_REPEATED);
+    assert_int_equal(again.reply.outcome, TABLE_REPEATED);
     assert_true(again.reply.is_then);
     assert_int_equal(again.reply.revision, first.reply.revision);
     assert_int_equal(table_get(net, 2, "a").entry.version, 2);
@@ -76,7 +76,7 @@ TEST(test_other_namespaces_keep_no_tables)
 TEST(test_an_empty_table_stays_with_its_events)
 {
     struct net *net = strong_net(3);
-    struct table_act act = {.verb = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
+    struct table_op act = {.kind = TABLE_DELETE, .range = {slice_text("a"), SLICE_NONE}};
 
     assert_int_equal(table_put(net, 0, "a", "x", 0).status, STATUS_OK);
     assert_int_equal(table_do(net, 1, &act, 0).result.total, 1);
@@ -122,27 +122,27 @@ TEST(test_renewals_are_no_news)
 TEST(test_a_request_with_a_key_is_told_the_same_again)
 {
     struct net *net = strong_net(3);
-    struct table_test test = {.range = {slice_text("a"), SLICE_NONE}, .field = TABLE_VERSION};
-    struct table_act act = {.verb = TABLE_PUT, .range = test.range, .value = slice_text("x")};
+    struct table_condition test = {.range = {slice_text("a"), SLICE_NONE}, .field = TABLE_VERSION};
+    struct table_op act = {.kind = TABLE_PUT, .range = test.range, .value = slice_text("x")};
     struct op op = strong_op(OP_UPDATE, NULL);
     struct table_reply reply;
-    struct table_ask ask;
+    struct table_builder ask;
     uint8_t room[512];
 
-    table_ask_begin(&ask, room, sizeof(room));
-    table_ask_test(&ask, &test);
-    table_ask_then(&ask);
-    table_ask_act(&ask, &act);
-    table_ask_else(&ask);
+    table_build_begin(&ask, room, sizeof(room));
+    table_build_if(&ask, &test);
+    table_build_then(&ask);
+    table_build_op(&ask, &act);
+    table_build_else(&ask);
     op.kv.update = UPDATE_TABLE;
-    op.kv.body = table_ask_end(&ask);
+    op.kv.body = table_build_end(&ask);
     op.kv.returns_value = true;
     for (unsigned i = 0; i < 4; i++) {
         op.idempotency = slice_text(i < 2 ? "first" : "second");
         assert_int_equal(net_do(net, i % 3, &op)->status, STATUS_OK);
         assert_true(table_reply_open(slice_of(net->reply.bodies[0], 64), &reply));
-        assert_int_equal(reply.end == TABLE_REPEATED ? reply.is_then : reply.end == TABLE_THEN,
-                         i < 2);
+        assert_int_equal(
+            reply.outcome == TABLE_REPEATED ? reply.is_then : reply.outcome == TABLE_THEN, i < 2);
     }
     assert_int_equal(table_get(net, 0, "a").entry.version, 1);
     net_delete(net);
@@ -151,24 +151,24 @@ TEST(test_a_request_with_a_key_is_told_the_same_again)
 TEST(test_a_retry_of_a_refused_request_is_refused)
 {
     struct net *net = strong_net(3);
-    struct table_act act = {.verb = TABLE_PUT, .lease = 9, .range = {slice_text("a"), SLICE_NONE}};
+    struct table_op act = {.kind = TABLE_PUT, .lease = 9, .range = {slice_text("a"), SLICE_NONE}};
     struct op op = strong_op(OP_UPDATE, NULL);
     struct table_reply reply;
-    struct table_ask ask;
+    struct table_builder ask;
     uint8_t buffer[512];
 
-    table_ask_begin(&ask, buffer, sizeof(buffer));
-    table_ask_then(&ask);
-    table_ask_act(&ask, &act);
-    table_ask_else(&ask);
+    table_build_begin(&ask, buffer, sizeof(buffer));
+    table_build_then(&ask);
+    table_build_op(&ask, &act);
+    table_build_else(&ask);
     op.kv.update = UPDATE_TABLE;
-    op.kv.body = table_ask_end(&ask);
+    op.kv.body = table_build_end(&ask);
     op.kv.returns_value = true;
     op.idempotency = slice_text("once");
     for (unsigned peer = 0; peer < 3; peer++) {
         assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
         assert_true(table_reply_open(slice_of(net->reply.bodies[0], 64), &reply));
-        assert_int_equal(reply.end, TABLE_LEASE_GONE);
+        assert_int_equal(reply.outcome, TABLE_LEASE_GONE);
         (void)table_lease(net, 0, TABLE_GRANT, 9000); /* a new request would succeed now */
     }
     assert_int_equal(table_get(net, 0, "a").result.total, 0);

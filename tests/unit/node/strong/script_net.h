@@ -52,7 +52,7 @@ NET_MAYBE void script_put_part(struct writer *out, const char *key, const struct
  */
 NET_MAYBE int64_t script_ask(struct net *net, unsigned peer, unsigned key, uint64_t *revision)
 {
-    struct op op = script_op(key == 0 ? SCRIPT_FIRST : SCRIPT_ASK);
+    struct op op = script_op(key == 0 ? SCRIPT_FIRST_QUERY : SCRIPT_QUERY);
     struct writer out = writer_over(script_room, sizeof(script_room));
     struct buffer steps;
     const struct net_reply *reply;
@@ -62,7 +62,7 @@ NET_MAYBE int64_t script_ask(struct net *net, unsigned peer, unsigned key, uint6
     buffer_init(&steps, 1000);
     script_put_step(&steps, EDIT_CLOCK, 1000);
     script_put_add(&steps, SCRIPT_KEYS[key], key == 0 ? "-1" : "1");
-    script_put_step(&steps, EDIT_FORGET, 0);
+    script_put_step(&steps, EDIT_ROLLBACK, 0);
     script_put_part(&out, SCRIPT_KEYS[key], &steps);
     buffer_close(&steps);
     op.kv.body = writer_done(&out);
@@ -78,7 +78,7 @@ NET_MAYBE int64_t script_ask(struct net *net, unsigned peer, unsigned key, uint6
 /* The end of a script that has seen these; without `writes` it has changed nothing. */
 NET_MAYBE struct op script_end_of(const uint64_t revisions[2], bool writes)
 {
-    struct op op = script_op(SCRIPT_END);
+    struct op op = script_op(SCRIPT_COMMIT);
     struct writer out = writer_over(script_room, sizeof(script_room));
 
     for (unsigned i = 0; i < 2; i++) {

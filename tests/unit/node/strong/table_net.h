@@ -15,21 +15,20 @@ struct table_told {
 
 /* Sends acts through a peer. `once` 0: a request of its own. */
 NET_MAYBE struct table_told table_do_all(struct net *net, unsigned peer,
-                                         const struct table_act *acts, unsigned count,
-                                         uint64_t once)
+                                         const struct table_op *acts, unsigned count, uint64_t once)
 {
     struct op op = strong_op(OP_UPDATE, NULL);
     struct table_told told = {0};
-    struct table_ask ask;
+    struct table_builder ask;
     uint8_t room[512];
 
-    table_ask_begin(&ask, room, sizeof(room));
-    table_ask_then(&ask);
+    table_build_begin(&ask, room, sizeof(room));
+    table_build_then(&ask);
     for (unsigned i = 0; i < count; i++)
-        table_ask_act(&ask, &acts[i]);
-    table_ask_else(&ask);
+        table_build_op(&ask, &acts[i]);
+    table_build_else(&ask);
     op.kv.update = UPDATE_TABLE;
-    op.kv.body = table_ask_end(&ask);
+    op.kv.body = table_build_end(&ask);
     op.kv.returns_value = true;
     op.kv.once = (struct dot){once ? 77 : 0, once};
     told.status = net_do(net, peer, &op)->status;
@@ -44,7 +43,7 @@ NET_MAYBE struct table_told table_do_all(struct net *net, unsigned peer,
     return told;
 }
 
-NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struct table_act *act,
+NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struct table_op *act,
                                      uint64_t once)
 {
     return table_do_all(net, peer, act, 1, once);
@@ -53,25 +52,25 @@ NET_MAYBE struct table_told table_do(struct net *net, unsigned peer, const struc
 NET_MAYBE struct table_told table_put(struct net *net, unsigned peer, const char *name,
                                       const char *value, uint64_t lease)
 {
-    struct table_act act = {.verb = TABLE_PUT,
-                            .lease = lease,
-                            .range = {slice_text(name), SLICE_NONE},
-                            .value = slice_text(value)};
+    struct table_op act = {.kind = TABLE_PUT,
+                           .lease = lease,
+                           .range = {slice_text(name), SLICE_NONE},
+                           .value = slice_text(value)};
 
     return table_do(net, peer, &act, 0);
 }
 
 NET_MAYBE struct table_told table_get(struct net *net, unsigned peer, const char *name)
 {
-    struct table_act act = {.verb = TABLE_GET, .range = {slice_text(name), SLICE_NONE}};
+    struct table_op act = {.kind = TABLE_GET, .range = {slice_text(name), SLICE_NONE}};
 
     return table_do(net, peer, &act, 0);
 }
 
-NET_MAYBE struct table_told table_lease(struct net *net, unsigned peer, enum table_verb verb,
+NET_MAYBE struct table_told table_lease(struct net *net, unsigned peer, enum table_op_kind verb,
                                         uint32_t ttl_ms)
 {
-    struct table_act act = {.verb = verb, .lease = 9, .ttl_ms = ttl_ms};
+    struct table_op act = {.kind = verb, .lease = 9, .ttl_ms = ttl_ms};
 
     return table_do(net, peer, &act, 0);
 }

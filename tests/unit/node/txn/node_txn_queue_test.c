@@ -107,14 +107,14 @@ TEST(test_clients_with_short_timeouts_free_an_abandoned_lock)
 {
     struct net *net = strong_net(3);
     struct op lock = strong_op(OP_UPDATE, NULL), put = strong_op(OP_PUT, "x");
-    uint8_t bytes[TXN_ASK_SIZE];
+    uint8_t bytes[TXN_MESSAGE_SIZE];
     struct writer out = writer_over(bytes, sizeof(bytes));
     unsigned tries = 0;
 
-    txn_ask_put(&out, &(struct txn_ask){
-                          .step = TXN_TRY,
-                          .type = UPDATE_EDIT,
-                          .name = {net->peers[0].node->actor, net->peers[0].node->clock.last}});
+    txn_message_put(&out, &(struct txn_message){
+                              .step = TXN_TRY_LOCK,
+                              .type = UPDATE_EDIT,
+                              .name = {net->peers[0].node->actor, net->peers[0].node->clock.last}});
     for (unsigned peer = 0; peer < 3; peer++) {
         lock.kv.update = UPDATE_TXN;
         lock.kv.body = writer_done(&out);
@@ -138,17 +138,18 @@ TEST(test_a_request_for_a_lock_does_not_fail_before_its_deadline)
         struct net *net = strong_net(4);
         const struct node *node = net->peers[peer].node;
         struct op op = strong_op(OP_UPDATE, NULL);
-        uint8_t bytes[TXN_ASK_SIZE];
+        uint8_t bytes[TXN_MESSAGE_SIZE];
         instant start = 0;
 
         op.kv.update = UPDATE_TXN;
         op.timeout_ms = 2000;
-        for (enum txn_step step = TXN_TRY; step <= TXN_TAKE; step++) {
+        for (enum txn_step step = TXN_TRY_LOCK; step <= TXN_LOCK; step++) {
             struct writer out = writer_over(bytes, sizeof(bytes));
 
-            txn_ask_put(&out, &(struct txn_ask){.step = step,
-                                                .type = UPDATE_EDIT,
-                                                .name = {node->actor, node->clock.last + step}});
+            txn_message_put(&out,
+                            &(struct txn_message){.step = step,
+                                                  .type = UPDATE_EDIT,
+                                                  .name = {node->actor, node->clock.last + step}});
             op.kv.body = writer_done(&out);
             start = net->now;
             (void)net_do(net, peer, &op);

@@ -123,7 +123,7 @@ TEST(test_records_of_an_unused_class_have_owners)
     struct node *node = net->peers[0].node;
 
     for (uint8_t replicas = 0; replicas <= REPLICAS_MAX; replicas++) {
-        struct slice ns = txn_record_space(replicas);
+        struct slice ns = txn_record_namespace(replicas);
 
         assert_true(txn_is_record(ns));
         assert_int_equal(node_txn_owners(node, ns, slice_text("k")).reachable,

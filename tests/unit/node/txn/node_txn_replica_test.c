@@ -16,7 +16,7 @@ static const struct net_reply *ask(struct net *net, unsigned peer, enum script_s
     struct buffer steps;
 
     buffer_init(&steps, 1000);
-    if (step == SCRIPT_END)
+    if (step == SCRIPT_COMMIT)
         script_put_step(&steps, EDIT_IF_REVISION, seen);
     assert_true(redis_step_put(&steps, EDIT_CALL, false, args, words[1] ? 3 : 2));
     script_put_part(&out, "k", &steps);
@@ -45,7 +45,7 @@ static struct net *net_with_list(unsigned count)
     char item[401];
 
     for (unsigned i = 0; i < count; i++)
-        net->peers[i].node->config.pages_inside = 1000;
+        net->peers[i].node->config.chunks_inline_max = 1000;
     for (unsigned i = 0; i < ITEMS; i++) {
         (void)snprintf(item, sizeof(item), "%-400u", i);
         (void)ask(net, 0, SCRIPT_NONE, (const char *[]){"rpush", item}, 0);
@@ -112,10 +112,11 @@ TEST(test_scripts_of_all_peers_go_through_a_value_with_pages)
         long item;
 
         assert_in_range(tries, 0, 2 * ITEMS);
-        if (ask(net, peer, SCRIPT_FIRST, pop, 0)->status == STATUS_COLD)
+        if (ask(net, peer, SCRIPT_FIRST_QUERY, pop, 0)->status == STATUS_COLD)
             continue;
         item = number_in(&net->reply, 6);
-        assert_int_equal(ask(net, peer, SCRIPT_END, pop, net->reply.revision)->status, STATUS_OK);
+        assert_int_equal(ask(net, peer, SCRIPT_COMMIT, pop, net->reply.revision)->status,
+                         STATUS_OK);
         if (net->reply.bodies[0][0])
             assert_int_equal(item, i++);
         net_run(net, 20);
@@ -130,18 +131,18 @@ TEST(test_a_chunk_that_a_script_misses_is_read_for_its_next_try)
     struct net *net = net_with_list(3);
     struct node *node = net->peers[1].node;
 
-    assert_int_equal(number_in(ask(net, 1, SCRIPT_FIRST, (const char *[]){"llen", NULL}, 0), 1),
-                     ITEMS);
+    assert_int_equal(
+        number_in(ask(net, 1, SCRIPT_FIRST_QUERY, (const char *[]){"llen", NULL}, 0), 1), ITEMS);
     net_run(net, 100);
     node_chunks_close(node);
     store_recent_clear(node->recent);
     net->peers[1].is_cold = true;
-    assert_int_equal(ask(net, 1, SCRIPT_FIRST, pop, 0)->status, STATUS_COLD);
+    assert_int_equal(ask(net, 1, SCRIPT_FIRST_QUERY, pop, 0)->status, STATUS_COLD);
     net_run(net, 20);
     store_recent_clear(node->recent);
     (void)ask(net, 0, SCRIPT_NONE, (const char *[]){"rpush", "x"}, 0); /* the root is hot again */
     net_run(net, 20);
-    assert_int_equal(number_in(ask(net, 1, SCRIPT_FIRST, pop, 0), 6), 0);
+    assert_int_equal(number_in(ask(net, 1, SCRIPT_FIRST_QUERY, pop, 0), 6), 0);
     net_delete(net);
 }
 
@@ -151,7 +152,7 @@ TEST(test_who_has_no_pages_has_no_draft)
     unsigned refused = 0;
 
     for (unsigned i = 0; i < 5; i++)
-        refused += ask(net, i, SCRIPT_FIRST, (const char *[]){"llen", NULL}, 0)->status ==
+        refused += ask(net, i, SCRIPT_FIRST_QUERY, (const char *[]){"llen", NULL}, 0)->status ==
                    STATUS_TOO_LARGE;
     assert_int_equal(refused, 2);
     net_delete(net);
@@ -165,7 +166,7 @@ TEST(test_a_copy_stands_only_for_its_own_revision)
     struct working_copy *draft;
     uint64_t revision;
 
-    (void)ask(net, 1, SCRIPT_FIRST, (const char *[]){"llen", NULL}, 0);
+    (void)ask(net, 1, SCRIPT_FIRST_QUERY, (const char *[]){"llen", NULL}, 0);
     node->fx = &net->fx;
     draft = node_copy_find(node, slice_text(LOCKS), slice_text("k"));
     revision = draft->revision;

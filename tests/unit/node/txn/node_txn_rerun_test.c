@@ -64,7 +64,7 @@ static void put_part(struct writer *out, char letter, const char *mark, uint64_t
     if (!revision || isupper(letter))
         assert_true(redis_step_put(&steps, EDIT_CALL, false, args, isupper(letter) ? 3 : 2));
     if (!revision)
-        script_put_step(&steps, EDIT_FORGET, 0);
+        script_put_step(&steps, EDIT_ROLLBACK, 0);
     script_put_part(out, key, &steps);
     buffer_close(&steps);
 }
@@ -77,14 +77,14 @@ static ticket submit(struct net *net, const char *letters, const char *mark)
     struct op op;
 
     for (unsigned i = 0; letters[i]; i++) {
-        op = script_op(i == 0 ? SCRIPT_FIRST : SCRIPT_ASK);
+        op = script_op(i == 0 ? SCRIPT_FIRST_QUERY : SCRIPT_QUERY);
         out = writer_over(script_room, sizeof(script_room));
         put_part(&out, letters[i], mark, 0);
         op.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
         revisions[i] = net->reply.revision;
     }
-    op = script_op(SCRIPT_END);
+    op = script_op(SCRIPT_COMMIT);
     out = writer_over(script_room, sizeof(script_room));
     for (unsigned i = 0; letters[i]; i++)
         put_part(&out, letters[i], mark, revisions[i]);

@@ -52,16 +52,16 @@ TEST(test_a_script_begins_when_nobody_runs)
 
     script_move(net, 1);
     net->peers[1].is_cold = true; /* its own copy is not at hand */
-    op = script_about(SCRIPT_FIRST, "new", EDIT_GET, 0);
+    op = script_about(SCRIPT_FIRST_QUERY, "new", EDIT_GET, 0);
     late = net_ask(net, 1, &op);
     assert_int_not_equal(net->reply.ticket, late);
     (void)script_ask(net, 1, 0, &revisions[0]);
     for (unsigned ms = 0; ms < 100 && net->reply.ticket != late; ms++)
         net_run(net, 1);
     assert_int_equal(net->reply.ticket, late);
-    op = script_about(SCRIPT_END, "new", EDIT_IF_REVISION, net->reply.revision);
+    op = script_about(SCRIPT_COMMIT, "new", EDIT_IF_REVISION, net->reply.revision);
     (void)net_ask(net, 1, &op);
-    op = script_about(SCRIPT_FIRST, "b", EDIT_GET, 0);
+    op = script_about(SCRIPT_FIRST_QUERY, "b", EDIT_GET, 0);
     next = net_ask(net, 1, &op);
     assert_int_not_equal(net->reply.ticket, next);
     (void)script_ask(net, 1, 1, &revisions[1]);
@@ -116,7 +116,7 @@ TEST(test_a_script_that_goes_on_asking_keeps_its_turn)
 
     script_move(net, 1);
     (void)script_ask(net, 1, 0, &revision);
-    op = script_about(SCRIPT_FIRST, "b", EDIT_GET, 0);
+    op = script_about(SCRIPT_FIRST_QUERY, "b", EDIT_GET, 0);
     next = net_ask(net, 1, &op);
     for (unsigned i = 0; i < 10; i++) {
         net_run(net, 4);

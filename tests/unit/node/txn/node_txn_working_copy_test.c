@@ -5,7 +5,7 @@
 static struct slice reply_to(struct net *net, bool is_draft, const struct slice *args,
                              uint32_t count)
 {
-    struct op op = script_op(SCRIPT_FIRST);
+    struct op op = script_op(SCRIPT_FIRST_QUERY);
     struct txn_part part = {.ns = op.ns, .key = slice_text("k"), .type = UPDATE_EDIT};
     enum status status;
     struct writer out = writer_over(script_room, sizeof(script_room));
@@ -72,7 +72,7 @@ TEST(test_a_draft_of_a_value_with_pages_has_all_of_it)
 
     memset(item, 'x', sizeof(item));
     for (unsigned i = 0; i < 3; i++)
-        net->peers[i].node->config.pages_inside = 1000;
+        net->peers[i].node->config.chunks_inline_max = 1000;
     for (unsigned i = 0; i < 20; i++) {
         (void)REPLY(net, false, T("rpush"), T("k"), slice_of(item, sizeof(item)));
         if (i == 0)

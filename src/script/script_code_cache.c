@@ -1,5 +1,5 @@
-/* script_texts.c: what Lua made of the texts of earlier scripts. Reading one takes five times as
- * long as loading that. The SHA-1 of a text is kept too, because it takes as long to compute as
+/* script_code_cache.c: what Lua made of the texts of earlier scripts. Reading one takes five times
+ * as long as loading that. The SHA-1 of a text is kept too, because it takes as long to compute as
  * the code takes to load. Beyond the bound all is forgotten. */
 #include "script_room.h"
 #include <stdlib.h>
@@ -7,7 +7,7 @@
 #define PLACES 256u
 #define TEXT_MIN 400u /* bytes; a shorter one is read as soon as it is found */
 
-struct script_texts {
+struct script_code_cache {
     struct script_ready *ready;
     size_t size, max; /* bytes of code and text */
     struct texts_place {
@@ -17,23 +17,23 @@ struct script_texts {
     } places[PLACES];
 };
 
-struct script_texts *script_texts_new(size_t max)
+struct script_code_cache *script_code_cache_new(size_t max)
 {
-    struct script_texts *texts = calloc(1, sizeof *texts);
+    struct script_code_cache *texts = calloc(1, sizeof *texts);
 
     if (texts)
         texts->max = max;
     return texts;
 }
 
-static void texts_clear(struct script_texts *texts, struct texts_place *kept)
+static void texts_clear(struct script_code_cache *texts, struct texts_place *kept)
 {
     texts->size -= kept->size + kept->text_size;
     free(kept->code);
     *kept = (struct texts_place){.code = NULL};
 }
 
-void script_texts_delete(struct script_texts *texts)
+void script_code_cache_delete(struct script_code_cache *texts)
 {
     for (unsigned i = 0; texts && i < PLACES; i++)
         free(texts->places[i].code);
@@ -41,7 +41,7 @@ void script_texts_delete(struct script_texts *texts)
     free(texts);
 }
 
-struct script_ready **script_texts_ready(struct script_texts *texts)
+struct script_ready **script_code_cache_ready(struct script_code_cache *texts)
 {
     return texts ? &texts->ready : NULL;
 }
@@ -50,12 +50,12 @@ static struct texts_place *texts_place_of(const struct script *script)
 {
     const struct script_input *input = script->input;
 
-    if (!input->texts || input->text.size < TEXT_MIN)
+    if (!input->code_cache || input->text.size < TEXT_MIN)
         return NULL;
-    return &input->texts->places[hash_xxh64(0, input->text.data, input->text.size) % PLACES];
+    return &input->code_cache->places[hash_xxh64(0, input->text.data, input->text.size) % PLACES];
 }
 
-bool script_texts_load(struct script *script, uint8_t sha[SHA1_SIZE])
+bool script_code_cache_load(struct script *script, uint8_t sha[SHA1_SIZE])
 {
     const struct texts_place *kept = texts_place_of(script);
 
@@ -72,9 +72,9 @@ static int texts_write(lua_State *lua, const void *data, size_t size, void *text
     return 0;
 }
 
-void script_texts_keep(struct script *script, const uint8_t sha[SHA1_SIZE])
+void script_code_cache_keep(struct script *script, const uint8_t sha[SHA1_SIZE])
 {
-    struct script_texts *texts = script->input->texts;
+    struct script_code_cache *texts = script->input->code_cache;
     struct script_text code = {NULL, 0, 0};
     struct texts_place *kept = texts_place_of(script);
     struct slice text = script->input->text;
