@@ -8,10 +8,10 @@ CLIENT_LIBS := -lcurl -ljansson
 $(CLIENT)/%.o: src/client/c/%.c
 	@mkdir -p $(@D)
 	@echo "  CC    client $<"
-	@$(CC) $(CLIENT_FLAGS) -c $< -o $@
+	@$(CC) $(CLIENT_FLAGS) -c $< -o $@ $(SAVE_WARNINGS)
 $(CLIENT)/libgossamer.a: $(CLIENT_C:%=$(CLIENT)/%.o)
-	@rm -f $@ && ar rcD $@ $^
+	@rm -f $@ && $(AR) rcD $@ $^
 vpath %.c src/client/c/examples tests/clients
 $(CLIENT_PROGRAMS): $(CLIENT)/%: %.c $(CLIENT)/libgossamer.a
 	@echo "  LINK  $@"
-	@$(CC) $(CLIENT_FLAGS) $^ -o $@ $(CLIENT_LIBS) -lpthread
+	@$(CC) $(CLIENT_FLAGS) $(filter %.c %.a,$^) -o $@ $(CLIENT_LIBS) -lpthread $(SAVE_WARNINGS)

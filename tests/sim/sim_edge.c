@@ -129,9 +129,12 @@ static void front_start(struct sim *sim)
     front->history = front_history_new(front);
     front->habit = prng_chance(rng, 1, 3) ? prng_next(rng) & ~1ull : 0;
     kinds = (uint32_t)prng_between(rng, 1, 3);
-    for (uint32_t i = 0; i < kinds; i++)
+    for (uint32_t i = 0; i < kinds; i++) {
+        uint32_t count = (uint32_t)prng_between(rng, 3, kinds == 1 ? 8 : 7 - kinds);
+
         front_add_clients(front, front_workloads[prng_below(rng, FRONT_COUNT(front_workloads))],
-                          (uint32_t)prng_between(rng, 3, kinds == 1 ? 8 : 7 - kinds));
+                          count);
+    }
     if (sim->seed % 8 == 0 && front->client_count + 3 <= FRONT_CLIENTS_MAX)
         front_add_clients(front, &FRONT_DROP, 3);
     front_make_strong(sim, FRONT_NS);

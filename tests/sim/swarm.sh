@@ -149,6 +149,10 @@ meta() {
         [ -n "$once" ] && [ "$once" = "$other" ]
         verdict "seed $seed runs differently in the sanitizer build" $?
     done
+    once=$("$release" --profile frontend --seed 101 | grep -oE 'trace [0-9a-f]{16}')
+    other=$("$asan" --profile frontend --seed 101 2>/dev/null | grep -oE 'trace [0-9a-f]{16}')
+    [ -n "$once" ] && [ "$once" = "$other" ]
+    verdict "profile frontend runs differently in the sanitizer build" $?
     finish
 }
 

@@ -229,7 +229,7 @@ static int objects_record(struct objects *objects, const json_t *object)
                                (const char *)objects->value.data);
     if (!value && json_object_size(object) == 2 && json_object_get(object, "value"))
         value = "value";
-    for (unsigned i = 0; member_next(objects->value, &at, &member); i++) {
+    while (member_next(objects->value, &at, &member)) {
         json_t *name = json_loadb((const char *)member.name.data, member.name.size,
                                   JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 
