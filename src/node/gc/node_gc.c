@@ -34,8 +34,7 @@ bool node_gc_new(struct node *node)
     gc->again = calloc(place_partition_max(node->place), sizeof(*gc->again));
     gc->ended = calloc(place_partition_max(node->place), sizeof(*gc->ended));
     gc->due = calloc(place_partition_max(node->place), sizeof(*gc->due));
-    gc->purge_after = calloc(place_partition_max(node->place), sizeof(*gc->purge_after));
-    return gc->purge_after && gc->again && gc->ended && gc->due;
+    return gc->again && gc->ended && gc->due;
 }
 
 void node_gc_delete(struct node *node)
@@ -47,7 +46,6 @@ void node_gc_delete(struct node *node)
         heap_remove(&node->timers, &node->gc->timer.in_timers);
     blob_drop(&node->gc->root);
     free(node->gc->again);
-    free(node->gc->purge_after);
     free(node->gc->ended);
     free(node->gc->due);
     free(node->gc);

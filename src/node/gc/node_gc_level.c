@@ -7,10 +7,6 @@
  * What was written since stays: it may have been acknowledged while whoever tells us was away. */
 #include "node_gc_impl.h"
 
-/* While an owner is down, a purge drops only old tombstones and leaves this peer behind. Every
- * message about the partition would start it again, and a purge blocks the partition's requests. */
-#define PURGE_PAUSE_US INSTANT_S(10)
-
 uint32_t node_gc_number_of(struct node *node, struct slice ns, struct slice key)
 {
     return sync_number(node->sync, node_partition_of(node, ns, key));
@@ -90,7 +86,8 @@ static bool level_is_written(struct node *node, uint32_t partition)
     return false;
 }
 
-/* Who holds nothing can be of no time before. */
+/* Adopts the whole ballot, once no row here can be older than its drops. With the epoch alone, this
+ * peer would report to other lagging owners that nothing was dropped. */
 static void level_learn(struct node *node, uint64_t peer, uint32_t partition,
                         const struct sync_ballot *theirs)
 {
@@ -119,10 +116,11 @@ static bool level_is_same(struct node *node, uint32_t partition, const struct ha
 }
 
 /* Returns whether this peer may drop all its old rows. The base set has a quorum of the rows of a
- * joining owner, and of a former one (node_left.c). A base owner may hold the only reachable copy,
- * so it waits until all owners are up. If it does not count in quorums anyway, it waits only for
- * the N - W + 1 owners that it must pull from. Otherwise it would finish its recovery with an
- * outdated epoch, and the others would reject every write that it coordinates. */
+ * joining owner, and of a former one (node_left.c). A base owner may hold the only reachable copy
+ * of a value or of a tombstone, so it waits until all owners are up. If it does not count in
+ * quorums anyway, it waits only for the N - W + 1 owners that it must pull from. Otherwise it would
+ * finish its recovery with an outdated epoch, and the others would reject every write that it
+ * coordinates. */
 static bool level_may_purge(struct node *node, uint32_t partition)
 {
     unsigned up = 0, replicas;
@@ -146,25 +144,21 @@ static void level_purge(struct node *node, uint64_t peer, uint32_t partition,
                         const struct sync_ballot *theirs)
 {
     struct gc_round *round = node_gc_round_of(node, partition);
-    bool is_whole = level_may_purge(node, partition);
 
     if (round && (round->state == GC_PROMISE || round->state >= GC_DROP))
         return; /* what it writes is on its way; we shall hear of it again */
-    if (!is_whole && node->now < node->gc->purge_after[partition])
+    if (!level_may_purge(node, partition))
         return;
     if (round)
         node_gc_end(node, round);
-    if ((!is_whole && sync_dead(node->sync, partition) == 0) || node->is_read_only ||
-        !(round = node_gc_begin(node, partition, node->self)))
+    round = node_gc_begin(node, partition, node->self);
+    if (!round)
         return;
     round->ballot = *theirs;
-    round->keeps_live = !is_whole;
-    node->gc->purge_after[partition] = node->now + PURGE_PAUSE_US;
     sync_rows_gone(node->sync, partition);
-    if (is_whole && level_is_base(node, partition))
+    if (level_is_base(node, partition))
         node_lack(node, partition);
-    if (is_whole)
-        node->pulled[partition] = node->given[partition] = (struct node_marks){.target = 0};
+    node->pulled[partition] = node->given[partition] = (struct node_marks){.target = 0};
     node_trace(node, TRACE_GC_PURGED, partition, theirs->number, peer);
     memset(round->bits, 0xFF, sizeof(round->bits));
     node_gc_range(node, round, NULL);
@@ -214,7 +208,7 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
         if (rows == 0 && !level_is_written(node, partition) && !node_gc_round_of(node, partition))
             level_learn(node, peer, partition, &theirs);
         else if (is_owner && level_is_same(node, partition, held))
-            level_raise(node, peer, partition, &theirs);
+            level_learn(node, peer, partition, &theirs);
         else if (is_owner || node->above->is_left_old(node, peer, partition))
             level_purge(node, peer, partition, &theirs);
         break;
@@ -236,7 +230,6 @@ void node_gc_purge_page(struct node *node, struct gc_round *round, bool is_last)
 {
     struct sync_ballot theirs = round->ballot;
     uint32_t partition = round->partition;
-    bool keeps_live = round->keeps_live;
 
     ensure(round->state == GC_PURGE_READ && round->peer == node->self);
     if (round->item_count > 0) {
@@ -251,7 +244,6 @@ void node_gc_purge_page(struct node *node, struct gc_round *round, bool is_last)
     } else {
         node_gc_end(node, round);
         sync_rows_gone(node->sync, partition); /* rounds that began meanwhile compared some, too */
-        if (!keeps_live)
-            level_learn(node, node->self, partition, &theirs);
+        level_learn(node, node->self, partition, &theirs);
     }
 }

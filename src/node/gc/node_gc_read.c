@@ -316,7 +316,7 @@ static void gc_row_older(struct node *node, struct gc_round *round, const struct
     }
     if (!gc_decode(node, row))
         crdt_object_clear(&node->object_a);
-    if (gc_is_newer(node, round) || (round->keeps_live && !crdt_object_is_dead(&node->object_a, 0)))
+    if (gc_is_newer(node, round))
         return;
     if (gc_item_fill(node, round, item, row))
         round->item_count++;

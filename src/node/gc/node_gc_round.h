@@ -72,7 +72,6 @@ struct gc_round {
     uint32_t pages;
     uint64_t newest;         /* stamp in the rows that were read */
     bool is_kept_back;       /* ours: a row stays for owners that were given up */
-    bool keeps_live;         /* PURGE: only rows with nothing live go */
     bool is_again;           /* PURGE: rows went, or were on their way: it is read once more */
     bool is_told;            /* ours: the others heard of the drop */
     bool is_void;            /* another's: it failed while our promise was being written */
@@ -100,7 +99,6 @@ struct node_gc {
     struct blob *root;       /* owned; in `going`: as in its last round */
     uint32_t going;          /* partition + 1 whose rest comes next; 0: none */
     instant *again;          /* owned: per partition, no round of ours before */
-    instant *purge_after;    /* owned: per partition, no partial purge starts before */
     uint32_t *ended;         /* owned: per partition, actors ended in this process */
     uint64_t *due;           /* owned: per partition, wall ms at which a row may be over; 0: none */
     bool is_awaiting;        /* somebody who was forgotten may return */

@@ -7,7 +7,8 @@
  *   disk full     yes    no      no
  *
  * A full disk is a flag in the peer's gossiped record. A recovering peer sends the others a bitmap
- * of the partitions that it lacks, when that changes and at intervals. */
+ * of the partitions that it lacks, when that changes and at intervals. A peer that is stuck at an
+ * old GC epoch reports itself in the same way. */
 #include "node_request_impl.h"
 #include "repair/node_repair.h"
 
@@ -27,21 +28,54 @@ static size_t available_map_size(const struct node *node)
 
 static uint64_t available_own_digest(const struct node *node)
 {
-    return node->is_lacking ? hash_xxh64(node->self, node->lacks, available_map_size(node)) : 0;
+    return (node->is_lacking ? hash_xxh64(node->self, node->lacks, available_map_size(node)) : 0) +
+           node->availability->lagging_digest;
+}
+
+/* An owner with an old GC epoch cannot catch up while another owner is down (gc/node_gc_level.c).
+ * Until then, the other owners reject its rows. */
+static bool available_is_lagging(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+
+    if (!sync_is_outdated(node->sync, partition) || !place_owns(node->place, partition, node->self))
+        return false;
+    place_owners(node->place, partition, &owners);
+    for (uint8_t i = 0; i < owners.base_count; i++)
+        if (owners.peers[i].id8 != node->self && node_rank(node, owners.peers[i].id8) != RANK_ALIVE)
+            return true;
+    return false;
+}
+
+static void available_find_lagging(struct node *node, struct node_availability *state)
+{
+    memset(state->lagging, 0, sizeof(state->lagging));
+    state->lagging_digest = 0;
+    for (uint32_t p = 0; node->place && p < place_partition_count(node->place); p++) {
+        if (!available_is_lagging(node, p))
+            continue;
+        state->lagging[p / 8] |= (uint8_t)(1u << p % 8);
+        state->lagging_digest = hash_xxh64(state->lagging_digest, &p, sizeof(p));
+    }
 }
 
 void node_available_tick(struct node *node)
 {
     struct node_availability *state = node->availability;
     struct message report = {.kind = MESSAGE_MESH, .mesh = {.about = MESH_LACKING}};
-    uint64_t digest = available_own_digest(node);
+    uint8_t partitions[PARTITION_MAP_SIZE];
+    uint64_t digest;
 
+    available_find_lagging(node, state);
+    digest = available_own_digest(node);
     if (digest == state->reported && (digest == 0 || node->now - state->reported_at < REPORT_US))
         return;
     state->reported = digest;
     state->reported_at = node->now;
-    if (node->is_lacking)
-        report.mesh.facts = slice_of(node->lacks, available_map_size(node));
+    for (size_t i = 0; i < sizeof(partitions); i++)
+        partitions[i] = state->lagging[i] | (node->is_lacking ? node->lacks[i] : 0);
+    if (digest != 0)
+        report.mesh.facts = slice_of(partitions, available_map_size(node));
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
         uint64_t id8 = id_prefix(&view->id);
@@ -99,7 +133,8 @@ static bool available_has_space(struct node *node, uint64_t id8)
 bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
 {
     if (id8 == node->self)
-        return node_lacks(node, partition);
+        return node_lacks(node, partition) ||
+               node->availability->lagging[partition / 8] >> partition % 8 & 1;
     for (unsigned i = 0; i < LACKING_MAX; i++) {
         const struct node_lacking *slot = &node->availability->lacking[i];
 
@@ -244,7 +279,7 @@ static uint32_t available_update(struct node *node)
         node_view_basis(node, node_peer_is_reachable) + 3 * node_view_basis(node, available_is_up) +
         5 * node_view_basis(node, available_has_space) + available_has_space(node, node->self) +
         node_available_recovery(node) + (node->spaces ? place_spaces_digest(node->spaces) : 0);
-    uint32_t recovering = node->is_lacking;
+    uint32_t recovering = node->is_lacking || state->lagging_digest != 0;
 
     for (unsigned i = 0; i < LACKING_MAX; i++)
         if (state->lacking[i].until > node->now && available_is_up(node, state->lacking[i].peer))

@@ -37,6 +37,9 @@ struct node_availability {
     struct node_failing failing[REPLICAS_MAX + 1][POLICY_COUNT]; /* by replica class and policy */
     uint32_t unavailable[REPLICAS_MAX + 1][POLICY_COUNT];        /* in which reads or writes fail */
     struct node_lacking lacking[LACKING_MAX];
+    uint8_t
+        lagging[PARTITION_MAP_SIZE]; /* partitions in which this peer is stuck at an old GC epoch */
+    uint64_t lagging_digest;         /* 0: there are none */
     uint64_t reported;               /* digest of our own last report; 0: it listed no partition */
     instant reported_at;             /* when it was sent */
     uint64_t covering[COVERING_MAX]; /* hashes of such sets (node_list.c) */

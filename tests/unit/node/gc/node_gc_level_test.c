@@ -306,28 +306,75 @@ TEST(test_D1_nothing_is_acknowledged_into_a_purge)
     net_delete(net);
 }
 
-TEST(test_a_purge_that_cannot_finish_is_not_repeated_at_once)
+/* Peers 1 and 2 acknowledge a delete. Peer 2 then lags, and peer 1 is down. */
+TEST(test_D4_a_lagging_owner_keeps_the_only_reachable_tombstone)
 {
     struct net *net = gc_formed(3);
 
-    gc_deleted(net, 20);
-    net_fill(net, 3, 10);
+    assert_int_equal(net_put(net, 0, "k0", "v")->status, STATUS_OK);
     net_run(net, 100);
-    net_kill(net, 2);
+    net_kill(net, 0);
+    gc_delete(net, 1, "k0");
+    net->peers[1].sleeps_until = net->now + INSTANT_S(60);
+    net_run(net, 20000);
+    net->peers[2].sleeps_until = net->now + INSTANT_S(2);
+    net_boot(net, 0);
+    net_run(net, 1000);
     others_went_on(net);
+    for (unsigned i = 0; i < 10; i++) {
+        net_run(net, 2000);
+        assert_int_not_equal(net_value(net, 0, "k0")->status, STATUS_OK);
+    }
+    net_run(net, 60000);
+    assert_int_equal(sync_number(net->peers[2].node->sync, gc_partition(net, "k0")), 500);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+/* Otherwise it would pass the epoch on as one in which nothing was dropped. */
+TEST(test_D4_an_owner_with_the_same_rows_adopts_the_whole_ballot)
+{
+    struct net *net = gc_formed(3);
+    uint32_t partition = gc_partition(net, "k0");
+    const struct sync_ballot *ours = sync_ballot(net->peers[2].node->sync, partition);
+    struct sync_ballot lagging = {0};
+
+    assert_int_equal(net_put(net, 0, "k0", "v")->status, STATUS_OK);
+    net_run(net, 100);
     net_kill(net, 1);
     net_run(net, 20000);
-    hand_old(net, 0, 500); /* so the rows of the two differ */
-    net_boot(net, 2);
-    net_run(net, 1000);
-    for (unsigned i = 0; i < 100; i++) {
-        struct op op = net_op(OP_DELETE, "k0", NULL);
+    sync_ballot_set(net->peers[0].node->sync, partition,
+                    &(struct sync_ballot){.number = 500, .confirmed = 500, .stamp = 1000});
+    net_run(net, 20000);
+    assert_int_equal(ours->number, 500);
+    assert_int_equal(sync_ballot_judge(&lagging, ours, 77, false), SYNC_BEHIND);
+    assert_int_equal(ours->stamp, 1000);
+    net_delete(net);
+}
 
-        (void)net_ask(net, 0, &op);
-        (void)net_ask(net, 2, &op);
-        net_run(net, 50);
+TEST(test_an_owner_that_cannot_catch_up_is_reported)
+{
+    static const struct op cluster = {.kind = OP_CLUSTER};
+    struct net *net = gc_formed(3);
+    struct sync_ballot ahead = {.number = 500, .confirmed = 500, .stamp = 2000};
+
+    net_kill(net, 1);
+    net_run(net, 20000);
+    hand_old(net, 2, 0);
+    sync_ballot_set(net->peers[0].node->sync, gc_partition(net, "k0"), &ahead);
+    net_run(net, 20000);
+    for (unsigned i = 0; i < 3; i += 2) {
+        assert_int_not_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+        assert_int_equal(net_do(net, i, &cluster)->cluster.partitions_unavailable, 1);
+        assert_int_equal(net->reply.cluster.outage.recovering, 1);
     }
-    assert_in_range(net->traces[TRACE_GC_PURGED], 1, 8); /* once for each partition */
+    net_boot(net, 1);
+    net_run(net, 30000);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+        assert_int_equal(net_do(net, i, &cluster)->cluster.outage.recovering, 0);
+    }
     net_delete(net);
 }
 

@@ -121,8 +121,8 @@ TEST(test_an_owner_with_an_old_gc_epoch_votes_and_proposes)
     }
 }
 
-/* The peer that is behind purges its tombstone, and the other one has missed the delete. */
-TEST(test_D4_a_purged_tombstone_does_not_bring_the_value_back)
+/* The lagging peer has the only reachable tombstone, because the other one missed the delete. */
+TEST(test_D4_a_lagging_owner_does_not_bring_a_deleted_value_back)
 {
     for (unsigned behind = 0; behind < 2; behind++) {
         struct net *net = strong_net(3);
@@ -134,7 +134,7 @@ TEST(test_D4_a_purged_tombstone_does_not_bring_the_value_back)
         assert_int_equal(strong_do(net, behind, OP_DELETE, NULL)->status, STATUS_OK);
         net_run(net, 100);
         fall_behind(net, behind);
-        assert_true(net->traces[TRACE_GC_PURGED] > 0);
+        assert_int_equal(net->traces[TRACE_GC_PURGED], 0);
         for (unsigned i = 0; i < 2; i++)
             assert_int_not_equal(strong_do(net, i, OP_GET, NULL)->status, STATUS_OK);
         net_delete(net);
