@@ -126,8 +126,7 @@ const struct metrics *node_metrics(struct node *node)
     metric_set(&node->metrics, METRIC_UNCOUNTED, node_uncounted(node));
     metric_set(&node->metrics, METRIC_STORE_BAD, node->quarantined.count);
     metric_set(&node->metrics, METRIC_SCRUB_AGE, node_scrub_age_s(node));
-    if (node->is_read_only)
-        metric_set(&node->metrics, METRIC_STORE_READ_ONLY, 1); /* else as node_full.c has it */
+    metric_set(&node->metrics, METRIC_STORE_READ_ONLY, node->is_read_only || node->is_full);
     return &node->metrics;
 }
 

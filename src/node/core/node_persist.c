@@ -135,8 +135,8 @@ void node_persist(struct node *node)
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
-    bool is_clock_due = crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms ||
-                        node->metrics.values[METRIC_STORE_READ_ONLY] > 0;
+    bool is_clock_due =
+        crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS / 2 > node->hlc_limit_ms || node->is_full;
 
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))

@@ -131,6 +131,7 @@ struct node {
     instant woke; /* after it last stood still; 0: it never did */
     bool is_recovering, is_read_only, is_reopening, is_trailing,
         is_cut;      /* last two: node_trail.c */
+    bool is_full;    /* the disk refuses new values (node_full.c) */
     bool is_lacking; /* of some partitions, or all: node_lack.c */
     uint8_t lacks[(1u << PARTITION_BITS_MAX) / 8];
     bool is_life_due;    /* it lost promises, and its place on the list does not say so yet */

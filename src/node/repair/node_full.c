@@ -3,8 +3,8 @@
  *
  * A full disk is told to people. Only the driver knows how much is free, and says so with each
  * write. So whenever the clock's limit is written, it is written once more the way a client's value
- * would be: refused, the disk is full; taken, it has room again. What was heard last stands in the
- * gauge gossamer_store_read_only, and in our self record. Proposers of strong keys refuse new data
+ * would be: refused, the disk is full; taken, it has room again. The last outcome is kept in
+ * node->is_full and gossiped in this peer's record. Proposers of strong keys refuse new data
  * when too many replicas report a full disk (strong/node_strong_space.c). */
 #include "node_repair_impl.h"
 #include "hint/node_hint.h"
@@ -12,7 +12,7 @@
 
 bool node_full_is(const struct node *node)
 {
-    return node->metrics.values[METRIC_STORE_READ_ONLY] > 0;
+    return node->is_full;
 }
 
 void node_full_learn(struct node *node, const struct node_write *done, enum status status)
@@ -21,7 +21,7 @@ void node_full_learn(struct node *node, const struct node_write *done, enum stat
 
     if (is_full == was_full || (!is_full && (status != STATUS_OK || done->partition != NODE_TRIAL)))
         return;
-    metric_set(&node->metrics, METRIC_STORE_READ_ONLY, is_full);
+    node->is_full = is_full;
     node_trace(node, is_full ? TRACE_STORE_FULL : TRACE_STORE_ROOM, 0, 0, 0);
     swim_renew(node->swim, node->now);
 }

@@ -38,7 +38,7 @@ static bool space_is_full(struct node *node, uint64_t id8)
     const struct swim_view *view;
 
     if (id8 == node->self)
-        return node->metrics.values[METRIC_STORE_READ_ONLY] > 0;
+        return node->is_full;
     view = swim_find(node->swim, id8);
     return view && view->rank == RANK_ALIVE && (view->record->flags & SELF_FULL);
 }

@@ -142,3 +142,16 @@ TEST(test_lists_that_found_no_room_are_written_later)
     memory.release(memory.context, &pin);
     net_delete(net);
 }
+
+TEST(test_a_scrape_of_a_read_only_store_does_not_make_the_disk_full)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+
+    node->is_read_only = true;
+    assert_int_equal(net_metric(net, 0, METRIC_STORE_READ_ONLY), 1);
+    node->is_read_only = false;
+    assert_false(node_full_is(node));
+    assert_int_equal(net_metric(net, 0, METRIC_STORE_READ_ONLY), 0);
+    net_delete(net);
+}
