@@ -41,12 +41,15 @@ static bool watch_is_news(struct node_watch *watch, const struct node_watch_key 
                           const struct node_watch_told *now)
 {
     struct node_watch_told *told = &watch->told[now->hash % NODE_WATCH_TOLD];
+    /* Each GC round reports the expiry again, and the row may be collected before it is read. */
+    bool is_repeated = key->is_expired && key->newest == 0 && told->hash == now->hash &&
+                       !told->is_live && !now->is_live;
 
     if (told->hash == now->hash && told->shown == now->shown && told->is_live == now->is_live &&
         !key->is_part)
         return false;
     *told = *now;
-    return true;
+    return !is_repeated;
 }
 
 static void watch_tell(struct node *node, struct node_watch *watch, const struct op *op,

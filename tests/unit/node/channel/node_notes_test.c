@@ -338,3 +338,36 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
         net_delete(net);
     }
 }
+
+/* Each attempt to collect the row reports its expiry. The last report may be read too late. */
+TEST(test_an_expiry_is_reported_once)
+{
+    for (unsigned is_strong = 0; is_strong < 2; is_strong++) {
+        struct op space = {.kind = OP_SPACE_PUT,
+                           .ns = slice_text("n"),
+                           .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+        struct net *net = net_formed(3, 3);
+        struct op put = net_op(OP_PUT, "k", "1");
+        struct node *node = net->peers[1].node;
+        ticket events;
+
+        if (is_strong)
+            assert_int_equal(net_do(net, 0, &space)->status, STATUS_OK);
+        events = listen(net, 1, 1, "__keyspace@0__:*", ALL);
+        for (unsigned i = 0; i < 3; i++)
+            gc_on(net, i);
+        net_run(net, 3000);
+        put.kv.ttl_ms = 1000;
+        for (unsigned times = 1; times <= 2; times++) {
+            assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+            net_run(net, 20000);
+            assert_int_equal(node->keys, 0);
+            assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), times);
+            node_watch_note_one(node, node->watches->items[0], slice_text("k"),
+                                &(struct node_watch_row){0});
+            net_run(net, 5000);
+            assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), times);
+        }
+        net_delete(net);
+    }
+}
