@@ -183,5 +183,7 @@ void node_recount_loaded(struct node *node, struct node_read *read, const struct
     node_recount_unnote(recount);
     if (status != STATUS_OK)
         recount_end(node);
-    recount_wait(node, pool_used(&node->tasks) > 0 ? RECOUNT_SHARE * took : 0);
+    /* An empty page costs the disk nothing: its time was spent in queues. */
+    recount_wait(node,
+                 event->loaded.count > 0 && pool_used(&node->tasks) > 0 ? RECOUNT_SHARE * took : 0);
 }

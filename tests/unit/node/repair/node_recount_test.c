@@ -1,5 +1,5 @@
 /* node_recount_test.c: a partition is counted again while it is written to. */
-#include "net.h"
+#include "gc_net.h"
 #include "room.h"
 
 static void check_sums(struct net *net, bool are_equal)
@@ -45,4 +45,28 @@ TEST(test_sums_are_right_again_under_writes)
     check_sums(net, true);
     assert_int_equal(node->keys, 60);
     net_delete(net);
+}
+
+/* Returns how many milliseconds an empty store takes to count while `tasks` requests wait. */
+static unsigned recount_empty_ms(unsigned tasks)
+{
+    struct net *net = net_formed(1, 1);
+    struct node *node = net->peers[0].node;
+    struct node_task *task = tasks > 0 ? node_task_new(node, TASK_CLIENT) : NULL;
+    unsigned ms = 0;
+
+    node->fx = &net->fx;
+    node_recount_all(node);
+    gc_flush(net, 0);
+    for (; ms < NET_FOREVER && !node_is_counted(node); ms++)
+        net_run(net, 1);
+    if (task)
+        node_task_end(node, task);
+    net_delete(net);
+    return ms;
+}
+
+TEST(test_empty_partitions_are_counted_without_pauses_for_clients)
+{
+    assert_int_equal(recount_empty_ms(1), recount_empty_ms(0));
 }
