@@ -421,6 +421,7 @@ void edge_summary_reply(struct edge_answer *answer, const struct result *result)
 /* What must hold, in the order it is looked at; seeds that are silent are told and no more. */
 struct ready_check {
     const char *name; /* for ?exclude= */
+    bool is_required; /* otherwise it is only shown: the peer can still use other replicas */
     bool is_good;
     const char *good, *bad;
 };
@@ -429,28 +430,29 @@ struct ready_check {
 static void edge_ready_look(const struct result_cluster *c, struct ready_check checks[READY_CHECKS])
 {
     const struct ready_check all[READY_CHECKS] = {
-        {"founding", c->is_founded && c->is_ready, "cluster formed",
+        {"founding", true, c->is_founded && c->is_ready, "cluster formed",
          c->is_founded ? "still joining: the peer is ready once it has its share of the data, "
                          "after at least 30 s (mesh.profile=lan)"
                        : "the peer has not reached any other member of its cluster yet"},
-        {"store", !c->is_recovering, "store ok", "store is recovering"},
-        {"draining", !c->is_draining, "not draining", "draining"},
-        {"writable", !c->is_read_only, "store writable", "store read-only"},
-        {"quorum", !c->partitions_unavailable,
+        {"store", false, !c->is_recovering, "store ok", "store is recovering"},
+        {"draining", true, !c->is_draining, "not draining", "draining"},
+        {"writable", false, !c->is_read_only, "store writable", "store read-only"},
+        {"quorum", true, !c->partitions_unavailable,
          c->is_founded ? "quorum ok" : "quorum not checked yet",
          "quorum missing for some partitions"},
-        {"seeds", !c->seeds_silent, "seeds ok", "degraded: seeds do not answer"},
+        {"seeds", false, !c->seeds_silent, "seeds ok", "degraded: seeds do not answer"},
     };
 
     memcpy(checks, all, sizeof all);
 }
 
-/* The first check that fails, but for the one that is left out; NULL: none does. */
+/* Returns the first required check that fails and is not excluded, or NULL. */
 static const struct ready_check *edge_ready_fails(const struct http_slot *slot,
                                                   const struct ready_check checks[READY_CHECKS])
 {
-    for (unsigned i = 0; i < READY_CHECKS - 1; i++)
-        if (!checks[i].is_good && !slice_equal(slot->filter, slice_text(checks[i].name)))
+    for (unsigned i = 0; i < READY_CHECKS; i++)
+        if (!checks[i].is_good && checks[i].is_required &&
+            !slice_equal(slot->filter, slice_text(checks[i].name)))
             return &checks[i];
     return NULL;
 }

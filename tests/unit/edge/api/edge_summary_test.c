@@ -134,6 +134,13 @@ TEST(test_ready)
     assert_lacks(reply, "draining");
     cluster.partitions_unavailable = 1;
     assert_has(ask("GET /readyz?exclude=draining", &result), "quorum missing");
+    cluster.is_draining = false;
+    cluster.is_recovering = cluster.is_read_only = true;
+    result.status = STATUS_UNREACHABLE;
+    assert_has(ask("GET /readyz", &result), "quorum missing");
+    reply = ask("GET /readyz?exclude=quorum&verbose", &result);
+    assert_has(reply, "HTTP/1.1 200 ");
+    assert_has(reply, "[-]store is recovering");
     assert_false(client_ask(&client, "GET /readyz?exclude=all", ""));
     assert_has(client_take(&client), "HTTP/1.1 400 ");
     client_close(&client);
