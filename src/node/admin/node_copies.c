@@ -102,6 +102,9 @@ static void copies_ask(struct node *node)
 
     if (node->copies->asked != 0 && node->now - node->copies->asked < ASK_US)
         return;
+    if (node->now - node->copies->asked > KNOWN_US) /* the last replies are out of date */
+        list_for_each (&node->peer_list, link)
+            list_entry(link, struct node_peer, in_peers)->copies = (struct node_copies_told){0};
     node->copies->asked = node->now;
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);

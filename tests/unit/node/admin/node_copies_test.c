@@ -97,3 +97,18 @@ TEST(test_lost_keys_are_estimated_per_replica_class)
     assert_in_range(shown.none, (600 - shown.full) * 3 / 4, (600 - shown.full) * 5 / 4);
     net_delete(net);
 }
+
+TEST(test_old_counts_of_other_peers_are_not_reported_as_exact)
+{
+    struct net *net = net_formed(5, 3);
+    struct result_copies shown;
+
+    assert_int_equal(copies(net, 2).full, 0);
+    net_fill(net, 5, 200);
+    net_run(net, 20000);
+    shown = net_do(net, 2, &cluster)->cluster.copies;
+    assert_true(shown.is_about);
+    assert_in_range(shown.full, 100, 300);
+    assert_int_equal(copies(net, 2).full, 200);
+    net_delete(net);
+}
