@@ -107,6 +107,8 @@ static json_t *job_json(const struct result_job *job)
         [JOB_DONE] = "done",       [JOB_FAILED] = "failed",   [JOB_CANCELLED] = "cancelled"};
     json_t *object = json_object(), *partitions = json_object();
     uint64_t left = job->total > job->done ? job->total - job->done : 0;
+    /* With all bytes copied and partitions unfinished, the job waits for another peer. */
+    bool has_eta = job->total && job->rate && (left > 0 || job->parts_done == job->parts_total);
     char id[JOB_ID_SIZE];
 
     job_id(job, id);
@@ -119,8 +121,7 @@ static json_t *job_json(const struct result_job *job)
     edge_json_put(object, "total", job->total ? edge_json_number(job->total) : json_null());
     edge_json_put(object, "unit", json_string(job->kind == JOB_DELETE ? "keys" : "bytes"));
     edge_json_put(object, "rate", edge_json_number(job->rate));
-    edge_json_put(object, "eta_s",
-                  job->total && job->rate ? edge_json_number(left / job->rate) : json_null());
+    edge_json_put(object, "eta_s", has_eta ? edge_json_number(left / job->rate) : json_null());
     edge_json_put(object, "running_s", edge_json_number(job->since_s));
     if (job->kind == JOB_DELETE) {
         edge_json_put(object, "prefix", edge_json_text(job->about));

@@ -98,6 +98,19 @@ static const struct result_job job = {.kind = JOB_JOIN,
                                       .parts_total = 12,
                                       .since_s = 2};
 
+TEST(test_a_job_that_waits_for_another_peer_has_no_eta)
+{
+    struct result_job blocked = job;
+    struct result result = {.kind = OP_JOBS, .jobs.items = &blocked, .jobs.count = 1};
+
+    blocked.done = blocked.total;
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "GET /v1/jobs", ""));
+    client_reply(&client, &result);
+    assert_has(client_take(&client), "\"eta_s\":null");
+    client_close(&client);
+}
+
 TEST(test_jobs)
 {
     struct result result = {.kind = OP_JOBS,
