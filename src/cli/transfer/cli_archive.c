@@ -7,6 +7,7 @@
 #include <fcntl.h>
 #include <stdarg.h>
 #include <stdlib.h>
+#include <sys/file.h>
 #include <sys/random.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -76,13 +77,23 @@ static bool archive_write(struct archive *archive, struct slice bytes)
     return true;
 }
 
-/* All data of a cluster is in there, so nobody else may read it. */
+/* Opens an empty file that only its owner may read. The file is locked, because two backups that
+ * share it would replace the earlier backup with a mixture. Sets errno to EWOULDBLOCK if another
+ * backup has the file, or has just renamed it. */
 static FILE *archive_private(const char *path)
 {
-    int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
-    FILE *file = fd >= 0 && fchmod(fd, 0600) == 0 ? fdopen(fd, "wb") : NULL;
+    int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+    struct stat opened, named;
+    FILE *file = NULL;
 
-    if (!file && fd >= 0)
+    if (fd < 0)
+        return NULL;
+    if ((flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK) || fstat(fd, &opened) != 0 ||
+        stat(path, &named) != 0 || opened.st_ino != named.st_ino)
+        errno = EWOULDBLOCK;
+    else if (ftruncate(fd, 0) == 0 && fchmod(fd, 0600) == 0)
+        file = fdopen(fd, "wb");
+    if (!file)
         close(fd);
     return file;
 }
@@ -99,6 +110,10 @@ bool archive_create(struct archive *archive, const char *path)
         return trouble(archive, "cannot write a backup to %s: not a regular file", path);
     snprintf(archive->partial, sizeof(archive->partial), "%s.partial", archive->path);
     archive->file = archive_private(archive->partial);
+    if (!archive->file && errno == EWOULDBLOCK) {
+        archive->partial[0] = 0; /* archive_close must not remove it */
+        return trouble(archive, "another backup is being written to %s", path);
+    }
     if (!archive->file)
         return trouble(archive, "cannot write %s: %s", archive->partial, strerror(errno));
     if (getrandom(archive->chain, sizeof(archive->chain), 0) != sizeof(archive->chain))
@@ -289,10 +304,10 @@ enum status archive_next(struct archive *archive, enum archive_kind *kind, struc
 
 void archive_close(struct archive *archive)
 {
+    if (archive->partial[0]) /* while it is still locked */
+        (void)unlink(archive->partial);
     if (archive->file)
         fclose(archive->file);
-    if (archive->partial[0])
-        (void)unlink(archive->partial);
     archive->file = NULL;
     archive->partial[0] = 0;
     buffer_close(&archive->raw);

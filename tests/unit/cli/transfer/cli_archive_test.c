@@ -173,3 +173,20 @@ TEST(test_what_is_no_rows_is_not_put)
     archive_close(&archive);
     unlink(name);
 }
+
+TEST(test_overlapping_backups_do_not_damage_the_file)
+{
+    static struct archive second;
+    uint64_t rows;
+
+    make();
+    assert_true(archive_create(&archive, name));
+    assert_false(archive_create(&second, name));
+    assert_has(second.trouble, "another backup");
+    archive_close(&second);
+    assert_true(archive_put(&archive, ARCHIVE_HEADER, slice_text("{\"format\":1}")));
+    assert_true(archive_finish(&archive));
+    archive_close(&archive);
+    assert_int_equal(read_all(&rows), STATUS_END);
+    unlink(name);
+}
