@@ -49,6 +49,8 @@ static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)
             host_log(&host->log, LEVEL_ERROR, "SIGHUP: %s; the configuration was not changed", why);
         if (host->tls)
             host_reload_tls(host, host->tls);
+        for (struct host_tls *tls = host->certs; tls; tls = host_tls_next(tls))
+            host_reload_tls(host, tls);
         return;
     }
     host_log(&host->log, LEVEL_INFO, "%s: stopping; this peer remains a member of the cluster",
