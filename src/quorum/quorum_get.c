@@ -147,7 +147,7 @@ static void get_search(struct quorum *quorum, instant now, struct quorum_op *op)
 }
 
 /* An owner with an outdated GC epoch may have purged the tombstone that it accepted for the value
- * in `merged` (node_gc_level.c). If it shows no version, its promise must not count. */
+ * in `merged`, if it runs an older release. If it shows no version, its promise must not count. */
 static void get_discount_blank(struct quorum *quorum, struct quorum_op *op)
 {
     for (unsigned i = 0; i < op->part_count; i++) {

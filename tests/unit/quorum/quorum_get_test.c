@@ -348,3 +348,21 @@ TEST_ANEW(test_a_proposer_without_a_copy_takes_the_gc_epoch_of_the_promises)
     assert_int_equal(bench.status, STATUS_OK);
     assert_int_equal(bench.gc, 6); /* the copy from epoch 5 adds nothing */
 }
+
+TEST_ANEW(test_a_blank_promise_from_an_old_gc_epoch_does_not_count)
+{
+    struct quorum_request request = bench_request(1, 3, owners);
+    struct state held = state_make(NULL, 7, 10);
+    struct quorum_answer promise = {.status = STATUS_OK, .object = bytes(&held), .gc = 5};
+    struct quorum_answer blank = {.status = STATUS_OK, .from = owners[2].id8, .gc = 4};
+
+    request.is_ordered = true;
+    request.is_local_counted = false;
+    request.ballot = 4096;
+    promise.from = owners[1].id8;
+    bench.status = STATUS_BUSY; /* no result yet */
+    assert_int_equal(quorum_get(bench.quorum, 0, &request), STATUS_OK);
+    quorum_get_answer(bench.quorum, 1, 1, &promise);
+    quorum_get_answer(bench.quorum, 1, 1, &blank);
+    assert_int_not_equal(bench.status, STATUS_OK);
+}
