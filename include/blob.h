@@ -16,6 +16,9 @@ struct blob {
 struct blob *blob_new(size_t size);
 /* blob_copy is blob_new filled with the bytes of `slice`. */
 struct blob *blob_copy(struct slice slice);
+/* blob_keep is blob_copy for a caller that cannot report a failure. It aborts the process when no
+ * memory is left, because NULL would later be read as an empty value. */
+struct blob *blob_keep(struct slice slice);
 /* blob_take adds a reference and returns `blob`; NULL gives NULL. */
 struct blob *blob_take(struct blob *blob);
 /* blob_drop gives a reference back, frees with the last one, and nulls the caller's pointer. */

@@ -28,6 +28,14 @@ struct blob *blob_copy(struct slice slice)
     return blob;
 }
 
+struct blob *blob_keep(struct slice slice)
+{
+    struct blob *blob = blob_copy(slice);
+
+    ensure(blob);
+    return blob;
+}
+
 struct blob *blob_take(struct blob *blob)
 {
     if (blob) {

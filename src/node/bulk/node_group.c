@@ -160,7 +160,7 @@ static void group_sum(struct node_group *group, enum op_kind kind,
     sum->required = outcome->required;
     sum->total = outcome->total;
     if (outcome->status == STATUS_TYPE)
-        group->head = blob_copy(outcome->object);
+        group->head = blob_keep(outcome->object);
 }
 
 /* Tells the outcome of all; the parent's task ends. */
@@ -240,7 +240,7 @@ void node_group_heard(struct node *node, struct node_task *child,
         node_values_read(node, group, &op, outcome);
     if (group->stage == GROUP_HEAD && outcome->status == STATUS_OK) {
         blob_drop(&group->head);
-        group->head = blob_copy(outcome->object);
+        group->head = blob_keep(outcome->object);
     }
     node_group_run(node, group);
 }

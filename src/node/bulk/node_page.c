@@ -140,8 +140,8 @@ static void list_scan(struct node *node, uint64_t peer, uint64_t request,
     read->limit = list->limit;
     read->layout = list->layout;
     read->gone_ms = list->gone_ms;
-    read->until = blob_copy(until);
-    read->row_key = blob_copy(list->keys);
+    read->until = blob_keep(until);
+    read->row_key = blob_keep(list->keys);
     buffer_init(&read->rows, 2 * PAGE_BYTES_MAX);
 }
 

@@ -442,10 +442,6 @@ static void restore_decided(struct node *node, struct node_task *child,
     if (object) {
         struct blob *made = node_object_blob(object);
 
-        if (!made) {
-            node_restore_ended(node, child, STATUS_MEMORY);
-            return;
-        }
         blob_drop(&child->object);
         child->object = made;
     }

@@ -302,7 +302,7 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
     if (scan->from.size >= 8)
         read->partition = (uint16_t)place_partition(node->place, bytes_load_u64(scan->from.data));
     if (scan->ns.size)
-        read->row_key = blob_copy(scan->ns);
+        read->row_key = blob_keep(scan->ns);
     return STATUS_OK;
 }
 

@@ -186,7 +186,7 @@ static void chunk_write(void *context, struct slice bytes, uint8_t name[CHUNK_NA
 {
     const struct chunk_context *reader = context;
     struct node *node = reader->node;
-    struct blob *chunk = blob_copy(bytes);
+    struct blob *chunk = blob_keep(bytes);
 
     bytes_store_u64(name, node->actor);
     bytes_store_u64(name + 8, node_stamp(node));
@@ -408,7 +408,7 @@ static void chunk_prefetched(struct node *node, struct node_task *child,
     struct slice body;
 
     if (outcome->status == STATUS_OK && chunk_decode(outcome->object, &body)) {
-        struct blob *bytes = blob_copy(body);
+        struct blob *bytes = blob_keep(body);
 
         cache_put(node, child->op.kv.body.data, bytes);
         blob_drop(&bytes);
@@ -519,7 +519,7 @@ struct node_task *node_chunk_done(struct node *node, struct node_task *child,
 
     if (chunk && chunk->state == CHUNK_MISSING && status == STATUS_OK) {
         status = chunk_decode(outcome->object, &body) ? STATUS_OK : STATUS_MISSING;
-        chunk->bytes = status == STATUS_OK ? blob_copy(body) : NULL;
+        chunk->bytes = status == STATUS_OK ? blob_keep(body) : NULL;
     }
     node_task_end(node, child);
     if (!chunk)

@@ -88,8 +88,7 @@ bool node_row_wait(struct node *node, struct node_task *task, struct slice row_k
         read = node_read_start(node, READ_ROW, &range);
         if (!read)
             return false;
-        read->row_key = blob_copy(row_key);
-        ensure(read->row_key);
+        read->row_key = blob_keep(row_key);
         if (map_put(&node->read_by_key, row_key, read) != STATUS_OK)
             ensure_unreachable(); /* as many places as reads */
     }

@@ -174,8 +174,7 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
         blob_drop(&record);
         return STATUS_OVERLOAD;
     }
-    write->row_key = blob_copy(row_key);
-    ensure(write->row_key);
+    write->row_key = blob_keep(row_key);
     if (store_pending_put(node->pending, write->row_key, record, write->ticket) != STATUS_OK)
         ensure_unreachable(); /* as many places as writes */
     effects_hold_blob(node->fx, record);

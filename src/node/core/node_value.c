@@ -4,9 +4,11 @@
 struct blob *node_object_blob(const struct crdt_object *object)
 {
     struct blob *bytes = blob_new(crdt_object_size(object));
-    struct writer out = writer_over(bytes ? bytes->data : NULL, bytes ? bytes->size : 0);
+    struct writer out;
 
-    if (bytes && crdt_object_encode(object, &out) != STATUS_OK)
+    ensure(bytes);
+    out = writer_over(bytes->data, bytes->size);
+    if (crdt_object_encode(object, &out) != STATUS_OK)
         ensure_unreachable();
     return bytes;
 }

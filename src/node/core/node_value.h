@@ -5,7 +5,7 @@
 #include "node_state.h"
 #include "value_type.h"
 
-/* Encodes an object. Returns NULL if memory runs out. */
+/* Encodes an object. Like blob_keep, it never returns NULL. */
 struct blob *node_object_blob(const struct crdt_object *object);
 /* Sets the result of a task to `answers`, which travel as a value with this revision. */
 void node_task_answer(struct node_task *task, struct slice answers, uint64_t revision);

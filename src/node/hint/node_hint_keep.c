@@ -137,7 +137,7 @@ void node_hint_loaded(struct node *node, struct node_read *read, const struct ev
     hints->is_loading = false;
     blob_drop(&hints->after);
     if (status == STATUS_OK && event->loaded.count > 0) {
-        hints->after = blob_copy(event->loaded.rows[event->loaded.count - 1].key);
+        hints->after = blob_keep(event->loaded.rows[event->loaded.count - 1].key);
         node_hint_load(node);
         return;
     }

@@ -39,9 +39,8 @@ static enum status drop_row(struct node *node, const struct store_row *row,
     write = node_write_start(node, rows, store_name_is_element(key) ? 1 : 2);
     if (!write)
         return STATUS_OVERLOAD;
-    write->row_key = blob_copy(row->key);
-    write->record = blob_copy(SLICE_NONE);
-    ensure(write->row_key && write->record);
+    write->row_key = blob_keep(row->key);
+    write->record = blob_keep(SLICE_NONE);
     if (store_pending_put(node->pending, write->row_key, write->record, write->ticket) != STATUS_OK)
         ensure_unreachable(); /* as many places as writes */
     write->is_object = write->is_delete = write->had_before = true;
@@ -136,7 +135,7 @@ static void drop_rows(struct node *node, struct node_handoff *handoff, const str
         handoff->dropped++;
         handoffs->dropped++;
         blob_drop(&handoffs->drop_after);
-        handoffs->drop_after = blob_copy(row->key);
+        handoffs->drop_after = blob_keep(row->key);
     }
 }
 

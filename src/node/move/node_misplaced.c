@@ -163,7 +163,7 @@ void node_misplaced_loaded(struct node *node, struct node_read *read, const stru
             at++;
         if (at > 0) {
             blob_drop(&misplaced->after);
-            misplaced->after = blob_copy(event->loaded.rows[at - 1].key);
+            misplaced->after = blob_keep(event->loaded.rows[at - 1].key);
         }
         misplaced->is_failed |= status != STATUS_OK && status != STATUS_END;
         misplaced->is_at_end = at == event->loaded.count && status != STATUS_OK;

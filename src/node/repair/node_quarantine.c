@@ -79,9 +79,8 @@ void node_row_quarantine(struct node *node, struct slice row_key)
         quarantine_overflow(node);
         return;
     }
-    row->row_key = blob_copy(row_key);
+    row->row_key = blob_keep(row_key);
     row->again = node->now;
-    ensure(row->row_key != NULL);
     if (map_put(&node->quarantined, row_key, row) != STATUS_OK)
         ensure_unreachable(); /* as many places as rows */
     list_push_back(&node->quarantine->rows, &row->in_rows);
@@ -248,8 +247,7 @@ void node_quarantine_read(struct node *node, struct node_task *task,
     }
     task->gc = done->gc;
     blob_drop(&task->object);
-    task->object = blob_copy(done->object);
-    ensure(task->object != NULL);
+    task->object = blob_keep(done->object);
     node_task_load(node, task);
 }
 

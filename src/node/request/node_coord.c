@@ -126,18 +126,14 @@ static enum status coord_change(struct node *node, struct node_task *task,
 }
 
 /* Keeps the new state with the task: a retry sends the same bytes under the same dot. */
-static enum status coord_encode(struct node *node, struct node_task *task,
-                                struct crdt_object *object)
+static void coord_encode(struct node *node, struct node_task *task, struct crdt_object *object)
 {
     node_space_resolve(node, &task->op, object);
 
     struct blob *bytes = node_object_blob(object);
 
-    if (!bytes)
-        return STATUS_MEMORY;
     blob_drop(&task->object);
     task->object = bytes;
-    return STATUS_OK;
 }
 
 /* Sends what the task has written to the owners. False: it failed. */
@@ -147,7 +143,6 @@ bool node_coord_put(struct node *node, struct node_task *task)
     struct quorum_request request;
     enum status status;
 
-    ensure(task->object);
     if (node_order_is_late(node, task)) {
         node_task_begin(node, task);
         return false;
@@ -226,12 +221,11 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
             status = STATUS_OK;
         }
     }
-    if (status == STATUS_OK)
-        status = coord_encode(node, task, object);
     if (status != STATUS_OK) {
         node_coord_refused(node, task, status);
         return;
     }
+    coord_encode(node, task, object);
     if (node_update_commits_first(task))
         node_update_commit(node, task, &before);
     else
@@ -281,7 +275,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
     if (task->step == STEP_READ && done->status == STATUS_OK && task->op.kind != OP_GET) {
         task->gc = done->gc;
         blob_drop(&task->object);
-        task->object = blob_copy(done->object);
+        task->object = blob_keep(done->object);
         task->coord.is_read_done = true;
         task->coord.is_settled = done->is_settled;
         node_task_load(node, task);

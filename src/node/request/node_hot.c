@@ -123,7 +123,7 @@ void node_hot_answered(struct node *node, const struct node_task *task,
         return;
     node_trace(node, TRACE_HOT_KEPT, bytes_load_u64(row_key.data), key->reads, 0);
     blob_drop(&key->object);
-    key->object = blob_copy(outcome->object);
+    key->object = blob_keep(outcome->object);
     key->asked = task->started;
     key->acks = outcome->acks;
     key->required = outcome->required;

@@ -119,7 +119,7 @@ static void check_add(struct node *node, const struct catalog_instance *instance
     check->health = catalog_check_health(node->catalog, instance, said, &output);
     if (check->health == HEALTH_CRITICAL && instance->home == node->self)
         check->new_since = node->now;
-    check->output = blob_copy(output);
+    check->output = blob_keep(output);
     if (!check->id || !check->check ||
         map_put(&node->services->checks, check_key(instance->home, instance->id, said->id, room),
                 check) != STATUS_OK) {
@@ -237,7 +237,7 @@ static bool check_is_same(struct slice a, struct slice b)
 
 static void check_keep(struct node_check *check, struct slice output)
 {
-    struct blob *kept = blob_copy(check_cut(output));
+    struct blob *kept = blob_keep(check_cut(output));
 
     check->is_other |= !check_is_same(blob_slice(check->output), blob_slice(kept));
     blob_drop(&check->output);

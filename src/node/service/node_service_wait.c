@@ -48,7 +48,7 @@ void node_service_wait(struct node *node, const struct op *op, ticket asker)
     }
     wait->asker = asker;
     wait->known = op->service.known_change;
-    wait->name = blob_copy(op->service.name);
+    wait->name = blob_keep(op->service.name);
     list_push_back(&node->services->waiting, &wait->in_list);
     heap_set(&node->services->waits, &wait->in_waits, node->now + INSTANT_MS(op->wait_ms));
     node_services_news(node); /* the timer may have to come earlier */

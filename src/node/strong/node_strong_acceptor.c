@@ -104,13 +104,12 @@ static void acceptor_promise(struct node *node, struct node_task *task, enum sta
     blob_drop(&task->object);
     task->object = node_object_blob(ours);
     task->gc = node_gc_number(node, task->hash_prefix);
-    if (is_absent && task->object && node_strong_absent_promise(node, task, task->ballot)) {
+    if (is_absent && node_strong_absent_promise(node, task, task->ballot)) {
         acceptor_reply(node, task, STATUS_OK, 0);
         return;
     }
     node_task_go(task, STEP_WRITE);
-    status = task->object ? node_write_object(node, task, blob_slice(task->object), ours, &before)
-                          : STATUS_OVERLOAD;
+    status = node_write_object(node, task, blob_slice(task->object), ours, &before);
     if (status != STATUS_OK)
         acceptor_reply(node, task, status, 0);
 }

@@ -369,7 +369,6 @@ static void apply_encode(struct node *node, struct node_task *round, struct crdt
 
     crdt_order_close(object, order, ++round->round.version, meta);
     round->object = node_object_blob(object);
-    ensure(round->object);
     if (crdt_object_decode(blob_slice(round->object), object) != STATUS_OK)
         ensure_unreachable(); /* decoded again, to point into the new blob */
     if (crdt_object_decode(blob_slice(old), before) != STATUS_OK)

@@ -197,7 +197,7 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
     } else if (round->round.phase == ROUND_LOAD && is_found &&
                round_can_skip_prepare(node, round)) {
         blob_drop(&round->object);
-        round->object = blob_copy(row);
+        round->object = blob_keep(row);
         round_apply(node, round, &before);
     } else if (round->round.phase == ROUND_LOAD && is_found && status != STATUS_CORRUPT &&
                node_strong_only_reads(node, round)) {
@@ -205,7 +205,7 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
         round->round.version = crdt_order_version(&node->object_a);
         round->gc = node_gc_number(node, round->hash_prefix);
         blob_drop(&round->object);
-        round->object = blob_copy(row);
+        round->object = blob_keep(row);
         round_apply(node, round, &before);
     } else if (round->round.phase == ROUND_LOAD && round_hand_back(node, round)) {
         round_start(node, round); /* for the remaining tasks */
@@ -251,17 +251,14 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
     is_absent = ours->entry_count == 0;
     crdt_order_promise(ours, round->round.ballot);
     round->object = node_object_blob(ours);
-    if (is_absent && round->object &&
-        node_strong_absent_promise(node, round, round->round.ballot)) {
+    if (is_absent && node_strong_absent_promise(node, round, round->round.ballot)) {
         round_query(node, round, ROUND_PREPARE);
         return;
     }
     round->round.phase = ROUND_PROMISE;
     node_task_go(round, STEP_COMMIT);
 
-    enum status status =
-        round->object ? node_write_object(node, round, blob_slice(round->object), ours, before)
-                      : STATUS_MEMORY;
+    enum status status = node_write_object(node, round, blob_slice(round->object), ours, before);
 
     if (status != STATUS_OK)
         round_retry(node, round, status);
@@ -435,7 +432,7 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
     } else if (round->round.phase == ROUND_PREPARE) {
         round->gc = done->gc;
         blob_drop(&round->object);
-        round->object = blob_copy(done->object);
+        round->object = blob_keep(done->object);
         round->round.phase = ROUND_PREPARED;
         node_task_load(node, round);
     } else {

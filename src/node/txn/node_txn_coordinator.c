@@ -250,7 +250,7 @@ static void txn_locked(struct node *node, struct node_txn *txn, struct txn_key *
     if (txn->purpose == FOR_SCRIPTS)
         blob_drop(&key->answer);
     if (txn->purpose == FOR_SCRIPTS && !key->holds)
-        key->answer = blob_copy(read_slice(in, reader_left(in)));
+        key->answer = blob_keep(read_slice(in, reader_left(in)));
     if (key->holds || !node_txn_is_idempotency(&key->part))
         return;
     key->holds = true; /* it does not choose the branch */
@@ -272,7 +272,7 @@ static void txn_unlocked(struct node_txn *txn, struct txn_key *key, enum status 
 static void txn_keep_answer(struct txn_key *key, struct reader *in)
 {
     blob_drop(&key->answer); /* from an earlier pass */
-    key->answer = blob_copy(read_slice(in, reader_left(in)));
+    key->answer = blob_keep(read_slice(in, reader_left(in)));
 }
 
 static void txn_value_read(struct node_txn *txn, struct txn_key *key, struct reader *in,

@@ -46,9 +46,8 @@ bool node_replica_snapshot(struct node *node, const struct txn_part *part,
         replica->is_stable &= !crdt_object_is_dead(&object, node_wall_ms(node));
     }
     replica->value = node_object_blob(&object);
-    if (replica->value)
-        effects_hold_blob(node->fx, replica->value);
-    return replica->value != NULL;
+    effects_hold_blob(node->fx, replica->value);
+    return true;
 }
 
 struct replica_reader {

@@ -195,9 +195,7 @@ static enum status copy_run(struct node *node, const struct working_copy *copy,
     if (status != STATUS_OK || !updated)
         return status;
     *updated = node_object_blob(&object);
-    return !*updated                           ? STATUS_MEMORY
-           : (*updated)->size > VALUE_COPY_MAX ? STATUS_TOO_LARGE
-                                               : STATUS_OK;
+    return (*updated)->size > VALUE_COPY_MAX ? STATUS_TOO_LARGE : STATUS_OK;
 }
 
 enum status node_copy_run(struct node *node, const struct working_copy *copy, struct slice steps,
