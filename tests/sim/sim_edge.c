@@ -240,6 +240,7 @@ static void front_run(struct sim *sim)
     front_inject_faults(front);
     if (!sim->plan.is_calm)
         front_recover(front);
+    front->is_ending = true;
     if (!front_wait(front, front_has_progressed, RECOVERED_US))
         sim_fail(sim, "F9: workload %s makes no progress in a healthy cluster",
                  front_starved(front)->name);

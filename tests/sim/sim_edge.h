@@ -95,6 +95,7 @@ struct front {
     struct front_history *history; /* owned */
     uint64_t ticks;                /* orders invocations and completions */
     bool is_clustered;             /* clients prefer peer-1, and every fourth one peer-0 */
+    bool is_ending;                /* the run only waits for one success of each workload */
     uint32_t loop_us; /* one iteration of a peer's event loop: replies within it come together */
     uint64_t habit;   /* of all clients; 0: each has its own */
     uint32_t replies, errors; /* that clients have received */

@@ -34,7 +34,8 @@ static void watch_on_watch(struct front_client *client, uint32_t key,
     if (reply->outcome != FRONT_DONE)
         return;
     ((struct watch_state *)client->state)->keys[key].is_watched = true;
-    client->rest_until = front->sim->now + prng_below(&front->rng, HOLD_MAX_US);
+    if (!front->is_ending)
+        client->rest_until = front->sim->now + prng_below(&front->rng, HOLD_MAX_US);
 }
 
 static void watch_on_set(struct front_client *client, uint32_t key, const struct front_reply *reply)
