@@ -87,8 +87,9 @@ struct self_record {
 #define FEATURE_MESH 16u          /* answers MESH */
 #define FEATURE_CHANNELS 32u      /* passes on what is published */
 #define FEATURE_TXN_REPLICAS 256u /* finds transaction records in _txn1 to _txn7 */
-#define SELF_LEFT 1u              /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u              /* its disk takes no new values */
+#define FEATURE_COUNTS FEATURE_TXN_REPLICAS /* counts subscribers for scripts; same release */
+#define SELF_LEFT 1u                        /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u                        /* its disk takes no new values */
 
 enum place_state {
     PLACE_JOINING = 1,

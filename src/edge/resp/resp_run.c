@@ -1,5 +1,5 @@
 /* resp_run.c: commands that are made of others: scripts, and what touches several keys (RPOPLPUSH,
- * SUNION, RENAME), which are small scripts of ours (resp_programs.def).
+ * SUNION, RENAME), which are small scripts of ours (programs.lua).
  *
  *   redis.call("LPUSH", b, x) --> owner of b: all changes of b so far, and LPUSH b x, and forget
  *                             <-- the reply, and the revision of b

@@ -14,12 +14,13 @@
  *
  * A script's PUBLISH takes two requests. Before the commit, PUBLISH_CHECK checks for overload and
  * sends no message; PUBLISH_COUNT also counts the subscribers. That count takes the way of a
- * message, with the kind LISTEN_PATTERN, which older peers ignore, and the real kind as its body.
+ * message, with the kind KIND_COUNT, which older peers ignore, and the real kind as its body.
  * After the commit, PUBLISH_COMMITTED sends the message, and is never refused. */
 #include "node_channel_impl.h"
 
 #define WAIT_US INSTANT_MS(400)     /* for all answers */
 #define WAIT_FAR_US INSTANT_MS(250) /* for those behind a peer of another cell */
+#define KIND_COUNT LISTEN_PATTERN   /* the one kind that no published message has */
 
 /* What is passed on, and what the answers are for. */
 struct said {
@@ -30,7 +31,7 @@ struct said {
 /* Delivers a message to the subscribers at this peer, or only counts them. Returns their number. */
 static uint32_t said_deliver(struct node *node, const struct message_publish *publish)
 {
-    if (publish->kind == LISTEN_PATTERN)
+    if (publish->kind == KIND_COUNT)
         return node_listen_reach(node, publish->body.data[0] ? LISTEN_SHARD : LISTEN_CHANNEL,
                                  publish->channel);
     return node_listen_tell(node, (enum listen_kind)publish->kind, publish->channel, publish->body);
@@ -77,9 +78,7 @@ static void said_send(struct node *node, struct said *said, uint64_t to, unsigne
 static void said_pass_on(struct node *node, struct said *said, unsigned bits)
 {
     unsigned depth = node_cell_depth(node), near = bits > depth ? bits : depth;
-    /* Peers that cannot count are also those without FEATURE_TXN_REPLICAS. */
-    uint32_t feature =
-        said->message.publish.kind == LISTEN_PATTERN ? FEATURE_TXN_REPLICAS : FEATURE_CHANNELS;
+    uint32_t feature = said->message.publish.kind == KIND_COUNT ? FEATURE_COUNTS : FEATURE_CHANNELS;
 
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
@@ -134,7 +133,7 @@ void node_publish(struct node *node, const struct op *op, ticket asker)
         return;
     }
     if (op->publish.mode == PUBLISH_COUNT) {
-        said.message.publish.kind = LISTEN_PATTERN;
+        said.message.publish.kind = KIND_COUNT;
         said.message.publish.body = effects_copy(node->fx, slice_of(&is_shard, 1));
     }
     said.task = is_admitted ? node_task_new(node, TASK_CLIENT) : NULL;
@@ -182,7 +181,7 @@ static void said_came(struct node *node, uint64_t peer, const struct frame *fram
     struct said said = {.message = {.kind = MESSAGE_PUBLISH, .publish = *publish}};
     uint32_t size = (uint32_t)(publish->channel.size + publish->body.size);
 
-    if ((publish->kind == LISTEN_PATTERN && publish->body.size != 1) || node->phase != NODE_OPEN)
+    if ((publish->kind == KIND_COUNT && publish->body.size != 1) || node->phase != NODE_OPEN)
         return;
     said.task = publish->span ? node_task_new(node, TASK_SPAN) : NULL;
     if (!said.task) {

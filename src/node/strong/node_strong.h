@@ -43,7 +43,7 @@ void node_strong_prepare(struct node *node, uint64_t peer, const struct frame *f
 /* The local row has been read for a prepare, an accept or a repair. */
 void node_strong_loaded(struct node *node, struct node_task *task, enum status status,
                         struct slice row);
-/* The local write of a promise or an accepted version has finished. */
+/* The local write of a promise has finished. */
 void node_strong_stored(struct node *node, struct node_task *task, enum status status);
 
 /* --- node_strong_handover.c */

@@ -8,8 +8,6 @@
  * promises takes part in neither phase. */
 #include "node_strong_impl.h"
 
-#define CHANGED_US INSTANT_MS(5)
-
 uint64_t node_strong_collected(const struct node *node, const struct node_task *task)
 {
     return sync_ballot(node->sync, place_partition(node->place, task->hash_prefix))->stamp;
@@ -195,17 +193,6 @@ static void acceptor_accept(struct node *node, struct node_task *task, enum stat
         node_replica_stored(node, task, status);
 }
 
-/* Another proposer has written the key, so local tasks that wait for a change check it soon. */
-static void acceptor_wake(struct node *node, const struct node_task *task)
-{
-    struct node_task *round = node->strong ? node_strong_round(node, task) : NULL;
-
-    if (!round || round->round.phase != ROUND_BLOCKED || !list_is_empty(&round->round.blocked))
-        return;
-    round->deadline = node->now + 2 * CHANGED_US; /* the old one has passed if this peer stalled */
-    node_task_pause_for(node, round, CHANGED_US);
-}
-
 /* --- dispatch by the kind of task */
 
 void node_strong_loaded(struct node *node, struct node_task *task, enum status status,
@@ -219,7 +206,5 @@ void node_strong_loaded(struct node *node, struct node_task *task, enum status s
 
 void node_strong_stored(struct node *node, struct node_task *task, enum status status)
 {
-    if (task->kind == TASK_PUT && status == STATUS_OK)
-        acceptor_wake(node, task);
     acceptor_reply(node, task, status, 0);
 }
