@@ -6,6 +6,7 @@
 #include "op.h"
 
 #define OUTCOME_ABSENT_MAX 3 /* so many owners are named in an error */
+#define OUTCOME_FINAL 4u /* `is_final` in the outcome field of OP_REPLY; older peers ignore it */
 
 /* What became of an operation, before it is told to a client or to the edge that asked. */
 struct node_outcome {
@@ -13,6 +14,7 @@ struct node_outcome {
     enum outcome outcome;
     uint8_t acks, required, total;
     bool is_created;
+    bool is_final; /* the outcome is unknown, and no retry can learn it */
     uint64_t etag, expires;
     uint64_t revision; /* of a key with one order; 0: it has none */
     struct slice context, object, session;

@@ -268,6 +268,7 @@ static void forward_outcome(struct node *node, const struct message_op_reply *re
 
     *outcome = (struct node_outcome){.status = status_from_wire(reply->status),
                                      .outcome = (enum outcome)(reply->outcome & 3u),
+                                     .is_final = reply->outcome & OUTCOME_FINAL,
                                      .acks = reply->acks,
                                      .required = reply->required,
                                      .total = reply->total,

@@ -52,8 +52,9 @@ bool node_retry(struct node *node, struct node_task *task, const struct node_out
     if (retry_waits_for_lock(task, outcome))
         pause = PAUSE_MIN_US;
     if ((outcome->status != STATUS_UNREACHABLE && outcome->status != STATUS_DEADLINE) ||
-        node->now + 2 * pause >= task->deadline || !retry_is_safe(node, task) ||
-        pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 || !retry_may_help(node, task))
+        outcome->is_final || node->now + 2 * pause >= task->deadline ||
+        !retry_is_safe(node, task) || pool_used(&node->tasks) > node->tasks.capacity / 4 * 3 ||
+        !retry_may_help(node, task))
         return false;
     task->was_unreachable |= outcome->status == STATUS_UNREACHABLE;
     list_remove(&task->in_load);

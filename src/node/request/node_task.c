@@ -92,22 +92,24 @@ static void reply_edge(struct node *node, const struct node_task *task,
     uint8_t room[9 * ROUTE_MAX], times[4 * ROUTE_MAX];
     struct writer route = writer_over(room, sizeof(room));
     struct writer took = writer_over(times, sizeof(times));
-    struct message reply = {.kind = MESSAGE_OP_REPLY,
-                            .op_reply = {.status = (uint8_t)outcome->status,
-                                         .outcome = (uint8_t)outcome->outcome,
-                                         .acks = outcome->acks,
-                                         .required = outcome->required,
-                                         .total = outcome->total,
-                                         .created = outcome->is_created,
-                                         .etag = outcome->etag,
-                                         .expires = outcome->expires,
-                                         .revision = outcome->revision,
-                                         .given = task->coord.handover,
-                                         .given_in = task->coord.handover_layout,
-                                         .context = outcome->context,
-                                         .session = outcome->session,
-                                         .load = node_load(node),
-                                         .object = outcome->object}};
+    struct message reply = {
+        .kind = MESSAGE_OP_REPLY,
+        .op_reply = {.status = (uint8_t)outcome->status,
+                     .outcome =
+                         (uint8_t)(outcome->outcome | (outcome->is_final ? OUTCOME_FINAL : 0)),
+                     .acks = outcome->acks,
+                     .required = outcome->required,
+                     .total = outcome->total,
+                     .created = outcome->is_created,
+                     .etag = outcome->etag,
+                     .expires = outcome->expires,
+                     .revision = outcome->revision,
+                     .given = task->coord.handover,
+                     .given_in = task->coord.handover_layout,
+                     .context = outcome->context,
+                     .session = outcome->session,
+                     .load = node_load(node),
+                     .object = outcome->object}};
 
     for (uint8_t i = 0; i < outcome->route_count; i++) {
         write_u64(&route, outcome->route[i].id8);

@@ -468,7 +468,8 @@ static void reply_to_task(struct node *node, struct node_task *task,
     else if (outcome.status == STATUS_MISSING)
         outcome.status = STATUS_OK; /* it is gone already */
     else if (outcome.status == STATUS_UNKNOWN_OUTCOME)
-        outcome = (struct node_outcome){.status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN};
+        outcome = (struct node_outcome){
+            .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
     else
         outcome.outcome = OUTCOME_NOT_STORED;
     if (outcome.status == STATUS_NO_SPACE)

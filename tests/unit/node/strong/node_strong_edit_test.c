@@ -82,7 +82,12 @@ TEST(test_a_lost_answer_is_unknown)
     op.kv.once = (struct dot){77, 3000};
     assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
     assert_memory_equal(net->reply.bodies[0] + 5, "$2048\r\nttt", 10);
-    assert_int_equal(net_do(net, 1, &op)->outcome, OUTCOME_UNKNOWN);
+    for (unsigned peer = 0; peer < 3; peer++) { /* the proposer, and peers that forward */
+        instant start = net->now;
+
+        assert_int_equal(net_do(net, peer, &op)->outcome, OUTCOME_UNKNOWN);
+        assert_true(net->now - start < INSTANT_MS(100)); /* a retry would not help */
+    }
     assert_string_equal(strong_do(net, 2, OP_GET, NULL)->bodies[0], "x");
     net_delete(net);
 }
