@@ -8,10 +8,10 @@
 #include "admin/node_admin.h"
 #include "strong/node_strong.h"
 
-const struct node_above node_above = {.agree = node_strong_propose,
-                                      .agree_writer = node_strong_proposer,
-                                      .agree_given = node_strong_take_over,
-                                      .agree_row = node_strong_loaded,
+const struct node_above node_above = {.propose = node_strong_propose,
+                                      .proposer = node_strong_proposer,
+                                      .take_over = node_strong_take_over,
+                                      .accept = node_strong_loaded,
                                       .chunk_seen = node_orphans_seen,
                                       .chunks_scan = node_orphans_scan,
                                       .traced = node_events_add,

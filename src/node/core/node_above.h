@@ -16,15 +16,14 @@ struct node_write;
 struct node_above {
     /* --- from request to consensus, which itself is built on request */
     /* The coordinator hands an operation on a strong key to the proposer. */
-    void (*agree)(struct node *node, struct node_task *task);
+    void (*propose)(struct node *node, struct node_task *task);
     /* A replica hands a write of a strong key to the acceptor, with the present row. */
-    void (*agree_row)(struct node *node, struct node_task *task, enum status status,
-                      struct slice row);
+    void (*accept)(struct node *node, struct node_task *task, enum status status, struct slice row);
     /* Returns the owner that should propose a change; 0: the first one. */
-    uint64_t (*agree_writer)(struct node *node, const struct node_task *task);
+    uint64_t (*proposer)(struct node *node, const struct node_task *task);
     /* The owner that made a change lets this peer continue from that version. */
-    void (*agree_given)(struct node *node, const struct node_task *task, uint64_t version,
-                        uint64_t layout);
+    void (*take_over)(struct node *node, const struct node_task *task, uint64_t version,
+                      uint64_t layout);
 
     /* The search for orphaned chunks of large values: chunk/node_chunk_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);

@@ -11,7 +11,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
         return;
     node_space_complete(node, &task->op);
     if (task->op.kv.once.stamp > 0) {
-        node->above->agree(node, task);
+        node->above->propose(node, task);
         return;
     }
     node_update_begin(task);
@@ -266,7 +266,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
     if (task->step == STEP_READ && done->status == STATUS_OK &&
         node_order_is_open(node, task, done)) {
         node_order_note(node, task, done);
-        node->above->agree(node, task);
+        node->above->propose(node, task);
         return;
     }
     node_quorum_outcome(node, done, &outcome);

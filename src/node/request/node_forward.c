@@ -98,7 +98,7 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
     if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
         !node_forward_all_own(node, owners))
         return 0;
-    return node->above->agree_writer(node, task);
+    return node->above->proposer(node, task);
 }
 
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
@@ -158,7 +158,7 @@ bool node_forward_returns(struct node *node, const struct node_task *task)
     if (task->kind == TASK_OP)
         return rank > 0 && forward_queues(&task->op) && !task->coord.is_sent &&
                node_forward_all_own(node, &owners) &&
-               node->above->agree_writer(node, task) != node->self &&
+               node->above->proposer(node, task) != node->self &&
                node_peer_is_reachable(node, owners.peers[0].id8) &&
                !node_peer_is_silent(node, owners.peers[0].id8) && task->started < node->now;
     return rank >= 0 && node_forward_is_first(node, task, &owners, (uint8_t)rank);
@@ -328,7 +328,7 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     if (node_session_elsewhere(node, task, status_from_wire(reply->status)))
         return;
     if (reply->given)
-        node->above->agree_given(node, task, reply->given, reply->given_in);
+        node->above->take_over(node, task, reply->given, reply->given_in);
     forward_outcome(node, reply, &outcome);
     /* An owner that stayed silent may have stored it, or a round of ours that came to nothing. */
     if (outcome.outcome == OUTCOME_NOT_STORED && (task->away.tries > 1 || task->coord.is_sent))

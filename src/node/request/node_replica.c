@@ -274,7 +274,7 @@ void node_replica_merge(struct node *node, struct node_task *task, enum status s
 
     if (!is_strong || !replica_is_before(node, task)) {
         if (is_strong)
-            node->above->agree_row(node, task, status, row);
+            node->above->accept(node, task, status, row);
         else
             replica_merge(node, task, status, row);
         return;
