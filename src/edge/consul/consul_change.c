@@ -115,7 +115,7 @@ enum edge_verdict consul_beat(struct edge_call *call)
     call->op->service.check = call->op->service.id;
     call->op->service.id = edge_call_copy(call, found->id);
     edge_call_home(call, found->home);
-    call->op->service.health = steps[i].health;
+    call->op->service.health = (uint8_t)steps[i].health;
     call->slot->wanted = i == 3; /* the body says it */
     beat_note(call->op, consul_ask_of(call->slot)->note);
     return VERDICT_OP;
