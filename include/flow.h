@@ -34,11 +34,16 @@ struct flow {
 };
 
 /* flow_resume passes the result of flow->op to the flow. It returns true if the driver must run
- * flow->op next, and false if the flow has finished. */
+ * flow->op next, and false if the flow has finished. Every op gets the trace id of the first. */
 static inline bool flow_resume(struct flow *flow, const struct result *result, instant elapsed)
 {
+    struct hash16 trace = flow->op.trace;
+    bool continues;
+
     flow->elapsed = elapsed;
-    return flow->step && flow->step(flow, result);
+    continues = flow->step && flow->step(flow, result);
+    flow->op.trace = trace;
+    return continues;
 }
 
 /* flow_continue makes `op` the next op and returns true, so that a step can end with it. */
@@ -96,7 +101,8 @@ struct flow_lock {
     struct lock_entry
         entry; /* LOCK_BUSY: the first holder; renew: the client's. Token 0: unknown */
     uint32_t queue_limit;
-    uint64_t etag; /* observe: a hash of the holders and their notes */
+    bool has_written; /* an update was applied and not undone, even if the flow has failed */
+    uint64_t etag;    /* observe: a hash of the holders and their notes */
     /* Private. */
     struct op base; /* what all ops have in common */
     enum { LOCK_ENQUEUING, LOCK_READING, LOCK_RENEWING, LOCK_RELEASING } phase;

@@ -190,7 +190,7 @@ static enum edge_step serve_complete(struct edge_conn *conn, struct slice body)
     slot->is_patient = slot->is_stream || op_may_wait(&http_conn(conn)->op);
     if (slot->flow)
         slot->flow->op.trace = slot->trace;
-    if (!slot->flow || !slot->flow->is_unsent) /* otherwise it is that of the pending write */
+    else /* the route of a flow sets the kind, because a write may begin with a read */
         slot->kind = http_conn(conn)->op.kind;
     slot->base.state = SLOT_OPEN;
     slot->asked = conn->now;

@@ -93,7 +93,6 @@ static bool date_step(struct flow *flow, const struct result *result)
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return false;
     date_translate(&guard->write, result, guard->limit_s);
-    guard->write.trace = flow->op.trace;
     return guard_send(guard, NULL);
 }
 

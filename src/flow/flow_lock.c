@@ -30,6 +30,7 @@ static bool lock_decode(struct flow_lock *lock, const struct result *result,
 {
     lock->outcome = LOCK_FAILED;
     lock->status = flow_lock_queue(result, queue);
+    lock->has_written |= queue->revision && queue->is_applied;
     return lock->status == STATUS_OK;
 }
 
@@ -138,16 +139,21 @@ static bool acquire_step(struct flow *flow, const struct result *result)
     SCRATCH struct lock_queue queue;
     struct flow_lock *lock = (struct flow_lock *)flow;
     enum status status = flow_lock_queue(result, &queue);
+    bool is_applied = queue.revision && queue.is_applied;
 
-    lock->base.trace = flow->op.trace;
     lock->entry = status == STATUS_OK && queue.holders ? queue.entries[0] : (struct lock_entry){0};
-    if (lock->phase == LOCK_RELEASING)
+    if (lock->phase == LOCK_RELEASING) {
+        lock->has_written &= result->status != STATUS_OK;
         return false;
+    }
     lock->status = status;
-    if (status != STATUS_OK) /* with `client`, the entry stays for a retry */
-        return lock->phase == LOCK_READING && !lock->client && acquire_abort(lock, LOCK_FAILED);
+    lock->has_written |= is_applied;
     if (lock->phase == LOCK_ENQUEUING)
         lock->token = queue.revision;
+    if (status == STATUS_TYPE && is_applied) /* see flow_queue_add */
+        return acquire_abort(lock, LOCK_FAILED);
+    if (status != STATUS_OK) /* with `client`, the entry stays for a retry */
+        return lock->phase == LOCK_READING && !lock->client && acquire_abort(lock, LOCK_FAILED);
     if (!queue.is_listed)
         return acquire_renew(lock, lock->token, 0);
     return acquire_decide(lock, &queue, result->etag);
@@ -165,6 +171,7 @@ void flow_lock_acquire(struct flow_lock *lock, const struct op *base)
 static bool renew_send(struct flow_lock *lock)
 {
     lock->phase = LOCK_RENEWING;
+    lock->flow.is_unsent = false;
     flow_queue_renew(lock, 0, lock->note_size > 0);
     return true;
 }
@@ -194,6 +201,7 @@ static bool renew_step(struct flow *flow, const struct result *result)
 void flow_lock_renew(struct flow_lock *lock, const struct op *base)
 {
     lock_begin(lock, base, renew_step);
+    lock->flow.is_unsent = true;
     if (lock->note_size == 0)
         (void)renew_send(lock);
 }

@@ -12,6 +12,9 @@
 
 #define ENTRY_VERSION 1u
 #define ENTRY_SIZE_MAX (LOCK_NOTE_MAX + 32u)
+/* The range of the entries' names. Tokens are HLC timestamps, which stay below 2^60 until 2527. */
+#define TOKEN_NAME_FIRST "0000000000000000"
+#define TOKEN_NAME_END "1"
 
 /* --- requests */
 
@@ -51,11 +54,22 @@ static void request_end(struct flow_lock *lock, struct table_builder *request)
     op->wait_ms = 0;
 }
 
-/* Ends a request that has no condition. */
+/* Adds the condition that the entries in a range were created at `revision`; 0: there are none. */
+static void request_if_created(struct table_builder *request, struct slice from, struct slice to,
+                               uint64_t revision)
+{
+    table_build_if(request, &(struct table_condition){.range = {from, to},
+                                                      .field = TABLE_CREATED,
+                                                      .relation = TABLE_EQUAL,
+                                                      .number = revision});
+}
+
+/* Ends a request whose "else" branch writes nothing. Both branches return the queue. */
 static void request_list_and_end(struct flow_lock *lock, struct table_builder *request)
 {
     request_list(request);
     table_build_else(request);
+    request_list(request);
     request_end(lock, request);
 }
 
@@ -72,6 +86,9 @@ static struct slice entry_encode(const struct flow_lock *lock, uint8_t buffer[EN
     return writer_done(&out);
 }
 
+/* A table with a name outside the range of tokens is not a lock, and is left unchanged. Conditions
+ * cannot express "empty or a lock" exactly: a table whose names are all in that range, such as
+ * "007", does get the entry, which the flow then removes. */
 void flow_queue_add(struct flow_lock *lock)
 {
     uint8_t buffer[ENTRY_SIZE_MAX];
@@ -79,8 +96,11 @@ void flow_queue_add(struct flow_lock *lock)
     struct table_op grant = {
         .kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = lock->ttl_ms};
     struct table_op put = {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL};
+    struct slice unbounded = slice_of("", 1);
 
     put.value = entry_encode(lock, buffer);
+    request_if_created(&request, unbounded, slice_text(TOKEN_NAME_FIRST), 0);
+    request_if_created(&request, slice_text(TOKEN_NAME_END), unbounded, 0);
     table_build_then(&request);
     table_build_op(&request, &grant);
     table_build_op(&request, &put);
@@ -92,11 +112,9 @@ void flow_queue_renew(struct flow_lock *lock, uint64_t duplicate, bool rewrites)
     uint8_t buffer[ENTRY_SIZE_MAX], name[TABLE_SEQUENTIAL_SIZE];
     struct table_builder request = request_begin(lock);
     struct table_range range = {table_sequential_name(lock->token, name), SLICE_NONE};
-    struct table_condition exists = {
-        .range = range, .field = TABLE_CREATED, .relation = TABLE_EQUAL, .number = lock->token};
     struct table_op put = {.kind = TABLE_PUT, .flags = TABLE_KEEP_LEASE, .range = range};
 
-    table_build_if(&request, &exists);
+    request_if_created(&request, range.from, SLICE_NONE, lock->token);
     table_build_then(&request);
     request_lease(&request, lock->ttl_ms ? TABLE_GRANT : TABLE_RENEW, lock->token, lock->ttl_ms);
     if (duplicate)
@@ -113,10 +131,13 @@ void flow_queue_renew(struct flow_lock *lock, uint64_t duplicate, bool rewrites)
     request_end(lock, &request);
 }
 
+/* The condition protects a lease of an ordinary table whose id equals the token. */
 void flow_queue_remove(struct flow_lock *lock)
 {
+    uint8_t name[TABLE_SEQUENTIAL_SIZE];
     struct table_builder request = request_begin(lock);
 
+    request_if_created(&request, table_sequential_name(lock->token, name), SLICE_NONE, lock->token);
     table_build_then(&request);
     request_lease(&request, TABLE_REVOKE, lock->token, 0);
     request_list_and_end(lock, &request);

@@ -101,6 +101,7 @@ enum edge_verdict edge_lock_renew(struct edge_call *call)
         return edge_call_fault(
             call, PROBLEM_BAD_REQUEST,
             "the parameter `token` must be the number returned when the lock was acquired");
+    call->slot->kind = OP_UPDATE;
     call->op->idempotency = SLICE_NONE; /* renewing and releasing are idempotent */
     return edge_query_duration(call, "ttl", LOCK_TTLS, &lock->ttl_ms) ? VERDICT_OP : VERDICT_FAULT;
 }
@@ -170,19 +171,22 @@ static void lock_busy(struct edge_fault *fault, const struct lock_request *reque
 }
 
 /* Returns the flow if it has succeeded. Otherwise it renders the error and returns NULL. */
-static const struct flow_lock *lock_check(struct edge_answer *answer, const struct result *result)
+static const struct flow_lock *lock_check(struct edge_answer *answer, const struct result *last)
 {
     const struct lock_request *request = answer->slot->route_data;
     const struct flow_lock *lock = &request->lock;
     char theirs[EDGE_NUMBER_TEXT], ours[EDGE_NUMBER_TEXT];
+    struct result result = *last;
     struct edge_fault fault;
 
+    if (lock->has_written) /* a waiter that is still in the queue may yet get the lock */
+        result.outcome = OUTCOME_UNKNOWN;
     switch (lock->outcome) {
     case LOCK_OK:
     case LOCK_UNCHANGED:
         return lock;
     case LOCK_FAILED:
-        lock_failed(answer, lock->status, result);
+        lock_failed(answer, lock->status, &result);
         return NULL;
     case LOCK_BUSY:
         lock_busy(&fault, request);
@@ -201,7 +205,7 @@ static const struct flow_lock *lock_check(struct edge_answer *answer, const stru
                         NULL);
         break;
     }
-    edge_answer_fault(answer, &fault, result);
+    edge_answer_fault(answer, &fault, &result);
     return NULL;
 }
 

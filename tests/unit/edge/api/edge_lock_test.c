@@ -44,3 +44,32 @@ TEST(test_a_namespace_without_order_says_what_makes_one)
     assert_has(client_take(&client), "gossamer namespaces set app conflict=strong");
     client_close(&client);
 }
+
+TEST(test_a_write_that_begins_with_a_read_reports_an_outcome)
+{
+    const struct result late = {.kind = OP_GET, .status = STATUS_DEADLINE};
+    struct client client;
+
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "POST /v1/locks/app/a?keep=true", "Idempotency-Key: k\r\n"));
+    client_reply(&client, &late);
+    assert_has(client_take(&client), "\"outcome\":\"unknown\"");
+    assert_false(client_ask(&client, "PUT /v1/locks/app/a?token=1", "Content-Length: 1\r\n"));
+    assert_true(client_send(&client, "x"));
+    client_reply(&client, &late);
+    assert_has(client_take(&client), "\"outcome\":\"not-stored\"");
+    client_close(&client);
+}
+
+TEST(test_not_stored_means_that_the_client_has_left_the_queue)
+{
+    static struct table_core core;
+    struct client client;
+
+    client_open(&client, NULL);
+    assert_has(core_ask(&core, &client, "POST /v1/locks/app/a", ""), " 201 ");
+    assert_has(core_ask(&core, &client, "POST /v1/locks/app/a", ""), "\"not-stored\"");
+    assert_true(client_ask(&client, "POST /v1/locks/app/a?keep=true", "Idempotency-Key: k\r\n"));
+    assert_has(core_run(&core, &client, 0), "\"outcome\":\"unknown\"");
+    client_close(&client);
+}
