@@ -539,6 +539,12 @@ bool resp_text(struct resp_call *call, struct slice bytes, struct slice *copy);
 /* resp_refused makes the fault of a result that is no success, resp_other_type that of a key with
  * another type, resp_no_word that of an unknown subcommand, or the answer to HELP. */
 enum resp_verdict resp_refused(struct resp_call *call, const struct result *result);
+/* resp_no_reply makes the fault of a command whose reply was lost or came too late. */
+enum resp_verdict resp_no_reply(struct resp_call *call);
+/* resp_is_keyless_help returns whether the command is OBJECT HELP, XINFO HELP or the like. */
+bool resp_is_keyless_help(const struct resp_call *call);
+/* resp_lacks_key returns whether the command ends before its key, and then sets call->fault. */
+bool resp_lacks_key(struct resp_call *call);
 enum resp_verdict resp_other_type(struct resp_call *call, const struct result *result);
 enum resp_verdict resp_no_word(struct resp_call *call);
 /* resp_too_large makes the fault of an answer above EDGE_REPLY_MAX. */

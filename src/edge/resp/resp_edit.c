@@ -40,6 +40,21 @@ void resp_edit_ask(struct resp_call *call, struct slice steps)
     call->op->kv.body = steps;
 }
 
+bool resp_is_keyless_help(const struct resp_call *call)
+{
+    return call->count == 2 && resp_is_word(call->args[1], "help") &&
+           redis_key_at(call->args[0]) == 2;
+}
+
+bool resp_lacks_key(struct resp_call *call)
+{
+    if (call->count > 2 || redis_key_at(call->args[0]) < call->count)
+        return false;
+    (void)resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
+                     call->command->name, "' command");
+    return true;
+}
+
 RESP_BUILD(resp_edit)
 {
     struct buffer *text = &call->slot->base.text;
@@ -51,12 +66,9 @@ RESP_BUILD(resp_edit)
     if (at == 0)
         return resp_fault(call, PROBLEM_NOT_IMPLEMENTED, "'", call->command->name,
                           "' is not supported by this version");
-    if (at == 2 && call->count == 2 && resp_is_word(call->args[1], "help"))
+    if (resp_is_keyless_help(call))
         return RESP_DONE;
-    if (at >= call->count)
-        return resp_fault(call, PROBLEM_BAD_REQUEST, "wrong number of arguments for '",
-                          call->command->name, "' command");
-    if (!resp_key(call, call->args[at]))
+    if (resp_lacks_key(call) || !resp_key(call, call->args[at]))
         return RESP_FAULT;
     buffer_clear(text, EDGE_KEEP_MAX);
     text->max = VALUE_SIZE_MAX;

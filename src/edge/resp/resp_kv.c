@@ -46,6 +46,14 @@ enum resp_verdict resp_other_type(struct resp_call *call, const struct result *r
                       edge_type_text(type));
 }
 
+enum resp_verdict resp_no_reply(struct resp_call *call)
+{
+    return resp_fault(call, PROBLEM_QUORUM_TIMEOUT,
+                      call->command->scope == SCOPE_READ
+                          ? "the read did not finish in time: retry it"
+                          : "the write may have been applied: check before you retry it");
+}
+
 enum resp_verdict resp_refused(struct resp_call *call, const struct result *result)
 {
     if (result->status == STATUS_TYPE)
@@ -56,8 +64,7 @@ enum resp_verdict resp_refused(struct resp_call *call, const struct result *resu
     if (result->status == STATUS_TOO_LARGE)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the value or the reply would exceed 8 MiB");
     if (result->outcome == OUTCOME_UNKNOWN && result->required == 0) /* its owner died with it */
-        return resp_fault(call, PROBLEM_QUORUM_TIMEOUT,
-                          "the write may have been applied: check before you retry it");
+        return resp_no_reply(call);
     edge_fault_of_result(call->fault, result);
     if (result->outcome == OUTCOME_UNKNOWN || result->outcome == OUTCOME_PARTIAL)
         call->fault->problem = PROBLEM_QUORUM_TIMEOUT; /* other errors mean that nothing changed */

@@ -173,7 +173,7 @@ static bool queue_part(struct resp_call *call, const struct slice *args, uint32_
     unsigned at = redis_key_at(args[0]);
     size_t before;
 
-    if (at >= count || !resp_key(call, args[at]) || !(key = queue_key(call, call->op->key)))
+    if (!resp_key(call, args[at]) || !(key = queue_key(call, call->op->key)))
         return false;
     queue = call->resp->queue;
     before = key->steps.size;
@@ -301,13 +301,15 @@ bool resp_queue_add(struct resp_call *call)
     struct slice *args;
     uint8_t head[HEAD_SIZE] = {is_whole, (uint8_t)command->join, (uint8_t)(parts >> 8),
                                (uint8_t)parts};
-    bool is_good;
+    bool is_help = resp_is_keyless_help(call), is_good;
 
+    if (!is_help && resp_lacks_key(call))
+        return false;
     if (queue && call->resp->multi == MULTI_REFUSED && resp_run_takes(command))
         return true; /* it will never run */
     if (!queue || !queue_words(call, queue))
         return false;
-    queue->is_mixed |= command->width == 0 || redis_key_at(name) == 0 ||
+    queue->is_mixed |= is_help || command->width == 0 || redis_key_at(name) == 0 ||
                        (command->build == resp_pfcount && call->count > 2);
     if (queue->is_mixed)
         return true;

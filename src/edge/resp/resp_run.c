@@ -128,7 +128,7 @@ static bool run_here(struct resp_call *here, struct resp_run *run)
     struct edge_out out;
 
     if (!command || (command->render != resp_ping && command->render != resp_echo &&
-                     command->render != resp_time))
+                     command->render != resp_time && !resp_is_keyless_help(here)))
         return false;
     run->here.size = 0;
     edge_out_begin(&out, &run->here, EDGE_DETAIL_MAX + (here->count > 1 ? here->args[1].size : 0));
@@ -177,7 +177,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
     if (here.command && here.command->render == resp_published)
         return resp_run_defer(&here, run, run->depth == 1 && call->command->render == resp_exec,
                               reply);
-    if (at == 0 && run_here(&here, run)) {
+    if ((at == 0 || at >= count) && run_here(&here, run)) {
         *reply = slice_of(run->here.data, run->here.size);
         return RESP_DONE;
     }
@@ -583,7 +583,7 @@ RESP_RENDER(resp_ran)
     reply =
         run->is_settled ? slice_of(run->reply.data, run->reply.size) : script_reply(run->stack[0]);
     if (reply.size == 0)
-        return resp_fault(call, PROBLEM_QUORUM_TIMEOUT, "the write may have been applied");
+        return resp_no_reply(call);
     if (run->until > 0 && slice_equal(reply, slice_text("$-1\r\n")))
         reply = slice_text("*-1\r\n"); /* whoever has waited in vain, BLMOVE too */
     resp_run_put_reply(run, reply, call->out);

@@ -71,10 +71,47 @@ void resp_counts_put(struct edge_out *out, const struct edge *edge)
 
 /* --- COMMAND */
 
+/* The positions of a command's keys. A negative `last` counts from the end. */
+struct table_keys {
+    const char *names; /* of the commands, each between two spaces */
+    int first, last, step;
+};
+
+/* The commands whose keys do not follow from `first` and `width`. As in Redis, keys that follow a
+ * count or a keyword are omitted. Redis 7 reports the first row for each subcommand. */
+static const struct table_keys TABLE_KEYS[] = {
+    {" object xgroup xinfo ", 2, 2, 1},
+    {" georadius georadiusbymember move sort sort_ro spublish zdiffstore zinterstore zunionstore ",
+     1, 1, 1},
+    {" blmove brpoplpush copy geosearchstore lcs lmove rename renamenx rpoplpush smove "
+     "zrangestore ",
+     1, 2, 1},
+    {" pfcount pfmerge sdiff sdiffstore sinter sinterstore ssubscribe sunion sunionstore "
+     "sunsubscribe ",
+     1, -1, 1},
+    {" blpop brpop bzpopmax bzpopmin ", 1, -2, 1},
+    {" bitop ", 2, -1, 1},
+    {" msetnx ", 1, -1, 2},
+};
+
+static struct table_keys table_keys_of(const struct resp_command *command)
+{
+    size_t size = strlen(command->name);
+    int has_key = command->width > 0;
+
+    for (size_t i = 0; i < sizeof TABLE_KEYS / sizeof TABLE_KEYS[0]; i++)
+        for (const char *at = TABLE_KEYS[i].names; at; at = strchr(at + 1, ' '))
+            if (strncmp(at + 1, command->name, size) == 0 && at[size + 1] == ' ')
+                return TABLE_KEYS[i];
+    if (command->join != JOIN_ONE && command->first == 1)
+        return (struct table_keys){NULL, 1, -1, command->width};
+    return (struct table_keys){NULL, has_key, has_key, has_key};
+}
+
 /* Name, arity, flags, first key, last key, step between keys. */
 static void table_put_info(struct edge_out *out, const struct resp_command *command)
 {
-    bool has_many = command->join != JOIN_ONE && command->first == 1;
+    struct table_keys keys = table_keys_of(command);
 
     resp_put_count(out, 6);
     resp_put_text(out, command->name);
@@ -82,9 +119,9 @@ static void table_put_info(struct edge_out *out, const struct resp_command *comm
     resp_put_count(out, command->scope == SCOPE_NONE ? 0 : 1);
     if (command->scope != SCOPE_NONE)
         edge_put_text(out, command->scope == SCOPE_WRITE ? "+write\r\n" : "+readonly\r\n");
-    resp_put_number(out, command->width > 0);
-    resp_put_number(out, has_many ? -1 : command->width > 0);
-    resp_put_number(out, has_many ? command->width : command->width > 0);
+    resp_put_number(out, keys.first);
+    resp_put_number(out, keys.last);
+    resp_put_number(out, keys.step);
 }
 
 static void table_put_docs(struct resp_call *call, const struct resp_command *command)

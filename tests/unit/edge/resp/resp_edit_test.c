@@ -83,6 +83,11 @@ TEST(test_outcomes_are_honest)
                                                        .status = STATUS_DEADLINE,
                                                        .outcome = OUTCOME_UNKNOWN}));
     assert_has(client_take(&client), "may have been applied");
+    assert_true(redis_ask(&client, "LLEN k"));
+    assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE,
+                                                       .status = STATUS_DEADLINE,
+                                                       .outcome = OUTCOME_UNKNOWN}));
+    assert_has(client_take(&client), "the read did not finish in time");
     client_close(&client);
 }
 

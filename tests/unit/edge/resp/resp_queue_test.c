@@ -50,3 +50,17 @@ TEST(test_a_transaction_has_bounds)
     assert_memory_equal(client_take(&client), "-EXECABORT ", 11);
     client_close(&client);
 }
+
+TEST(test_subcommands_without_a_key)
+{
+    struct owner *owner = owner_open();
+
+    (void)owner_ask(owner, "MULTI");
+    (void)owner_ask(owner, "SET a 1");
+    owner_says(owner, "XINFO HELP", "+QUEUED\r\n");
+    assert_has(owner_ask(owner, "EXEC"), "*2\r\n+OK\r\n*2\r\n+XINFO <subcommand>");
+    (void)owner_ask(owner, "MULTI");
+    owner_says(owner, "OBJECT ENCODING", "-ERR wrong number of arguments for 'object' command\r\n");
+    assert_has(owner_ask(owner, "EXEC"), "-EXECABORT ");
+    owner_close(owner);
+}

@@ -75,3 +75,25 @@ TEST(test_what_a_client_learns_of_commands)
     redis_hears(&client, "-ERR syntax error\r\n");
     client_close(&client);
 }
+
+TEST(test_key_positions)
+{
+    static const char *const rows[][2] = {
+        {"COMMAND INFO xgroup", ":2\r\n:2\r\n:1\r\n"},
+        {"COMMAND INFO lmove", ":1\r\n:2\r\n:1\r\n"},
+        {"COMMAND INFO move", ":1\r\n:1\r\n:1\r\n"},
+        {"COMMAND INFO blpop", ":1\r\n:-2\r\n:1\r\n"},
+        {"COMMAND INFO bitop", ":2\r\n:-1\r\n:1\r\n"},
+        {"COMMAND INFO mset", ":1\r\n:-1\r\n:2\r\n"},
+        {"COMMAND INFO msetnx", ":1\r\n:-1\r\n:2\r\n"},
+        {"COMMAND INFO zdiff", ":0\r\n:0\r\n:0\r\n"},
+    };
+    struct client client;
+
+    redis_open(&client);
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        assert_false(redis_ask(&client, rows[i][0]));
+        assert_has(client_take(&client), rows[i][1]);
+    }
+    client_close(&client);
+}
