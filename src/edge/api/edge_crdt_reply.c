@@ -259,7 +259,8 @@ static void crdt_one_member(struct edge_answer *answer, const struct result *res
 static void crdt_redis(struct edge_answer *answer, const struct result *result)
 {
     const struct result_value *value = &result->values[0];
-    json_t *body, *held = result->value_count > 0 ? edge_redis_value(value->body) : NULL;
+    bool *is_long = &answer->slot->has_long_reals;
+    json_t *body, *held = result->value_count > 0 ? edge_redis_value(value->body, is_long) : NULL;
     struct edge_fault fault;
 
     if (!held) {

@@ -18,11 +18,21 @@
 
 /* --- replies as JSON */
 
-/* A number with a point is read by the parser of JSON; one that JSON does not have stays text. */
-static json_t *redis_decimal(struct slice text)
+/* A number with a point is read by the parser of JSON; one that JSON does not have stays text.
+ * Sets *is_long if the number needs more than EDGE_DIGITS_SHORT digits. */
+static json_t *redis_decimal(struct slice text, bool *is_long)
 {
     json_t *number = json_loadb((const char *)text.data, text.size, JSON_DECODE_ANY, NULL);
 
+    if (json_is_real(number) && text.size > EDGE_DIGITS_SHORT && !*is_long) {
+        char digits[32];
+        int size = snprintf(digits, sizeof digits, "%.*e", (int)EDGE_DIGITS_SHORT - 1,
+                            json_real_value(number));
+        json_t *rounded = json_loadb(digits, (size_t)size, JSON_DECODE_ANY, NULL);
+
+        *is_long = !json_equal(number, rounded);
+        json_decref(rounded);
+    }
     if (json_is_number(number))
         return number;
     json_decref(number);
@@ -39,16 +49,16 @@ static struct slice redis_line(struct reader *in)
     return line;
 }
 
-static json_t *redis_json(struct reader *in, unsigned depth);
+static json_t *redis_json(struct reader *in, unsigned depth, bool *is_long);
 
 /* An object where every name is text, else a list of pairs. */
-static json_t *redis_pairs(struct reader *in, int64_t count, unsigned depth)
+static json_t *redis_pairs(struct reader *in, int64_t count, unsigned depth, bool *is_long)
 {
     json_t *object = json_object(), *list = json_array();
     bool is_text = true;
 
     for (int64_t i = 0; i < count && reader_left(in) > 0; i++) {
-        json_t *name = redis_json(in, depth), *value = redis_json(in, depth);
+        json_t *name = redis_json(in, depth, is_long), *value = redis_json(in, depth, is_long);
 
         is_text = is_text && json_is_string(name) &&
                   strlen(json_string_value(name)) == json_string_length(name);
@@ -60,16 +70,16 @@ static json_t *redis_pairs(struct reader *in, int64_t count, unsigned depth)
     return is_text ? object : list;
 }
 
-static json_t *redis_list(struct reader *in, int64_t count, unsigned depth)
+static json_t *redis_list(struct reader *in, int64_t count, unsigned depth, bool *is_long)
 {
     json_t *list = json_array();
 
     for (int64_t i = 0; i < count && reader_left(in) > 0; i++)
-        (void)json_array_append_new(list, redis_json(in, depth));
+        (void)json_array_append_new(list, redis_json(in, depth, is_long));
     return list;
 }
 
-static json_t *redis_json(struct reader *in, unsigned depth)
+static json_t *redis_json(struct reader *in, unsigned depth, bool *is_long)
 {
     char kind = (char)read_u8(in);
     struct slice line = redis_line(in);
@@ -81,7 +91,7 @@ static json_t *redis_json(struct reader *in, unsigned depth)
     if (kind == '-')
         return json_pack("{s:o}", "error", edge_json_any(line));
     if (kind == ',')
-        return redis_decimal(line);
+        return redis_decimal(line, is_long);
     if (!edge_number_parse(line, &count) || count < 0 || depth == 0)
         return kind == ':' ? json_integer(count) : json_null();
     if (kind == '$') {
@@ -90,8 +100,8 @@ static json_t *redis_json(struct reader *in, unsigned depth)
         return text;
     }
     if (kind == '*' || kind == '~')
-        return redis_list(in, count, depth - 1);
-    return kind == '%' ? redis_pairs(in, count, depth - 1) : json_integer(count);
+        return redis_list(in, count, depth - 1, is_long);
+    return kind == '%' ? redis_pairs(in, count, depth - 1, is_long) : json_integer(count);
 }
 
 /* --- a value */
@@ -116,7 +126,7 @@ const char *edge_redis_type(struct slice body)
     return redis_type_name(body);
 }
 
-json_t *edge_redis_value(struct slice body)
+json_t *edge_redis_value(struct slice body, bool *is_long)
 {
     struct redis_rooms *rooms = NULL;
     struct redis_edit edit = {.alloc = redis_room_new, .context = &rooms};
@@ -127,7 +137,7 @@ json_t *edge_redis_value(struct slice body)
     buffer_init(&reply, EDGE_REPLY_MAX);
     if (body.size <= VALUE_INLINED_MAX && redis_show(body, &edit, &reply)) {
         in = reader_over(slice_of(reply.data, reply.size));
-        json = redis_json(&in, REDIS_DEPTH);
+        json = redis_json(&in, REDIS_DEPTH, is_long);
     }
     buffer_close(&reply);
     while (rooms) {
@@ -390,7 +400,8 @@ void edge_redis_reply(struct edge_answer *answer, const struct result *result)
             redis_refuse(answer, result, STATUS_PRECONDITION);
             return;
         }
-        (void)json_array_append_new(results, redis_json(&reply, REDIS_DEPTH));
+        (void)json_array_append_new(results,
+                                    redis_json(&reply, REDIS_DEPTH, &answer->slot->has_long_reals));
     }
     edge_json_reply(answer, 200, result, body);
 }

@@ -5,12 +5,13 @@
 void edge_answer_json(struct edge_answer *answer, json_t *body)
 {
     bool is_packed = answer->slot->wants_msgpack;
+    unsigned digits = answer->slot->has_long_reals ? EDGE_DIGITS_EXACT : EDGE_DIGITS_SHORT;
     struct buffer text;
 
     buffer_init(&text, EDGE_REPLY_MAX);
     edge_put_text(&answer->out, is_packed ? "Content-Type: application/msgpack\r\n"
                                           : "Content-Type: application/json\r\n");
-    if (is_packed ? edge_msgpack_dump(&text, body) : edge_json_dump(&text, body))
+    if (is_packed ? edge_msgpack_dump(&text, body) : edge_json_dump_digits(&text, body, digits))
         edge_answer_document(answer, slice_of(text.data, text.size));
     else
         answer->out.is_full = true; /* no memory: the connection is cut */

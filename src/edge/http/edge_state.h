@@ -144,8 +144,9 @@ struct http_slot {
     bool is_source;                    /* of a browser's EventSource, as far as can be seen */
     bool is_batch;                     /* its body is a list of operations */
     bool sends_msgpack, wants_msgpack; /* where others have JSON */
-    bool is_mute;                      /* a stream that says nothing while nothing happens */
-    unsigned part; /* it is operation number so many of a batch, 0: a request of its own */
+    bool has_long_reals; /* a score in the JSON response needs EDGE_DIGITS_EXACT digits */
+    bool is_mute;        /* a stream that says nothing while nothing happens */
+    unsigned part;       /* it is operation number so many of a batch, 0: a request of its own */
     enum edge_form form;
     enum edge_coding coding;                /* the client wants this one */
     enum op_kind kind;                      /* 0 before an op was made */

@@ -156,38 +156,18 @@ static bool edge_json_escape(struct buffer *into, const char *text, size_t size)
     return buffer_append(into, text + from, size - from) && buffer_append(into, "\n", 1);
 }
 
-/* Returns whether 15 digits print every real number of a document exactly. That holds for the
- * thousandths of rates and times, but not for every score of a sorted set. */
-static bool edge_json_is_short(const json_t *json)
+bool edge_json_dump_digits(struct buffer *into, const json_t *body, unsigned digits)
 {
-    json_t *object = json_is_object(json) ? (json_t *)(uintptr_t)json : NULL;
-
-    if (json_is_real(json)) {
-        char *text = json_dumps(json, JSON_ENCODE_ANY | JSON_REAL_PRECISION(15));
-        json_t *again = text ? json_loadb(text, strlen(text), JSON_DECODE_ANY, NULL) : NULL;
-        bool is_exact = json_equal(json, again);
-
-        json_decref(again);
-        free(text);
-        return is_exact;
-    }
-    for (size_t i = 0; i < json_array_size(json); i++)
-        if (!edge_json_is_short(json_array_get(json, i)))
-            return false;
-    for (void *at = json_object_iter(object); at; at = json_object_iter_next(object, at))
-        if (!edge_json_is_short(json_object_iter_value(at)))
-            return false;
-    return true;
-}
-
-bool edge_json_dump(struct buffer *into, const json_t *body)
-{
-    size_t digits = edge_json_is_short(body) ? 15 : 17;
     char *text = body ? json_dumps(body, JSON_COMPACT | JSON_REAL_PRECISION(digits)) : NULL;
     bool is_good = text && edge_json_escape(into, text, strlen(text));
 
     free(text);
     return is_good;
+}
+
+bool edge_json_dump(struct buffer *into, const json_t *body)
+{
+    return edge_json_dump_digits(into, body, EDGE_DIGITS_SHORT);
 }
 
 struct slice edge_json_start(struct slice body)

@@ -35,6 +35,10 @@ json_t *edge_json_thousandths(uint64_t thousandths);
 /* edge_json_dump appends the document; "</" and the two line separators of JavaScript are escaped,
  * so that it is harmless inside a page (H8). False when no memory is left. */
 bool edge_json_dump(struct buffer *into, const json_t *body);
+/* edge_json_dump_digits does the same with `digits` significant digits for real numbers. */
+#define EDGE_DIGITS_SHORT 15u /* the default, which prints thousandths without rounding noise */
+#define EDGE_DIGITS_EXACT 17u /* preserves every double, such as the score of a sorted set */
+bool edge_json_dump_digits(struct buffer *into, const json_t *body, unsigned digits);
 /* edge_json_start skips a byte-order mark, which programs of Windows write before the text. */
 struct slice edge_json_start(struct slice body);
 
