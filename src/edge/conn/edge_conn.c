@@ -5,9 +5,8 @@
 #include "edge_conn.h"
 #include <stdlib.h>
 
-#define REPLY_OVERHEAD                                                                             \
-    1500 /* bytes reserved beyond the payload, so that most replies never grow                     \
-          */
+/* Bytes reserved beyond the payload, so that most replies never grow. */
+#define REPLY_OVERHEAD 1500
 
 /* --- opening and closing */
 

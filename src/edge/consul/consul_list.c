@@ -145,7 +145,7 @@ static bool list_again(struct flow *flow, const struct result *result)
                      .wait_ms = ask->wait_ms,
                      .watch.cursor = ask->keys.cursor,
                      .ns = ask->keys.read.ns,
-                     .watch.prefix = ask->keys.read.watch.prefix};
+                     .watch.prefix = ask->keys.read.list.prefix};
     return flow_continue(flow, &op);
 }
 

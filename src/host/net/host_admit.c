@@ -37,7 +37,7 @@ void host_admit_init(struct host_admit *admit, uint64_t wait_max_ms)
 
 bool host_admit_counts(const struct op *op)
 {
-    return (op->kind <= OP_LOOKUP && !op_may_wait(op)) || op->kind == OP_UPDATE ||
+    return (op_is_kv(op) && !op_may_wait(op)) || op->kind == OP_UPDATE || op->kind == OP_LIST ||
            op->kind == OP_COLLECTION || op->kind == OP_SCAN || op->kind == OP_RESTORE;
 }
 

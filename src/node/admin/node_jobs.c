@@ -207,7 +207,7 @@ void node_jobs_begin(struct node *node, struct node_task *task)
 
     node_task_go(task, STEP_LIST);
     order.jobs.ends = task->op.jobs.cancels_deletion;
-    order.jobs.order = task->op.jobs.order;
+    order.jobs.order = (uint8_t)task->op.jobs.order;
     if (told == node->self)
         node_jobs_told(node, &order.jobs);
     jobs_write(node, &own.jobs, &out);
