@@ -235,6 +235,20 @@ void cli_trust(const struct cli *cli, CURL *curl)
         curl_easy_setopt(curl, CURLOPT_SSLCERT, cert);
 }
 
+const char *cli_trust_hint(CURLcode outcome)
+{
+    if (outcome == CURLE_PEER_FAILED_VERIFICATION)
+        return "the server is running, but its certificate is untrusted, expired or issued for "
+               "another name: pass its CA with --ca-file or GOSSAMER_CA, and use one of the "
+               "certificate's names in the address";
+    if (outcome == CURLE_SSL_CACERT_BADFILE)
+        return "--ca-file or GOSSAMER_CA must name a readable PEM file of certificates";
+    if (outcome == CURLE_SSL_CERTPROBLEM)
+        return "--cert-file or GOSSAMER_CERT must name a readable PEM file with a certificate and "
+               "its key";
+    return NULL;
+}
+
 /* Performs only a TLS handshake, so no token is sent. */
 static bool http_serves_tls(const struct cli *cli, const struct cli_peer *peer)
 {
@@ -367,15 +381,8 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
 {
     bool is_tls = strncmp(peer->base, "https://", 8) == 0;
 
-    if (outcome == CURLE_PEER_FAILED_VERIFICATION)
-        return "the peer is running, but its certificate is untrusted, expired or issued for "
-               "another name: pass its CA with --ca-file or GOSSAMER_CA, and use one of the "
-               "certificate's names in --addr";
-    if (outcome == CURLE_SSL_CACERT_BADFILE)
-        return "--ca-file or GOSSAMER_CA must name a readable PEM file of certificates";
-    if (outcome == CURLE_SSL_CERTPROBLEM)
-        return "--cert-file or GOSSAMER_CERT must name a readable PEM file with a certificate and "
-               "its key";
+    if (cli_trust_hint(outcome))
+        return cli_trust_hint(outcome);
     if (outcome == CURLE_SSL_CONNECT_ERROR)
         return "use http:// instead of https:// if the peer does not have http.tls configured";
     if (is_tls && (outcome == CURLE_RECV_ERROR || outcome == CURLE_SEND_ERROR ||

@@ -223,6 +223,8 @@ const char *cli_secure_addresses(const struct cli *cli, char buffer[CLI_URL_MAX]
 void cli_escape(struct writer *out, struct slice text, bool is_path);
 /* cli_trust tells whom a connection with https trusts, and who we are. */
 void cli_trust(const struct cli *cli, CURL *curl);
+/* cli_trust_hint returns advice for a failure caused by a certificate, and NULL for any other. */
+const char *cli_trust_hint(CURLcode outcome);
 #define CLI_PATIENCE_MAX 40 /* bytes */
 /* cli_patience writes the query parameter that tells a peer what --timeout leaves it, behind
  * `mark`; nothing without that option. */

@@ -450,7 +450,8 @@ TEST_WITH(test_redis_copy_tells_no_password, find_servers, NULL)
         const char *from;
         int code;
     } rows[] = {{"redis://:secret@127.0.0.1:%u/No!", 7},
-                {"rediss://:secret@127.0.0.1:%u", 2},
+                {"rediss://:secret@127.0.0.1:%u", 5},
+                {"rediss://127.0.0.1:1/secret@127.0.0.1:%u", 2},
                 {"redis://127.0.0.1:1/secret@127.0.0.1:%u", 2},
                 {"redis://:secret@127.0.0.1:1/%u", 5}};
 

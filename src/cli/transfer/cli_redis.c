@@ -8,21 +8,20 @@
 #include <stdlib.h>
 
 #define KEYS "100" /* that are copied together, more or less */
-#define PORT 6379
-#define SHOWN_SIZE 300 /* bytes of host:port */
+#define PORT "6379"
 
 /* One end of a copy. */
 struct copy_server {
     const char *role, *url; /* FROM or TO, and what was typed there */
-    char shown[SHOWN_SIZE];
+    char shown[COPY_ADDRESS_SIZE];
     long database; /* -1: it has a name */
-    redisContext *link;
+    struct copy_link link;
 };
 
 /* --- servers */
 
 /* A user's name means nothing to a server that has a password alone. */
-static int server_log_in(const struct copy_server *server, CURLU *url)
+static int server_log_in(struct copy_server *server, CURLU *url)
 {
     char *user = NULL, *password = NULL, why[COPY_WHY_SIZE] = "";
     redisReply *reply = NULL;
@@ -30,10 +29,10 @@ static int server_log_in(const struct copy_server *server, CURLU *url)
     (void)curl_url_get(url, CURLUPART_USER, &user, CURLU_URLDECODE);
     (void)curl_url_get(url, CURLUPART_PASSWORD, &password, CURLU_URLDECODE);
     if (password && user && user[0])
-        reply = cli_redis_ask(server->link, why, "AUTH %s %s", user, password);
+        reply = cli_redis_ask(&server->link, why, "AUTH %s %s", user, password);
     why[0] = 0;
     if (password && !reply)
-        reply = cli_redis_ask(server->link, why, "AUTH %s", password);
+        reply = cli_redis_ask(&server->link, why, "AUTH %s", password);
     /* Who does not know a command repeats its arguments, or how they begin. */
     if (why[0] && (strstr(why, "unknown command") || (password[0] && strstr(why, password))))
         snprintf(why, sizeof why, "AUTH was refused");
@@ -56,28 +55,52 @@ static int server_select(struct copy_server *server, const char *name)
     do {
         cli_redis_rest(tries);
         why[0] = 0;
-        freeReplyObject(cli_redis_ask(server->link, why, "SELECT %s", name));
+        freeReplyObject(cli_redis_ask(&server->link, why, "SELECT %s", name));
     } while (cli_redis_is_passing(why, tries++));
     return why[0] ? cli_fail(CLI_REFUSED, NULL, "%s: %s", server->shown, why) : CLI_DONE;
 }
 
-/* redis://[[user]:password@]host[:port][/number]. An @ behind the host is the end of a password
- * that has / ? or # in it, and what looks like the host is its beginning. */
+/* Connects, and checks that the server keeps the connection open before a password is sent. A
+ * server that rejects a client may reply with an error first; the second PING finds it closed. */
+static int server_connect(const struct cli *cli, struct copy_server *server, bool is_tls)
+{
+    CURLcode outcome = cli_redis_connect(cli, &server->link, server->shown, is_tls);
+    char why[COPY_WHY_SIZE] = "";
+
+    if (outcome != CURLE_OK)
+        return cli_fail(
+            CLI_UNREACHABLE,
+            is_tls && (outcome == CURLE_SSL_CONNECT_ERROR || outcome == CURLE_OPERATION_TIMEDOUT)
+                ? "if this port does not use TLS, write redis:// instead of rediss://"
+                : cli_trust_hint(outcome),
+            "%s: %s", server->shown, curl_easy_strerror(outcome));
+    freeReplyObject(cli_redis_ask(&server->link, why, "PING"));
+    if (why[0])
+        freeReplyObject(cli_redis_ask(&server->link, (char[COPY_WHY_SIZE]){""}, "PING"));
+    if (!server->link.error)
+        return CLI_DONE;
+    return cli_fail(CLI_UNREACHABLE,
+                    is_tls ? "if the server requires a client certificate, pass it with "
+                             "--cert-file or GOSSAMER_CERT"
+                           : "if this port uses TLS, write rediss:// instead of redis://",
+                    "%s: %s", server->shown, why);
+}
+
+/* Opens redis[s]://[[user]:password@]host[:port][/number]. An @ after the host means that the
+ * password contains / ? or #, so what looks like the host is part of it and must not be shown. */
 static int server_open(const struct cli *cli, struct copy_server *server)
 {
-    struct timeval patience = {.tv_sec = cli->timeout_ms / 1000 + 1};
+    bool is_tls = strncmp(server->url, "rediss://", 9) == 0;
+    const char *rest = strncmp(server->url, "redis://", 8) == 0 ? server->url + 8
+                       : is_tls                                 ? server->url + 9
+                                                                : NULL;
     CURLU *url = curl_url();
     char *host = NULL, *port = NULL, *path = NULL;
     int code = CLI_DONE;
 
-    if (strncmp(server->url, "rediss://", 9) == 0)
-        code =
-            cli_fail(CLI_USAGE, "use a redis:// URL, through a TLS tunnel if necessary",
-                     "%s uses TLS (rediss://), which this command does not support", server->role);
-    else if (strncmp(server->url, "redis://", 8) != 0 || !url ||
-             strchr(server->url + 8 + strcspn(server->url + 8, "/?#"), '@') ||
-             curl_url_set(url, CURLUPART_URL, server->url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
-             curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK)
+    if (!rest || !url || strchr(rest + strcspn(rest, "/?#"), '@') ||
+        curl_url_set(url, CURLUPART_URL, server->url, CURLU_NON_SUPPORT_SCHEME) != CURLUE_OK ||
+        curl_url_get(url, CURLUPART_HOST, &host, 0) != CURLUE_OK)
         code = cli_fail(CLI_USAGE,
                         "use a URL such as redis://:password@10.0.0.7:6379/0; in the password, "
                         "write / as %2F, ? as %3F, # as %23 and @ as %40",
@@ -85,13 +108,8 @@ static int server_open(const struct cli *cli, struct copy_server *server)
     (void)curl_url_get(url, CURLUPART_PORT, &port, 0);
     (void)curl_url_get(url, CURLUPART_PATH, &path, 0);
     if (code == CLI_DONE) {
-        int number = port ? (int)strtol(port, NULL, 10) : PORT;
-
-        snprintf(server->shown, sizeof server->shown, "%s:%d", host, number);
-        server->link = redisConnectWithTimeout(host, number, patience);
-        if (!server->link || server->link->err)
-            code = cli_fail(CLI_UNREACHABLE, NULL, "%s: %s", server->shown,
-                            server->link ? server->link->errstr : "out of memory");
+        snprintf(server->shown, sizeof server->shown, "%s:%s", host, port ? port : PORT);
+        code = server_connect(cli, server, is_tls);
     }
     if (code == CLI_DONE)
         code = server_log_in(server, url);
@@ -105,9 +123,10 @@ static int server_open(const struct cli *cli, struct copy_server *server)
 }
 
 /* How many keys there are, for the bar. */
-static unsigned long server_count(const struct copy_server *server)
+static unsigned long server_count(struct copy_server *server)
 {
-    redisReply *reply = redisCommand(server->link, "DBSIZE");
+    char why[COPY_WHY_SIZE] = "";
+    redisReply *reply = cli_redis_ask(&server->link, why, "DBSIZE");
     unsigned long count = reply && reply->integer > 0 ? (unsigned long)reply->integer : 0;
 
     freeReplyObject(reply);
@@ -115,9 +134,11 @@ static unsigned long server_count(const struct copy_server *server)
 }
 
 /* Names the other databases that have keys, by lines like "db5:keys=1,...", and returns them. */
-static json_t *server_others(const struct copy_server *server)
+static json_t *server_others(struct copy_server *server)
 {
-    redisReply *info = server->database < 0 ? NULL : redisCommand(server->link, "INFO keyspace");
+    char why[COPY_WHY_SIZE] = "";
+    redisReply *info =
+        server->database < 0 ? NULL : cli_redis_ask(&server->link, why, "INFO keyspace");
     json_t *others = json_array();
     char *at = info ? info->str : NULL;
 
@@ -161,11 +182,11 @@ static void copy_all(struct copy *copy, struct cli_bar *bar, char why[COPY_WHY_S
         freeReplyObject(page);
         bar->total = bar->total < done ? done : bar->total;
         cli_bar_show(bar, done, false);
-    } while (!why[0] && !copy->is_same && !copy->new->err && strcmp(cursor, "0") != 0);
+    } while (!why[0] && !copy->is_same && !copy->new->error && strcmp(cursor, "0") != 0);
     cli_bar_show(bar, done, true);
 }
 
-static int copy_tell(const struct cli *cli, const struct copy *copy, const struct copy_server *from)
+static int copy_tell(const struct cli *cli, const struct copy *copy, struct copy_server *from)
 {
     json_t *others = server_others(from);
     size_t left;
@@ -182,10 +203,9 @@ static int copy_tell(const struct cli *cli, const struct copy *copy, const struc
                                 "%zu keys could not be copied", left);
 }
 
-static int copy_between(const struct cli *cli, const struct copy_server *from,
-                        const struct copy_server *to)
+static int copy_between(const struct cli *cli, struct copy_server *from, struct copy_server *to)
 {
-    struct copy copy = {.old = from->link, .new = to->link, .left = json_array()};
+    struct copy copy = {.old = &from->link, .new = &to->link, .left = json_array()};
     const struct copy_server *gone;
     char why[COPY_WHY_SIZE];
     struct cli_bar bar;
@@ -193,7 +213,7 @@ static int copy_between(const struct cli *cli, const struct copy_server *from,
 
     cli_bar_begin(&bar, "copy", server_count(from));
     copy_all(&copy, &bar, why);
-    gone = to->link->err ? to : from->link->err ? from : NULL;
+    gone = to->link.error ? to : from->link.error ? from : NULL;
     if (copy.is_same)
         code =
             cli_fail(CLI_USAGE, "all peers of a cluster serve the same keys; nothing was changed",
@@ -202,7 +222,7 @@ static int copy_between(const struct cli *cli, const struct copy_server *from,
         code = cli_fail(CLI_UNREACHABLE,
                         "run the same command again; that also completes partly copied keys",
                         "lost the connection to %s after %lu keys: %s", gone->shown, copy.copied,
-                        gone->link->errstr);
+                        gone->link.error);
     else if (why[0])
         code = cli_fail(CLI_REFUSED, "to give a password, use redis://:PASSWORD@HOST:PORT",
                         "%s: %s", from->shown, why);
@@ -222,7 +242,7 @@ int cli_redis_copy(struct cli *cli)
         code = server_open(cli, &to);
     if (code == CLI_DONE)
         code = copy_between(cli, &from, &to);
-    redisFree(from.link);
-    redisFree(to.link);
+    cli_redis_close(&from.link);
+    cli_redis_close(&to.link);
     return code;
 }

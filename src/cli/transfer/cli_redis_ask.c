@@ -1,32 +1,140 @@
-/* cli_redis_ask.c: commands to a Redis server, where the first error counts. */
+/* cli_redis_ask.c: a pipelined connection to a Redis server, with or without TLS. */
 #include "cli_redis.h"
 
+#include <poll.h>
 #include <stdarg.h>
 #include <unistd.h>
 
-#define TRIES 7u /* after the first: five seconds */
+#define TRIES 7u        /* after the first: five seconds */
+#define READ_SIZE 16384 /* bytes: one TLS record */
+#define POLL_MS 1000    /* limits the wait if TLS needs the socket in the other direction */
 
-redisReply *cli_redis_hear(redisContext *server, char why[COPY_WHY_SIZE])
+CURLcode cli_redis_connect(const struct cli *cli, struct copy_link *server, const char *host_port,
+                           bool is_tls)
 {
-    void *heard = NULL;
-    redisReply *reply = redisGetReply(server, &heard) == REDIS_OK ? heard : NULL;
+    char url[COPY_ADDRESS_SIZE + sizeof "https://"];
+
+    buffer_init(&server->output, SIZE_MAX / 2);
+    server->reader = redisReaderCreate();
+    server->curl = curl_easy_init();
+    if (!server->reader || !server->curl)
+        return CURLE_OUT_OF_MEMORY;
+    /* With CURLOPT_CONNECT_ONLY, the scheme only selects TLS. No HTTP is sent. */
+    snprintf(url, sizeof url, "http%s://%s", is_tls ? "s" : "", host_port);
+    curl_easy_setopt(server->curl, CURLOPT_URL, url);
+    curl_easy_setopt(server->curl, CURLOPT_CONNECT_ONLY, 1L);
+    curl_easy_setopt(server->curl, CURLOPT_SSL_ENABLE_ALPN, 0L);
+    curl_easy_setopt(server->curl, CURLOPT_NOPROXY, "*");
+    curl_easy_setopt(server->curl, CURLOPT_CONNECTTIMEOUT_MS, cli->timeout_ms);
+    cli_trust(cli, server->curl);
+    return curl_easy_perform(server->curl);
+}
+
+void cli_redis_close(struct copy_link *server)
+{
+    curl_easy_cleanup(server->curl);
+    if (server->reader)
+        redisReaderFree(server->reader);
+    buffer_close(&server->output);
+}
+
+void cli_redis_queue_bytes(struct copy_link *server, const void *bytes, size_t size)
+{
+    if (!server->error && !buffer_append(&server->output, bytes, size))
+        server->error = "out of memory";
+}
+
+static void link_queue(struct copy_link *server, const char *format, va_list arguments)
+{
+    char *command = NULL;
+    int size = redisvFormatCommand(&command, format, arguments);
+
+    if (size < 0)
+        server->error = "out of memory";
+    else
+        cli_redis_queue_bytes(server, command, (size_t)size);
+    redisFreeCommand(command);
+}
+
+void cli_redis_queue(struct copy_link *server, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    link_queue(server, format, arguments);
+    va_end(arguments);
+}
+
+/* Handles the result of a send or receive: waits for the socket, or records the failure. */
+static void link_check(struct copy_link *server, CURLcode outcome, short events)
+{
+    struct pollfd wait = {.events = events};
+
+    if (outcome == CURLE_AGAIN &&
+        curl_easy_getinfo(server->curl, CURLINFO_ACTIVESOCKET, &wait.fd) == CURLE_OK)
+        (void)poll(&wait, 1, POLL_MS);
+    else if (outcome != CURLE_OK)
+        server->error = curl_easy_strerror(outcome);
+}
+
+static void link_send(struct copy_link *server)
+{
+    struct buffer *output = &server->output;
+
+    for (size_t at = 0, sent; at < output->size && !server->error; at += sent) {
+        sent = 0;
+        link_check(server,
+                   curl_easy_send(server->curl, output->data + at, output->size - at, &sent),
+                   POLLOUT);
+    }
+    buffer_clear(output, SIZE_MAX);
+}
+
+/* Returns the next reply, which may be an error reply, or NULL if the connection has failed. */
+static redisReply *link_receive(struct copy_link *server)
+{
+    void *reply = NULL;
+
+    while (!server->error && redisReaderGetReply(server->reader, &reply) == REDIS_OK && !reply) {
+        char bytes[READ_SIZE];
+        size_t size = 0;
+        CURLcode outcome;
+
+        link_send(server);
+        if (server->error)
+            break;
+        outcome = curl_easy_recv(server->curl, bytes, sizeof bytes, &size);
+        link_check(server, outcome, POLLIN);
+        if (outcome == CURLE_OK && size == 0)
+            server->error = "the server closed the connection";
+        (void)redisReaderFeed(server->reader, bytes, size); /* a failure stays in the reader */
+    }
+    if (server->reader->err)
+        server->error = server->reader->errstr;
+    return reply;
+}
+
+redisReply *cli_redis_hear(struct copy_link *server, char why[COPY_WHY_SIZE])
+{
+    redisReply *reply = link_receive(server);
 
     if (reply && reply->type != REDIS_REPLY_ERROR)
         return reply;
     if (!why[0])
-        snprintf(why, COPY_WHY_SIZE, "%s", reply ? reply->str : server->errstr);
+        snprintf(why, COPY_WHY_SIZE, "%s", reply ? reply->str : server->error);
     freeReplyObject(reply);
     return NULL;
 }
 
-redisReply *cli_redis_ask(redisContext *server, char why[COPY_WHY_SIZE], const char *format, ...)
+redisReply *cli_redis_ask(struct copy_link *server, char why[COPY_WHY_SIZE], const char *format,
+                          ...)
 {
     va_list arguments;
 
     if (why[0])
         return NULL;
     va_start(arguments, format);
-    redisvAppendCommand(server, format, arguments);
+    link_queue(server, format, arguments);
     va_end(arguments);
     return cli_redis_hear(server, why);
 }

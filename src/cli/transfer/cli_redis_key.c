@@ -120,7 +120,8 @@ static void key_probe(struct copy *copy, struct copy_key *key)
             cli_redis_ask(copy->new, key->why, "SET %b 1 PX 60000", probe.data, probe.size));
         seen = cli_redis_ask(copy->old, key->why, "EXISTS %b", probe.data, probe.size);
     } while (cli_redis_is_passing(key->why, tries++));
-    freeReplyObject(redisCommand(copy->new, "DEL %b", probe.data, probe.size));
+    freeReplyObject(
+        cli_redis_ask(copy->new, (char[COPY_WHY_SIZE]){""}, "DEL %b", probe.data, probe.size));
     copy->is_same = seen && seen->integer != 0;
     copy->is_apart = seen && seen->integer == 0;
     if (!seen)
@@ -130,14 +131,13 @@ static void key_probe(struct copy *copy, struct copy_key *key)
 
 /* --- writing */
 
-static void put_word(redisContext *server, const void *text, size_t size)
+static void put_word(struct copy_link *server, const void *text, size_t size)
 {
     char head[32];
 
-    redisAppendFormattedCommand(server, head,
-                                (size_t)snprintf(head, sizeof head, "$%zu\r\n", size));
-    redisAppendFormattedCommand(server, text ? text : "", size);
-    redisAppendFormattedCommand(server, "\r\n", 2);
+    cli_redis_queue_bytes(server, head, (size_t)snprintf(head, sizeof head, "$%zu\r\n", size));
+    cli_redis_queue_bytes(server, text ? text : "", size);
+    cli_redis_queue_bytes(server, "\r\n", 2);
 }
 
 /* Begins a command about the key, of which so many more words follow. */
@@ -145,8 +145,8 @@ static void key_say(const struct copy *copy, struct copy_key *key, const char *v
 {
     char head[32];
 
-    redisAppendFormattedCommand(copy->new, head,
-                                (size_t)snprintf(head, sizeof head, "*%zu\r\n", more + 2));
+    cli_redis_queue_bytes(copy->new, head,
+                          (size_t)snprintf(head, sizeof head, "*%zu\r\n", more + 2));
     put_word(copy->new, verb, strlen(verb));
     put_word(copy->new, key->to.data, key->to.size);
     key->sent++;
@@ -196,8 +196,8 @@ static void key_write_value(const struct copy *copy, struct copy_key *key, const
         key_set_aside(key);
         key->is_begun = true;
     } else if (key->ttl_ms > 0) {
-        redisAppendCommand(copy->new, "SET %b %b PX %lld", key->to.data, key->to.size, value->str,
-                           value->len, key->ttl_ms);
+        cli_redis_queue(copy->new, "SET %b %b PX %lld", key->to.data, key->to.size, value->str,
+                        value->len, key->ttl_ms);
         key->sent++;
         key->ttl_ms = 0;
         return;
@@ -245,28 +245,28 @@ static void key_ask(const struct copy *copy, const struct copy_key *key)
     struct slice name = key->name;
 
     if (key->stage == STAGE_LOOK)
-        redisAppendCommand(copy->old, "TYPE %b", name.data, name.size);
+        cli_redis_queue(copy->old, "TYPE %b", name.data, name.size);
     if (key->stage != STAGE_PAGES)
         return;
     switch (key->kind->way) {
     case WAY_VALUE:
-        redisAppendCommand(copy->old, "GET %b", name.data, name.size);
+        cli_redis_queue(copy->old, "GET %b", name.data, name.size);
         break;
     case WAY_RANK:
-        redisAppendCommand(copy->old, "LRANGE %b %llu %llu", name.data, name.size,
-                           (unsigned long long)key->rank,
-                           (unsigned long long)key->rank + key->items - 1);
+        cli_redis_queue(copy->old, "LRANGE %b %llu %llu", name.data, name.size,
+                        (unsigned long long)key->rank,
+                        (unsigned long long)key->rank + key->items - 1);
         break;
     case WAY_SCAN:
-        redisAppendCommand(copy->old, "%s %b %s COUNT %u", key->kind->read, name.data, name.size,
-                           key->from[0] ? key->from : "0", key->items);
+        cli_redis_queue(copy->old, "%s %b %s COUNT %u", key->kind->read, name.data, name.size,
+                        key->from[0] ? key->from : "0", key->items);
         break;
     case WAY_ENTRY:
-        redisAppendCommand(copy->old, "XRANGE %b %s + COUNT %u", name.data, name.size,
-                           key->from[0] ? key->from : "-", key->items);
+        cli_redis_queue(copy->old, "XRANGE %b %s + COUNT %u", name.data, name.size,
+                        key->from[0] ? key->from : "-", key->items);
         break;
     }
-    redisAppendCommand(copy->old, "PTTL %b", name.data, name.size); /* it may end on its way */
+    cli_redis_queue(copy->old, "PTTL %b", name.data, name.size); /* it may end on its way */
 }
 
 static void key_take_type(const struct copy *copy, struct copy_key *key)
@@ -320,8 +320,7 @@ static void key_tell(const struct copy *copy, struct copy_key *key)
         break;
     case STAGE_END:
         if (key->ttl_ms > 0) {
-            redisAppendCommand(copy->new, "PEXPIRE %b %lld", key->to.data, key->to.size,
-                               key->ttl_ms);
+            cli_redis_queue(copy->new, "PEXPIRE %b %lld", key->to.data, key->to.size, key->ttl_ms);
             key->sent++;
         }
         key->next = key->to.data == key->name.data ? STAGE_OVER : STAGE_RENAME;

@@ -39,7 +39,7 @@ static void stream_copy_ids(const struct stream_copy *stream, const redisReply *
                      *last = stream_fact(facts, "last-generated-id", REDIS_REPLY_STRING),
                      *added = stream_fact(facts, "entries-added", REDIS_REPLY_INTEGER),
                      *deleted = stream_fact(facts, "max-deleted-entry-id", REDIS_REPLY_STRING);
-    redisContext *new = stream->copy->new;
+    struct copy_link *new = stream->copy->new;
     struct slice to = stream->to;
 
     if (length && length->integer == 0) { /* nothing else makes a stream and leaves no trace */
@@ -50,8 +50,8 @@ static void stream_copy_ids(const struct stream_copy *stream, const redisReply *
     if (!last || stream->why[0])
         return;
     if (added && deleted)
-        redisAppendCommand(new, "XSETID %b %s ENTRIESADDED %lld MAXDELETEDID %s", to.data, to.size,
-                           last->str, added->integer, deleted->str);
+        cli_redis_queue(new, "XSETID %b %s ENTRIESADDED %lld MAXDELETEDID %s", to.data, to.size,
+                        last->str, added->integer, deleted->str);
     if (!added || !deleted || !stream_is_counted(stream))
         freeReplyObject(
             cli_redis_ask(new, stream->why, "XSETID %b %s", to.data, to.size, last->str));
@@ -88,10 +88,10 @@ static void stream_copy_pending(const struct stream_copy *stream, const redisRep
              sent++) {
             redisReply **row = page->element[sent]->element;
 
-            redisAppendCommand(
-                stream->copy->new, "XCLAIM %b %b %b 0 %s IDLE %lld RETRYCOUNT %lld FORCE JUSTID",
-                stream->to.data, stream->to.size, group->str, group->len, row[1]->str, row[1]->len,
-                row[0]->str, row[2]->integer, row[3]->integer);
+            cli_redis_queue(stream->copy->new,
+                            "XCLAIM %b %b %b 0 %s IDLE %lld RETRYCOUNT %lld FORCE JUSTID",
+                            stream->to.data, stream->to.size, group->str, group->len, row[1]->str,
+                            row[1]->len, row[0]->str, row[2]->integer, row[3]->integer);
             snprintf(from, sizeof from, "(%s", row[0]->str);
         }
         for (size_t i = 0; i < sent; i++)
@@ -110,8 +110,8 @@ static void stream_copy_group(const struct stream_copy *stream, const redisReply
     if (!name || !last || stream->why[0])
         return;
     if (read)
-        redisAppendCommand(stream->copy->new, "XGROUP CREATE %b %b %s ENTRIESREAD %lld", to.data,
-                           to.size, name->str, name->len, last->str, read->integer);
+        cli_redis_queue(stream->copy->new, "XGROUP CREATE %b %b %s ENTRIESREAD %lld", to.data,
+                        to.size, name->str, name->len, last->str, read->integer);
     if (!read || !stream_is_counted(stream))
         freeReplyObject(cli_redis_ask(stream->copy->new, stream->why, "XGROUP CREATE %b %b %s",
                                       to.data, to.size, name->str, name->len, last->str));

@@ -135,6 +135,4 @@ TEST(test_hints_for_common_mistakes)
     assert_has(told.err, "are: list, add, revoke\n");
     tool(&told, "get", NULL);
     assert_has(told.err, "missing arguments");
-    tool(&told, "redis", "copy", "rediss://a", "rediss://b", NULL);
-    assert_has(told.err, "uses TLS");
 }
