@@ -11,6 +11,8 @@
 #include "config/host_yaml.h"
 #include "core/host_room.h"
 #include "host_setup.h"
+#include "net/host_tls.h"
+#include "os/host_file.h"
 
 static bool reload_is_same(const struct host_value *a, const struct host_value *b)
 {
@@ -50,6 +52,31 @@ static enum edge_change reload_value(struct host *host, struct host_config *fres
     return CHANGE_APPLIED;
 }
 
+static void reload_tls(struct host *host, struct host_tls *first, const char *setting, char *why)
+{
+    char detail[HOST_DETAIL_SIZE];
+
+    for (struct host_tls *tls = first; tls; tls = host_tls_next(tls)) {
+        if (!why && !host_tls_has_changed(tls))
+            continue;
+        if (host_tls_reload(tls, detail) == STATUS_OK) {
+            host_log(&host->log, LEVEL_INFO, "%s: %s%s", setting, tls == host->tls ? "new " : "",
+                     detail);
+            continue;
+        }
+        host_log(&host->log, LEVEL_ERROR, "%s: %s; keeping the old certificate", setting, detail);
+        if (why)
+            snprintf(why, EDGE_WHY_SIZE, "%.20s: %.450s; keeping the old certificate", setting,
+                     detail);
+    }
+}
+
+void host_reload_certificates(struct host *host, char *why)
+{
+    reload_tls(host, host->tls, "http.tls", why);
+    reload_tls(host, host->certs, "proxy.certificates", why);
+}
+
 bool host_reload(void *context, const char *key, const char *text, char why[EDGE_WHY_SIZE])
 {
     struct host *host = context;
@@ -73,6 +100,8 @@ bool host_reload(void *context, const char *key, const char *text, char why[EDGE
         host_setup_running(host);
         host_services_read(host->services);
         snprintf(why, EDGE_WHY_SIZE, "%s", host_services_problem(host->services));
+        if (!key)
+            host_reload_certificates(host, why);
     } else if (fresh) {
         const char *problems = host_problems_text(&fresh->problems);
         const char *named = id >= 0 ? strstr(problems, key) : NULL; /* a request has no file name */

@@ -7,4 +7,10 @@
 /* host_reload is the edge's edge_configure; `context` is the host. */
 edge_configure host_reload;
 
+struct host;
+
+/* host_reload_certificates reads the certificates whose files have changed. With `why`, it reads
+ * all of them, and describes a failure there. A certificate that cannot be read stays as it was. */
+void host_reload_certificates(struct host *host, char *why);
+
 #endif

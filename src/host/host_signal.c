@@ -3,29 +3,8 @@
 #include "core/host_room.h"
 #include "host_loop.h"
 #include "host_reload.h"
-#include "net/host_tls.h"
-#include "os/host_file.h"
 
 #define LOOK_S 1. /* between two looks at the files of the certificate */
-
-static void host_reload_tls(struct host *host, struct host_tls *tls)
-{
-    bool is_http = tls == host->tls;
-    const char *setting = is_http ? "http.tls" : "proxy.certificates";
-    char detail[HOST_DETAIL_SIZE];
-
-    if (host_tls_reload(tls, detail) == STATUS_OK)
-        host_log(&host->log, LEVEL_INFO, "%s: %s%s", setting, is_http ? "new " : "", detail);
-    else
-        host_log(&host->log, LEVEL_ERROR, "%s: %s; keeping the old certificate", setting, detail);
-}
-
-static void host_reload_changed(struct host *host, struct host_tls *first)
-{
-    for (struct host_tls *tls = first; tls; tls = host_tls_next(tls))
-        if (host_tls_has_changed(tls))
-            host_reload_tls(host, tls);
-}
 
 static void host_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
 {
@@ -33,8 +12,7 @@ static void host_on_look(struct ev_loop *loop, ev_timer *watcher, int events)
 
     (void)loop;
     (void)events;
-    host_reload_changed(host, host->tls);
-    host_reload_changed(host, host->certs);
+    host_reload_certificates(host, NULL);
 }
 
 static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)
@@ -47,10 +25,6 @@ static void host_on_signal(struct ev_loop *loop, ev_signal *watcher, int events)
     if (watcher->signum == SIGHUP) {
         if (!host_reload(host, NULL, NULL, why))
             host_log(&host->log, LEVEL_ERROR, "SIGHUP: %s; the configuration was not changed", why);
-        if (host->tls)
-            host_reload_tls(host, host->tls);
-        for (struct host_tls *tls = host->certs; tls; tls = host_tls_next(tls))
-            host_reload_tls(host, tls);
         return;
     }
     host_log(&host->log, LEVEL_INFO, "%s: stopping; this peer remains a member of the cluster",

@@ -50,6 +50,7 @@ static struct line line_open_at(uint16_t port, const char *trusted, const char *
     address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
     (void)setsockopt(line.fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof limit);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
+    assert_int_equal(SSL_CTX_set_alpn_protos(context, (const uint8_t *)"\x08http/1.1", 9), 0);
     (void)snprintf(name, sizeof name, "%s.crt", trusted);
     assert_int_equal(SSL_CTX_load_verify_file(context, file(name)), 1);
     if (own) {
@@ -217,20 +218,46 @@ TEST(test_values_of_a_mebibyte)
     line_close(&line);
 }
 
-static int tool(const char *scheme, const char *trusted)
+/* Runs the tool with four words, trusting a certificate, and returns its exit code. */
+static int tool_run(const char *const words[4], const char *trusted)
 {
-    static char path[512], addr[64], log[256];
+    static char path[512], log[256];
     const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
-    char *argv[] = {path,     "kv", "ls",        "app",
-                    "--addr", addr, "--ca-file", (char *)(uintptr_t)file(trusted),
-                    NULL};
+    const char *argv[] = {path,     words[0],    words[1],      words[2],
+                          words[3], "--ca-file", file(trusted), NULL};
 
     (void)snprintf(path, sizeof path, "%s/asan/gossamer", build);
     if (access(path, X_OK) != 0)
         (void)snprintf(path, sizeof path, "%s/gossamer", build);
-    (void)snprintf(addr, sizeof addr, "%s127.0.0.1:%u", scheme, peer->http);
     (void)snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
-    return proc_wait(proc_start(argv, log), 20000);
+    (void)unlink(log);
+    return proc_wait(proc_start((char **)(uintptr_t)argv, log), 20000);
+}
+
+static int tool(const char *scheme, const char *trusted)
+{
+    char addr[64];
+
+    (void)snprintf(addr, sizeof addr, "--addr=%s127.0.0.1:%u", scheme, peer->http);
+    return tool_run((const char *[]){"kv", "ls", "app", addr}, trusted);
+}
+
+static int tool_reload(const char *trusted)
+{
+    char addr[64];
+
+    (void)snprintf(addr, sizeof addr, "https://127.0.0.1:%u", peer->http);
+    return tool_run((const char *[]){"config", "reload", "--addr", addr}, trusted);
+}
+
+/* Copies Redis database 0 of the peer to its database 1. */
+static int tool_copy(const char *from_scheme, const char *to_scheme, const char *trusted)
+{
+    char from[64], to[64];
+
+    (void)snprintf(from, sizeof from, "%s://127.0.0.1:%u", from_scheme, redis_port);
+    (void)snprintf(to, sizeof to, "%s://127.0.0.1:%u/1", to_scheme, redis_port);
+    return tool_run((const char *[]){"redis", "copy", from, to}, trusted);
 }
 
 /* Whether the last run of the tool printed a text. */
@@ -284,21 +311,50 @@ TEST(test_plain_http_is_answered)
     client_close(&peer->client);
 }
 
+static void redis_expect(const struct line *line, const char *command, const char *wanted)
+{
+    char reply[64] = "";
+
+    assert_true(SSL_write(line->ssl, command, (int)strlen(command)) > 0);
+    assert_true(SSL_read(line->ssl, reply, sizeof reply - 1) > 0);
+    assert_string_equal(reply, wanted);
+}
+
 TEST(test_redis_over_tls)
 {
     static const char ping[] = "*1\r\n$4\r\nPING\r\n";
     struct line line = line_open_at(redis_port, "first", NULL);
     int plain = redis_connect(redis_port);
-    char reply[16] = "";
+    const unsigned char *protocol;
+    unsigned protocol_size;
 
     assert_non_null(line.ssl);
-    assert_int_equal(SSL_write(line.ssl, ping, sizeof ping - 1), sizeof ping - 1);
-    assert_true(SSL_read(line.ssl, reply, sizeof reply - 1) > 0);
-    assert_string_equal(reply, "+PONG\r\n");
+    SSL_get0_alpn_selected(line.ssl, &protocol, &protocol_size);
+    assert_int_equal(protocol_size, 0);
+    redis_expect(&line, ping, "+PONG\r\n");
     line_close(&line);
     redis_send(plain, ping, sizeof ping - 1);
     assert_string_equal(redis_read(plain, NULL), "-ERR this port requires TLS: use rediss://\r\n");
     close(plain);
+}
+
+TEST(test_redis_copy_over_tls)
+{
+    struct line line = line_open_at(redis_port, "first", NULL);
+    static char set[BIG];
+
+    (void)snprintf(set, sizeof set, "*3\r\n$3\r\nSET\r\n$4\r\nwide\r\n$900000\r\n%0900000d\r\n", 7);
+    redis_expect(&line, set, "+OK\r\n");
+    assert_int_equal(tool_copy("rediss", "rediss", "first.crt"), 0);
+    redis_expect(&line, "SELECT 1\r\n", "+OK\r\n");
+    redis_expect(&line, "GETRANGE wide 899998 -1\r\n", "$2\r\n07\r\n");
+    line_close(&line);
+    assert_int_equal(tool_copy("rediss", "rediss", "second.crt"), 5);
+    assert_true(tool_printed("pass its CA with --ca-file"));
+    assert_int_equal(tool_copy("redis", "rediss", "first.crt"), 5);
+    assert_true(tool_printed("this port requires TLS"));
+    assert_int_equal(tool_copy("rediss", "redis", "first.crt"), 5);
+    assert_true(tool_printed("this port requires TLS"));
 }
 
 static bool has_refused_a_pair(void *context)
@@ -334,6 +390,17 @@ TEST(test_the_certificate_is_replaced)
     assert_int_equal(ask_once("second", NULL, "GET /readyz"), 200);
 }
 
+TEST(test_config_reload_reads_the_certificate)
+{
+    assert_int_equal(tool_reload("second.crt"), 8); /* the previous test left the wrong key */
+    assert_true(tool_printed("mismatch; keeping the old certificate"));
+    cert_make(certs, "renewed");
+    replace("renewed");
+    (void)ask_once("second", NULL, "POST /v1/config/reload"); /* fails if polling was faster */
+    assert_int_equal(ask_once("renewed", NULL, "GET /readyz"), 200);
+    assert_int_equal(tool_reload("renewed.crt"), 0);
+}
+
 TEST(test_a_certificate_is_demanded)
 {
     struct line line;
@@ -354,6 +421,8 @@ TEST(test_a_certificate_is_demanded)
     assert_int_equal(ask_once("third", NULL, "GET /livez"), 0);
     assert_int_equal(tool("https://", "third.crt"), 5);
     assert_true(tool_printed("pass a client certificate"));
+    assert_int_equal(tool_copy("rediss", "rediss", "third.crt"), 5);
+    assert_true(tool_printed("requires a client certificate"));
     cert_make(certs, "other");
     assert_int_equal(ask_once("third", "other", "GET /livez"), 0);
 }

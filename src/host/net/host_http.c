@@ -149,8 +149,6 @@ static void host_http_admit_guest(struct host_http *http, struct host_conn *conn
     http->count--;
     list_push_back(&http->guests, &conn->in_guests);
     edge_conn_over_limit(conn->edge, why);
-    if (conn->tls) /* the answer can only be sent over HTTP/1.1 */
-        host_tls_refuse_h2(conn->tls);
     if (++http->guest_count > GUESTS_MAX)
         host_conn_free(list_entry(http->guests.next, struct host_conn, in_guests));
 }
@@ -184,6 +182,10 @@ static void host_http_take(struct host_http *http, int fd,
     if (!conn)
         return;
     conn->refusal = is_full ? refusal : NULL;
+    if (conn->tls && !edge_listener(listener->id)->routes)
+        host_tls_set_alpn(conn->tls, HOST_ALPN_NONE);
+    else if (conn->tls && is_full) /* the rejection can only be sent over HTTP/1.1 */
+        host_tls_set_alpn(conn->tls, HOST_ALPN_HTTP1);
     if (is_full)
         host_http_admit_guest(http, conn, is_greedy ? greedy : http->crowd);
     else

@@ -17,17 +17,18 @@
 #define KEY_FILE_MAX 16384u    /* bytes; an RSA key of 16 Kibit takes 12,700 */
 #define CLIENT_CHAIN_MAX 16384 /* bytes of certificates a client may send before it is known */
 
-static const uint8_t protocols[] = "\x02h2\x08http/1.1"; /* the best first */
-
-/* A client that speaks only something else is told so. */
+/* Selects one of the connection's protocols (ALPN), and rejects a client that offers only others.
+ */
 static int tls_choose_protocol(SSL *ssl, const unsigned char **chosen, unsigned char *size,
                                const unsigned char *offered, unsigned offered_size, void *context)
 {
-    unsigned skipped = SSL_get_app_data(ssl) ? sizeof "h2" : 0; /* set by host_tls_refuse_h2 */
+    const char *ours = SSL_get_app_data(ssl) ? SSL_get_app_data(ssl) : HOST_ALPN_HTTP;
 
     (void)context;
-    return SSL_select_next_proto((unsigned char **)(uintptr_t)chosen, size, protocols + skipped,
-                                 (unsigned)sizeof protocols - 1 - skipped, offered,
+    if (!ours[0])
+        return SSL_TLSEXT_ERR_NOACK;
+    return SSL_select_next_proto((unsigned char **)(uintptr_t)chosen, size, (const uint8_t *)ours,
+                                 (unsigned)strlen(ours), offered,
                                  offered_size) == OPENSSL_NPN_NEGOTIATED
                ? SSL_TLSEXT_ERR_OK
                : SSL_TLSEXT_ERR_ALERT_FATAL;

@@ -17,6 +17,11 @@
 /* Bytes read from a socket that host_tls_receive takes at once. */
 #define HOST_TLS_READ_MAX (64u << 10)
 
+/* ALPN protocol lists in wire format, the preferred protocol first. */
+#define HOST_ALPN_HTTP "\x02h2" HOST_ALPN_HTTP1
+#define HOST_ALPN_HTTP1 "\x08http/1.1"
+#define HOST_ALPN_NONE "" /* the client's offer is ignored */
+
 /* The files of a certificate. With a NULL key, the key is looked for beside the certificate. With
  * an empty client_ca, clients need no certificate. */
 struct host_tls_paths {
@@ -55,8 +60,8 @@ bool host_tls_has_changed(struct host_tls *tls);
  * omits the handshake gets `plaintext_error`, which is borrowed and may be NULL. */
 struct host_tls_conn *host_tls_conn_new(struct host_tls *tls, const char *plaintext_error);
 void host_tls_conn_delete(struct host_tls_conn *conn);
-/* host_tls_refuse_h2 limits ALPN to HTTP/1.1. Call it before the handshake. */
-void host_tls_refuse_h2(struct host_tls_conn *conn);
+/* host_tls_set_alpn replaces HOST_ALPN_HTTP with another list. Call it before the handshake. */
+void host_tls_set_alpn(struct host_tls_conn *conn, const char *protocols);
 /* host_tls_is_established returns whether the handshake has been completed. */
 bool host_tls_is_established(const struct host_tls_conn *conn);
 /* host_tls_receive replaces bytes as they were read (1 to HOST_TLS_READ_MAX) by what the client

@@ -72,9 +72,9 @@ struct host_tls_conn *host_tls_conn_new(struct host_tls *tls, const char *plaint
     return conn;
 }
 
-void host_tls_refuse_h2(struct host_tls_conn *conn)
+void host_tls_set_alpn(struct host_tls_conn *conn, const char *protocols)
 {
-    (void)SSL_set_app_data(conn->ssl, conn);
+    (void)SSL_set_app_data(conn->ssl, (uintptr_t)protocols);
 }
 
 bool host_tls_is_established(const struct host_tls_conn *conn)

@@ -223,7 +223,7 @@ TEST_ANEW(test_http_2_can_be_refused)
 
     assert_int_equal(SSL_CTX_set_alpn_protos(context, (const uint8_t *)"\2h2\x08http/1.1", 12), 0);
     meet("");
-    host_tls_refuse_h2(conn);
+    host_tls_set_alpn(conn, HOST_ALPN_HTTP1);
     assert_true(shake(HOST_TLS_READ_MAX));
     SSL_get0_alpn_selected(client, &chosen, &size);
     assert_int_equal(size, 8);
