@@ -19,8 +19,11 @@ static const int host_level_priorities[] = {3, 4, 6, 7, 7}; /* of syslog */
 void host_log_init(struct host_log *log, FILE *out, enum trace_level level,
                    enum host_log_format format)
 {
+    static char line[8 * HOST_LOG_TEXT_SIZE]; /* an escaped byte takes up to six */
     bool is_terminal = isatty(fileno(out)) == 1;
 
+    if (out == stderr) /* one write per line, because several peers may share it */
+        (void)setvbuf(stderr, line, _IOLBF, sizeof line);
     *log = (struct host_log){.out = out, .level = level, .format = format};
     if (format == HOST_LOG_AUTO)
         log->format = is_terminal ? HOST_LOG_HUMAN : HOST_LOG_LOGFMT;

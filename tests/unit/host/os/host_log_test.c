@@ -1,3 +1,6 @@
+#include <sys/socket.h>
+#include <unistd.h>
+
 #include "test.h"
 #include "os/host_log.h"
 
@@ -35,6 +38,26 @@ TEST(test_formats)
     host_log_line(&log, 0, LEVEL_ERROR, "x", 0);
     fclose(log.out);
     assert_int_equal(strncmp(text, "<3>ts=", 6), 0);
+}
+
+/* Each write to a datagram socket arrives separately. */
+TEST(test_a_line_on_stderr_is_one_write)
+{
+    struct host_log log;
+    int pair[2], saved = dup(STDERR_FILENO);
+    ssize_t size;
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM | SOCK_NONBLOCK, 0, pair), 0);
+    dup2(pair[0], STDERR_FILENO);
+    host_log_init(&log, stderr, LEVEL_INFO, HOST_LOG_HUMAN);
+    log.is_journal = false;
+    host_log_line(&log, 0, LEVEL_INFO, "hi", 0);
+    dup2(saved, STDERR_FILENO);
+    size = read(pair[1], text, sizeof text);
+    close(saved);
+    close(pair[0]);
+    close(pair[1]);
+    assert_int_equal(size, strlen("00:00:00.000 info  hi\n"));
 }
 
 TEST(test_levels)
