@@ -53,7 +53,7 @@ build_mutant() { # name files killer
         libs=${LIBS:?}
     else
         objects=$release/obj/tests/unit/$killer.o
-        libs="-Wl,--defsym,main=$(basename "$killer") $TEST_LIBS"
+        libs=${TEST_LIBS:?}
     fi
     # shellcheck disable=SC2086 # the environment gives lists of words
     if ! $CC "$dir"/*.o $objects "$release/libtest.a" "$release/libcore.a" -pie -o "$dir/program" \
@@ -78,7 +78,7 @@ run_kills() { # name killer seed
         within "$dir/program" >"$dir/run.log" 2>&1
     fi
     code=$?
-    [ "$code" -ne 0 ]
+    [ "$code" -ne 0 ] && [ "$code" -ne 2 ] # 2: the program ran no test
 }
 
 # How the killer said it: the broken invariant, the failed test, or the way the process ended.
@@ -90,9 +90,9 @@ cause() { # name
 }
 
 check_one() { # name file killer seeds
-    local name=$1 file=$2 killer=$3 seed tried=0 seeds=$4
-    if ! build_mutant "$name" "$file" "$killer"; then
-        echo "FAIL $name"
+    local name=$1 file=$2 killer=$3 seed why tried=0 seeds=$4
+    if ! why=$(build_mutant "$name" "$file" "$killer"); then
+        echo "FAIL $name: $why"
         return 1
     fi
     [ "${killer%%:*}" = sim ] || seeds=1
