@@ -92,7 +92,7 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
     write->is_quiet |= row_stays_absent(node, write, object);
     node_gc_touch(node, write->partition, row_key);
     node_gc_written(node, row_key, object);
-    node_gc_note(node, write->partition, object);
+    write->gc_due = node_gc_note(node, write->partition, object);
     node_orphans_seen(node, row_key, object);
     node_leases_seen(node, row_key, object);
     node_sequence_commit(node);
@@ -105,6 +105,8 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
     if (!done->is_delete && node_row_is_misplaced(node, row_key))
         node_misplaced_wake(node); /* it was under way when its namespace changed */
     node_gc_touch(node, done->partition, row_key);
+    /* A GC round that began meanwhile has cleared the schedule, and has not seen this row. */
+    node_gc_due_by(node, done->partition, done->gc_due);
     if (status == STATUS_OK)
         node_head_stored(node, row_key, done->record);
     store_pending_end(node->pending, row_key, done->ticket);

@@ -73,6 +73,7 @@ struct node_write {
     struct hash16 before, after;
     uint64_t promised;       /* what it says of promises; 0: nothing */
     uint64_t newest;         /* largest stamp in the object, if somebody watches */
+    uint64_t gc_due;         /* wall ms at which the object will need a GC round; 0: never */
     size_t bytes, had_bytes; /* of the row; of the one before, 0: none */
     struct blob *row_key, *record;
 };

@@ -80,8 +80,8 @@ void node_gc_reset(struct node *node);
 
 /* Schedules a round in a partition for wall clock time `due` at the latest; 0 does nothing. */
 void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due);
-/* A row of the partition is there: remembers when it will be of interest. */
-void node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object);
+/* Schedules the round that a row of the partition will need, and returns its time, or 0. */
+uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object);
 /* The row of a TASK_SETTLE was read: takes from it what all owners agreed to. */
 void node_gc_settle_row(struct node *node, struct node_task *task, enum status status,
                         struct slice row);

@@ -46,11 +46,12 @@ void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
         node->gc->due[partition] = due;
 }
 
-void node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
+uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
 {
-    node_gc_due_by(node, partition,
-                   crdt_object_is_wide(object, node->founding.replicas) ? 1
-                                                                        : settle_expiry(object));
+    uint64_t due = crdt_object_is_wide(object, node->founding.replicas) ? 1 : settle_expiry(object);
+
+    node_gc_due_by(node, partition, due);
+    return due;
 }
 
 bool node_gc_is_due(const struct node *node, uint32_t partition)
