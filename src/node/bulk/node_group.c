@@ -172,8 +172,11 @@ static void group_finish(struct node *node, struct node_group *group)
     if (node_erase_takes_over(node, group))
         return;
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
+    /* Rows that were never written do not spread, as OUTCOME_PARTIAL would promise. */
+    if (outcome.outcome == OUTCOME_PARTIAL)
+        outcome.outcome = OUTCOME_UNKNOWN;
     if (outcome.status != STATUS_OK && parent->op.kind != OP_COLLECTION && group->oks > 0) {
-        outcome.outcome = OUTCOME_PARTIAL;
+        outcome.outcome = OUTCOME_UNKNOWN;
         /* an answer below 500 would say that nothing was applied */
         if (outcome.status == STATUS_TYPE || outcome.status == STATUS_OVERFLOW ||
             outcome.status == STATUS_CONTEXT || outcome.status == STATUS_SIBLING_LIMIT ||

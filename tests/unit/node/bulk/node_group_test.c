@@ -95,6 +95,17 @@ TEST(test_many_members_at_once)
     net_delete(net);
 }
 
+/* Only the root reaches one owner. The member will never appear, so nothing may be promised. */
+TEST(test_a_write_that_stops_early_is_not_called_stored)
+{
+    struct net *net = net_formed(3, 3);
+
+    net->peers[1].is_full = net->peers[2].is_full = true;
+    assert_int_not_equal(one(net, 0, "a", TYPE_VALUE)->status, STATUS_OK);
+    assert_int_equal(net->reply.outcome, OUTCOME_UNKNOWN);
+    net_delete(net);
+}
+
 TEST(test_pages_follow_each_other)
 {
     struct net *net = net_formed(3, 1);
