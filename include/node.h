@@ -111,6 +111,9 @@ uint32_t node_distance(const struct node *node, uint64_t id8);
 /* node_http_at tells where a member answers HTTP, this peer included; family 0 when it does not
  * say. False: there are not so many members. */
 bool node_http_at(const struct node *node, uint32_t index, struct address *http);
+/* node_others writes the mesh addresses of up to `capacity` other peers that store data, whether
+ * they are alive or not, and returns their number. */
+uint32_t node_others(const struct node *node, struct address *addresses, uint32_t capacity);
 
 /* --- read-only views for drivers, checkers of the simulator and tests */
 

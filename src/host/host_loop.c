@@ -13,6 +13,7 @@
 
 #include <stdlib.h>
 
+#include "host_members.h"
 #include "net/host_conn.h"
 #include "net/host_link.h"
 #include "net/host_udp.h"
@@ -109,6 +110,7 @@ static void host_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     host_http_expire(host->http);
     host_memory_trim(host->now);
     host_usage(host);
+    host_members_save(host);
     if (host_udp_is_behind(host->udp) && host->timer_skips++ < TIMER_SKIPS_MAX)
         return;
     host->timer_skips = 0;

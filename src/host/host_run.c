@@ -17,6 +17,7 @@
 #include "field.h"
 #include "hash.h"
 #include "host_absence.h"
+#include "host_members.h"
 #include "host_loop.h"
 #include "host_order.h"
 #include "host_reload.h"
@@ -78,8 +79,10 @@ static int host_start_storage(struct host *host, bool *is_recovering)
         host_log(&host->log, LEVEL_ERROR, "cannot open the store: %s", detail);
         return host_setup_exit(status);
     }
-    if (*is_recovering)
+    if (*is_recovering) {
         host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
+        host_members_load(host);
+    }
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
     *is_recovering |= host_absence_is_long(host);
     return HOST_EXIT_OK;

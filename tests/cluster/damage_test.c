@@ -1,6 +1,7 @@
 /* damage_test.c: the store of one stopped peer is damaged, and strangers shout at the mesh port of
  * a running one. Nothing wrong is ever served, nobody crashes, memory stays flat. */
 #include <dirent.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "test.h"
@@ -192,6 +193,38 @@ TEST(test_S2_damaged_tables)
 TEST(test_S2_damaged_manifest)
 {
     damage_and_return("MANIFEST", "", true);
+}
+
+static bool knows_members(void *context)
+{
+    char path[160];
+    struct stat info;
+
+    snprintf(path, sizeof path, "%s/members", ((struct peer *)context)->directory);
+    return stat(path, &info) == 0 && info.st_size > 0;
+}
+
+/* The first peer has no seeds. Without its database it must not found a second cluster. */
+TEST(test_the_founder_loses_its_database)
+{
+    static char log[1 << 18];
+    struct peer *founder = &cluster.peers[0];
+    char database[160];
+    FILE *file;
+
+    cluster_await(knows_members, founder, 20, "the founder has saved the other members");
+    assert_int_equal(peer_stop(founder), 0);
+    snprintf(database, sizeof database, "%s/db", founder->directory);
+    scratch_remove(database);
+    assert_int_equal(truncate(founder->log, 0), 0);
+    peer_start_with(founder, cluster_syncing);
+    cluster_await_full(3);
+    keys_verify();
+    cluster_await(is_refilled, founder, 30, "the founder holds every key again");
+    assert_non_null(file = fopen(founder->log, "re"));
+    assert_true(fread(log, 1, sizeof log - 1, file) > 0);
+    fclose(file);
+    assert_null(strstr(log, "founded a cluster"));
 }
 
 TEST(test_S2_refill_refused)

@@ -64,7 +64,8 @@ struct host {
     char *seeds; /* comma separated */
     uint8_t tags[TAGS_SIZE_MAX];
     struct node *node;
-    bool is_recovering; /* the node's copies did not count after its last step */
+    uint64_t members_digest, members_hash; /* what host_members.c has seen, and written */
+    bool is_recovering;                    /* the node's copies did not count after its last step */
     struct edge *edge;
     struct host_udp *udp;
     struct host_links *links;

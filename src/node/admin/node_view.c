@@ -44,6 +44,21 @@ bool node_http_at(const struct node *node, uint32_t index, struct address *http)
     return view;
 }
 
+uint32_t node_others(const struct node *node, struct address *addresses, uint32_t capacity)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < swim_count(node->swim) && count < capacity; i++) {
+        const struct swim_view *view = swim_at(node->swim, i);
+        unsigned state = node_place_of(node, &view->id);
+
+        if (id_prefix(&view->id) != node->self && state != 0 && state != PLACE_OUT &&
+            state != PLACE_GONE)
+            addresses[count++] = view->address;
+    }
+    return count;
+}
+
 bool node_is_recovering(const struct node *node)
 {
     return node->is_recovering || node->quarantined.count > 0;

@@ -14,14 +14,6 @@
 
 static struct address dns_at;
 
-const struct node_id *node_self(const struct node *node)
-{
-    static const struct node_id id;
-
-    (void)node;
-    return &id;
-}
-
 static void dns_add(unsigned i)
 {
     uint8_t record[128];

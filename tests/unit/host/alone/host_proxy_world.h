@@ -12,14 +12,6 @@
 static struct address proxy_at;
 static int instances[INSTANCES]; /* they listen */
 
-const struct node_id *node_self(const struct node *node)
-{
-    static const struct node_id id;
-
-    (void)node;
-    return &id;
-}
-
 static void proxy_tell(uint64_t home, const char *id, struct writer *record, uint8_t flags)
 {
     static uint64_t stamp;

@@ -121,6 +121,26 @@ uint32_t node_distance(const struct node *node, uint64_t id8)
     return 0;
 }
 
+const struct node_id *node_self(const struct node *node)
+{
+    static const struct node_id self;
+
+    (void)node;
+    return &self;
+}
+
+uint64_t node_digest(const struct node *node)
+{
+    (void)node;
+    return 0;
+}
+
+uint32_t node_others(const struct node *node, struct address *addresses, uint32_t capacity)
+{
+    (void)node, (void)addresses, (void)capacity;
+    return 0;
+}
+
 bool node_is_recovering(const struct node *node)
 {
     (void)node;
