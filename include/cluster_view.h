@@ -171,6 +171,7 @@ struct result_cluster {
     struct label clock_of;  /* whose wall clock is farthest from most others', empty: all agree */
     int64_t clock_ahead_ms; /* by so much; below 0: it is behind */
     uint32_t seeds, seeds_silent;
+    bool is_split;        /* this peer recently met a second cluster with the same key */
     uint64_t key_id_seen; /* a cluster key id that peers used and we do not have, 0: none */
     uint64_t key_id_ours;
     struct address key_from; /* who used it */

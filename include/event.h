@@ -68,7 +68,7 @@ struct event {
         struct {
             link_id link;
             struct address address; /* LINK_UP inbound: the remote's; not a mesh address */
-            enum status reason;     /* LINK_DOWN: CLOSED, UNREACHABLE, IO */
+            enum status reason;     /* LINK_DOWN: CLOSED, REFUSED, UNREACHABLE, IO */
         } link;
         struct {
             link_id link;

@@ -28,8 +28,11 @@ struct node_config {
     uint8_t partition_bits;         /* same */
     uint32_t cell_max;              /* peers from which a cell splits; 0: never */
     const char *seeds;              /* borrowed: comma separated host[:port], "" for none */
-    uint32_t members_max;           /* capacity of the member table; at most CELL_MAX * 2 */
-    uint32_t operations_max;        /* operations in flight, coordinated or forwarded */
+    /* The seeds are the other members of an in-memory cluster to which this peer belonged. If none
+     * of them is running or still knows that cluster, its data is gone and the peer founds anew. */
+    bool are_seeds_volatile;
+    uint32_t members_max;    /* capacity of the member table; at most CELL_MAX * 2 */
+    uint32_t operations_max; /* operations in flight, coordinated or forwarded */
     uint32_t links_max;
     uint32_t value_max;          /* bytes */
     uint32_t request_timeout_ms; /* default deadline of an operation */

@@ -28,18 +28,19 @@ void host_members_save(struct host *host)
         host->members_hash = hash;
 }
 
-void host_members_load(struct host *host)
+bool host_members_load(struct host *host)
 {
     char path[HOST_PATH_SIZE], text[MEMBERS_SIZE], *seeds;
     size_t size;
 
     if (host->seeds[0] != 0 || !host_file_path(path, host->directory.path, MEMBERS_NAME) ||
         host_file_read(path, text, sizeof text, &size) != STATUS_OK || size == 0)
-        return;
+        return false;
     seeds = strndup(text, size);
     ensure(seeds);
     free(host->seeds);
     host->seeds = seeds;
     host_log(&host->log, LEVEL_WARN, "mesh.seeds is empty; rejoining through the addresses in %s",
              path);
+    return true;
 }

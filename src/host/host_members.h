@@ -8,7 +8,7 @@
 
 /* host_members_save updates the file if the members have changed. */
 void host_members_save(struct host *host);
-/* host_members_load makes them the seeds, unless the peer has some. */
-void host_members_load(struct host *host);
+/* host_members_load makes them the seeds, unless the peer has some, and returns whether it did. */
+bool host_members_load(struct host *host);
 
 #endif

@@ -79,11 +79,11 @@ static int host_start_storage(struct host *host, bool *is_recovering)
         host_log(&host->log, LEVEL_ERROR, "cannot open the store: %s", detail);
         return host_setup_exit(status);
     }
-    if (*is_recovering) {
+    if (*is_recovering)
         host_log(&host->log, LEVEL_WARN, "the store is incomplete: %s", detail);
-        host_members_load(host);
-    }
     *is_recovering |= config.is_memory && host->directory.boot.counter > 1;
+    if (*is_recovering && host_members_load(host))
+        host->are_seeds_volatile = config.is_memory;
     *is_recovering |= host_absence_is_long(host);
     return HOST_EXIT_OK;
 }

@@ -444,6 +444,7 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
         .strong_ns = host_strong_ns(host),
         .partition_bits = host_log2(host_number(host, SETTING_CLUSTER_PARTITIONS)),
         .seeds = host->seeds,
+        .are_seeds_volatile = host->are_seeds_volatile,
         .members_max = MEMBERS_MAX,
         .cell_max = (uint32_t)host_number(host, SETTING_MESH_CELL_MAX),
         .operations_max = OPERATIONS_MAX,

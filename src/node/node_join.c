@@ -5,14 +5,20 @@
  *
  * A peer without seeds founds at once. One whose every seed answers that it is new as well founds
  * if it has the smallest NodeID among them. As long as a seed is silent nobody founds: the peer
- * keeps trying, for ever. */
+ * keeps trying, for ever.
+ *
+ * A restarted in-memory peer uses its former fellow members as seeds (`are_seeds_volatile`). They
+ * may be waiting for it, or may never return, so it founds whatever its id is, and counts a refused
+ * connection as a seed that is new. It does not answer new peers with a smaller id, which would
+ * otherwise found too. */
 #include "node_room.h"
 #include "move/node_move.h"
 
 #define JOIN_FIRST_US INSTANT_MS(250) /* first retry: a local cluster starts at once */
 #define JOIN_RETRY_MAX_US INSTANT_S(30)
-#define JOIN_ALONE_US INSTANT_S(5) /* while nobody else is alive, or nobody has answered yet */
-#define JOIN_AGAIN_US INSTANT_S(1) /* between two questions about foundings to one peer */
+#define JOIN_ALONE_US INSTANT_S(5)   /* while nobody else is alive, or nobody has answered yet */
+#define JOIN_AGAIN_US INSTANT_S(1)   /* between two questions about foundings to one peer */
+#define JOIN_SPLIT_US INSTANT_S(300) /* longer than the time between two attempts at a seed */
 
 static struct slice founding_bytes(struct node *node)
 {
@@ -74,7 +80,7 @@ static void join_settle(struct node *node)
     if (node->seeds_open > 0)
         return;
     if (!node->is_founded && !node->is_uncounted && node->seed_count > 0 && !node_is_guest(node) &&
-        node->seeds_new == others && node->is_new_smallest)
+        node->seeds_new == others && (node->is_new_smallest || node->config.are_seeds_volatile))
         join_found(node);
     node_join_later(node);
 }
@@ -140,6 +146,8 @@ void node_join_failed(struct node *node, enum status reason)
 {
     if (reason == STATUS_OURSELVES)
         node->seeds_self++;
+    else if (reason == STATUS_REFUSED && node->config.are_seeds_volatile)
+        node->seeds_new++;
     else
         node->seeds_silent++;
     if (node->seeds_open > 0)
@@ -193,6 +201,7 @@ static bool join_reconcile(struct node *node, struct slice bytes, uint64_t peer)
     }
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);
     node_trace(node, TRACE_FOUNDING_CONFLICT, peer, 0, 0);
+    node->split_until = node->now + JOIN_SPLIT_US;
     return false;
 }
 
@@ -222,9 +231,10 @@ static void join_asked(struct node *node, struct node_link *link, const struct m
     struct message joined = {.kind = MESSAGE_JOINED};
     const struct swim_from from = {.id8 = link->peer, .is_stream = true};
     const struct swim_view *view = swim_find(node->swim, link->peer);
-    bool is_one;
+    bool is_one, would_compete = node->config.are_seeds_volatile && !node->is_founded &&
+                                 join->founding.size == 0 && link->peer < node->self;
 
-    if (!node->is_booted) { /* "I am new" would be a guess, and the asker might found on it */
+    if (!node->is_booted || would_compete) { /* the asker might found on the reply "I am new" */
         node_link_close(node, link, STATUS_BUSY);
         return;
     }

@@ -26,6 +26,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "some keys cannot reach their quorum for writes";
     if (cluster->partitions_unavailable)
         return "some keys cannot reach their quorum";
+    if (cluster->is_split)
+        return "a second cluster uses the same key and holds different data";
     if (cluster->is_read_only)
         return "this peer takes no writes";
     if (cluster->suspect || cluster->dead)
@@ -174,6 +176,9 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn(warnings, c->key_id_seen != 0, "wrong-key",
               "another peer uses a different cluster key",
               "copy the same cluster.key to all peers");
+    edge_warn(warnings, c->is_split, "two-clusters",
+              "a second cluster uses the same key; its clients see different data",
+              "choose one cluster, then move the other one's data and peers into it");
     edge_warn_clock(warnings, c);
     edge_warn_consul(warnings, edge);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",

@@ -61,7 +61,8 @@ struct host {
     struct seal_keyring keyring;
     struct host_storage *storage; /* owned, as everything below */
     struct place_cache *tables;
-    char *seeds; /* comma separated */
+    char *seeds;             /* comma separated */
+    bool are_seeds_volatile; /* see struct node_config */
     uint8_t tags[TAGS_SIZE_MAX];
     struct node *node;
     uint64_t members_digest, members_hash; /* what host_members.c has seen, and written */

@@ -182,6 +182,13 @@ bool host_links_settle(struct host_links *links)
 
 /* --- reading and connecting */
 
+static enum status host_link_connect_status(int error)
+{
+    if (error == EMFILE || error == ENFILE) /* this peer is at fault, not the other */
+        return STATUS_OVERLOAD;
+    return error == ECONNREFUSED ? STATUS_REFUSED : STATUS_UNREACHABLE;
+}
+
 static void host_link_connected(struct host_link *link)
 {
     int error = 0;
@@ -190,7 +197,7 @@ static void host_link_connected(struct host_link *link)
     if (getsockopt(link->io.fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0)
         error = errno;
     if (error != 0)
-        host_link_fail(link, STATUS_UNREACHABLE);
+        host_link_fail(link, host_link_connect_status(error));
     else
         host_link_up(link);
 }
@@ -340,9 +347,8 @@ void host_link_connect(struct host_links *links, link_id id, const struct addres
     struct host_link *link = host_link_new(links, id, fd, address);
 
     link->is_connecting = true;
-    if (fd < 0) /* without descriptors it is us, not them */
-        host_link_fail(link,
-                       error == EMFILE || error == ENFILE ? STATUS_OVERLOAD : STATUS_UNREACHABLE);
+    if (fd < 0)
+        host_link_fail(link, host_link_connect_status(error));
     else if (!link->is_failed)
         host_link_watch(link);
 }

@@ -104,6 +104,7 @@ void node_query_cluster(struct node *node, struct result *result)
                                 .blocked = node->blocked_count,
                                 .seeds = node->are_seeds_kept ? 0 : node->seed_count,
                                 .seeds_silent = node->are_seeds_kept ? 0 : node->seeds_silent,
+                                .is_split = node->now < node->split_until,
                                 .key_id_seen = node->key_state->seen,
                                 .key_id_ours = node->keyring.keys[0].id,
                                 .key_from = node->key_state->from};

@@ -166,6 +166,7 @@ struct node {
     uint32_t seeds_silent, seeds_new, seeds_self; /* how those of this round answered */
     bool is_resolving, is_new_smallest;
     unsigned join_round;
+    instant split_until; /* until then, the status warns of a second cluster with the same key */
     uint64_t blocked[NODE_BLOCKED_MAX];
     uint32_t blocked_count;
     /* rooms */

@@ -95,6 +95,7 @@ void net_make(struct net *net, unsigned index)
     struct node_config config;
 
     net_config(net, peer, &config);
+    config.are_seeds_volatile = peer->are_seeds_volatile;
     assert_int_equal(node_new(&peer->node, &config, &ports), STATUS_OK);
     peer->life++;
 }

@@ -41,6 +41,7 @@ struct net_item {
     instant due;
     unsigned peer, life, from;
     link_id link;
+    bool is_refused; /* NET_DOWN: the peer is not running */
     uint64_t ticket;
     uint8_t *bytes;
     size_t size;
@@ -141,10 +142,11 @@ struct net_peer {
     struct seal_keyring keyring; /* its key file */
     enum status key_write;       /* what writing that file comes to */
     const char *seeds;
-    bool is_unseeded;      /* its settings name none, whatever an older start was told */
-    const char *host;      /* NULL: one of its own */
-    unsigned moves;        /* how often its address has changed; counts from its next start on */
-    instant sleeps_until;  /* nothing happens to it before: what comes waits */
+    bool is_unseeded;        /* its settings name none, whatever an older start was told */
+    bool are_seeds_volatile; /* see struct node_config */
+    const char *host;        /* NULL: one of its own */
+    unsigned moves;          /* how often its address has changed; counts from its next start on */
+    instant sleeps_until;    /* nothing happens to it before: what comes waits */
     bool is_full;          /* a write is refused if one of its rows may not use what is kept free */
     bool is_cold, is_held; /* reads go to the disk; commits wait until it is not */
     uint32_t sync_ms;      /* behind each commit the next one waits so long */

@@ -118,8 +118,12 @@ static void net_connect(struct net *net, struct net_peer *from, const struct eff
     unsigned at = 0;
 
     if (to >= net->count || !net->peers[to].node || net->cut[from->index][to]) {
-        if (to >= net->count || !net->is_silent || !net->cut[from->index][to])
-            net_push(net, NET_DOWN, from->index, SLICE_NONE)->link = effect->link.link;
+        if (to >= net->count || !net->is_silent || !net->cut[from->index][to]) {
+            struct net_item *down = net_push(net, NET_DOWN, from->index, SLICE_NONE);
+
+            down->link = effect->link.link;
+            down->is_refused = to < net->count && !net->cut[from->index][to];
+        }
         return;
     }
     while (net->links[at].is_open[0] || net->links[at].is_open[1])
@@ -594,7 +598,7 @@ static void net_happen(struct net *net, const struct net_item *item)
             net->links[at].is_open[!other] = false;
         event.kind = EVENT_LINK_DOWN;
         event.link.link = item->link;
-        event.link.reason = STATUS_CLOSED;
+        event.link.reason = item->is_refused ? STATUS_REFUSED : STATUS_CLOSED;
         net_step(net, peer, &event);
         break;
     case NET_STORED:

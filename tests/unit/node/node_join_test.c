@@ -36,6 +36,57 @@ TEST(test_of_two_new_peers_the_smaller_id_founds)
     net_delete(net);
 }
 
+/* Three stopped peers without data. Bit i of `volatiles` says that peer i remembers the other two
+ * as members. The remaining peers have the seed `seed`. */
+static struct net *restarted_in_memory(unsigned volatiles, const char *seed)
+{
+    const char *seeds[] = {"12", "02", "01"};
+    struct net *net;
+
+    for (unsigned i = 0; i < 3; i++)
+        seeds[i] = volatiles >> i & 1 ? seeds[i] : seed;
+    net = net_new(3, 3, seeds);
+    for (unsigned i = 0; i < 3; i++) {
+        net->peers[i].are_seeds_volatile = volatiles >> i & 1;
+        net_kill(net, i);
+    }
+    return net;
+}
+
+TEST(test_an_in_memory_cluster_is_founded_once_in_any_start_order)
+{
+    static const char *const names[] = {"0", "1", "2"};
+
+    for (unsigned run = 0; run < 3 * 3 * 2 * 2; run++) {
+        unsigned founder = run % 3, first = run / 3 % 3, pause_ms = run / 9 % 2 * 2000;
+        struct net *net = restarted_in_memory(run / 18 ? 7 : 1u << founder, names[founder]);
+
+        for (unsigned i = 0; i < 3; i++) {
+            net_boot(net, (first + i) % 3);
+            net_run(net, pause_ms);
+        }
+        net_run(net, 20000);
+        assert_int_equal(net->traces[TRACE_FOUNDED], 1);
+        for (unsigned i = 0; i < 3; i++)
+            assert_true(node_is_ready(net->peers[i].node));
+        net_delete(net);
+    }
+}
+
+TEST(test_an_in_memory_peer_founds_only_if_its_former_members_are_stopped)
+{
+    struct net *net = restarted_in_memory(1, "0");
+
+    net->cut[0][2] = true; /* that peer may be running */
+    net_boot(net, 0);
+    net_run(net, 20000);
+    assert_int_equal(net->traces[TRACE_FOUNDED], 0);
+    net->cut[0][2] = false;
+    net_run(net, 40000);
+    assert_true(node_is_ready(net->peers[0].node));
+    net_delete(net);
+}
+
 TEST(test_a_newcomer_becomes_active_and_sees_what_is_there)
 {
     static const char *const seeds[] = {"", "0"};
@@ -93,6 +144,8 @@ TEST(test_M13_clusters_born_apart_are_not_merged)
     (void)net_do(net, 1, &join);
     net_run(net, 15000);
     assert_true(net->traces[TRACE_FOUNDING_CONFLICT] > 0);
+    for (unsigned i = 0; i < 2; i++)
+        assert_true(net->peers[i].node->split_until > net->peers[i].node->now);
     assert_true(net_metric(net, 0, METRIC_INCIDENTS) + net_metric(net, 1, METRIC_INCIDENTS) > 0);
     for (unsigned i = 0; i < 2; i++)
         assert_int_equal(node_layout(net->peers[i].node), layouts[i]);

@@ -26,6 +26,10 @@ TEST(test_summary)
     assert_has(ask("GET /v1/cluster", &result), "some disks are full");
     assert_has(ask("GET /v1/cluster", &result), "\"text\":\"peer-2, peer-4: less disk is free");
     cluster.full_count = 0;
+    cluster.is_split = true;
+    assert_has(ask("GET /v1/cluster", &result), "\"health\":\"a second cluster");
+    assert_has(ask("GET /v1/cluster", &result), "\"code\":\"two-clusters\"");
+    cluster.is_split = false;
     cluster.alive = cluster.active = 2;
     cluster.dead = 1;
     cluster.key_id_seen = 0xbeef;

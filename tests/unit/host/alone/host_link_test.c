@@ -63,6 +63,8 @@ TEST_WITH(test_nobody_there, world_open, world_close)
 
     close(host_socket_open(&any, SOCK_STREAM, &nobody));
     host_link_connect(world.links, 1, &nobody);
+    world_turn_until(EVENT_LINK_DOWN, 1);
+    assert_int_equal(world_node.last[EVENT_LINK_DOWN].link.reason, STATUS_REFUSED);
     host_link_connect(world.links, 2, &none); /* no address at all */
     world_turn_until(EVENT_LINK_DOWN, 2);
     assert_int_equal(world_node.last[EVENT_LINK_DOWN].link.reason, STATUS_UNREACHABLE);
