@@ -73,6 +73,7 @@ struct balance_candidate {
     uint64_t id8;
     uint16_t weight; /* 1/256, not 0; only wrr looks at it */
     bool is_suspect; /* it was silent lately: whoever was not is asked before it (B1) */
+    bool is_remote;  /* ranks after equally healthy candidates that are not, under every policy */
 };
 
 /* Whom to choose from, and by what. */

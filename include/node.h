@@ -34,6 +34,7 @@ struct node_config {
     uint32_t members_max;    /* capacity of the member table; at most CELL_MAX * 2 */
     uint32_t operations_max; /* operations in flight, coordinated or forwarded */
     uint32_t links_max;
+    uint32_t bulk_min;           /* bytes of payload above which the bulk link is used; 0: 16 KiB */
     uint32_t value_max;          /* bytes */
     uint32_t request_timeout_ms; /* default deadline of an operation */
     uint32_t clock_drift;        /* of other peers' clocks, per thousand; 0: CLOCK_DRIFT */

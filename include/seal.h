@@ -226,6 +226,11 @@ uint16_t seal_stream_key_id(const struct seal_stream *stream);
 /* seal_stream_key_id_seen returns the key id of the other side's preamble, 0 before it came. */
 uint16_t seal_stream_key_id_seen(const struct seal_stream *stream);
 
+/* seal_stream_set_bulk makes the initiator's preamble announce a bulk link; call it before
+ * seal_stream_begin. seal_stream_is_bulk returns that on either side, once it is known. */
+void seal_stream_set_bulk(struct seal_stream *stream);
+bool seal_stream_is_bulk(const struct seal_stream *stream);
+
 /* seal_stream_ticket returns the ticket whose secret the other side has proved instead of a cluster
  * key; NULL for a member, and before READY. */
 const struct seal_ticket *seal_stream_ticket(const struct seal_stream *stream);

@@ -5,9 +5,9 @@
  *      in, suspect,     what the policy   what the policy           so that nothing is left
  *      ejected          takes last        goes by                   to chance
  *
- * Health comes before every policy. A policy is one function that fills in the middle of a row, and
- * turns are one more: who was chosen pays what all were given (smooth weighted round robin, as in
- * nginx), so that turns are kept over whatever peers are asked about together.
+ * Health comes first, then the zone, then the policy. A policy is one function that fills in the
+ * middle of a row, and turns are one more: who was chosen pays what all were given (smooth weighted
+ * round robin, as in nginx), so that turns are kept over whatever peers are asked about together.
  *
  *      weights 2 1 1      credit  +2 +1 +1  ->  A pays 4  ->  -2  1  1
  *                                  0  2  2  ->  B pays 4  ->   0 -2  2      A B C A
@@ -28,7 +28,7 @@ enum balance_health { HEALTH_IN, HEALTH_SUSPECT, HEALTH_OUT };
 /* One candidate, made comparable. */
 struct balance_rating {
     enum balance_health health;
-    bool is_later;
+    bool is_remote, is_later;
     uint64_t first, second;
     uint64_t id8;
 };
@@ -206,7 +206,7 @@ static struct balance_rating balance_rating(const struct balance *balance,
 {
     const struct balance_candidate *candidate = &ranking->choice->candidates[place];
     const struct balance_peer *peer = balance_find(balance, candidate->id8);
-    struct balance_rating rating = {.id8 = candidate->id8};
+    struct balance_rating rating = {.id8 = candidate->id8, .is_remote = candidate->is_remote};
     struct balance_seen seen = {.candidate = candidate, .place = place};
 
     if (peer) {
@@ -225,6 +225,8 @@ static bool balance_is_better(const struct balance_rating *a, const struct balan
 {
     if (a->health != b->health)
         return a->health < b->health;
+    if (a->is_remote != b->is_remote)
+        return b->is_remote;
     if (a->is_later != b->is_later)
         return b->is_later;
     if (a->first != b->first)
@@ -243,7 +245,8 @@ static void balance_take_turn(struct balance *balance, instant now,
     int64_t sum = 0;
 
     for (unsigned i = 0; i < choice->count; i++) {
-        if (ratings[i].health != ratings[chosen].health)
+        if (ratings[i].health != ratings[chosen].health ||
+            ratings[i].is_remote != ratings[chosen].is_remote)
             continue;
         peer = balance_find_or_add(balance, now, ratings[i].id8);
         if (peer)

@@ -8,7 +8,7 @@
  *   READY                                  <-------- header | empty record
  *   records    ------------------------>   <------------------------ records
  *
- *   preamble  magic u32 | version u8 | key id u16 | is guest u8
+ *   preamble  magic u32 | version u8 | key id u16 | purpose u8 (0 member, 1 guest, 2 bulk link)
  *   record    length u16 | secretstream ( stamp 8 | plain ), length is that of what follows
  *
  * Both preambles leave at once, so that a wrong cluster key can be named on either side, and both
@@ -81,6 +81,17 @@ const struct seal_ticket *seal_stream_ticket(const struct seal_stream *stream)
     return stream->is_ready && stream->is_guest && !stream->is_initiator ? &stream->ticket : NULL;
 }
 
+void seal_stream_set_bulk(struct seal_stream *stream)
+{
+    ensure(stream->is_initiator);
+    stream->is_bulk = true;
+}
+
+bool seal_stream_is_bulk(const struct seal_stream *stream)
+{
+    return stream->is_bulk;
+}
+
 enum status seal_stream_begin(struct seal_stream *stream, struct writer *out)
 {
     struct writer ours = writer_over(stream->ours, sizeof stream->ours);
@@ -90,7 +101,9 @@ enum status seal_stream_begin(struct seal_stream *stream, struct writer *out)
     write_u32(&ours, MAGIC);
     write_u8(&ours, STREAM_VERSION);
     write_u16(&ours, stream->seal->ring.keys[0].id);
-    write_u8(&ours, stream->is_guest);
+    write_u8(&ours, stream->is_guest  ? STREAM_GUEST
+                    : stream->is_bulk ? STREAM_BULK
+                                      : STREAM_MEMBER);
     write_slice(out, writer_done(&ours));
     return out->is_full ? STATUS_FULL : STATUS_OK;
 }
@@ -215,16 +228,17 @@ static enum status preamble_take(struct seal_stream *stream, struct slice theirs
     struct reader in = reader_over(theirs);
     const struct seal_keyring *ring = &stream->seal->ring;
     bool is_ours = read_u32(&in) == MAGIC && read_u8(&in) == STREAM_VERSION;
-    uint8_t guest;
+    uint8_t purpose;
     int key;
 
     if (!is_ours)
         return STATUS_FOREIGN;
     stream->key_id_seen = read_u16(&in);
-    guest = read_u8(&in);
-    if (guest > !stream->is_initiator)
+    purpose = read_u8(&in);
+    if (purpose > (stream->is_initiator ? STREAM_MEMBER : STREAM_BULK))
         return STATUS_FOREIGN;
-    stream->is_guest |= guest == 1;
+    stream->is_guest |= purpose == STREAM_GUEST;
+    stream->is_bulk |= purpose == STREAM_BULK;
     stream->key_id = (uint16_t)(stream->ours[5] << 8 | stream->ours[6]);
     if (stream->is_initiator && seal_keyring_find(ring, stream->key_id_seen) >= 0)
         stream->key_id = stream->key_id_seen;

@@ -14,6 +14,9 @@
 #define STREAM_REKEY_BYTES (UINT64_C(1) << 30)
 #define STREAM_REKEY_MS UINT64_C(3600000)
 
+/* The last byte of the initiator's preamble. The responder always sends STREAM_MEMBER. */
+enum stream_purpose { STREAM_MEMBER, STREAM_GUEST, STREAM_BULK };
+
 /* What we wait for. */
 enum stream_state {
     STREAM_PREAMBLE,
@@ -30,6 +33,7 @@ struct seal_stream {
     struct seal *seal; /* borrowed */
     bool is_initiator, is_ready;
     bool is_guest; /* the initiator shows `ticket` instead of having a cluster key */
+    bool is_bulk;
     struct seal_ticket ticket;
     enum stream_state state;
     uint8_t ours[STREAM_PREAMBLE_SIZE]; /* our preamble */

@@ -170,6 +170,9 @@ bool sync_is_serving(const struct sync *sync, uint64_t peer)
 
 void sync_rate(struct sync *sync, uint64_t rate, uint64_t rest)
 {
+    /* What is still owed at the old rate would delay a higher one by seconds. */
+    if (rate > sync->rate)
+        sync->paid_until = sync->now + 1;
     sync->rate = rate;
     sync->rest = rest;
 }

@@ -150,6 +150,7 @@ struct sim_node {
     instant busy_until;
     instant wiped_at; /* when its disk was last lost; 0: never */
     link_id inbound;
+    uint64_t streamed[2]; /* bytes received over links, from its own zone and from others */
     bool is_removed;
     bool is_stopped;          /* in good order: it is started again */
     struct store_memory *old; /* gc: an earlier state of the disk */
@@ -205,47 +206,49 @@ struct sim_plan {
     bool is_immediate;                       /* stores may take a write within a step */
     uint32_t fault_every_ms;
     uint32_t safety_s;
-    bool has_reader;      /* profile rows: somebody reads all rows */
-    bool has_types;       /* profile types: keys of CRDT types */
-    bool has_mortals;     /* profile ttl: keys whose values expire */
-    bool has_watchers;    /* profile watch: clients that are told of changes */
-    uint32_t mass;        /* profile deletes: clients that add and remove by the batch */
-    uint32_t retriers;    /* clients with idempotency keys */
-    bool has_replicas;    /* profile replicas: namespaces of several classes */
-    bool has_spaces;      /* profile spaces: settings change, listings are walked */
-    uint32_t sessions;    /* clients with a session */
-    uint32_t forget_s;    /* profile `forget`: a peer dead for so long is given up */
-    uint32_t elastic;     /* profile `move`: of four faults so many are a coming or going */
-    uint32_t sides;       /* profile `sides`: the next step of its circle; 0: another profile */
-    uint32_t weighs;      /* same: of eight faults so many are a change of a weight beside it */
-    uint32_t gc_ms;       /* between rounds of collection; 0: none, as in all other profiles */
-    uint32_t deletes;     /* per hundred writes of a register; 0: a fifth */
-    uint32_t late;        /* peers that come after the warm-up */
-    uint32_t hints;       /* kept for one owner */
-    uint32_t stops;       /* profile `stop`: of four faults so many are a stop in good order */
-    bool has_keys;        /* profile keys: the cluster's keys are rotated */
-    uint32_t replay;      /* profile replay: packets to record */
-    bool is_blind;        /* profile `late`: registers are written without a context */
-    uint32_t sloppy;      /* profile `sloppy`: of a hundred writes so many are */
-    uint32_t sick;        /* profile `sick`: so many at a time */
-    bool has_relays;      /* profile `relay`: pairs without a path */
-    bool is_hot;          /* profile `hot`: one key is read by all */
-    bool has_quota;       /* profile `quota`: a namespace is filled */
-    bool is_calm;         /* same: nobody fails; profile `services`: the network does not */
-    bool has_services;    /* profile `services` */
-    bool has_slow;        /* profile `slow`: somebody works in bursts */
-    uint32_t sync_ms;     /* between rounds of anti-entropy; 0: 5 s */
-    uint32_t day_s;       /* profile `day`: how long it lasts */
-    enum profile network; /* mesh.profile */
-    uint32_t zones;       /* hosts lie in so many; 0: one */
-    uint32_t cell_max;    /* profile `cells`: peers from which a cell splits */
-    uint32_t shrinks;     /* same: peers leave when all have come */
-    bool empties;         /* same: all are told to */
-    uint32_t newcomers;   /* profile `scale`: peers that no disk names */
-    uint32_t members;     /* profile `guests`: the tables have room for so many */
-    uint32_t replace;     /* profile `replace`: scenes */
-    bool is_dark;         /* same: several peers are away at once */
-    uint32_t strong;      /* profile `strong`: keys with one order */
+    bool has_reader;        /* profile rows: somebody reads all rows */
+    bool has_types;         /* profile types: keys of CRDT types */
+    bool has_mortals;       /* profile ttl: keys whose values expire */
+    bool has_watchers;      /* profile watch: clients that are told of changes */
+    uint32_t mass;          /* profile deletes: clients that add and remove by the batch */
+    uint32_t retriers;      /* clients with idempotency keys */
+    bool has_replicas;      /* profile replicas: namespaces of several classes */
+    bool has_spaces;        /* profile spaces: settings change, listings are walked */
+    uint32_t sessions;      /* clients with a session */
+    uint32_t forget_s;      /* profile `forget`: a peer dead for so long is given up */
+    uint32_t elastic;       /* profile `move`: of four faults so many are a coming or going */
+    uint32_t sides;         /* profile `sides`: the next step of its circle; 0: another profile */
+    uint32_t weighs;        /* same: of eight faults so many are a change of a weight beside it */
+    uint32_t gc_ms;         /* between rounds of collection; 0: none, as in all other profiles */
+    uint32_t deletes;       /* per hundred writes of a register; 0: a fifth */
+    uint32_t late;          /* peers that come after the warm-up */
+    uint32_t hints;         /* kept for one owner */
+    uint32_t stops;         /* profile `stop`: of four faults so many are a stop in good order */
+    bool has_keys;          /* profile keys: the cluster's keys are rotated */
+    uint32_t replay;        /* profile replay: packets to record */
+    bool is_blind;          /* profile `late`: registers are written without a context */
+    uint32_t sloppy;        /* profile `sloppy`: of a hundred writes so many are */
+    uint32_t sick;          /* profile `sick`: so many at a time */
+    bool has_relays;        /* profile `relay`: pairs without a path */
+    bool is_hot;            /* profile `hot`: one key is read by all */
+    bool has_quota;         /* profile `quota`: a namespace is filled */
+    bool is_calm;           /* same: nobody fails; profile `services`: the network does not */
+    bool has_services;      /* profile `services` */
+    bool has_slow;          /* profile `slow`: somebody works in bursts */
+    uint32_t sync_ms;       /* between rounds of anti-entropy; 0: 5 s */
+    uint32_t day_s;         /* profile `day`: how long it lasts */
+    enum profile network;   /* mesh.profile */
+    uint32_t zones;         /* hosts lie in so many; 0: one */
+    uint32_t zone_delay_us; /* added to the delay between two zones */
+    uint32_t zone_window;   /* bytes that a stream between zones carries per delay; 0: any */
+    uint32_t cell_max;      /* profile `cells`: peers from which a cell splits */
+    uint32_t shrinks;       /* same: peers leave when all have come */
+    bool empties;           /* same: all are told to */
+    uint32_t newcomers;     /* profile `scale`: peers that no disk names */
+    uint32_t members;       /* profile `guests`: the tables have room for so many */
+    uint32_t replace;       /* profile `replace`: scenes */
+    bool is_dark;           /* same: several peers are away at once */
+    uint32_t strong;        /* profile `strong`: keys with one order */
     bool is_strong_late, is_strong_born; /* same: only from a later moment on; most are new */
 };
 
@@ -389,6 +392,9 @@ struct address sim_address(uint32_t node);
 int sim_node_at(const struct sim *sim, const struct address *address);
 __attribute__((format(printf, 2, 3))) void sim_fail(struct sim *sim, const char *format, ...);
 bool sim_is_up(const struct sim_node *peer);
+
+/* --- sim_regions.c */
+extern const struct sim_profile SIM_REGIONS, SIM_BULK;
 
 /* --- sim_net.c */
 void sim_net_datagram(struct sim *sim, struct sim_node *from, const struct effect *effect);

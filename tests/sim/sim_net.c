@@ -1,5 +1,6 @@
 /* sim_net.c: the network between the peers. Datagrams are delayed, lost, doubled, reordered and
- * damaged; streams keep their order but stall while a path is cut, break, and deliver in pieces. */
+ * damaged; streams keep their order but stall while a path is cut, break, and deliver in pieces.
+ * Between zones, each stream has its own limited throughput, like TCP on a long and lossy path. */
 #include <stdlib.h>
 
 #include "sim.h"
@@ -18,6 +19,18 @@ static uint64_t net_delay(struct sim *sim)
     return delay;
 }
 
+static bool net_is_far(const struct sim *sim, uint32_t from, uint32_t to)
+{
+    const struct sim_plan *plan = &sim->plan;
+
+    return plan->zones && from % plan->hosts % plan->zones != to % plan->hosts % plan->zones;
+}
+
+static uint64_t net_path_delay(struct sim *sim, uint32_t from, uint32_t to)
+{
+    return net_delay(sim) + (net_is_far(sim, from, to) ? sim->plan.zone_delay_us : 0);
+}
+
 static bool net_is_cut(const struct sim *sim, uint32_t from, uint32_t to)
 {
     return sim->cut[from][to];
@@ -30,7 +43,8 @@ static bool net_strikes(struct sim *sim, uint32_t per_thousand)
 
 static void net_send(struct sim *sim, struct sim_node *from, uint32_t to, struct slice bytes)
 {
-    struct sim_event *event = sim_after(sim, net_delay(sim), SIM_DATAGRAM, bytes);
+    struct sim_event *event =
+        sim_after(sim, net_path_delay(sim, from->index, to), SIM_DATAGRAM, bytes);
 
     event->node = to;
     event->address = sim_address(from->index);
@@ -159,7 +173,7 @@ void sim_net_connect(struct sim *sim, struct sim_node *from, const struct effect
     }
     conn->boot[1] = sim->nodes[to].boot;
     conn->link[1] = LINK_INBOUND | ++sim->nodes[to].inbound;
-    net_tell(sim, net_delay(sim), SIM_LINK_UP, index, 0);
+    net_tell(sim, net_path_delay(sim, from->index, (uint32_t)to), SIM_LINK_UP, index, 0);
 }
 
 static void net_schedule(struct sim *sim, struct sim_conn *conn, unsigned direction, uint64_t delay)
@@ -180,7 +194,7 @@ void sim_net_stream(struct sim *sim, struct sim_node *from, const struct effect 
     sim->sent += effect->stream.bytes.size;
     if (!buffer_append(&conn->bytes[side], effect->stream.bytes.data, effect->stream.bytes.size))
         ensure_unreachable();
-    net_schedule(sim, conn, side, net_delay(sim));
+    net_schedule(sim, conn, side, net_path_delay(sim, conn->node[0], conn->node[1]));
 }
 
 void sim_net_closed(struct sim *sim, struct sim_node *from, link_id link)
@@ -252,6 +266,7 @@ static void net_stream(struct sim *sim, struct sim_event *event)
     struct sim_node *peer = &sim->nodes[event->node];
     struct event bytes = {.kind = EVENT_STREAM};
     size_t size;
+    bool is_far, is_limited;
     uint8_t *copy;
 
     if (!net_is_current(sim, event))
@@ -278,12 +293,18 @@ static void net_stream(struct sim *sim, struct sim_event *event)
         size = size < 40 ? size : 1 + prng_below(&sim->rng, size);
     else if (size > 1 && sim->is_faulty && prng_chance(&sim->rng, 1, 10))
         size = 1 + prng_below(&sim->rng, size);
+    is_far = net_is_far(sim, conn->node[0], conn->node[1]);
+    is_limited = is_far && sim->plan.zone_window && size > sim->plan.zone_window;
+    if (is_limited)
+        size = sim->plan.zone_window;
+    peer->streamed[is_far] += size;
     copy = malloc(size + 1);
     ensure(copy != NULL);
     memcpy(copy, conn->bytes[direction].data, size);
     buffer_consume(&conn->bytes[direction], size);
     if (conn->bytes[direction].size)
-        net_schedule(sim, conn, direction, 1 + prng_below(&sim->rng, 500));
+        net_schedule(sim, conn, direction,
+                     is_limited ? sim->plan.zone_delay_us : 1 + prng_below(&sim->rng, 500));
     bytes.stream.link = event->link;
     bytes.stream.bytes = slice_of(copy, size);
     sim_step(sim, peer, &bytes);

@@ -14,10 +14,7 @@ extern const struct sim_profile SIM_FRONTEND;
 
 /* The profiles that have hooks. */
 static const struct sim_profile *const plan_hooks[] = {
-    &SIM_FRONTEND,
-    &SIM_UPKEEP,
-    &SIM_FULL,
-    NULL,
+    &SIM_FRONTEND, &SIM_UPKEEP, &SIM_FULL, &SIM_REGIONS, &SIM_BULK, NULL,
 };
 
 /* Half of the seeds have a fault, each with an intensity of its own. */

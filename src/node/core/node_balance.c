@@ -17,6 +17,26 @@ static enum balance_policy balance_policy(const struct node *node, const struct 
     return (enum balance_policy)settings.balance;
 }
 
+bool node_peer_is_remote(const struct node *node, uint64_t id8)
+{
+    const struct swim_view *view = swim_find(node->swim, id8);
+
+    return view && !label_equal(&view->record->zone, &node->config.zone);
+}
+
+/* Returns whether one replica can answer an operation, so that it need not leave this zone. */
+static bool balance_prefers_zone(const struct node *node, const struct op *op)
+{
+    struct space_settings settings;
+
+    if (node_op_is_write(op))
+        return false;
+    if (op->consistency != CONSISTENCY_DEFAULT)
+        return op->consistency == CONSISTENCY_ONE;
+    node_space_settings(node, op->ns, &settings);
+    return settings.consistency == CONSISTENCY_ONE;
+}
+
 void node_balance_rank(struct node *node, const struct node_task *task, const uint64_t *ids,
                        uint8_t count, uint8_t *order)
 {
@@ -27,16 +47,18 @@ void node_balance_rank(struct node *node, const struct node_task *task, const ui
                                     .key = task->hash_prefix,
                                     .client = task->op.client,
                                     .prng = &node->prng};
+    bool prefers_zone = balance_prefers_zone(node, &task->op);
 
     ensure(count <= SET_MAX);
     for (uint8_t i = 0; i < count; i++) {
         const struct place_record *record = place_find(node->place, ids[i]);
 
-        candidates[i] =
-            (struct balance_candidate){.id8 = ids[i],
-                                       .weight = record && record->weight ? record->weight : 1,
-                                       .is_suspect = node_rank(node, ids[i]) == RANK_SUSPECT ||
-                                                     node_peer_is_silent(node, ids[i])};
+        candidates[i] = (struct balance_candidate){
+            .id8 = ids[i],
+            .weight = record && record->weight ? record->weight : 1,
+            .is_remote = prefers_zone && node_peer_is_remote(node, ids[i]),
+            .is_suspect =
+                node_rank(node, ids[i]) == RANK_SUSPECT || node_peer_is_silent(node, ids[i])};
     }
     balance_rank(node->balance, node->now, &choice, order);
     metric_add(&node->metrics, (enum metric)(METRIC_PICKS_RR + choice.policy - BALANCE_RR),

@@ -20,6 +20,8 @@ void node_balance_order(struct node *node, const struct node_task *task,
 /* Writes the order in which to query the peers `ids` for a task. */
 void node_balance_rank(struct node *node, const struct node_task *task, const uint64_t *ids,
                        uint8_t count, uint8_t *order);
+/* Returns whether a member is in another zone than this peer. */
+bool node_peer_is_remote(const struct node *node, uint64_t id8);
 /* Counts a request to an owner. False: the budget for hedges or retries is used up. */
 bool node_may_ask(struct node *node, enum quorum_why why, bool is_read);
 

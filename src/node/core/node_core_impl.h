@@ -8,6 +8,12 @@
 /* node_acks.c */
 void node_acks_send(struct node *node, struct node_link *link);
 
+/* node_bulk_link.c */
+struct node_link *node_bulk_link_for(struct node *node, struct node_link *link,
+                                     const struct message *message);
+bool node_bulk_link_may_open(const struct node *node);
+void node_bulk_link_ended(struct node *node, struct node_link *link, struct node_peer *peer);
+
 /* node_head.c */
 enum status node_head_row(struct node *node, struct node_task *task, struct slice row_key,
                           struct slice *object);
@@ -32,7 +38,7 @@ void node_relay_lost(struct node *node, uint64_t id8);
 /* node_send.c */
 void node_send_bytes(struct node *node, const struct node_link *link, struct slice bytes);
 bool node_send_open(struct node *node, struct node_link *link);
-void node_send_queued(struct node *node, struct node_link *link);
+void node_send_queued(struct node *node, struct node_link *from, struct node_link *link);
 bool node_send_frame(struct node *node, struct node_link *link, struct slice plain);
 
 /* node_large.c */

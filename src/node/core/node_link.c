@@ -52,7 +52,7 @@ struct node_link *node_link_new(struct node *node, link_id id, enum node_link_st
 static void link_free(struct node *node, struct node_link *link, enum status reason)
 {
     uint64_t peer = link->peer;
-    bool is_join = link->is_join, was_ready = link->state == LINK_READY;
+    bool is_bulk = link->is_bulk, is_join = link->is_join, was_ready = link->state == LINK_READY;
     struct node_peer *known = peer ? node_peer(node, peer) : NULL;
 
     ensure(link->state != LINK_FREE);
@@ -63,6 +63,8 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
     heap_remove(&node->timers, &link->timer.in_timers);
     list_remove(&link->in_packed);
     node_relay_ended(node, link);
+    if (known)
+        node_bulk_link_ended(node, link, known);
     seal_stream_delete(link->stream);
     buffer_close(&link->part);
     buffer_close(&link->queue);
@@ -73,7 +75,7 @@ static void link_free(struct node *node, struct node_link *link, enum status rea
     if (is_join)
         node->above->seed_failed(node, reason);
     /* Bytes of a damaged stream may have been answers to what left by the other link. */
-    if (known && (!known->link || reason == STATUS_BAD_SEAL))
+    if (known && !is_bulk && (!known->link || reason == STATUS_BAD_SEAL))
         node_peer_lost(node, peer, was_ready);
 }
 
@@ -119,6 +121,8 @@ void node_link_up(struct node *node, const struct event *event)
         link->address = event->link.address;
     link->state = LINK_SHAKING;
     link->stream = seal_stream_new(node->seal, !is_inbound);
+    if (link->stream && link->is_bulk)
+        seal_stream_set_bulk(link->stream);
     if (!link->stream)
         node_link_close(node, link, STATUS_MEMORY);
     else if (seal_stream_begin(link->stream, &out) != STATUS_OK)
@@ -133,6 +137,10 @@ void node_link_down(struct node *node, const struct event *event)
 
     if (!link)
         return;
+    if (link->is_bulk) { /* the main link shows whether the peer is alive */
+        link_free(node, link, event->link.reason);
+        return;
+    }
     if (link->state == LINK_READY)
         swim_doubt(node->swim, node->now, link->peer);
     else if (link->state == LINK_DIALING && link->peer && event->link.reason != STATUS_OVERLOAD)
@@ -170,10 +178,14 @@ static enum status link_ready(struct node *node, struct node_link *link)
     link->state = LINK_READY;
     if (!link->relay.via)
         peer->cut_at = 0;
-    if (link_is_better(link, peer->link)) {
+    if (link->is_bulk && link->id & LINK_INBOUND)
+        peer->bulk_in = link;
+    if (!link->is_bulk && link_is_better(link, peer->link)) {
         struct node_link *other = peer->link;
 
         peer->link = link;
+        if (other != link && peer->bulk_out && peer->bulk_out->state == LINK_READY)
+            peer->bulk_out = NULL; /* it may lead to a process that is gone; it will end idle */
         if (other && other != link && other->queue.size) {
             /* Both dialled at once: what waited for the other link leaves by this one. */
             if (!buffer_append(&link->queue, other->queue.data, other->queue.size))
@@ -184,7 +196,7 @@ static enum status link_ready(struct node *node, struct node_link *link)
     heap_set(&node->timers, &link->timer.in_timers, node->now + LINK_IDLE_US);
     node_trace(node, TRACE_LINK_OPENED, link->id, id8, 0);
     node->above->linked(node, link); /* ahead of the queued requests */
-    node_send_queued(node, link);
+    node_send_queued(node, link, link);
     (void)node_send_open(node, link); /* at once, for what it tells of our clock */
     node_clock_reached(node);
     if (link->is_join && !node_is_guest(node))
@@ -280,6 +292,13 @@ void node_link_bytes(struct node *node, const struct event *event)
             link_refuse(node, link, status);
             return;
         }
+        if (!link->is_bulk && seal_stream_is_bulk(link->stream)) {
+            link->is_bulk = true;
+            if (!node_bulk_link_may_open(node)) {
+                node_link_close(node, link, STATUS_OVERLOAD);
+                return;
+            }
+        }
         if (step.kind == SEAL_STREAM_MORE)
             return;
         if (step.kind == SEAL_STREAM_RECORD) {
@@ -298,9 +317,12 @@ void node_link_bytes(struct node *node, const struct event *event)
 
 void node_link_expired(struct node *node, struct node_link *link)
 {
+    /* The sender closes an idle bulk link, so that no message is on its way at that moment. */
+    uint64_t idle = link->is_bulk && link->id & LINK_INBOUND ? 2 * LINK_IDLE_US : LINK_IDLE_US;
+
     ensure(link->state != LINK_FREE);
-    if (link->state == LINK_READY && !link->is_retired && link->used + LINK_IDLE_US > node->now)
-        heap_set(&node->timers, &link->timer.in_timers, link->used + LINK_IDLE_US);
+    if (link->state == LINK_READY && !link->is_retired && link->used + idle > node->now)
+        heap_set(&node->timers, &link->timer.in_timers, link->used + idle);
     else
         node_link_close(node, link, STATUS_DEADLINE);
 }

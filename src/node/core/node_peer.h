@@ -50,6 +50,7 @@ struct node_peer {
     uint64_t sum, sum_basis; /* over the rows we share, and what it was made of */
     instant trail_at;        /* rows are to be compared since: node_trail.c; 0: they were */
     uint32_t differed;       /* partitions that differed in it, before they were pulled */
+    uint8_t zone_tries;      /* failed rounds with it that other zones still wait for */
     uint64_t boot_counter;
     uint64_t sequence;         /* the highest commit sequence that it announced (node_sequence.c) */
     uint64_t sequence_seen;    /* ours, as it reported before our store was read */
@@ -58,7 +59,10 @@ struct node_peer {
     uint32_t forget_round[2];              /* the last questions of ours it said yes to */
     uint64_t cache_sent, cache_acked;      /* versions of cache invalidations: node_spent.c */
     instant cache_resend_at;
-    struct node_link *link;      /* the one we send on; READY, or on its way */
+    struct node_link *link; /* the one we send on; READY, or on its way */
+    struct node_link *bulk_out,
+        *bulk_in;                /* for large messages to it and from it: node_bulk_link.c */
+    instant bulk_retry_at;       /* until then large messages use `link`, because a dial failed */
     instant cut_at;              /* when a dial was last met by silence; 0: never */
     instant heard_at, missed_at; /* its last word; the last turn it let pass without any */
     uint64_t relay_key;          /* node_relay.c: the relay that was tried last */

@@ -151,7 +151,7 @@ struct node_link *node_link_for(struct node *node, uint64_t id8)
 
 void node_relay_ended(struct node *node, struct node_link *link)
 {
-    struct node_peer *peer = link->peer ? node_peer(node, link->peer) : NULL;
+    struct node_peer *peer = link->peer && !link->is_bulk ? node_peer(node, link->peer) : NULL;
 
     if (peer && link->state == LINK_DIALING && node->now - link->used >= SILENT_US)
         peer->cut_at = node->now;

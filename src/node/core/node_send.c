@@ -1,6 +1,6 @@
 /* node_send.c: the way out. A message becomes bytes (wire), the bytes are sealed (seal) and leave
  * as effects. Datagrams are filled up with gossip. Stream messages are cut into chunks of a
- * record's size at most, so that a large value never holds a short one up for long; the short ones
+ * record's size at most, and large ones use a link of their own (node_bulk_link.c). The short ones
  * of one turn share a record, because sealing costs by the record more than by the byte. */
 #include "node_core_impl.h"
 
@@ -177,17 +177,18 @@ bool node_send_frame(struct node *node, struct node_link *link, struct slice pla
            buffer_append(&link->queue, plain.data, plain.size);
 }
 
-void node_send_queued(struct node *node, struct node_link *link)
+/* Sends over `link` the frames that waited for the handshake of `from`. */
+void node_send_queued(struct node *node, struct node_link *from, struct node_link *link)
 {
-    struct reader in = reader_over(slice_of(link->queue.data, link->queue.size));
+    struct reader in = reader_over(slice_of(from->queue.data, from->queue.size));
 
     while (reader_left(&in) > 0) {
         uint32_t size = read_u32(&in);
 
         (void)node_send_frame(node, link, read_slice(&in, size));
     }
-    buffer_close(&link->queue);
-    buffer_init(&link->queue, NODE_LINK_QUEUE_MAX);
+    buffer_close(&from->queue);
+    buffer_init(&from->queue, NODE_LINK_QUEUE_MAX);
 }
 
 bool node_send_link(struct node *node, struct node_link *link, const struct frame *head,
@@ -218,7 +219,7 @@ bool node_send(struct node *node, uint64_t to, const struct frame *head,
 {
     struct node_link *link = node_link_for(node, to);
 
-    return link && node_send_link(node, link, head, message);
+    return link && node_send_link(node, node_bulk_link_for(node, link, message), head, message);
 }
 
 bool node_send_plain(struct node *node, uint64_t to, const struct message *message)

@@ -28,11 +28,8 @@ static void move_begin(struct node *node)
     node->is_move_new = false;
     node_gc_anew(node);
     node_new_owner_begin(node);
-    if (!node_move_is_needed(node))
-        return;
-    list_for_each (&node->peer_list, link)
-        list_entry(link, struct node_peer, in_peers)->sync_at = 0;
-    heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
+    if (node_move_is_needed(node) || (place_is_moving(node->place) && node_new_owner_gains(node)))
+        node_rounds_restart(node);
 }
 
 bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state state)

@@ -160,6 +160,8 @@ void node_preview(struct node *node, const struct op *op, struct result *result)
 
 /* Begins rounds of anti-entropy whose time has come. */
 void node_sync_tick(struct node *node);
+/* Makes a round with every peer due, first with those in our zone. */
+void node_rounds_restart(struct node *node);
 /* node_rows_told sums up what we and a peer both hold, for a PING or ACK to it; 0 while that
  * changes. node_rows_heard takes what a peer says: equal sums put off the next round with it. */
 uint64_t node_rows_told(struct node *node, uint64_t peer);

@@ -19,7 +19,8 @@
 #define CLIENTS_SHARE 16
 #define SYNC_AGAIN_US INSTANT_MS(250) /* after a round that failed */
 #define SYNC_MOVING_US INSTANT_S(2)   /* while something is moving */
-#define SYNC_PINGED 20 /* so many peers more, and equal copies rest for another interval */
+#define SYNC_ZONE_TRIES 4 /* rounds in our zone may fail without any row before others are used */
+#define SYNC_PINGED 20    /* so many peers more, and equal copies rest for another interval */
 
 /* How fast rows may be asked for. Clients come first: while there are any, they have this peer and
  * its disk for themselves in between. */
@@ -47,6 +48,15 @@ static bool rounds_owns(const struct node *node, uint64_t id8)
            (record->state != PLACE_JOINING || place_current(node->place) == id8);
 }
 
+/* A joining peer has no acknowledged write that the current replicas lack, and a round with it
+ * would read all that it has not copied yet. */
+static bool rounds_pulls_from(struct node *node, const struct node_peer *peer)
+{
+    return rounds_owns(node, peer->id8) && node_peer_is_reachable(node, peer->id8) &&
+           (place_find(node->place, peer->id8)->state != PLACE_JOINING || node->is_lacking ||
+            peer->trail_at != 0);
+}
+
 /* When to look again: at the next round that is due, within the two bounds above. */
 static instant rounds_next(struct node *node)
 {
@@ -57,8 +67,7 @@ static instant rounds_next(struct node *node)
     list_for_each (&node->peer_list, link) {
         const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
 
-        if (peer->sync_at < next && rounds_owns(node, peer->id8) &&
-            node_peer_is_reachable(node, peer->id8))
+        if (peer->sync_at < next && rounds_pulls_from(node, peer))
             next = peer->sync_at;
     }
     return next > soon ? next : soon;
@@ -71,11 +80,37 @@ static uint64_t rounds_rest(const struct node *node)
            (1 + swim_alive_count(node->swim) / SYNC_PINGED);
 }
 
+void node_rounds_restart(struct node *node)
+{
+    list_for_each (&node->peer_list, link) {
+        struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+
+        peer->sync_at = 0;
+        peer->zone_tries =
+            peer->id8 == node->self || node_peer_is_remote(node, peer->id8) ? 0 : SYNC_ZONE_TRIES;
+    }
+    heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
+}
+
+/* Returns whether rounds with other zones have to wait. A new replica copies from its own zone
+ * first, so that the later rounds with other zones transfer only the differences. */
+static bool rounds_stay_in_zone(struct node *node)
+{
+    list_for_each (&node->peer_list, link) {
+        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+
+        if (peer->zone_tries > 0 && rounds_pulls_from(node, peer))
+            return true;
+    }
+    return node->is_move_new; /* node_rounds_restart may be about to be called */
+}
+
 /* Begins the next round that is due. Others are asked one after the other, so that what the first
  * brings the next finds here, and sums are all that is compared. Who asks us is asked when it is
  * through, for the same reason. */
 static void rounds_begin(struct node *node)
 {
+    bool stays_in_zone = rounds_stay_in_zone(node);
     enum status status;
 
     list_for_each_safe (&node->peer_list, link) {
@@ -83,9 +118,9 @@ static void rounds_begin(struct node *node)
 
         if (sync_is_pulling(node->sync))
             return;
-        if (peer->sync_at > node->now || !rounds_owns(node, peer->id8) ||
-            node_take_runs(node, peer->id8) || !node_peer_is_reachable(node, peer->id8) ||
-            sync_is_serving(node->sync, peer->id8))
+        if (peer->sync_at > node->now || !rounds_pulls_from(node, peer) ||
+            node_take_runs(node, peer->id8) || sync_is_serving(node->sync, peer->id8) ||
+            (stays_in_zone && node_peer_is_remote(node, peer->id8)))
             continue;
         status = sync_pull(node->sync, node->now, peer->id8, place_layout(node->place));
         if (status == STATUS_FULL)
@@ -169,12 +204,15 @@ void node_sync_done(struct node *node, const struct sync_output *done)
     }
     node_trace(node, TRACE_SYNC_ROUND, done->peer, done->compared, done->differed);
     if (peer && done->status == STATUS_OK) {
+        peer->zone_tries = 0;
         peer->synced_at = node->now;
         node_trail_end(node, peer, peer->pulled_at);
         peer->differed = done->differed;
         if (done->differed == 0)
             node_hint_agreed(node, done->peer, peer->pulled_at);
     }
+    if (peer && peer->zone_tries > 0 && done->rows == 0)
+        peer->zone_tries--;
     if (peer && done->status != STATUS_OK)
         peer->sync_at = node->now + prng_jitter(&node->prng, SYNC_AGAIN_US, 25);
     else if (peer && (node_move_is_needed(node) || rounds_is_leaving(node, done->peer)))

@@ -158,6 +158,19 @@ instant node_away_patience(const struct node *node, const struct node_task *task
                        task->away.sent + balance_hedge_after(node->balance, BALANCE_READ));
 }
 
+/* A hedged read goes to another zone only when the first owner has taken longer than a round trip
+ * to that zone. Returns true if the timer was set to that moment. */
+static bool away_hedges_later(struct node *node, struct node_task *task, uint64_t to)
+{
+    const struct swim_view *view = swim_find(node->swim, to);
+
+    if (!node_peer_is_remote(node, to) || node->now >= task->away.sent + view->rtt_us)
+        return false;
+    heap_set(&node->timers, &task->timer.in_timers,
+             instant_min(task->away.turn_end, task->away.sent + view->rtt_us));
+    return true;
+}
+
 bool node_away_hedge(struct node *node, struct node_task *task)
 {
     struct place_owners owners;
@@ -171,7 +184,7 @@ bool node_away_hedge(struct node *node, struct node_task *task)
         return true;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     if (node_forward_owners(node, task, &owners, ids) == 0 ||
-        !node_may_ask(node, QUORUM_HEDGE, true) ||
+        away_hedges_later(node, task, ids[0]) || !node_may_ask(node, QUORUM_HEDGE, true) ||
         !node_away_send(node, task, ids[0], task->deadline))
         return true;
     task->away.too = ids[0];

@@ -152,6 +152,22 @@ TEST(test_rows_are_asked_for_at_a_rate)
     mesh_close(&mesh);
 }
 
+TEST(test_a_higher_rate_applies_at_once)
+{
+    struct mesh mesh;
+
+    mesh_open(&mesh, 1);
+    for (uint32_t i = 0; i < 1000; i++)
+        mesh_put_number(&mesh.peers[1], i % 8, i, 1);
+    sync_rate(mesh.peers[0].sync, 1000, 0);
+    mesh_pull(&mesh, 0, 1);
+    mesh_run(&mesh); /* the first rows take seconds to pay for */
+    sync_rate(mesh.peers[0].sync, UINT64_MAX, 0);
+    assert_in_range(run_paced(&mesh), 0, INSTANT_MS(10));
+    assert_int_equal(mesh.peers[0].store.count, 1000);
+    mesh_close(&mesh);
+}
+
 /* Beside clients all that is ready is asked for together, then they have a rest. */
 TEST(test_a_rest_and_a_pause)
 {

@@ -25,6 +25,20 @@ static bool is_begun(struct net *net, unsigned peer)
     return place_find(node->place, node->self)->is_begun;
 }
 
+/* Gives a peer the placement record of another one, without the network. */
+static void share_record(struct net *net, unsigned from, unsigned to)
+{
+    struct node *author = net->peers[from].node, *node = net->peers[to].node;
+    uint8_t buffer[PLACE_RECORD_SIZE_MAX];
+    struct writer out = writer_over(buffer, sizeof(buffer));
+
+    assert_int_equal(wire_place_encode(place_find(author->place, author->self), &out), STATUS_OK);
+    node->fx = &net->fx;
+    node_place_received(node, writer_done(&out));
+    effects_reset(&net->fx);
+    node->fx = NULL;
+}
+
 /* With two replicas half of the peers would be enough to pull from. */
 TEST(test_D11_neither_half_begins_a_move)
 {
@@ -56,6 +70,8 @@ TEST(test_D11_who_waits_is_asked_too)
     weigh(net, 3);
     weigh(net, 4);
     for (unsigned i = 0; i < 3; i++) {
+        share_record(net, 3, i); /* or the faster one could rightly begin alone */
+        share_record(net, 4, i);
         cut(net, i, 3, false);
         cut(net, i, 4, false);
     }
