@@ -157,6 +157,7 @@ struct catalog_instance {
     struct slice id;     /* unique at its home */
     uint64_t stamp;      /* hybrid clock of its last registration or removal */
     uint64_t marked;     /* same, of when it began or ceased to drain or to be held; 0: never */
+    uint64_t created;    /* catalog_changed when this peer learned of it */
     uint64_t changed;    /* catalog_changed when anybody could last see a difference */
     uint8_t flags;       /* SERVICE_GONE: remembered so that no late copy brings it back */
     uint16_t load;       /* per cent of what it can do, as it says; LOAD_UNKNOWN */

@@ -150,12 +150,17 @@ struct watch_cursor {
 };
 
 /* The tags of a value's metadata, which is a sequence of (tag u8 | length u16 big-endian | bytes)
- * in ascending order of tags. Only META_USER may repeat. The node does not interpret it. */
+ * in ascending order of tags. Only META_USER may repeat. The node interprets only META_CREATED. */
 enum meta_tag {
     META_CONTENT_TYPE = 1,
     META_CONTENT_ENCODING = 2,
     META_CACHE_CONTROL = 3,
     META_USER = 4, /* "name: value" of one Gossamer-Meta-* field, without that prefix */
+    /* When the key was created, for Consul's CreateIndex. A write with this tag starts to track it,
+     * and later writes keep it until the key is deleted or expires. It is a u64: the first revision
+     * or, outside strong namespaces, the milliseconds of the first write followed by the low 16
+     * bits of its entity tag. 0 means that this write created the key. */
+    META_CREATED = 5,
 };
 
 /* --- requests */

@@ -194,6 +194,7 @@ static enum status entry_replace(struct catalog *catalog, struct catalog_entry *
         entry->said_count = known->said_count;
         entry->shown.load = known->shown.load;
         entry->shown.load_until = known->shown.load_until;
+        entry->shown.created = known->shown.flags & SERVICE_GONE ? 0 : known->shown.created;
         known->said_count = 0;
         if (service_name_compare(known->shown.service.name, entry->shown.service.name) != 0)
             catalog->first = ++catalog->changed; /* its old name has lost it */
@@ -204,6 +205,8 @@ static enum status entry_replace(struct catalog *catalog, struct catalog_entry *
         return STATUS_MEMORY;
     }
     catalog_touch(catalog, entry);
+    if (entry->shown.created == 0)
+        entry->shown.created = entry->shown.changed;
     if (is_mark(entry->shown.home, entry->shown.id))
         catalog->forgotten = entry->shown.stamp;
     return STATUS_OK;

@@ -96,6 +96,47 @@ TEST(test_a_new_cluster_keeps_keys_in_a_strong_namespace)
     client_close(&client);
 }
 
+static unsigned long long index_of(const char *path, const char *field)
+{
+    struct client client = client_at(ports[1]);
+    const struct client_request get = {.method = "GET", .path = path};
+    const char *at = strstr(client_ask(&client, &get).body, field);
+    unsigned long long index;
+
+    assert_non_null(at);
+    index = strtoull(at + strlen(field) + 2, NULL, 10);
+    client_close(&client);
+    return index;
+}
+
+TEST(test_a_key_keeps_its_create_index_until_it_is_deleted)
+{
+    static const char TXN[] = "{\"then\":[{\"put\":\"born\",\"data\":\"4\"}]}";
+    const struct client_request others[] = {
+        {.method = "PUT", .path = "/v1/kv/consul-kv/born", .body = "3", .body_size = 1},
+        {.method = "POST", .path = "/v1/txn/consul-kv", .body = TXN, .body_size = sizeof TXN - 1}};
+    const struct client_request gone = {.method = "DELETE", .path = "/v1/kv/consul-kv/born"};
+    struct client client = client_at(cluster.peers[1].http);
+    unsigned long long first, last;
+
+    assert_int_equal(change("/v1/kv/born", "1"), 200);
+    first = last = index_of("/v1/kv/born", "ModifyIndex");
+    assert_int_equal(index_of("/v1/kv/born", "CreateIndex"), first);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_in_range(i % 2 ? client_ask(&client, &others[i / 2]).status
+                              : change("/v1/kv/born", "2"),
+                        200, 204);
+        assert_true(index_of("/v1/kv/born", "ModifyIndex") > last);
+        last = index_of("/v1/kv/born", "ModifyIndex");
+        assert_int_equal(index_of("/v1/kv/born", "CreateIndex"), first);
+        assert_int_equal(index_of("/v1/kv/born?recurse", "CreateIndex"), first);
+    }
+    assert_int_equal(client_ask(&client, &gone).status, 204);
+    assert_int_equal(change("/v1/kv/born", "5"), 200);
+    assert_true(index_of("/v1/kv/born", "CreateIndex") > last);
+    client_close(&client);
+}
+
 TEST(test_a_held_query_hears_of_another_peer)
 {
     unsigned long long index = heard(held(0), "\r\n\r\n[]");

@@ -43,7 +43,7 @@ static json_t *check_json(const struct edge *edge, uint64_t home,
                   instance ? edge_json_tags(instance->service.tags) : json_array());
     edge_json_put(row, "Type", json_string(check->type));
     edge_json_put(row, "Definition", json_object());
-    edge_json_put(row, "CreateIndex", edge_json_number(instance ? instance->changed : 1));
+    edge_json_put(row, "CreateIndex", edge_json_number(instance ? instance->created : 1));
     edge_json_put(row, "ModifyIndex", edge_json_number(instance ? instance->changed : 1));
     return row;
 }

@@ -21,6 +21,9 @@ static const char *const others[] = {"UDP",        "H2PING",       "Args",
                                      "ScriptArgs", "Script",       "DockerContainerID",
                                      "AliasNode",  "AliasService", "OSService"};
 
+/* Options that are refused, because a check without them could pass when it should fail. */
+static const char *const unsupported[] = {"Body", "TLSSkipVerify", "TLSServerName", "TCPUseTLS"};
+
 /* "DeregisterCriticalServiceAfter" and "deregister_critical_service_after" are one name. */
 static bool is_named(const char *key, const char *name)
 {
@@ -117,6 +120,19 @@ static bool definition_row(struct edge_call *call, const json_t *json, const cha
     return false;
 }
 
+/* Consul's default is to warn no earlier than a check becomes critical, which is all that the
+ * catalog can do. */
+static bool definition_warning(struct edge_call *call, const json_t *json, uint8_t fails)
+{
+    json_int_t warns = json_integer_value(consul_field(json, "FailuresBeforeWarning"));
+
+    if (warns <= 0 || warns >= fails)
+        return true;
+    (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                          "FailuresBeforeWarning below FailuresBeforeCritical is not supported");
+    return false;
+}
+
 static bool header_is_good(struct slice name, struct slice value)
 {
     bool is_good = name.size > 0 && field_is_value(value);
@@ -184,11 +200,12 @@ static bool definition_kind(struct edge_call *call, const json_t *json, char url
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "a check needs HTTP, TCP, GRPC or TTL");
         return false;
     }
-    if (is_set(consul_field(json, "Body")) || is_set(consul_field(json, "TLSSkipVerify"))) {
-        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "Body and TLSSkipVerify are not supported in checks");
-        return false;
-    }
+    for (size_t i = 0; i < sizeof unsupported / sizeof unsupported[0]; i++)
+        if (is_set(consul_field(json, unsupported[i]))) {
+            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, unsupported[i],
+                                  " is not supported in checks");
+            return false;
+        }
     if (check->kind == CHECK_TTL)
         return definition_duration(call, json, "TTL", &check->interval_ms);
     if (check->kind == CHECK_GRPC)
@@ -274,7 +291,7 @@ bool consul_definition(struct edge_call *call, const json_t *json, struct consul
         !definition_first(call, json, &check.first) ||
         !definition_row(call, json, "SuccessBeforePassing", &check.passes) ||
         !definition_row(call, json, "FailuresBeforeCritical", &check.fails) ||
-        !definition_headers(call, json, &lines) ||
+        !definition_warning(call, json, check.fails) || !definition_headers(call, json, &lines) ||
         !consul_text(call, json, "CheckID", SERVICE_ID_MAX, &check.id) ||
         !consul_text(call, json, "Name", UINT8_MAX, &check.name) ||
         !consul_text(call, json, "Method", 16, &check.method))

@@ -11,12 +11,34 @@
 #define REVISION_LOW_BITS 16u /* of a revision, below the millisecond of its ballot */
 #define INDEX_MISSING 1u      /* of a key that does not exist */
 
+static uint64_t kv_index_of(uint64_t ms, uint64_t low)
+{
+    return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
+}
+
 uint64_t consul_kv_index(const struct result_value *value)
 {
-    uint64_t low = value->revision ? value->revision : value->etag;
-    uint64_t ms = value->revision ? value->revision >> REVISION_LOW_BITS : value->modified_ms;
+    return value->revision ? kv_index_of(value->revision >> REVISION_LOW_BITS, value->revision)
+                           : kv_index_of(value->modified_ms, value->etag);
+}
 
-    return ms << CONSUL_INDEX_BITS | (low & CONSUL_INDEX_MASK);
+/* Returns the CreateIndex. A restore may give a key a lower ModifyIndex than it first had. */
+static uint64_t kv_create_index(const struct result_value *value)
+{
+    uint64_t index = consul_kv_index(value);
+
+    for (struct reader in = reader_over(value->meta); reader_left(&in) > 0 && !in.is_bad;) {
+        uint8_t tag = read_u8(&in);
+        struct slice field = read_slice(&in, read_u16(&in));
+
+        if (tag == META_CREATED && field.size == sizeof(uint64_t)) {
+            uint64_t first = bytes_load_u64(field.data);
+
+            first = kv_index_of(first >> REVISION_LOW_BITS, first);
+            return first != 0 && first < index ? first : index;
+        }
+    }
+    return index;
 }
 
 /* The value a client is shown; NULL: there is none, or the key holds something else. */
@@ -117,7 +139,7 @@ json_t *consul_kv_row(struct slice key, const struct result_value *value)
                   edge_out_end(&out, 0) && code.size > 0
                       ? edge_json_text(slice_of(code.data, code.size))
                       : json_null());
-    edge_json_put(row, "CreateIndex", edge_json_number(consul_kv_index(value)));
+    edge_json_put(row, "CreateIndex", edge_json_number(kv_create_index(value)));
     edge_json_put(row, "ModifyIndex", edge_json_number(consul_kv_index(value)));
     buffer_close(&code);
     return row;
@@ -194,6 +216,7 @@ static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask
         call->op->condition = CONDITION_ABSENT;
     } else if (ask->has_cas) {
         call->op->kind = OP_GET;
+        call->op->kv.meta = SLICE_NONE;
         call->op->kv.is_fresh = true;
         return edge_call_steps(call, &ask->keys.flow, kv_write_again);
     } else if (call->op->kind == OP_DELETE) {
@@ -204,6 +227,7 @@ static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask
 
 enum edge_verdict consul_kv_put(struct edge_call *call)
 {
+    static const uint8_t created[3 + 8] = {META_CREATED, 0, 8};
     struct consul_ask *ask = kv_begin(call, OP_PUT);
 
     if (!ask)
@@ -211,6 +235,7 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
     if (ask->lock.size > 0 || ask->flags > 0)
         return edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
                                "sessions, locks and key flags are not supported");
+    ask->keys.read.kv.meta = slice_of(created, sizeof created);
     return kv_write(call, ask);
 }
 

@@ -183,11 +183,21 @@ static bool register_checks(struct edge_call *call, const json_t *json,
     return register_keep_checks(call, all);
 }
 
+/* Refuses a Consul namespace or partition other than the only one there is. */
+static bool register_scope(struct edge_call *call, const json_t *json, const char *name)
+{
+    const char *scope = json_string_value(consul_field(json, name));
+
+    return !scope || !scope[0] || strcmp(scope, "default") == 0 ||
+           register_fail(call, name, " must be empty or default");
+}
+
 /* Service, addresses, numbers: everything but the lists. */
 static bool register_service(struct edge_call *call, const json_t *json, struct service *service,
                              struct slice *id)
 {
     const json_t *weights = consul_field(json, "Weights");
+    const json_t *connect = consul_field(json, "Connect");
     struct address address;
     struct slice kind;
 
@@ -195,6 +205,7 @@ static bool register_service(struct edge_call *call, const json_t *json, struct 
         !consul_text(call, json, "ID", SERVICE_ID_MAX, id) ||
         !consul_text(call, json, "Address", UINT8_MAX, &service->address) ||
         !consul_text(call, json, "Kind", UINT8_MAX, &kind) ||
+        !register_scope(call, json, "Namespace") || !register_scope(call, json, "Partition") ||
         !register_number(call, json, "Port", &service->port) ||
         !register_number(call, weights, "Passing", &service->weight))
         return false;
@@ -206,6 +217,8 @@ static bool register_service(struct edge_call *call, const json_t *json, struct 
         return register_fail(call, "Address", " must be the address of a single machine");
     if (kind.size > 0)
         return register_fail(call, "Kind", ": service mesh proxies are not supported");
+    if (consul_field(connect, "SidecarService") || json_is_true(consul_field(connect, "Native")))
+        return register_fail(call, "Connect", ": the service mesh is not supported");
     if (id->size == 0)
         *id = service->name;
     return true;

@@ -95,7 +95,7 @@ static void row_meta(const struct service *service, const char *const names[4], 
 
 static void row_indexes(const struct catalog_instance *instance, json_t *row)
 {
-    edge_json_put(row, "CreateIndex", edge_json_number(instance->changed));
+    edge_json_put(row, "CreateIndex", edge_json_number(instance->created));
     edge_json_put(row, "ModifyIndex", edge_json_number(instance->changed));
 }
 

@@ -110,6 +110,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         value.body = op->kv.body;
         value.body_size = (uint32_t)op->kv.body.size;
         value.expires = task->coord.expires = node_expiry(node, op);
+        if (!task->coord.is_created)
+            node_created_keep(node, &seen->values[at], &value);
     }
     task->coord.dot = node_actor_dot(node, task, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);

@@ -42,6 +42,9 @@ void node_quorum_outcome(struct node *node, const struct quorum_output *done,
  * when it is replaced. False: the row is damaged. */
 bool node_coord_found(struct node *node, struct node_task *task, struct slice row_key,
                       const struct slice *row, struct hash16 *before);
+/* Adds the creation of the key to the metadata of `new`, which replaces the live value `old`, if
+ * either has META_CREATED (node_created.c). */
+void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new);
 /* Puts the task's own write into `object`. OK, or why it is refused. */
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object);
 /* quorum has counted. `done` lives in the arena of this step. */

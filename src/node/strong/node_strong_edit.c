@@ -19,6 +19,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
     struct value_call call =
         node_value_call(node, task->coord.wall_ms ? task->coord.wall_ms : node_wall_ms(node));
     uint64_t revision = crdt_object_stamp_max(object);
+    struct crdt_value old = {.kind = CRDT_TOMBSTONE};
     struct buffer answers;
     enum status status;
 
@@ -28,7 +29,11 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
     call.clock = &node->script_clock;
     call.chunks = node_chunks_store(node, node_strong_round(node, task));
     buffer_init(&answers, ANSWERS_MAX);
+    if (!crdt_object_is_dead(object, call.wall_ms))
+        old = object->values[0];
     status = node->value_type->apply(object, &task->coord.next, &call, &answers);
+    if (status == STATUS_OK)
+        node_created_keep(node, &old, &object->values[0]);
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)
         node_task_answer(task, slice_of(answers.data, answers.size),
                          status == STATUS_OK ? task->coord.next.stamp

@@ -148,3 +148,24 @@ TEST(test_any_order_ends_alike)
         catalog_delete(catalogs[1]);
     }
 }
+
+TEST(test_an_instance_keeps_its_first_index_until_it_is_removed)
+{
+    struct catalog *catalog = catalog_new();
+    struct told told = told_service(1, "a", "web", 10);
+    uint64_t first;
+
+    assert_int_equal(told_to(catalog, &told), STATUS_OK);
+    first = catalog_at(catalog, 0)->changed;
+    told.service.stamp++;
+    assert_int_equal(told_to(catalog, &told), STATUS_OK);
+    assert_int_equal(catalog_at(catalog, 0)->created, first);
+    assert_true(catalog_at(catalog, 0)->changed > first);
+    for (unsigned i = 0; i < 2; i++) {
+        told.service.stamp++;
+        told.service.flags ^= SERVICE_GONE;
+        assert_int_equal(told_to(catalog, &told), STATUS_OK);
+    }
+    assert_int_equal(catalog_at(catalog, 0)->created, catalog_at(catalog, 0)->changed);
+    catalog_delete(catalog);
+}

@@ -165,6 +165,15 @@ TEST(test_what_is_refused)
         {"{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://h\",\"Interval\":\"1s\","
          "\"Header\":{\"A\":[\"b\\r\\nC: d\"]}}}",
          "Header"},
+        {"{\"Name\":\"a\",\"Check\":{\"TCP\":\"h:1\",\"TCPUseTLS\":true}}", "TCPUseTLS"},
+        {"{\"Name\":\"a\",\"Check\":{\"GRPC\":\"h:1\",\"TLSServerName\":\"b\"}}", "TLSServerName"},
+        {"{\"Name\":\"a\",\"Check\":{\"TCP\":\"h:1\",\"Interval\":\"1s\","
+         "\"FailuresBeforeWarning\":1,\"FailuresBeforeCritical\":3}}",
+         "FailuresBeforeWarning"},
+        {"{\"Name\":\"a\",\"Connect\":{\"SidecarService\":{}}}", "service mesh"},
+        {"{\"Name\":\"a\",\"Connect\":{\"Native\":true}}", "service mesh"},
+        {"{\"Name\":\"a\",\"Namespace\":\"b\"}", "Namespace"},
+        {"{\"Name\":\"a\",\"Partition\":\"b\"}", "Partition"},
         {"[1]", "object"},
         {"{", "JSON"},
     };
