@@ -68,7 +68,7 @@ struct lock_entry {
 
 struct lock_queue {
     uint64_t revision; /* of the update; 0: the lock was only read */
-    bool is_applied;   /* the conditions of the update held */
+    bool is_applied;   /* the result is that of an update whose conditions held */
     bool is_listed;    /* false: the update was a duplicate, whose result has no entries */
     uint32_t count, holders;
     struct lock_entry entries[TABLE_ENTRIES_MAX + 1];

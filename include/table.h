@@ -101,6 +101,9 @@ size_t table_data_size(struct slice value);
 /* Returns true if an encoded table is a lock that is being held (docs/internals/tables.md#locks).
  * That is the case if TABLE_SEQUENTIAL generated both the name and the lease of its first entry. */
 bool table_is_lock(struct slice value);
+/* Returns false if a valid request, in either branch, would edit the entries of a lock that is
+ * being held, or would add a lock's entry to a table that has other entries. */
+bool table_admits(struct slice value, struct slice request);
 /* Returns the index of the first entry whose name is not less than `name`, or `entry_count` if
  * there is none. Sets `is_found` to whether that entry has exactly this name. */
 uint32_t table_find(const struct table *table, struct slice name, bool *is_found);

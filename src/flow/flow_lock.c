@@ -30,7 +30,7 @@ static bool lock_decode(struct flow_lock *lock, const struct result *result,
 {
     lock->outcome = LOCK_FAILED;
     lock->status = flow_lock_queue(result, queue);
-    lock->has_written |= queue->revision && queue->is_applied;
+    lock->has_written |= queue->is_applied;
     return lock->status == STATUS_OK;
 }
 
@@ -139,7 +139,6 @@ static bool acquire_step(struct flow *flow, const struct result *result)
     SCRATCH struct lock_queue queue;
     struct flow_lock *lock = (struct flow_lock *)flow;
     enum status status = flow_lock_queue(result, &queue);
-    bool is_applied = queue.revision && queue.is_applied;
 
     lock->entry = status == STATUS_OK && queue.holders ? queue.entries[0] : (struct lock_entry){0};
     if (lock->phase == LOCK_RELEASING) {
@@ -147,10 +146,10 @@ static bool acquire_step(struct flow *flow, const struct result *result)
         return false;
     }
     lock->status = status;
-    lock->has_written |= is_applied;
+    lock->has_written |= queue.is_applied;
     if (lock->phase == LOCK_ENQUEUING)
         lock->token = queue.revision;
-    if (status == STATUS_TYPE && is_applied) /* see flow_queue_add */
+    if (status == STATUS_TYPE && queue.is_applied) /* see flow_queue_add */
         return acquire_abort(lock, LOCK_FAILED);
     if (status != STATUS_OK) /* with `client`, the entry stays for a retry */
         return lock->phase == LOCK_READING && !lock->client && acquire_abort(lock, LOCK_FAILED);

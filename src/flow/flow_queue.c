@@ -86,9 +86,9 @@ static struct slice entry_encode(const struct flow_lock *lock, uint8_t buffer[EN
     return writer_done(&out);
 }
 
-/* A table with a name outside the range of tokens is not a lock, and is left unchanged. Conditions
- * cannot express "empty or a lock" exactly: a table whose names are all in that range, such as
- * "007", does get the entry, which the flow then removes. */
+/* The proposer refuses this request on an ordinary table (table_admits), but an older proposer does
+ * not. There the conditions protect a table with a name outside the range of tokens. One whose
+ * names are all in that range, such as "007", does get the entry, which the flow then removes. */
 void flow_queue_add(struct flow_lock *lock)
 {
     uint8_t buffer[ENTRY_SIZE_MAX];
@@ -215,8 +215,7 @@ static enum status queue_of_reply(struct slice body, struct lock_queue *queue)
     if (reply.outcome == TABLE_FULL)
         return STATUS_TOO_LARGE;
     queue->revision = reply.revision;
-    queue->is_applied =
-        reply.outcome == TABLE_THEN || (reply.outcome == TABLE_REPEATED && reply.is_then);
+    queue->is_applied = reply.is_then && reply.revision != 0;
     queue->is_listed = reply.outcome == TABLE_THEN || reply.outcome == TABLE_ELSE;
     for (unsigned i = 0; i < reply.count; i++) {
         if (!table_reply_result(&reply, &result))
@@ -234,7 +233,8 @@ enum status flow_lock_queue(const struct result *result, struct lock_queue *queu
 
     queue->revision = 0;
     queue->count = queue->holders = 0;
-    queue->is_applied = queue->is_listed = true;
+    queue->is_applied = false;
+    queue->is_listed = true;
     if (result->status == STATUS_MISSING || (value && value->is_tombstone))
         return STATUS_OK;
     if (result->status != STATUS_OK && result->status != STATUS_NOT_MODIFIED)

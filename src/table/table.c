@@ -153,19 +153,49 @@ size_t table_data_size(struct slice value)
     return value.size - reader_left(&in);
 }
 
-bool table_is_lock(struct slice value)
+/* Decodes only the first entry of an encoded table. Returns false if there is none. */
+static bool table_first(struct slice value, struct table_entry *first)
 {
     struct reader in = reader_over(value);
-    uint8_t name[TABLE_SEQUENTIAL_SIZE];
-    struct table_entry first;
 
     (void)read_slice(&in, 1 + sizeof(uint64_t));
     (void)read_slice(&in, (size_t)read_u16(&in) * TABLE_LEASE_SIZE);
     if (read_u16(&in) == 0)
         return false;
-    first = table_entry_read(&in);
-    return !in.is_bad && first.lease == first.created &&
+    *first = table_entry_read(&in);
+    return !in.is_bad;
+}
+
+bool table_is_lock(struct slice value)
+{
+    uint8_t name[TABLE_SEQUENTIAL_SIZE];
+    struct table_entry first;
+
+    return table_first(value, &first) && first.lease == first.created &&
            slice_equal(first.name, table_sequential_name(first.created, name));
+}
+
+/* The requests of locks are recognized by their operations, so that this also works for those of
+ * older peers. A lock adds an entry with a generated name, rewrites one with TABLE_KEEP_LEASE, and
+ * removes one by revoking its lease. The table API can send neither kind of PUT. */
+bool table_admits(struct slice value, struct slice request)
+{
+    struct reader in = reader_over(request);
+    bool is_lock = table_is_lock(value), edits = false, enqueues = false;
+    struct table_entry first;
+
+    for (uint16_t left = read_u16(&in); left > 0; left--)
+        (void)table_condition_read(&in);
+    for (unsigned branch = 0; branch < 2; branch++)
+        for (uint16_t left = read_u16(&in); left > 0; left--) {
+            struct table_op op = table_op_read(&in);
+
+            if (op.kind == TABLE_PUT && op.range.from.size == 0)
+                enqueues = true;
+            else if (op.kind == TABLE_PUT || op.kind == TABLE_DELETE)
+                edits |= !(op.flags & TABLE_KEEP_LEASE);
+        }
+    return is_lock ? !edits : !enqueues || !table_first(value, &first);
 }
 
 /* Forgets the oldest events, so that the others are within the bounds. */

@@ -24,6 +24,8 @@ static enum status apply_write(struct node *node, struct node_task *task,
 {
     if (!node_op_is_edit(&task->op))
         return node_coord_apply(node, task, object);
+    if (task->op.kv.update == UPDATE_TABLE && !node_strong_table_admits(object, task->op.kv.body))
+        return STATUS_TYPE;
     return task->op.kv.update == UPDATE_TABLE ? node_strong_table(node, task, object)
                                               : node_strong_edit(node, task, object);
 }

@@ -63,6 +63,9 @@ enum status node_participant_apply(struct node *node, struct node_task *task,
 struct slice node_strong_short_answers(const struct node_task *task);
 /* Gives a retry the answers of the first attempt. False: they are lost. */
 bool node_strong_edit_replay(struct node_task *task, const struct crdt_once *known);
+/* Returns false if a table request would mix a lock with an ordinary table. A transaction checks
+ * this only when it locks the key, because a committed transaction must be applied. */
+bool node_strong_table_admits(const struct crdt_object *object, struct slice request);
 /* Answers a retried table request whose first reply is lost. */
 void node_strong_table_replay(struct node_task *task, const struct crdt_once *known);
 /* Returns whether a task must wait until the key is unlocked. */

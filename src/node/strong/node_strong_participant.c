@@ -228,6 +228,8 @@ static enum status key_lock(struct node *node, struct node_task *task, struct cr
         key_respond(node, task, TXN_BUSY, SLICE_NONE);
         return STATUS_NOT_MODIFIED;
     }
+    if (message->type == TYPE_TABLE && !node_strong_table_admits(object, message->then))
+        return STATUS_TYPE;
     other = key_dry_run(node, task, object, message, false);
     other_size = other == STATUS_OK ? (uint32_t)key_answer(task).size : 0;
     then = key_dry_run(node, task, object, message, true);

@@ -44,6 +44,12 @@ static enum status table_put(struct node *node, const struct node_task *task,
     return crdt_object_write(object, NULL, dot->actor, dot->stamp, &value);
 }
 
+bool node_strong_table_admits(const struct crdt_object *object, struct slice request)
+{
+    return crdt_object_types(object) != 1u << CRDT_TABLE ||
+           table_admits(object->values[0].body, request);
+}
+
 enum status node_strong_table(struct node *node, struct node_task *task, struct crdt_object *object)
 {
     SCRATCH struct table table;

@@ -174,3 +174,39 @@ TEST(test_a_retry_of_a_refused_request_is_refused)
     assert_int_equal(table_get(net, 0, "a").result.total, 0);
     net_delete(net);
 }
+
+static const struct table_op ENQUEUE[] = {
+    {.kind = TABLE_GRANT, .flags = TABLE_SEQUENTIAL, .ttl_ms = 60000},
+    {.kind = TABLE_PUT, .flags = TABLE_SEQUENTIAL}};
+
+TEST(test_the_entries_of_a_lock_cannot_be_edited)
+{
+    struct net *net = strong_net(3);
+    uint64_t token = table_do_all(net, 0, ENQUEUE, 2, 0).reply.revision;
+    uint8_t name[TABLE_SEQUENTIAL_SIZE];
+    struct table_op op = {.kind = TABLE_PUT, .range.from = table_sequential_name(token, name)};
+
+    assert_int_equal(table_put(net, 1, "a", "x", 0).status, STATUS_TYPE);
+    assert_int_equal(table_do(net, 2, &op, 0).status, STATUS_TYPE);
+    op.kind = TABLE_DELETE;
+    assert_int_equal(table_do(net, 0, &op, 0).status, STATUS_TYPE);
+    op.kind = TABLE_GET;
+    assert_int_equal(table_do(net, 1, &op, 0).entry.changed, token);
+    op.kind = TABLE_PUT;
+    op.flags = TABLE_KEEP_LEASE; /* the holder replaces its note */
+    assert_int_equal(table_do(net, 2, &op, 0).status, STATUS_OK);
+    op = (struct table_op){.kind = TABLE_REVOKE, .lease = token};
+    assert_int_equal(table_do(net, 0, &op, 0).status, STATUS_OK);
+    assert_int_equal(table_put(net, 1, "a", "x", 0).status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_lock_request_leaves_no_trace_in_an_ordinary_table)
+{
+    struct net *net = strong_net(3);
+    uint64_t revision = table_put(net, 0, "007", "x", 0).reply.revision;
+
+    assert_int_equal(table_do_all(net, 1, ENQUEUE, 2, 0).status, STATUS_TYPE);
+    assert_int_equal(table_get(net, 2, "007").reply.revision, revision);
+    net_delete(net);
+}
