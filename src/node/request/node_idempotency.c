@@ -176,19 +176,26 @@ static void idempotency_show(struct node *node, struct node_task *task)
     idempotency_ask(node, task, &op, (struct dot){0}, IDEMPOTENCY_SHOW);
 }
 
-/* Tables and Redis commands report failure inside a reply whose status is OK. Returns the part of
- * such a reply that a retry must receive too, or nothing if the request succeeded. */
-static struct slice idempotency_failure(struct node *node, const struct op *op, struct slice object)
+/* Tables and Redis commands report failure inside a reply whose status is OK. Finds that reply in
+ * the object of an outcome, and returns false for other requests. */
+static bool idempotency_inner_reply(struct node *node, const struct op *op, struct slice object,
+                                    struct slice *reply)
 {
     struct crdt_object *shown = &node->object_b;
-    struct table_reply table;
-    struct slice reply;
-    bool has_failed = false;
 
     if (op->kind != OP_UPDATE || (op->kv.update != UPDATE_TABLE && op->kv.update != UPDATE_EDIT) ||
         crdt_object_decode(object, shown) != STATUS_OK || shown->value_count == 0)
-        return SLICE_NONE;
-    reply = shown->values[0].body;
+        return false;
+    *reply = shown->values[0].body;
+    return true;
+}
+
+/* Returns the part of such a reply that a retry must receive too, or nothing after a success. */
+static struct slice idempotency_failure(const struct op *op, struct slice reply)
+{
+    struct table_reply table;
+    bool has_failed = false;
+
     if (op->kv.update == UPDATE_TABLE)
         has_failed = table_reply_open(reply, &table) &&
                      (table.outcome == TABLE_LEASE_GONE || table.outcome == TABLE_FULL);
@@ -202,6 +209,23 @@ static struct slice idempotency_failure(struct node *node, const struct op *op, 
         has_failed |= answer.kind == ANSWER_TEXT && slice_has_prefix(answer.text, slice_text("-"));
     }
     return has_failed && reply.size <= CONTEXT_SIZE_MAX ? reply : SLICE_NONE;
+}
+
+/* Returns whether an outcome says "repeated" although the first attempt may have failed. Peers of
+ * 27d4c119 record and replay such failures as successes. Their outcomes have a context, which newer
+ * peers leave out. Only "the `then` branch of a table ran" is reliable from any peer. */
+static bool idempotency_is_unverified(struct node *node, const struct op *op,
+                                      const struct node_outcome *outcome)
+{
+    struct table_reply table;
+    struct slice reply;
+
+    if (op->idempotency.size == 0 || outcome->status != STATUS_OK || outcome->context.size == 0 ||
+        !idempotency_inner_reply(node, op, outcome->object, &reply))
+        return false;
+    if (op->kv.update == UPDATE_EDIT)
+        return reply.size == 0;
+    return table_reply_open(reply, &table) && table.outcome == TABLE_REPEATED && !table.is_then;
 }
 
 /* Builds the reply to a retry: the recorded failure, if there is one. Otherwise a table's reply
@@ -324,12 +348,34 @@ bool node_idempotency_holds(struct node *node, struct node_task *task)
     return true;
 }
 
+/* Starts to write the record of a success. Returns false if there is no memory for that. */
+static bool idempotency_record(struct node *node, struct node_task *task,
+                               const struct node_outcome *outcome)
+{
+    struct node_record record = {.is_done = true, .result = *outcome, .dot = task->coord.dot};
+    struct slice reply, failure = SLICE_NONE;
+
+    if (idempotency_inner_reply(node, &task->op, outcome->object, &reply)) {
+        failure = idempotency_failure(&task->op, reply);
+        record.result.context = SLICE_NONE; /* see idempotency_is_unverified */
+    }
+    if (!node_record_keep(task, &record.result))
+        return false;
+    record.body = node_record_body(node, task);
+    record.result.object = failure;
+    idempotency_put(node, task, &record, IDEMPOTENCY_RECORD);
+    return true;
+}
+
 /* A task is about to end: gives what is to be told, or NULL while the record of its success is
  * still to be written. The write is durable by then; if the record fails, a retry that nobody
  * expects might write the same value once more. */
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome)
 {
+    static const struct node_outcome unknown = {
+        .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
+
     if (task->idempotency.phase == IDEMPOTENCY_RECORD ||
         task->idempotency.phase == IDEMPOTENCY_SHOW) {
         struct node_outcome *kept = node_record_kept(node, task);
@@ -340,18 +386,13 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
             kept->object = outcome->object;
         return kept;
     }
+    if (task->idempotency.claim.stamp != 0 && task->idempotency.phase == IDEMPOTENCY_FREE &&
+        outcome->status == STATUS_OK && idempotency_record(node, task, outcome))
+        return NULL;
+    if (idempotency_is_unverified(node, &task->op, outcome))
+        outcome = &unknown;
     if (task->idempotency.claim.stamp == 0)
         return outcome;
-    if (task->idempotency.phase == IDEMPOTENCY_FREE && outcome->status == STATUS_OK &&
-        node_record_keep(task, outcome)) {
-        struct node_record record = {.is_done = true, .result = *outcome};
-
-        record.body = node_record_body(node, task);
-        record.dot = task->coord.dot;
-        record.result.object = idempotency_failure(node, &task->op, outcome->object);
-        idempotency_put(node, task, &record, IDEMPOTENCY_RECORD);
-        return NULL;
-    }
     if (task->op.kv.once.stamp > 0 &&
         node_idempotency_outcome(&task->op, outcome) != OUTCOME_NOT_STORED) {
         struct node_record left = {.body = node_record_body(node, task), .dot = task->op.kv.once};

@@ -2,7 +2,10 @@
  * refused. */
 #include "gc_net.h"
 #include "redis.h"
+#include "core/node_value.h"
+#include "request/node_request.h"
 #include "strong_net.h"
+#include "table.h"
 
 static uint8_t steps[256];
 
@@ -211,6 +214,62 @@ TEST(test_a_retry_of_a_failed_request_fails)
     for (unsigned peer = 0; peer < 3; peer++) {
         assert_int_equal(answer_of(net_do(net, peer, &op)).kind, ANSWER_STOP);
         (void)strong_do(net, 0, OP_PUT, "2");
+    }
+    net_delete(net);
+}
+
+/* Returns the status that a client gets for a replayed outcome with this reply and context. */
+static enum status replayed(struct net *net, enum update_kind update, struct slice reply,
+                            const char *context)
+{
+    struct node_task task = {
+        .op = {.kind = OP_UPDATE, .kv.update = update, .idempotency = slice_text("key")}};
+    struct node_outcome outcome = {.context = slice_text(context)};
+    enum status status;
+
+    node_task_answer(&task, reply, 1);
+    outcome.object = blob_slice(task.object);
+    status = node_idempotency_closes(net->peers[0].node, &task, &outcome)->status;
+    blob_drop(&task.object);
+    return status;
+}
+
+TEST(test_a_success_that_an_older_peer_recorded_is_unknown)
+{
+    struct net *net = strong_net(3);
+    struct op op = edit_op("incr", "");
+
+    assert_int_equal(replayed(net, UPDATE_EDIT, SLICE_NONE, "older"), STATUS_DEADLINE);
+    for (unsigned is_then = 0; is_then < 2; is_then++) {
+        uint8_t buffer[TABLE_REPEATED_SIZE];
+        struct writer out = writer_over(buffer, sizeof(buffer));
+
+        table_reply_repeated(5, is_then, &out);
+        assert_int_equal(replayed(net, UPDATE_TABLE, writer_done(&out), "older"),
+                         is_then ? STATUS_OK : STATUS_DEADLINE);
+    }
+    op.idempotency = slice_text("key");
+    for (unsigned peer = 0; peer < 3; peer++)
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+    assert_string_equal(strong_do(net, 0, OP_GET, NULL)->bodies[0], "1");
+    net_delete(net);
+}
+
+/* The retry reads the counter in an internal task, which has to wait for a Paxos round. */
+TEST(test_a_retried_counter_update_returns_the_value)
+{
+    struct net *net = strong_net(3);
+    struct op op = strong_op(OP_UPDATE, NULL);
+    uint8_t one[8];
+
+    bytes_store_u64(one, 1);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(one, sizeof(one));
+    op.kv.returns_value = true;
+    op.idempotency = slice_text("key");
+    for (unsigned peer = 0; peer < 3; peer++) {
+        assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+        assert_int_equal(net->reply.number, 1);
     }
     net_delete(net);
 }
