@@ -232,7 +232,7 @@ void node_lag_answered(struct node *node, uint64_t request, const struct message
     struct result_owner *rows;
     uint32_t count;
 
-    if (!task || task->op.kind != OP_LOOKUP || task->kind != TASK_CLIENT || !task->object)
+    if (!task || task->op.kind != OP_LOOKUP || task->step != STEP_LIST || !task->object)
         return;
     rows = verify_rows(task, &count);
     while (reader_left(&in) > 0) {

@@ -1,4 +1,5 @@
 /* node_lag_test.c: what is behind can be seen, in whose copy, and for how long. */
+#include "cell_net.h"
 #include "hint_net.h"
 
 TEST(test_the_time_to_the_last_owner_is_counted)
@@ -136,4 +137,29 @@ TEST(test_keys_with_several_values_are_known_everywhere)
     for (unsigned i = 0; i < 5; i++)
         assert_int_equal(net_do(net, i, &op)->split, 0);
     net_delete(net);
+}
+
+/* These cells keep one replica, so no write leaves a hint. The test adds one to the books. */
+TEST(test_a_lookup_in_another_cell_counts_hints)
+{
+    struct net *net = cell_net_parted();
+    struct op op = net_op(OP_LOOKUP, "k00", NULL);
+    uint8_t key[STORE_KEY_SIZE_MAX];
+    struct hint_row row;
+    struct node *node;
+    unsigned owner = 0;
+
+    assert_int_equal(net_do(net, 0, &op)->owners, 1);
+    while (strcmp(net->peers[owner].node->config.name.text, net->reply.owned_by[0].text) != 0)
+        owner++;
+    node = net->peers[owner].node;
+    row = (struct hint_row){.owner = node->self,
+                            .key = node_row_key(node, op.ns, op.key, key),
+                            .partition = net->reply.partition,
+                            .made_ms = node->wall_ms};
+    assert_int_equal(hint_add(node->hints->books, node->now, &row), HINT_NEW);
+    op.kv.is_verify = true;
+    assert_int_equal(net_do(net, cell_other(net, owner), &op)->hints[0], 1);
+    net_delete(net);
+    net_cell_max = 0;
 }
