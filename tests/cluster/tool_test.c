@@ -516,4 +516,19 @@ TEST_WITH(test_convert, find_tool, NULL)
            "weak already has settings and is not strong");
 }
 
+/* This test comes last, because the cluster requires a token afterwards. */
+TEST_WITH(test_redis_copy_stops_if_the_target_needs_a_token, find_servers, NULL)
+{
+    char line[400];
+
+    write_all(old, COMMANDS("SET a 1", "SET b 2"));
+    snprintf(line, sizeof line,
+             "T=$(gossamer --addr %u token add ops admin,read,write | "
+             "grep -om1 'gos_[A-Za-z0-9_-]*') && "
+             "gossamer redis copy redis://:$T@127.0.0.1:%u redis://127.0.0.1:%u",
+             cluster.peers[3].http, copy_ports[0], copy_ports[0]);
+    expect(line, 7, "requires a password");
+    assert_null(strstr(said, "could not be copied"));
+}
+
 TEST_CLUSTER(3, NULL);

@@ -9,6 +9,7 @@
 
 #define KEYS "100" /* that are copied together, more or less */
 #define PORT "6379"
+#define PASSWORD_HINT "to give a password, use redis://:PASSWORD@HOST:PORT"
 
 /* One end of a copy. */
 struct copy_server {
@@ -182,7 +183,8 @@ static void copy_all(struct copy *copy, struct cli_bar *bar, char why[COPY_WHY_S
         freeReplyObject(page);
         bar->total = bar->total < done ? done : bar->total;
         cli_bar_show(bar, done, false);
-    } while (!why[0] && !copy->is_same && !copy->new->error && strcmp(cursor, "0") != 0);
+    } while (!why[0] && !copy->is_same && !copy->needs_password && !copy->new->error &&
+             strcmp(cursor, "0") != 0);
     cli_bar_show(bar, done, true);
 }
 
@@ -224,8 +226,9 @@ static int copy_between(const struct cli *cli, struct copy_server *from, struct 
                         "lost the connection to %s after %lu keys: %s", gone->shown, copy.copied,
                         gone->link.error);
     else if (why[0])
-        code = cli_fail(CLI_REFUSED, "to give a password, use redis://:PASSWORD@HOST:PORT",
-                        "%s: %s", from->shown, why);
+        code = cli_fail(CLI_REFUSED, PASSWORD_HINT, "%s: %s", from->shown, why);
+    else if (copy.needs_password)
+        code = cli_fail(CLI_REFUSED, PASSWORD_HINT, "%s requires a password or token", to->shown);
     else
         code = copy_tell(cli, &copy, from);
     json_decref(copy.left);

@@ -22,6 +22,7 @@ struct copy_link {
 struct copy {
     struct copy_link *old, *new;
     bool is_apart, is_same; /* it has shown that they have other data, or the same */
+    bool needs_password;    /* the new server has replied NOAUTH */
     unsigned long copied;
     json_t *left; /* {"key", "why"} each: what stays behind */
 };

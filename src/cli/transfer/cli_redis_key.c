@@ -94,6 +94,7 @@ static void key_leave(struct copy *copy, struct copy_key *key, const char *why)
     json_t *name = json_stringn((const char *)key->name.data, key->name.size);
     json_t *text = json_string(why);
 
+    copy->needs_password |= strncmp(why, "NOAUTH", 6) == 0;
     if (!name)
         name = json_string("(binary name)");
     if (!text)
