@@ -208,7 +208,7 @@
 /* --- handoff of former owners */
 #define HANDOFF_OFFERS_MAX 128   /* partitions offered at once: 3.3 KB, a second of rounds */
 #define HANDOFF_OFFER_SIZE 26u   /* bytes: partition 2, token 4, count 4, sum 16 */
-#define HANDOFF_PAGE_ROWS 64u    /* rows deleted at once: a commit's worth, beside client work */
+#define HANDOFF_PAGE_ROWS 400u   /* rows deleted at once: a commit's worth, beside client work */
 #define CLUSTER_AWAY_MAX 8       /* dead peers named in the summary of a cluster */
 #define PREVIEW_CHANGES_MAX 64   /* peers whose weight is imagined otherwise at once */
 #define PREVIEW_ADDED_MAX 64u    /* newcomers imagined at once */

@@ -64,6 +64,8 @@ void node_loaded(struct node *node, const struct event *event)
         break;
     case READ_LEAF:
         node_leaf_loaded(node, read, event);
+        node_settle(node); /* while the rows of the event can still be given */
+        node->listed = NULL;
         break;
     case READ_DROP:
         node_drop_loaded(node, read, event);

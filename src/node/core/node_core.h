@@ -108,7 +108,8 @@ const struct crdt_object *node_seen(struct node *node, const struct op *op,
 
 /* --- node_head.c */
 
-/* Remembers what was committed last for a key, empty when it was deleted. */
+/* Remembers what was committed last for a key, empty when it was deleted. NULL only forgets the
+ * previous record. */
 void node_head_stored(struct node *node, struct slice row_key, struct blob *record);
 /* Decodes the row that a task has loaded, which may be only its metadata. */
 enum status node_head_decode(const struct node_task *task, struct slice row,

@@ -29,8 +29,13 @@ static void head_note(struct node *node, struct slice row_key, struct slice byte
 
 void node_head_stored(struct node *node, struct slice row_key, struct blob *record)
 {
-    struct slice bytes = blob_slice(record);
+    struct slice bytes;
 
+    if (!record) {
+        store_recent_drop(node->recent, row_key);
+        return;
+    }
+    bytes = blob_slice(record);
     store_recent_put(node->recent, row_key, record);
     if (bytes.size > STORE_RECORD_HEADER)
         head_note(node, row_key,

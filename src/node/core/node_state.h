@@ -67,6 +67,7 @@ struct node_write {
     uint64_t ticket, task; /* task 0: nobody waits */
     bool is_object;
     bool is_delete; /* of the row and its index row; `record` is empty */
+    bool is_copy;   /* fetched by anti-entropy: no client is about to read it */
     bool is_quiet;  /* of a key with one order: clients see no change */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
     uint32_t gc, partition;                                  /* gc: a round's, 0: none */
@@ -90,6 +91,7 @@ struct node_read {
     struct list tasks;    /* READ_ROW */
     uint64_t peer, request; /* who asked, his request. LEAF: request: sync token; GC: round */
     uint16_t partition;
+    uint32_t gc;                      /* READ_LEAF: the partition's GC epoch when the read began */
     struct buffer rows;               /* READ_LIST: packed so far; */
     uint32_t limit, count;            /* as many as are wanted; are in it */
     uint64_t layout, gone_ms;         /* READ_LIST: of the question */
@@ -231,6 +233,7 @@ struct node {
     struct node_sequence *sequence;
     struct node_take *takes;
     struct node_batch *batches;
+    const struct node_listed *listed; /* NULL: none */
     struct node_forget *forget;
     struct node_keys *key_state;
     struct node_found *found;

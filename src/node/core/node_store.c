@@ -91,6 +91,7 @@ static void write_note(struct node *node, struct node_write *write, const struct
     static const struct hash16 none;
 
     write->is_object = true;
+    write->is_copy = task->kind == TASK_MERGE;
     write->partition = place_partition(node->place, task->hash_prefix);
     write->had_before = memcmp(&write->before, &none, sizeof(none)) != 0;
     write->after = crdt_object_fingerprint(node->founding.hash_seed, row_key, object);

@@ -7,6 +7,14 @@
 
 #define NODE_BATCHES_MAX 288 /* batches of anti-entropy rows: 32 merged, 8 rounds of 32 given */
 
+/* The intact rows that were just read for a comparison, so that they can be given without being
+ * read again. Valid only while their EVENT_LOADED is handled. */
+struct node_listed {
+    const struct store_row *rows;
+    uint32_t count;
+    uint32_t gc; /* the partition's GC epoch when the read began */
+};
+
 /* One AE_ITEMS being merged, or one AE_FETCH being answered (is_give). */
 struct node_batch {
     bool is_active, is_give;

@@ -1,7 +1,7 @@
 /* node_drop.c: rows are deleted that others have, the object row and its index row in one batch.
  * Those of partitions this peer does not own go when all owners hold them (node_handoff.c), a page
- * at a time, and none while clients keep this peer busy; a misplaced row goes by itself
- * (node_misplaced.c).
+ * of several partitions at a time, and none while clients keep this peer busy; a misplaced row goes
+ * by itself (node_misplaced.c).
  *
  * While deletes are on their way to the disk this peer must not become an owner of what they are
  * about: it would count rows, and tell others that it holds them, that are gone a moment later. So
@@ -11,6 +11,7 @@
 #include "gc/node_gc.h"
 
 #define DROP_BYTES_MAX (1u << 20)    /* bytes of rows read for one page */
+#define DROP_READS_MAX 32u           /* pages at once: small partitions share a commit */
 #define DROP_PAUSE_US INSTANT_MS(5)  /* between pages: clients first */
 #define DROP_TICK_US INSTANT_MS(200) /* while clients keep us busy */
 
@@ -83,95 +84,115 @@ static void drop_replay(struct node *node)
 
 /* --- one page */
 
-static void drop_end(struct node *node, struct node_handoff *handoff)
+/* Every delete of a partition's page is committed, or was refused. */
+static void drop_page_done(struct node *node, struct node_handoff *handoff)
 {
-    ensure(node->handoffs->drop == handoff && handoff->count == 0);
+    if (handoff->is_changed) {
+        node_handoff_changed(node, handoff);
+        return;
+    }
+    handoff->drop = DROP_WAITING;
+    handoff->sum = sync_fingerprint(node->sync, handoff->partition, &handoff->count);
+    if (handoff->count > 0)
+        return;
     node_trace(node, TRACE_LEFTOVER_DROPPED, handoff->partition, handoff->dropped, 0);
     handoff->is_active = false;
-    node->handoffs->drop = NULL;
+    handoff->drop = DROP_NONE;
 }
 
-/* Every delete of a page is committed, or was refused. */
-static void drop_page_done(struct node *node)
+static void drop_committed(struct node *node)
 {
     struct node_handoffs *handoffs = node->handoffs;
-    struct node_handoff *handoff = handoffs->drop;
 
     ensure(handoffs->drop_open == 0);
-    if (handoff && handoffs->is_drop_changed) {
-        node_handoff_changed(node, handoff);
-    } else if (handoff) {
-        handoff->sum = sync_fingerprint(node->sync, handoff->partition, &handoff->count);
-        if (handoff->count == 0)
-            drop_end(node, handoff);
-    }
+    for (unsigned i = 0; i < HANDOFF_OFFERS_MAX; i++)
+        if (handoffs->items[i].drop == DROP_DELETING)
+            drop_page_done(node, &handoffs->items[i]);
     drop_replay(node);
     heap_set(&node->timers, &node->handoff_timer.in_timers,
              node->now + (node_place_state(node) == PLACE_OUT ? 0 : DROP_PAUSE_US));
 }
 
-/* Deletes what was read, unless the partition is not what was offered any more. */
-static void drop_rows(struct node *node, struct node_handoff *handoff, const struct event *event)
+/* Deletes what was read, unless the partition is not what was offered any more. Returns the number
+ * of rows. */
+static uint32_t drop_rows(struct node *node, struct node_handoff *handoff,
+                          const struct event *event)
 {
-    struct node_handoffs *handoffs = node->handoffs;
+    uint32_t count = 0;
 
-    for (uint32_t i = 0; i < event->loaded.count; i++) {
-        const struct store_row *row = &event->loaded.rows[i];
+    for (; count < event->loaded.count; count++) {
+        const struct store_row *row = &event->loaded.rows[count];
         struct hash16 fingerprint;
         struct slice body;
 
         if (store_record_open(STORE_OBJ, row->key, row->value, &body) != STATUS_OK ||
             crdt_object_decode(body, &node->object_a) != STATUS_OK) {
             node_handoff_stick(node, handoff);
-            return;
+            break;
         }
         if (store_pending_get(node->pending, row->key)) {
-            handoffs->is_drop_changed = true; /* something newer is on its way */
-            return;
+            handoff->is_changed = true; /* something newer is on its way */
+            break;
         }
         fingerprint = crdt_object_fingerprint(node->founding.hash_seed, row->key, &node->object_a);
         if (drop_row(node, row, &fingerprint) != STATUS_OK)
-            return;
-        handoff->dropped++;
-        handoffs->dropped++;
+            break;
+    }
+    return count;
+}
+
+static void drop_page(struct node *node, struct node_handoff *handoff, const struct event *event)
+{
+    struct node_handoffs *handoffs = node->handoffs;
+    uint32_t count = drop_rows(node, handoff, event);
+
+    handoff->dropped += count;
+    handoffs->dropped += count;
+    if (count > 0 && handoff->is_active)
+        handoff->drop = DROP_DELETING;
+    else if (handoff->is_changed)
+        node_handoff_changed(node, handoff);
+    if (count > 0 && count < handoff->count) {
         blob_drop(&handoffs->drop_after);
-        handoffs->drop_after = blob_keep(row->key);
+        handoffs->drop_after = blob_keep(event->loaded.rows[count - 1].key);
+        handoffs->drop_after_token = handoff->token;
     }
 }
 
 void node_drop_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     struct node_handoffs *handoffs = node->handoffs;
-    struct node_handoff *handoff = handoffs->drop;
+    struct node_handoff *handoff = node_handoff_find(handoffs, read->partition);
     bool is_last = event->loaded.status == STATUS_END;
+    bool is_awaited = handoff && handoff->token == read->request;
 
-    handoffs->is_drop_reading = false;
-    if (handoff && handoff->token == read->request &&
-        handoffs->layout == place_layout(node->place) && node_handoff_is_same(node, handoff)) {
-        if (is_last && event->loaded.count == 0)
-            node_handoff_stick(node, handoff); /* rows are counted that do not read */
-        else if (is_last || event->loaded.status == STATUS_OK)
-            drop_rows(node, handoff, event);
-    }
+    handoffs->drop_reads--;
     node_read_end(node, read);
     heap_set(&node->timers, &node->handoff_timer.in_timers, node->now + DROP_TICK_US);
-    if (handoffs->drop_open == 0 && handoffs->is_drop_changed)
-        drop_page_done(node);
+    if (!is_awaited)
+        return;
+    handoff->drop = DROP_WAITING;
+    if (handoffs->layout != place_layout(node->place) || !node_handoff_is_same(node, handoff))
+        return;
+    if (is_last && event->loaded.count == 0)
+        node_handoff_stick(node, handoff); /* rows are counted that do not read */
+    else if (is_last || event->loaded.status == STATUS_OK)
+        drop_page(node, handoff, event);
 }
 
-static void drop_read(struct node *node, struct node_handoff *handoff)
+static void drop_read(struct node *node, struct node_handoff *handoff, uint32_t rows)
 {
+    struct node_handoffs *handoffs = node->handoffs;
     uint8_t bounds[16], room[STORE_KEY_SIZE_MAX + 1];
     struct writer after = writer_over(room, sizeof(room));
     struct store_range range = node_partition_rows(node, handoff->partition, bounds);
-    uint32_t rows = node->writes.capacity / 4;
     struct node_read *read;
 
-    ensure(node->handoffs->drop == handoff && node->handoffs->drop_open == 0);
-    range.rows_max = rows < HANDOFF_PAGE_ROWS ? rows + 1 : HANDOFF_PAGE_ROWS;
+    range.rows_max = rows;
     range.bytes_max = DROP_BYTES_MAX;
-    if (node->handoffs->drop_after) {
-        write_slice(&after, blob_slice(node->handoffs->drop_after));
+    range.is_passing = true;
+    if (handoffs->drop_after && handoffs->drop_after_token == handoff->token) {
+        write_slice(&after, blob_slice(handoffs->drop_after));
         write_u8(&after, 0);
         range.from = writer_done(&after);
     }
@@ -179,27 +200,35 @@ static void drop_read(struct node *node, struct node_handoff *handoff)
     if (!read)
         return;
     read->request = handoff->token;
-    node->handoffs->is_drop_reading = true;
+    read->partition = handoff->partition;
+    handoff->drop = DROP_READING;
+    handoffs->drop_reads++;
 }
 
-/* Does the next thing there is to delete, if it may be done now. */
+/* Reads the next pages that are to be deleted, if that may be done now. */
 void node_drop_step(struct node *node)
 {
     struct node_handoffs *handoffs = node->handoffs;
+    uint32_t left = node->writes.capacity / 4 + 1;
 
-    if (handoffs->drop_open > 0 || handoffs->is_drop_reading || node->is_read_only ||
+    if (handoffs->drop_open > 0 || handoffs->drop_reads > 0 || node->is_read_only ||
         pool_used(&node->tasks) > node->tasks.capacity / 4)
         return;
-    for (unsigned i = 0; i < HANDOFF_OFFERS_MAX && !handoffs->drop; i++) {
-        if (!node_handoff_is_confirmed(node, &handoffs->items[i]))
-            continue;
-        handoffs->drop = &handoffs->items[i];
-        handoffs->is_drop_changed = false;
-        blob_drop(&handoffs->drop_after);
-        sync_relayout(node->sync, handoffs->layout); /* nobody counts on what goes */
+    left = left < HANDOFF_PAGE_ROWS ? left : HANDOFF_PAGE_ROWS;
+    for (unsigned i = 0;
+         i < HANDOFF_OFFERS_MAX && left > 0 && handoffs->drop_reads < DROP_READS_MAX; i++) {
+        struct node_handoff *handoff = &handoffs->items[i];
+        uint32_t rows = handoff->count < left ? handoff->count : left;
+
+        if (handoff->drop == DROP_NONE) {
+            if (!handoff->is_active || !node_handoff_is_confirmed(node, handoff))
+                continue;
+            handoff->drop = DROP_WAITING;
+            sync_relayout(node->sync, handoffs->layout); /* nobody counts on what goes */
+        }
+        drop_read(node, handoff, rows);
+        left -= rows;
     }
-    if (handoffs->drop)
-        drop_read(node, handoffs->drop);
 }
 
 /* --- what a commit of an object row means */
@@ -207,9 +236,13 @@ void node_drop_step(struct node *node)
 void node_drop_stored(struct node *node, const struct node_write *done)
 {
     struct node_handoffs *handoffs = node->handoffs;
+    struct node_handoff *handoff = done->is_delete || handoffs->drop_open == 0
+                                       ? NULL
+                                       : node_handoff_find(handoffs, done->partition);
 
-    if (!done->is_delete && handoffs->drop && handoffs->drop->partition == done->partition)
-        handoffs->is_drop_changed = true;
+    /* In the other states, the partition's digest shows the change. */
+    if (handoff && handoff->drop == DROP_DELETING)
+        handoff->is_changed = true;
     if (done->is_delete && --handoffs->drop_open == 0)
-        drop_page_done(node);
+        drop_committed(node);
 }

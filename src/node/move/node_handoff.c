@@ -70,8 +70,8 @@ static void handoff_renew(struct node *node, struct node_handoff *handoff)
     if (handoff->count == 0)
         handoff->is_active = false;
     handoffs->is_new = true;
-    if (handoffs->drop == handoff)
-        handoffs->drop = NULL;
+    handoff->drop = DROP_NONE;
+    handoff->is_changed = false;
 }
 
 /* Tells whether the partition still is what was offered. */
@@ -94,7 +94,7 @@ void node_handoff_changed(struct node *node, struct node_handoff *handoff)
 void node_handoff_stick(struct node *node, struct node_handoff *handoff)
 {
     node->handoffs->stuck[handoff->partition / 8] |= (uint8_t)(1u << (handoff->partition % 8));
-    node->handoffs->drop = NULL;
+    handoff->drop = DROP_NONE;
     handoff->is_active = false;
 }
 
@@ -105,7 +105,6 @@ static void handoff_begin(struct node *node)
     uint32_t rest = node->config.handoff_rest_ms;
 
     memset(handoffs->items, 0, sizeof(handoffs->items));
-    handoffs->drop = NULL;
     handoffs->layout = place_layout(node->place);
     handoffs->rest_until = node->now + (rest ? INSTANT_MS(rest) : HANDOFF_REST_US);
     handoffs->next = 0;
@@ -197,7 +196,7 @@ bool node_handoff_offers(void *context, uint64_t peer, uint16_t partition)
     const struct node_handoff *handoff = node_handoff_find(node->handoffs, partition);
     struct place_owners owners;
 
-    if (!handoff || node->handoffs->drop == handoff ||
+    if (!handoff || handoff->drop != DROP_NONE ||
         node->handoffs->layout != place_layout(node->place))
         return false;
     place_owners(node->place, partition, &owners);

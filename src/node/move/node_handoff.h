@@ -8,6 +8,9 @@
 #include "op.h"
 #include "types.h"
 
+/* How far the deletion of a confirmed partition is (node_drop.c). */
+enum node_drop_state { DROP_NONE, DROP_WAITING, DROP_READING, DROP_DELETING };
+
 /* One partition we hold rows of and do not own, offered to its owners. */
 struct node_handoff {
     bool is_active;
@@ -19,6 +22,8 @@ struct node_handoff {
     uint32_t dropped;   /* rows deleted so far */
     uint16_t ahead;     /* bit per owner: it may have dropped some of it (node_left.c) */
     instant ask_at;     /* not before, whether they have */
+    enum node_drop_state drop;
+    bool is_changed; /* DROP_DELETING: something else is written there meanwhile */
 };
 
 struct node_handoffs {
@@ -31,14 +36,13 @@ struct node_handoffs {
     instant rest_until; /* the layout is too young */
     instant offer_at;   /* all that is unconfirmed is offered again */
     bool is_join_due;   /* we are OUT and ask for a share once nothing is left */
-    /* the one being deleted */
-    struct node_handoff *drop; /* NULL: none */
-    struct blob *drop_after;   /* last row key seen to; NULL: from the start */
+    /* those being deleted */
+    struct blob *drop_after;   /* last row key of the latest page that was not the last */
+    uint32_t drop_after_token; /* of that page's partition */
+    uint32_t drop_reads;       /* pages being read */
     uint32_t drop_open;        /* deletes not yet committed */
-    bool is_drop_reading;
-    bool is_drop_changed; /* something else was committed there meanwhile */
-    uint64_t dropped;     /* rows since the start */
-    struct blob *later;   /* placement records that wait for deletes: (u16 size, bytes)... */
+    uint64_t dropped;          /* rows since the start */
+    struct blob *later;        /* placement records that wait for deletes: (u16 size, bytes)... */
     uint8_t
         stuck[(1u << PARTITION_BITS_MAX) / 8]; /* a row does not read: left alone until a start */
 };

@@ -34,12 +34,14 @@ void node_leaf_list(struct node *node, const struct sync_output *ask)
     }
     read->request = ask->token;
     read->partition = ask->partition;
+    read->gc = sync_ballot(node->sync, ask->partition)->number;
 }
 
 void node_leaf_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     enum status status = event->loaded.status;
     struct sync_row *rows = effects_alloc(node->fx, event->loaded.count * sizeof(*rows) + 1);
+    struct node_listed *listed = effects_alloc(node->fx, sizeof(*listed));
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < event->loaded.count; i++) {
@@ -57,6 +59,8 @@ void node_leaf_loaded(struct node *node, struct node_read *read, const struct ev
     }
     if (node_partition_is_quarantined(node, read->partition))
         status = STATUS_CORRUPT; /* what is listed is not all that was acknowledged */
+    *listed = (struct node_listed){.rows = event->loaded.rows, .count = count, .gc = read->gc};
+    node->listed = count == event->loaded.count ? listed : NULL;
 
     struct sync_page page = {.status = status == STATUS_END ? STATUS_OK : status,
                              .rows = rows,
@@ -269,10 +273,33 @@ static uint32_t give_partition(struct node *node, struct slice keys)
     return place_partition(node->place, prefix);
 }
 
+/* Gives a row from the page that was just listed. Keys are asked for in the order of the page;
+ * `at` is where the search continues. Returns false if the row has to be read. */
+static bool give_listed(struct node *node, struct node_batch *batch, struct slice row_key,
+                        uint32_t *at)
+{
+    const struct node_listed *listed = node->listed;
+
+    if (!listed || listed->gc != batch->gc)
+        return false; /* a row that was collected since must not be given under the new epoch */
+    while (*at < listed->count) {
+        const struct store_row *row = &listed->rows[(*at)++];
+
+        if (slice_equal(row->key, row_key)) {
+            batch_give(batch, row_key,
+                       slice_of(row->value.data + STORE_RECORD_HEADER,
+                                row->value.size - STORE_RECORD_HEADER));
+            return true;
+        }
+    }
+    return false;
+}
+
 void node_give_keys(struct node *node, const struct sync_output *asked)
 {
     struct reader in = reader_over(asked->keys);
     struct node_batch *batch = batch_new(node);
+    uint32_t at = 0;
 
     if (!batch)
         return; /* the asker's round times out and comes again */
@@ -285,7 +312,8 @@ void node_give_keys(struct node *node, const struct sync_output *asked)
     while (reader_left(&in) > 0) {
         struct slice row_key = read_slice(&in, read_u16(&in));
 
-        if (!in.is_bad && !batch_start(node, batch, row_key, SLICE_NONE))
+        if (!in.is_bad && !give_listed(node, batch, row_key, &at) &&
+            !batch_start(node, batch, row_key, SLICE_NONE))
             batch_give(batch, row_key, SLICE_NONE);
     }
     batch->is_filled = true;

@@ -72,6 +72,53 @@ TEST(test_who_owns_a_row_no_more_drops_it)
     net_delete(net);
 }
 
+/* Peer 2 sends peer 0 a new key of a partition, with the object of some existing row. */
+static void send_late_row(struct net *net, uint32_t partition, char key[16])
+{
+    struct node *from = net->peers[2].node;
+    struct message put = {.kind = MESSAGE_PUT_OBJ};
+    struct event flush = {.kind = EVENT_TIMER};
+    uint8_t row_key[STORE_KEY_SIZE_MAX];
+    unsigned i = 0;
+
+    from->fx = &net->fx;
+    do
+        (void)snprintf(key, 16, "k%u", i++);
+    while (node_row_get(from, node_row_key(from, slice_text("n"), slice_text(key), row_key), false,
+                        &put.put_obj.object) != STATUS_OK);
+    do
+        (void)snprintf(key, 16, "late%u", i++);
+    while (node_partition_of(from, slice_text("n"), slice_text(key)) != partition);
+    put.put_obj.layout = place_layout(from->place);
+    put.put_obj.ns = slice_text("n");
+    put.put_obj.key = slice_text(key);
+    assert_true(node_send_plain(from, net->peers[0].node->self, &put));
+    from->fx = NULL;
+    net_step(net, &net->peers[2], &flush);
+}
+
+TEST(test_D16_a_row_that_arrives_during_a_drop_is_handed_off_too)
+{
+    struct net *net = two_and_one(1);
+    const struct node_handoff *handoff = net->peers[0].node->handoffs->items;
+    char key[16];
+
+    net_opened(net, 2);
+    for (unsigned ms = 0; ms < NET_FOREVER && !handoff->is_active; ms++)
+        net_run(net, 1);
+    net_run(net, 1000); /* offers begin after 2 s */
+    net->peers[0].is_held = true;
+    send_late_row(net, handoff->partition, key);
+    for (unsigned ms = 0; ms < NET_FOREVER && handoff->drop != DROP_DELETING; ms++)
+        net_run(net, 1);
+    assert_int_equal(handoff->drop, DROP_DELETING);
+    net->peers[0].is_held = false;
+    net_run(net, 5000);
+    assert_true(net->traces[TRACE_LEFTOVER_CHANGED] > 0);
+    assert_string_equal(net_value(net, 2, key)->bodies[0], "v");
+    net_delete(net);
+}
+
 struct emptied {
     struct store_row rows[256];
     uint8_t keys[256][STORE_KEY_SIZE_MAX];
