@@ -34,7 +34,8 @@ bool node_gc_new(struct node *node)
     gc->again = calloc(place_partition_max(node->place), sizeof(*gc->again));
     gc->ended = calloc(place_partition_max(node->place), sizeof(*gc->ended));
     gc->due = calloc(place_partition_max(node->place), sizeof(*gc->due));
-    return gc->again && gc->ended && gc->due;
+    gc->reported = calloc(place_partition_max(node->place), sizeof(*gc->reported));
+    return gc->again && gc->ended && gc->due && gc->reported;
 }
 
 void node_gc_delete(struct node *node)
@@ -48,6 +49,7 @@ void node_gc_delete(struct node *node)
     free(node->gc->again);
     free(node->gc->ended);
     free(node->gc->due);
+    free(node->gc->reported);
     free(node->gc);
     node->gc = NULL;
 }

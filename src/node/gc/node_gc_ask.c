@@ -22,7 +22,7 @@ static void gc_ask(struct node *node, struct gc_round *round, unsigned at)
         write_u64(&out, round->items[i].id);
         write_u64(&out, round->items[i].digest);
     }
-    ours.stamp = round->newest > ours.stamp ? round->newest : ours.stamp;
+    ours.stamp = round->newest;
     sync_ballot_write(&ours, &ballot);
     ask.gc_ask.ballot = writer_done(&ballot);
     ask.gc_ask.from = node_gc_item_key(round, &round->items[0]);
@@ -107,6 +107,9 @@ void node_gc_release(struct node *node, const struct gc_round *round)
 void node_gc_collected(struct node *node, struct gc_round *round)
 {
     ensure(round->peer == node->self && round->item_count > 0);
+    if (round->newest < node->gc->reported[round->partition])
+        round->newest = node->gc->reported[round->partition];
+    round->newest = gc_stamp(node, round);
     memset(round->bits, 0xFF, sizeof(round->bits));
     node_gc_progress(node, round, GC_ASK);
     gc_ask_more(node, round);
@@ -115,6 +118,7 @@ void node_gc_collected(struct node *node, struct gc_round *round)
 void node_gc_answered(struct node *node, uint64_t peer, const struct message_gc_answer *answer)
 {
     struct gc_round *round = node_gc_round_of(node, answer->partition);
+    struct sync_ballot theirs;
     size_t size;
     bool is_any = false;
 
@@ -138,6 +142,10 @@ void node_gc_answered(struct node *node, uint64_t peer, const struct message_gc_
         }
         round->is_answered[i] = true;
         gc_note_shy(node, peer, false);
+        /* The voter has kept its newer rows. The next round proposes a timestamp above them. */
+        if (sync_ballot_read(answer->ballot, &theirs) &&
+            theirs.stamp > node->gc->reported[round->partition])
+            node->gc->reported[round->partition] = theirs.stamp;
         for (size_t k = 0; k < size; k++)
             is_any |= (round->bits[k] &= answer->bits.data[k]) != 0;
         if (is_any)

@@ -293,6 +293,8 @@ static void gc_row_asked(struct node *node, struct gc_round *round, const struct
             item->is_kept = true;
         else if (item->marks > 0)
             node_gc_marks_check(node, round, i);
+        else /* the other replicas will remember only the timestamp that was proposed */
+            item->is_kept |= crdt_order_latest(&node->object_a) > round->ballot.stamp;
         return;
     }
 }

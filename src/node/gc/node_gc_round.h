@@ -101,6 +101,7 @@ struct node_gc {
     instant *again;          /* owned: per partition, no round of ours before */
     uint32_t *ended;         /* owned: per partition, actors ended in this process */
     uint64_t *due;           /* owned: per partition, wall ms at which a row may be over; 0: none */
+    uint64_t *reported;      /* owned: per partition, the newest timestamp in the voters' rows */
     bool is_awaiting;        /* somebody who was forgotten may return */
     uint32_t unseen;         /* owners given up elsewhere, since the last change of the layout */
     bool is_rich;            /* our last round brought much: the next comes sooner */
@@ -113,11 +114,17 @@ static inline size_t gc_bits_size(const struct gc_round *round)
     return (round->item_count + round->mark_count + 7) / 8;
 }
 
-/* Stamp of our vote in a round: no value that it may drop is newer, though clocks may be further
- * apart than they follow each other. */
+/* Returns the partition's timestamp after a round. Nothing that any replica drops is newer. It is
+ * kept as low as possible, because writes and transactions with older ids count as too old. A
+ * replica of an older release also drops rows that are newer than the round's initiator proposed,
+ * and only the clock covers those. */
 static inline uint64_t gc_stamp(const struct node *node, const struct gc_round *round)
 {
-    return round->newest > node->clock.last ? round->newest : node->clock.last;
+    uint64_t stamp = sync_ballot(node->sync, round->partition)->stamp;
+
+    if (!node_all_have(node, FEATURE_GC_STAMP) && stamp < node->clock.last)
+        stamp = node->clock.last;
+    return round->newest > stamp ? round->newest : stamp;
 }
 
 static inline bool gc_bit(const uint8_t *bits, uint32_t at)

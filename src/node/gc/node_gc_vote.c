@@ -12,8 +12,12 @@ static void vote_answer(struct node *node, uint64_t to, const struct message_gc_
     uint8_t room[SYNC_BALLOT_SIZE_MAX];
     struct writer out = writer_over(room, sizeof(room));
 
-    if (answer->status == STATUS_STALE) {
-        sync_ballot_write(sync_ballot(node->sync, answer->partition), &out);
+    if (answer->status == STATUS_STALE || answer->status == STATUS_OK) {
+        struct sync_ballot ours = *sync_ballot(node->sync, answer->partition);
+
+        if (answer->status == STATUS_OK)
+            ours.stamp = node_gc_round_of(node, answer->partition)->newest;
+        sync_ballot_write(&ours, &out);
         message.gc_answer.ballot = writer_done(&out);
     }
     (void)node_send_plain(node, to, &message);

@@ -63,9 +63,13 @@ static void ask_vote(struct net *net, uint32_t number)
     uint8_t room[STORE_KEY_SIZE_MAX], items[24] = {0};
     struct slice row_key = node_row_key(node, slice_text("n"), slice_text("k0"), room);
     struct message ask = {.kind = MESSAGE_GC_ASK};
+    uint8_t bytes[SYNC_BALLOT_SIZE_MAX];
+    struct writer ballot = writer_over(bytes, sizeof(bytes));
 
+    sync_ballot_write(&(struct sync_ballot){.stamp = 1000}, &ballot);
     ask.gc_ask = (struct message_gc_ask){.partition = (uint16_t)gc_partition(net, "k0"),
                                          .number = number,
+                                         .ballot = writer_done(&ballot),
                                          .layout = node_layout(node),
                                          .from = row_key,
                                          .until = row_key,
@@ -84,7 +88,7 @@ TEST(test_D1_a_round_that_failed_leaves_only_its_number)
 
     ask_vote(net, 1);
     assert_int_equal(ballot->confirmed, 1);
-    assert_true(ballot->stamp > 0);
+    assert_int_equal(ballot->stamp, 1000);
     gc_hand(net, 1, 2, &none); /* not of who asked */
     assert_int_equal(ballot->confirmed, 1);
     gc_hand(net, 1, 0, &none);

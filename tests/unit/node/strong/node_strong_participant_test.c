@@ -1,6 +1,7 @@
 /* node_strong_participant_test.c: which requests wait for a locked key, and what happens to its
  * lock. */
 #include "gc_net.h"
+#include "strong/node_strong.h"
 #include "strong_net.h"
 #include "table.h"
 #include "txn.h"
@@ -189,4 +190,58 @@ TEST(test_a_deleted_key_that_a_dead_peer_had_is_collected)
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(gc_left(net, i), 0);
     net_delete(net);
+}
+
+/* Collects all tombstones. */
+static void collect(struct net *net)
+{
+    for (unsigned i = 0; i < net->count; i++)
+        gc_on(net, i);
+    net_run(net, 20000);
+    for (unsigned i = 0; i < net->count; i++)
+        assert_int_equal(gc_left(net, i), 0);
+}
+
+/* The requests get their ids before the GC round, and reach the key after it. */
+TEST(test_garbage_collection_outdates_only_ids_up_to_those_it_drops)
+{
+    struct net *net = strong_net(3);
+    struct dot early = {7, node_stamp(net->peers[0].node)}, late = {7, 0};
+    struct op retry = strong_op(OP_PUT, "new");
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
+    assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+    net_run(net, 1000);
+    late.stamp = node_stamp(net->peers[0].node);
+    collect(net);
+    retry.kv.is_again = true;
+    retry.kv.once = early;
+    assert_int_equal(net_do(net, 0, &retry)->outcome, OUTCOME_UNKNOWN);
+    retry.kv.once = late;
+    assert_int_equal(net_do(net, 0, &retry)->status, STATUS_OK);
+    net_delete(net);
+}
+
+/* Each replica in turn has promised a ballot of which the others know nothing. */
+TEST(test_all_replicas_remember_the_newest_row_that_any_has_dropped)
+{
+    for (unsigned peer = 0; peer < 3; peer++) {
+        struct net *net = strong_net(3);
+        struct node *node = net->peers[peer].node;
+        struct message_prepare prepare = {
+            .layout = node_layout(node), .ns = slice_text(LOCKS), .key = slice_text("k")};
+        uint32_t partition = node_partition_of(node, prepare.ns, prepare.key);
+
+        assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
+        assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+        net_run(net, 100);
+        prepare.ballot = crdt_stamp_of(crdt_stamp_ms(node_stamp(node)) + 50);
+        node->fx = &net->fx;
+        node_strong_prepare(node, gc_id(net, (peer + 1) % 3), &(struct frame){0}, &prepare);
+        gc_flush(net, peer);
+        collect(net);
+        for (unsigned i = 0; i < 3; i++)
+            assert_true(sync_ballot(net->peers[i].node->sync, partition)->stamp >= prepare.ballot);
+        net_delete(net);
+    }
 }
