@@ -290,6 +290,18 @@ static void forward_outcome(struct node *node, const struct message_op_reply *re
     }
 }
 
+/* Returns whether an owner that was given up as too slow reports that it has applied a change of a
+ * strong key. The next owner is often no faster, and it will find the change's name in the row. Any
+ * other late reply is void: the next owner may yet apply a change that the first has refused. */
+static bool forward_is_late_success(const struct node_task *task, uint64_t peer,
+                                    const struct message_op_reply *reply)
+{
+    return reply->applied && task->kind == TASK_CLIENT && task->op.kv.once.stamp != 0 &&
+           task->op.idempotency.size == 0 && task->away.to != peer &&
+           (task->step == STEP_AWAY || task->step == STEP_ROUND) &&
+           node_forward_was_tried(task, peer);
+}
+
 void node_forward_answered(struct node *node, uint64_t peer, const struct frame *frame,
                            const struct message *message)
 {
@@ -297,6 +309,12 @@ void node_forward_answered(struct node *node, uint64_t peer, const struct frame 
     struct node_task *task = node_task_find(node, frame->request);
     struct node_outcome outcome;
 
+    if (task && forward_is_late_success(task, peer, reply)) {
+        forward_outcome(node, reply, &outcome);
+        node_hot_answered(node, task, &outcome);
+        node_finish(node, task, &outcome);
+        return;
+    }
     if (!task || task->step != STEP_AWAY || (task->away.to != peer && task->away.too != peer))
         return; /* an answer that came after we had gone elsewhere */
     if (status_from_wire(reply->status) == STATUS_DEADLINE && node->now < task->deadline &&

@@ -106,6 +106,8 @@ static void reply_edge(struct node *node, const struct node_task *task,
                      .revision = outcome->revision,
                      .given = task->coord.handover,
                      .given_in = task->coord.handover_layout,
+                     .applied = outcome->status == STATUS_OK && task->coord.next.stamp != 0 &&
+                                task->coord.dot.stamp == task->coord.next.stamp,
                      .context = outcome->context,
                      .session = outcome->session,
                      .load = node_load(node),

@@ -632,6 +632,22 @@ static bool net_is_early(const struct net *net, const struct net_item *item)
     return false;
 }
 
+/* Returns whether a commit must wait for the disk. Commits finish in order, as in a real store. */
+static bool net_is_disk_busy(const struct net *net, const struct net_item *item)
+{
+    const struct net_peer *peer = &net->peers[item->peer];
+
+    if (peer->is_held || peer->held_until > net->now)
+        return true;
+    for (uint32_t i = net->first; peer->sync_ms > 0 && i != net->last; i++) {
+        const struct net_item *other = &net->items[i % NET_ITEMS];
+
+        if (other->kind == NET_STORED && other->peer == item->peer && other->number < item->number)
+            return true;
+    }
+    return false;
+}
+
 bool net_turn(struct net *net)
 {
     struct net_item *item = &net->items[net->first % NET_ITEMS];
@@ -646,7 +662,7 @@ bool net_turn(struct net *net)
         net->items[net->last++ % NET_ITEMS] = taken;
         return true;
     }
-    if ((taken.kind == NET_STORED && (peer->is_held || peer->held_until > net->now)) ||
+    if ((taken.kind == NET_STORED && net_is_disk_busy(net, &taken)) ||
         peer->sleeps_until > net->now) {
         taken.due = net->now + INSTANT_MS(1);
         net->items[net->last++ % NET_ITEMS] = taken;

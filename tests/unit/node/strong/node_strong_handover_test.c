@@ -145,3 +145,26 @@ TEST(test_owners_that_outbid_each_other_come_to_an_end)
     assert_in_range(writer_metric(net, METRIC_ROUNDS_REFUSED), 40, 400);
     net_delete(net);
 }
+
+/* Every commit takes longer than the entry peer waits for the first owner. */
+TEST(test_a_slow_owner_s_success_counts_after_failing_over)
+{
+    for (unsigned peer = 0; peer < 5; peer++) {
+        struct net *net = strong_net(5);
+        struct op op = strong_op(OP_PUT, "slow");
+        ticket asked;
+
+        assert_int_equal(writer_put(net, peer)->status, STATUS_OK);
+        for (unsigned i = 0; i < net->count; i++)
+            net->peers[i].is_held = true;
+        asked = net_ask(net, peer, &op);
+        net_run(net, 700);
+        for (unsigned i = 0; i < net->count; i++) {
+            net->peers[i].is_held = false;
+            net->peers[i].sync_ms = 700;
+        }
+        net_run(net, 1000);
+        assert_int_not_equal(net->answered[asked % NET_ANSWERS], 0);
+        net_delete(net);
+    }
+}
