@@ -195,7 +195,10 @@ static struct crdt_value order_show(const struct crdt_value *value, struct crdt_
 {
     struct crdt_value shown = *value;
 
-    *order = (struct crdt_order){.version = value->stamp, .revision = value->stamp};
+    order->version = order->revision = value->stamp; /* the lists are too large to clear */
+    order->count = order->forgot_count = 0;
+    order->forgotten = 0;
+    order->fence = order->lock = (struct dot){0};
     if (shown.meta.size > 0)
         order_read(&shown.meta, order);
     shown.actor = CRDT_SHOWN_ACTOR;

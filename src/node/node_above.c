@@ -11,6 +11,7 @@
 const struct node_above node_above = {.propose = node_strong_propose,
                                       .proposer = node_strong_proposer,
                                       .take_over = node_strong_take_over,
+                                      .prepare_record = node_strong_prepare_record,
                                       .accept = node_strong_loaded,
                                       .chunk_seen = node_orphans_seen,
                                       .chunks_scan = node_orphans_scan,

@@ -102,7 +102,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
                      enum status status)
 {
     node_row_changed(node, row_key);
-    if (!done->is_delete && node_row_is_misplaced(node, row_key))
+    if (done->ticket && !done->is_delete && node_row_is_misplaced(node, row_key))
         node_misplaced_wake(node); /* it was under way when its namespace changed */
     node_gc_touch(node, done->partition, row_key);
     /* A GC round that began meanwhile has cleared the schedule, and has not seen this row. */

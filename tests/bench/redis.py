@@ -10,6 +10,7 @@
 
 Servers run on core 0, the load on core 1. Prints a table: medians of the rounds, and the median of
 the ratio within each round. "per CPU-s" is what a second of the server's processor time does.
+The rows marked "strong" are of a second peer, whose namespace has conflict=strong.
 """
 import json
 import os
@@ -25,19 +26,26 @@ BUILD = sys.argv[1] if len(sys.argv) > 1 else "build"
 ROUNDS, SECONDS = int(os.environ.get("ROUNDS", 3)), os.environ.get("SECONDS", "2")
 DEPTHS = os.environ.get("DEPTHS", "1 16").split()
 NAMES = {"gossamer": "resp", "redis": "redis"}  # of a server, and of its rows
+STRONG = ["--set", "resp.namespace=redis", "--set", "resp.conflict=strong"]
 
 
 def pinned(core, *command):
     return ["taskset", "-c", str(core), *command] if (os.cpu_count() or 1) > 1 else list(command)
 
 
+def peer(data: str, ports: list[str], options: list[str]) -> tuple[str, list[str]]:
+    http, mesh, resp = ports
+    return resp, [f"{BUILD}/gossamerd", "--name", "peer-1", "--data", data, "--store", "memory",
+                  "--http", f"127.0.0.1:{http}", "--mesh", f"127.0.0.1:{mesh}",
+                  "--set", f"resp.listen=127.0.0.1:{resp}", *options]
+
+
 def start(work, ports):
-    """Both servers; {name: (port, process)}."""
-    http, mesh, own, other = ports
+    """All servers; {name: (port, process)}."""
+    other = ports[6]
     commands = {
-        "gossamer": (own, [f"{BUILD}/gossamerd", "--name", "peer-1", "--data", f"{work}/peer",
-                           "--store", "memory", "--http", f"127.0.0.1:{http}",
-                           "--mesh", f"127.0.0.1:{mesh}", "--set", f"resp.listen=127.0.0.1:{own}"]),
+        "gossamer": peer(f"{work}/peer", ports[:3], []),
+        "strong": peer(f"{work}/strong", ports[3:6], STRONG),
         "redis": (other, ["redis-server", "--port", other, "--bind", "127.0.0.1", "--save", "",
                           "--appendonly", "no", "--dir", work]),
     }
@@ -56,10 +64,10 @@ def measure(server, *options):
     return row
 
 
-def compare(servers, verb, depth):
+def compare(servers, verb, depth, prefix):
     rows: dict[str, list[dict[str, Any]]] = {name: [] for name in NAMES}
     ratios = []
-    kind = ("get" if verb == "get" else "set") + ("" if depth == "1" else f"-{depth}")
+    kind = prefix + ("get" if verb == "get" else "set") + ("" if depth == "1" else f"-{depth}")
     for number in range(ROUNDS):
         pair: dict[str, list[dict[str, Any]]] = {name: [] for name in NAMES}
         for name in [*NAMES, *reversed(NAMES)]:
@@ -77,18 +85,21 @@ def compare(servers, verb, depth):
 
 def main():
     work = tempfile.mkdtemp(prefix="gossamer-redis-")
-    ports = subprocess.run([f"{BUILD}/bench/load", "--free-ports", "4"], check=True,
+    ports = subprocess.run([f"{BUILD}/bench/load", "--free-ports", "7"], check=True,
                            capture_output=True, text=True).stdout.split()
     servers = start(work, ports)
     try:
-        time.sleep(1.5)
+        time.sleep(3)
         for server in servers.values():
             measure(server, "--verb", "fill")
         print("| command | in flight | gossamer ops/s | redis ops/s | gossamer per CPU-s |"
               " redis per CPU-s | ratio |\n|---|--:|--:|--:|--:|--:|--:|")
+        strong = servers | {"gossamer": servers["strong"]}
         for depth in DEPTHS:
-            for verb, command in (("get", "GET"), ("put", "SET")):
-                rows, ratio = compare(servers, verb, depth)
+            for command, pair, verb, prefix in (("GET", servers, "get", ""),
+                                                ("SET", servers, "put", ""),
+                                                ("SET, strong", strong, "put", "strong-")):
+                rows, ratio = compare(pair, verb, depth, prefix)
                 cells = [f"{statistics.median(row[field] for row in rows[name]):.0f}"
                          for field in ("ops_s", "ops_per_cpu_s") for name in NAMES]
                 print(f"| {command} | {depth} | {' | '.join(cells)} | {ratio:.2f} |", flush=True)

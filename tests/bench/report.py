@@ -33,6 +33,8 @@ ROWS = [
     ("redis-get-16", "redis-server", None, None),
     ("resp-set-16", "SET, 16 in flight on each connection", "redis-set-16", 0.8),
     ("redis-set-16", "redis-server", None, None),
+    ("resp-strong-set-16", "the same in a strong namespace", "redis-strong-set-16", 0.6),
+    ("redis-strong-set-16", "redis-server", None, None),
     ("proxy", "GET of 100 bytes from a service, through the proxy", "haproxy-proxy", 1.25),
     ("haproxy-proxy", "haproxy before the same instance", None, None),
     ("nginx-proxy", "nginx before the same instance", None, None),

@@ -86,7 +86,7 @@ struct sim_event {
     uint32_t node, boot; /* whom, and in which of its lives */
     uint32_t conn, link; /* streams */
     uint8_t direction;   /* streams: 0 from dialler to listener */
-    uint64_t ticket;     /* STORED, LOADED */
+    uint64_t ticket;     /* STORED, LOADED; STREAM with has_exact_delay: the bytes that arrive */
     enum status status;
     struct address address;
     struct slice bytes; /* owned copy behind the struct */
@@ -203,7 +203,8 @@ struct sim_plan {
     uint32_t crash, pause, cut, skew, churn; /* weights of faults in the plan */
     bool keeps_disks;                        /* a crash never wipes the disk */
     bool has_rot;                            /* sim_rot.c */
-    bool is_immediate;                       /* stores may take a write within a step */
+    bool has_exact_delay; /* no write joins an earlier delivery; only without faults */
+    bool is_immediate;    /* stores may take a write within a step */
     uint32_t fault_every_ms;
     uint32_t safety_s;
     bool has_reader;        /* profile rows: somebody reads all rows */

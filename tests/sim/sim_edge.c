@@ -46,23 +46,13 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
         plan->disk_us /= 5;
     }
     plan->is_calm = prng_chance(&rng, 1, 3);
+    plan->is_immediate = prng_chance(&rng, 1, 2);
     if (plan->is_calm)
         plan->loss = plan->duplicate = plan->corrupt = plan->reset = plan->slow = plan->sync_fail =
             plan->crash = plan->pause = plan->cut = plan->skew = plan->elastic = 0;
 }
 
 /* --- setting up */
-
-static void front_make_strong(struct sim *sim, const char *ns)
-{
-    struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
-
-    event.request.op =
-        (struct op){.kind = OP_SPACE_PUT,
-                    .ns = slice_text(ns),
-                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
-    sim_step(sim, &sim->nodes[0], &event);
-}
 
 static bool front_is_strong(const struct front *front)
 {
@@ -81,6 +71,20 @@ static bool front_wait(struct front *front, bool (*holds)(const struct front *),
     while (!sim->failure[0] && !holds(front) && sim->now < end)
         sim_samples(sim, sim->now + INSTANT_MS(250));
     return holds(front);
+}
+
+void front_make_strong(struct front *front)
+{
+    struct sim *sim = front->sim;
+    struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
+
+    event.request.op =
+        (struct op){.kind = OP_SPACE_PUT,
+                    .ns = slice_text(FRONT_NS),
+                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    sim_step(sim, &sim->nodes[0], &event);
+    if (!front_wait(front, front_is_strong, INSTANT_S(20)))
+        sim_fail(sim, "F9: the namespace does not become strong");
 }
 
 static void front_add_clients(struct front *front, const struct front_workload *workload,
@@ -137,9 +141,7 @@ static void front_start(struct sim *sim)
     }
     if (sim->seed % 8 == 0 && front->client_count + 3 <= FRONT_CLIENTS_MAX)
         front_add_clients(front, &FRONT_DROP, 3);
-    front_make_strong(sim, FRONT_NS);
-    if (!front_wait(front, front_is_strong, INSTANT_S(20)))
-        sim_fail(sim, "F9: the namespace does not become strong");
+    front_make_strong(front);
 }
 
 /* --- phases */
@@ -263,7 +265,7 @@ static void front_run(struct sim *sim)
 
 /* --- hooks */
 
-static void front_act(struct sim *sim, const struct sim_event *event)
+void front_act(struct sim *sim, const struct sim_event *event)
 {
     struct front *front = sim->state;
 
@@ -281,8 +283,8 @@ static void front_act(struct sim *sim, const struct sim_event *event)
     }
 }
 
-static void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
-                        const struct result *result)
+void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
+                 const struct result *result)
 {
     (void)peer;
     if (sim->state)
@@ -295,7 +297,7 @@ static void front_lost(struct sim *sim, const struct sim_node *peer)
         front_net_lost(sim->state, peer);
 }
 
-static void front_close(struct sim *sim)
+void front_close(struct sim *sim)
 {
     struct front *front = sim->state;
 

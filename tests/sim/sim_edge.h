@@ -7,6 +7,7 @@
  *   sim_edge_client   when clients connect, send and hang up
  *   sim_edge_codec    requests and replies in RESP and HTTP
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
+ *   sim_edge_trips    the profile `trips`, which uses the same connections
  *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock   the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
@@ -108,6 +109,15 @@ struct front {
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK;
+
+/* --- sim_edge.c */
+/* Makes FRONT_NS strong, and waits until all peers know it. */
+void front_make_strong(struct front *front);
+/* The hooks of struct sim_profile. */
+void front_act(struct sim *sim, const struct sim_event *event);
+void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
+                 const struct result *result);
+void front_close(struct sim *sim);
 
 /* --- sim_edge_conn.c */
 void front_net_open(struct front *front);

@@ -122,8 +122,8 @@ static struct sim_conn *net_conn_new(struct sim *sim)
     return conn;
 }
 
-static void net_tell(struct sim *sim, uint64_t delay, enum sim_kind kind, uint32_t conn,
-                     unsigned side)
+static struct sim_event *net_tell(struct sim *sim, uint64_t delay, enum sim_kind kind,
+                                  uint32_t conn, unsigned side)
 {
     struct sim_event *event = sim_after(sim, delay, kind, SLICE_NONE);
 
@@ -132,6 +132,7 @@ static void net_tell(struct sim *sim, uint64_t delay, enum sim_kind kind, uint32
     event->node = sim->conns[conn].node[side];
     event->boot = sim->conns[conn].boot[side];
     event->link = sim->conns[conn].link[side];
+    return event;
 }
 
 static void net_free(struct sim_conn *conn)
@@ -194,7 +195,11 @@ void sim_net_stream(struct sim *sim, struct sim_node *from, const struct effect 
     sim->sent += effect->stream.bytes.size;
     if (!buffer_append(&conn->bytes[side], effect->stream.bytes.data, effect->stream.bytes.size))
         ensure_unreachable();
-    net_schedule(sim, conn, side, net_path_delay(sim, conn->node[0], conn->node[1]));
+    if (sim->plan.has_exact_delay)
+        net_tell(sim, net_delay(sim), SIM_STREAM, (uint32_t)(conn - sim->conns), !side)->ticket =
+            effect->stream.bytes.size;
+    else
+        net_schedule(sim, conn, side, net_path_delay(sim, conn->node[0], conn->node[1]));
 }
 
 void sim_net_closed(struct sim *sim, struct sim_node *from, link_id link)
@@ -288,7 +293,7 @@ static void net_stream(struct sim *sim, struct sim_event *event)
         net_break(sim, conn, -1);
         return;
     }
-    size = conn->bytes[direction].size;
+    size = event->ticket ? event->ticket : conn->bytes[direction].size;
     if (conn->is_slow)
         size = size < 40 ? size : 1 + prng_below(&sim->rng, size);
     else if (size > 1 && sim->is_faulty && prng_chance(&sim->rng, 1, 10))
@@ -302,7 +307,7 @@ static void net_stream(struct sim *sim, struct sim_event *event)
     ensure(copy != NULL);
     memcpy(copy, conn->bytes[direction].data, size);
     buffer_consume(&conn->bytes[direction], size);
-    if (conn->bytes[direction].size)
+    if (conn->bytes[direction].size && !event->ticket)
         net_schedule(sim, conn, direction,
                      is_limited ? sim->plan.zone_delay_us : 1 + prng_below(&sim->rng, 500));
     bytes.stream.link = event->link;

@@ -89,6 +89,7 @@ check() {
     ASAN_OPTIONS=$ASAN_OPTIONS:detect_stack_use_after_return=0 halves "$asan" asan "$4"
     echo "sanitizers: seeds $4 in $((SECONDS - seconds)) s"
     seconds=$SECONDS
+    "$release" --reached --profile trips --seeds 1-2 >"$log/release-trips.log" 2>&1
     "$release" --reached --profile deletes --seed 1 >"$log/release-deletes.log" 2>&1 &
     "$release" --reached --profile upkeep --seeds 11-120 >"$log/release-upkeep-more.log" 2>&1 &
     turn
@@ -107,6 +108,7 @@ check() {
     done < <(recorded)
     wait
     echo "profiles $profiles deletes and seeds.txt in $((SECONDS - seconds)) s"
+    count "profile trips" "$log/release-trips.log"
     count "profile upkeep, more seeds" "$log/release-upkeep-more.log"
     count "profile frontend, more seeds" "$log/release-frontend-more.log"
     for profile in $profiles deletes; do

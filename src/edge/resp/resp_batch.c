@@ -13,6 +13,7 @@
 #define BATCH_COMMANDS_MAX 128u
 #define BATCH_SIZE_MOST 65536u /* bytes of input, after which no further command is added */
 #define BATCH_GETS_MIN 4u      /* each key is read twice */
+#define BATCH_KEY_AT_MAX 48u   /* bytes of a command before its first argument */
 
 /* The commands of the op that is in flight. */
 struct resp_batch {
@@ -151,6 +152,15 @@ void resp_batch_close(struct resp *resp)
     resp->batch = NULL;
 }
 
+/* Returns false if the next command cannot be about the same key. Parsing it would cost more. */
+static bool batch_may_repeat(const struct resp_call *first)
+{
+    struct slice next = edge_conn_unread(first->conn), key = first->args[first->count > 1];
+    size_t most = BATCH_KEY_AT_MAX + key.size;
+
+    return memmem(next.data, next.size < most ? next.size : most, key.data, key.size) != NULL;
+}
+
 void resp_batch_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
@@ -160,7 +170,8 @@ void resp_batch_open(struct resp_call *first)
         resp->unbatched--;
         return;
     }
-    if (resp->track || edge_conn_unread(first->conn).size == 0 || !resp_is_ordered(first) ||
+    if (resp->track || edge_conn_unread(first->conn).size == 0 ||
+        (first->slot->resp.is_edit ? !batch_may_repeat(first) : !resp_is_ordered(first)) ||
         first->conn->start - first->slot->resp.at > first->conn->edge->config.value_max ||
         !batch_takes(first, &key))
         return;

@@ -147,6 +147,7 @@ static bool chunk_decode(struct slice bytes, struct slice *body)
 struct chunk_context {
     struct node *node;
     struct node_task *round;
+    struct chunk_store store;
 };
 
 struct blob *node_chunk_get(struct node *node, uint64_t hash_prefix, struct slice ns,
@@ -170,8 +171,12 @@ static bool chunk_read(void *context, const uint8_t name[CHUNK_NAME_SIZE], struc
 {
     const struct chunk_context *reader = context;
     struct node_task *round = reader->round;
-    struct chunk_entry *chunk = chunks_find(round->round.chunks, name);
+    struct chunk_entry *chunk;
 
+    *bytes = SLICE_NONE;
+    if (!round)
+        return false;
+    chunk = chunks_find(round->round.chunks, name);
     if (!chunk) {
         chunk = chunks_add(chunks_of(round), name, CHUNK_MISSING);
         chunk->bytes =
@@ -194,19 +199,26 @@ static void chunk_write(void *context, struct slice bytes, uint8_t name[CHUNK_NA
     cache_put(node, name, chunk);
 }
 
+/* Outside a round no chunk can be stored, so the change fails as if a chunk were missing. */
+static void chunk_refuse(void *context, struct slice bytes, uint8_t name[CHUNK_NAME_SIZE])
+{
+    (void)bytes;
+    memset(name, 0, CHUNK_NAME_SIZE);
+    ((struct chunk_context *)context)->store.is_missing = true;
+}
+
 struct chunk_store *node_chunks_store(struct node *node, struct node_task *round)
 {
-    struct chunk_store *chunks = effects_alloc(node->fx, sizeof *chunks);
-    struct chunk_context *reader = effects_alloc(node->fx, sizeof *reader);
+    struct chunk_context *context = effects_alloc(node->fx, sizeof *context);
+    uint32_t most = node->config.chunks_inline_max;
 
-    *reader = (struct chunk_context){node, round};
-    *chunks = (struct chunk_store){.read = chunk_read,
-                                   .write = chunk_write,
-                                   .context = reader,
-                                   .inline_max = node->config.chunks_inline_max
-                                                     ? node->config.chunks_inline_max
-                                                     : CHUNKS_INLINE_MAX};
-    return chunks;
+    *context = (struct chunk_context){node,
+                                      round,
+                                      {.read = chunk_read,
+                                       .write = round ? chunk_write : chunk_refuse,
+                                       .context = context,
+                                       .inline_max = most ? most : CHUNKS_INLINE_MAX}};
+    return &context->store;
 }
 
 /* --- the chunks that a root lists */

@@ -30,7 +30,8 @@ enum chunks_outcome {
     CHUNKS_UNKNOWN,  /* some acceptors may have it */
 };
 
-/* Returns the store through which the value type reads and creates the round's chunks. */
+/* Returns the store through which the value type reads and creates the round's chunks. With
+ * NULL for `round`, a change that needs or creates a chunk results in COLD. */
 struct chunk_store *node_chunks_store(struct node *node, struct node_task *round);
 /* Reads the chunks that the value type has missed from their owners. */
 enum chunks_progress node_chunks_fetch(struct node *node, struct node_task *round,

@@ -65,7 +65,8 @@ void node_orphans_seen(struct node *node, struct slice row_key, const struct crd
 {
     struct orphan_chunk chunk;
 
-    if (object->value_count > 0 && orphan_split(row_key, &chunk) && !crdt_object_is_dead(object, 0))
+    if (object->value_count > 0 && !crdt_order_is_closed(object) && orphan_split(row_key, &chunk) &&
+        !crdt_object_is_dead(object, 0))
         node_orphans_possible(node, chunk.prefix);
 }
 

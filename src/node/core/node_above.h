@@ -25,6 +25,9 @@ struct node_above {
     void (*take_over)(struct node *node, const struct node_task *task, uint64_t version,
                       uint64_t layout);
 
+    /* A transaction that has just started will write its record through this peer. */
+    void (*prepare_record)(struct node *node, struct slice ns, struct slice key);
+
     /* The search for orphaned chunks of large values: chunk/node_chunk_orphans.c */
     void (*chunk_seen)(struct node *node, struct slice row_key, const struct crdt_object *object);
     void (*chunks_scan)(struct node *node, const struct store_row *rows, uint32_t count,

@@ -20,9 +20,8 @@ bool node_local_is_enough(const struct node *node, const struct op *op)
     return settings.consistency == CONSISTENCY_ONE;
 }
 
-/* Tells the client what came of the short way: nobody but this peer was asked. */
-static void local_answer(struct node *node, const struct op *op, ticket asker,
-                         struct node_outcome *outcome)
+void node_local_answer(struct node *node, const struct op *op, ticket asker,
+                       struct node_outcome *outcome)
 {
     outcome->acks = outcome->required = outcome->route_count = 1;
     outcome->route[0].id8 = node->self;
@@ -67,7 +66,7 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
     if ((status != STATUS_OK && status != STATUS_MISSING) ||
         local_is_locked(node, op, outcome.object))
         return false;
-    local_answer(node, op, asker, &outcome);
+    node_local_answer(node, op, asker, &outcome);
     return true;
 }
 
@@ -77,16 +76,13 @@ bool node_local_get(struct node *node, const struct op *op, ticket asker)
            node_clock_is_known(node) && local_get(node, op, asker);
 }
 
-/* Tells whether a request may be a write that is over at once: one that has to wait for nothing. */
-static bool local_is_immediate(const struct node *node, const struct op *op)
+bool node_local_is_immediate(struct node *node, const struct op *op)
 {
-    return node->ports.store.is_immediate && op->kind == OP_PUT && op->session.size == 0 &&
-           op->idempotency.size == 0 && !node->is_read_only && !node->is_place_due &&
-           !node->quotas && !node_space_is_strong(node, op->ns, op->key);
+    return node->ports.store.is_immediate && op->session.size == 0 && op->idempotency.size == 0 &&
+           !node->is_read_only && !node->is_place_due && !node->quotas && node_clock_is_known(node);
 }
 
-/* Tells whether the row of a task is ours alone and nobody is busy with it. */
-static bool local_is_free(struct node *node, struct node_task *task, struct slice row_key)
+bool node_local_is_free(struct node *node, struct node_task *task, struct slice row_key)
 {
     SCRATCH struct place_owners owners;
 
@@ -113,7 +109,7 @@ static bool local_write(struct node *node, const struct op *op, ticket asker)
 
     node_task_hash(node, &task);
     row_key = store_key_obj(task.hash_prefix, op->ns, op->key, room);
-    if (!local_is_free(node, &task, row_key))
+    if (!node_local_is_free(node, &task, row_key))
         return false;
     status = node_row_get(node, row_key, false, &row);
     task.old.size = (uint32_t)row.size;
@@ -128,14 +124,14 @@ static bool local_write(struct node *node, const struct op *op, ticket asker)
         return false;
     node->asked++;
     node_lag_seen(node, 0);
-    local_answer(node, op, asker, &outcome);
+    node_local_answer(node, op, asker, &outcome);
     return true;
 }
 
 bool node_local_write(struct node *node, const struct op *op, ticket asker)
 {
-    return local_is_immediate(node, op) && node_clock_is_known(node) &&
-           local_write(node, op, asker);
+    return op->kind == OP_PUT && node_local_is_immediate(node, op) &&
+           !node_space_is_strong(node, op->ns, op->key) && local_write(node, op, asker);
 }
 
 /* Notes whether nobody else owns the row of a task. */

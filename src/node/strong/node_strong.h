@@ -24,6 +24,9 @@
 
 /* Queues a read or a change for the next Paxos round on its key. */
 void node_strong_propose(struct node *node, struct node_task *task);
+/* Runs the prepare phase for a new transaction record that this peer will propose, so that the
+ * commit takes a single round trip. If this fails, the commit prepares as usual. */
+void node_strong_prepare_record(struct node *node, struct slice ns, struct slice key);
 /* Continues a round after a pause. */
 void node_strong_resume(struct node *node, struct node_task *round);
 /* These continue a round after its local row has been read, or written. */
@@ -34,6 +37,12 @@ void node_proposer_stored(struct node *node, struct node_task *round, enum statu
 void node_strong_quorum_done(struct node *node, struct node_task *round,
                              const struct quorum_output *done);
 void node_strong_close(struct node *node);
+
+/* --- node_strong_local.c */
+
+/* Runs a Redis command and replies within this step, if this peer is the key's only replica and its
+ * store is in memory. False: nothing has happened, and the request needs a round. */
+bool node_strong_local(struct node *node, const struct op *op, ticket asker);
 
 /* --- node_strong_acceptor.c */
 

@@ -10,7 +10,10 @@
  * Only one peer has the ballot at a time, and E continues from F's chosen version, so no prepare is
  * needed. If the reply is lost or a change still reaches F, then F prepares as usual and keeps the
  * key: a peer that sees a second move forwards all changes to the first owner. This state is only
- * a hint, and may be lost. */
+ * a hint, and may be lost.
+ *
+ * If the first change that F sees locks the key, the second one is certain to come from E. F then
+ * hands over at once, which saves the transaction a round trip. */
 #include "node_strong_impl.h"
 
 #define MOVES_MAX 2u /* one handover, and the final move back */
@@ -71,12 +74,24 @@ static uint64_t handover_entry_peer(const struct node_task *round)
     return entry_peer;
 }
 
+/* Returns whether the batch has locked the key for a transaction of its entry peer. */
+static bool handover_is_locked(const struct node_task *round)
+{
+    const struct node_task *task = list_entry(round->round.batch.next, struct node_task, in_load);
+
+    return round->round.lock_holder.stamp != 0 &&
+           node_txn_is_from(&round->round.lock_holder, task->op.kv.once.actor);
+}
+
 bool node_strong_hand_over(struct node *node, struct node_task *round)
 {
     struct strong_proposer *slot = handover_slot(node, round);
     uint64_t entry_peer = handover_entry_peer(round), before = slot ? slot->entry_peer : 0;
     struct place_owners owners;
 
+    if (slot && !slot->peer && entry_peer && handover_is_locked(round))
+        before = entry_peer;
+    node_strong_note_proposer(node, round, node->self);
     if (slot)
         slot->entry_peer = entry_peer;
     if (!entry_peer || entry_peer != before || slot->moves > 0 ||

@@ -113,14 +113,15 @@ struct strong_proposers {
 void node_strong_note_proposer(struct node *node, const struct node_task *task, uint64_t peer);
 /* Notes that another proposer competes for the key. Returns the time to add to the backoff. */
 uint64_t node_strong_contended(struct node *node, const struct node_task *round);
-/* Decides whether to hand the ballot over to the peer that forwarded all changes of the batch. That
- * peer learns of it from the replies. */
+/* Notes that this peer's version was chosen, and decides whether to hand the ballot over to the
+ * peer that forwarded all changes of the batch. That peer learns of it from the replies. */
 bool node_strong_hand_over(struct node *node, struct node_task *round);
 
 /* --- node_strong_state.c */
 
 #define CHOSEN_SLOTS 65536u /* keys for which this peer can skip the prepare phase */
-/* A version that a quorum accepted from this peer. */
+/* A version that a quorum accepted from this peer. For a transaction record without a version, it
+ * is the ballot that a quorum has promised. */
 struct strong_chosen {
     uint64_t row, version, layout;
 };
@@ -139,6 +140,11 @@ uint64_t node_strong_row_id(const struct node *node, const struct node_task *tas
 /* Notes that `version` is chosen, and that this peer may continue under its ballot. */
 void node_strong_set_chosen(struct node *node, const struct node_task *task, uint64_t version,
                             uint64_t layout);
+/* Returns whether a slot lets this peer continue from `version` of a row, under the same ballot. */
+bool node_strong_is_chosen(const struct node *node, const struct strong_chosen *chosen,
+                           uint64_t row, uint64_t version);
+/* Returns a new ballot above `floor`. */
+uint64_t node_strong_ballot(struct node *node, uint64_t floor);
 /* Returns whether this peer may act as an acceptor of the key: it has lost no promise for it. */
 bool node_strong_may_vote(struct node *node, const struct node_task *task);
 /* Returns the round on a task's key, or NULL. */

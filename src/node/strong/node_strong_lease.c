@@ -136,8 +136,9 @@ static bool lease_is_record(const struct node *node, struct slice row_key)
     struct slice ns, key;
     uint64_t prefix;
 
-    return node->classes != 0 && store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK &&
-           txn_is_record(ns) && key.size == TXN_RECORD_NAME;
+    return node->classes != 0 && row_key.size > TXN_RECORD_NAME &&
+           store_key_split(row_key, &prefix, &ns, &key) == STATUS_OK && txn_is_record(ns) &&
+           key.size == TXN_RECORD_NAME;
 }
 
 void node_leases_seen(struct node *node, struct slice row_key, const struct crdt_object *object)

@@ -18,13 +18,13 @@
 
 #include "node_strong_impl.h"
 
-#define ATTEMPT_US INSTANT_S(2)        /* timeout of one attempt */
-#define PAUSE_MAX 6u                   /* doublings of the backoff */
-#define BLOCKED_US INSTANT_MS(50)      /* how often a locked key is checked */
-#define PARKED_US INSTANT_MS(500)      /* the same if tasks only wait for a change */
-#define BALLOT_LEFT CRDT_ONCE_MAX + 1u /* versions that one batch may use */
+#define ATTEMPT_US INSTANT_S(2)   /* timeout of one attempt */
+#define PAUSE_MAX 6u              /* doublings of the backoff */
+#define BLOCKED_US INSTANT_MS(50) /* how often a locked key is checked */
+#define PARKED_US INSTANT_MS(500) /* the same if tasks only wait for a change */
 
 static void round_start(struct node *node, struct node_task *round);
+static void round_load(struct node *node, struct node_task *round);
 static void round_prepare(struct node *node, struct node_task *round, const struct hash16 *before);
 static void round_query(struct node *node, struct node_task *round, enum round_phase phase);
 static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before);
@@ -37,27 +37,35 @@ static void round_idle(struct node *node, struct node_task *round);
 
 /* --- a request joins a round */
 
+/* Creates the round for a task's key, which has none. NULL: overloaded. */
+static struct node_task *round_new(struct node *node, const struct node_task *task)
+{
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct op op = {
+        .kind = OP_PUT, .consistency = CONSISTENCY_QUORUM, .ns = task->op.ns, .key = task->op.key};
+    struct node_task *round = node_task_for(node, TASK_ROUND, &op);
+
+    if (!round)
+        return NULL;
+    list_init(&round->round.waiting);
+    list_init(&round->round.batch);
+    list_init(&round->round.blocked);
+    list_init(&round->round.parked);
+    round->hash_prefix = task->hash_prefix;
+    if (map_put(&node->strong->rounds, strong_key(task, buffer), round) == STATUS_OK)
+        return round;
+    node_task_end(node, round);
+    return NULL;
+}
+
 void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor)
 {
     struct node_strong *strong = node_strong_state(node);
-    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct slice row_key = strong_key(task, buffer);
-    struct op op = {
-        .kind = OP_PUT, .consistency = CONSISTENCY_QUORUM, .ns = task->op.ns, .key = task->op.key};
-    struct node_task *round = strong ? map_get(&strong->rounds, row_key) : NULL;
+    struct node_task *round = strong ? node_strong_round(node, task) : NULL;
     bool is_new = !round, has_memory = strong && (task->memory || node_task_keep(task, &task->op));
 
-    if (has_memory && is_new && (round = node_task_for(node, TASK_ROUND, &op))) {
-        list_init(&round->round.waiting);
-        list_init(&round->round.batch);
-        list_init(&round->round.blocked);
-        list_init(&round->round.parked);
-        round->hash_prefix = task->hash_prefix;
-        if (map_put(&strong->rounds, row_key, round) != STATUS_OK) {
-            node_task_end(node, round);
-            round = NULL;
-        }
-    }
+    if (has_memory && is_new)
+        round = round_new(node, task);
     if (!has_memory || !round) {
         if (node_task_runs(task))
             node_task_fail(node, task, STATUS_OVERLOAD);
@@ -78,7 +86,17 @@ void node_strong_propose(struct node *node, struct node_task *task)
     node_strong_enqueue(node, task, 0);
 }
 
-/* Starts an attempt by loading the local row, if any task is waiting. */
+void node_strong_prepare_record(struct node *node, struct slice ns, struct slice key)
+{
+    struct node_task record = {.op = {.ns = ns, .key = key}}, *round;
+
+    node_task_hash(node, &record);
+    if (node_strong_state(node) && !node_strong_round(node, &record) &&
+        (round = round_new(node, &record)))
+        round_load(node, round);
+}
+
+/* Starts an attempt if any task is waiting. */
 static void round_start(struct node *node, struct node_task *round)
 {
     struct place_owners owners;
@@ -107,6 +125,12 @@ static void round_start(struct node *node, struct node_task *round)
         }
         return;
     }
+    round_load(node, round);
+}
+
+/* An attempt begins by loading the local row. */
+static void round_load(struct node *node, struct node_task *round)
+{
     heap_remove(&node->timers, &round->timer.in_timers);
     node_task_number(node, round); /* so that late replies to the last attempt are ignored */
     round->started = node->now;
@@ -126,17 +150,14 @@ void node_strong_resume(struct node *node, struct node_task *round)
 
 /* --- the local row decides the next phase */
 
-/* Returns whether this peer proposed the local version, and it was chosen. A peer with an outdated
- * GC epoch cannot skip the promises, because it takes the epoch for its write from them. */
-static bool round_can_skip_prepare(struct node *node, struct node_task *round)
+/* Returns whether this peer may continue from `version` without a prepare phase. A peer with an
+ * outdated GC epoch may not, because it takes the epoch for its write from the promises. */
+static bool round_can_skip_prepare(struct node *node, struct node_task *round, uint64_t version)
 {
-    uint64_t row, version = crdt_order_version(&node->object_a);
+    uint64_t row;
     const struct strong_chosen *chosen = node_strong_chosen(node, round, &row);
 
-    if (version == 0 || chosen->row != row || chosen->version != version ||
-        !node_strong_may_vote(node, round) || chosen->layout != place_layout(node->place) ||
-        crdt_order_promised(&node->object_a) != crdt_order_ballot(version) ||
-        crdt_order_ballot(version + BALLOT_LEFT) != crdt_order_ballot(version))
+    if (!node_strong_is_chosen(node, chosen, row, version) || !node_strong_may_vote(node, round))
         return false;
     if (sync_is_outdated(node->sync, place_partition(node->place, round->hash_prefix)))
         return false;
@@ -144,6 +165,26 @@ static bool round_can_skip_prepare(struct node *node, struct node_task *round)
     round->round.ballot = crdt_order_ballot(version);
     round->round.layout = chosen->layout;
     round->gc = node_gc_number(node, round->hash_prefix);
+    return true;
+}
+
+/* Resumes the round that node_strong_prepare_record has begun. False: its promises are void. */
+static bool round_take_promises(struct node *node, struct node_task *round)
+{
+    struct crdt_object *blank = &node->object_b;
+    uint64_t row, ballot = node_strong_promised(node, round);
+
+    /* What a collected row leaves behind may equal a chosen version, but that is not a ballot. */
+    if (!txn_is_record(round->op.ns) || ballot != crdt_order_ballot(ballot) ||
+        !round_can_skip_prepare(node, round, ballot))
+        return false;
+    node_strong_chosen(node, round, &row)->row = 0; /* only one first version may use the ballot */
+    crdt_object_clear(blank);
+    crdt_order_promise(blank, round->round.ballot);
+    blob_drop(&round->object);
+    round->object = node_object_blob(blank);
+    round->round.ballot_floor = round->round.ballot;
+    round->round.phase = ROUND_PREPARED;
     return true;
 }
 
@@ -195,9 +236,14 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
         node_gc_is_purging(node, round->hash_prefix)) {
         round_retry(node, round, STATUS_LAYOUT);
     } else if (round->round.phase == ROUND_LOAD && is_found &&
-               round_can_skip_prepare(node, round)) {
+               crdt_order_promised(&node->object_a) ==
+                   crdt_order_ballot(crdt_order_version(&node->object_a)) &&
+               round_can_skip_prepare(node, round, crdt_order_version(&node->object_a))) {
         blob_drop(&round->object);
         round->object = blob_keep(row);
+        round_apply(node, round, &before);
+    } else if (round->round.phase == ROUND_LOAD && status == STATUS_MISSING &&
+               round_take_promises(node, round)) {
         round_apply(node, round, &before);
     } else if (round->round.phase == ROUND_LOAD && is_found && status != STATUS_CORRUPT &&
                node_strong_only_reads(node, round)) {
@@ -234,13 +280,11 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
 static void round_prepare(struct node *node, struct node_task *round, const struct hash16 *before)
 {
     struct crdt_object *ours = &node->object_a;
-    uint64_t floor = node_strong_promised(node, round), stamp;
+    uint64_t floor = node_strong_promised(node, round);
     bool is_absent;
 
     floor = floor > round->round.ballot_floor ? floor : round->round.ballot_floor;
-    stamp = crdt_clock_next(&node->clock, node->wall_ms, floor);
-    round->round.ballot = crdt_stamp_of(crdt_stamp_ms(stamp) + 1) |
-                          ((node->self ^ node->actor) & 15) * CRDT_BALLOT_VERSIONS;
+    round->round.ballot = node_strong_ballot(node, floor);
     round->round.ballot_floor = round->round.version = round->round.ballot;
     round->gc = node_gc_number(node, round->hash_prefix);
     blob_drop(&round->object);
@@ -414,6 +458,17 @@ static bool round_is_tied(struct node *node, const struct node_task *round, stru
            crdt_stamp_ms(crdt_order_version(&node->object_a)) == crdt_stamp_ms(round->round.ballot);
 }
 
+/* Returns whether a quorum has promised a ballot for a transaction record that does not exist, and
+ * no request for it has arrived yet. */
+static bool round_is_early(struct node *node, const struct node_task *round,
+                           const struct quorum_output *done)
+{
+    return list_is_empty(&round->round.waiting) && txn_is_record(round->op.ns) &&
+           done->gc >= node_gc_number(node, round->hash_prefix) &&
+           crdt_object_decode(done->object, &node->object_a) == STATUS_OK &&
+           crdt_order_version(&node->object_a) <= 1 && !crdt_order_is_before(&node->object_a);
+}
+
 void node_strong_quorum_done(struct node *node, struct node_task *round,
                              const struct quorum_output *done)
 {
@@ -429,6 +484,9 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
         round_retry(node, round, STATUS_CONFLICT);
     } else if (round->round.phase == ROUND_PREPARE && round_is_tied(node, round, done->object)) {
         round_retry(node, round, STATUS_CONFLICT);
+    } else if (round->round.phase == ROUND_PREPARE && round_is_early(node, round, done)) {
+        *chosen = (struct strong_chosen){row, round->round.ballot, round->round.layout};
+        round_start(node, round);
     } else if (round->round.phase == ROUND_PREPARE) {
         round->gc = done->gc;
         blob_drop(&round->object);
@@ -438,7 +496,6 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
     } else {
         if (round->round.phase == ROUND_ACCEPT) {
             *chosen = (struct strong_chosen){row, round->round.version, round->round.layout};
-            node_strong_note_proposer(node, round, node->self);
             if (node_strong_hand_over(node, round))
                 chosen->row = 0;
         }

@@ -4,6 +4,8 @@
 
 #include "node_strong_impl.h"
 
+#define BALLOT_LEFT (CRDT_ONCE_MAX + 1u) /* versions that one batch may use */
+
 struct node_strong *node_strong_state(struct node *node)
 {
     if (!node->strong && (node->strong = calloc(1, sizeof(*node->strong))))
@@ -36,6 +38,22 @@ void node_strong_set_chosen(struct node *node, const struct node_task *task, uin
         *chosen = (struct strong_chosen){row, version, layout};
 }
 
+bool node_strong_is_chosen(const struct node *node, const struct strong_chosen *chosen,
+                           uint64_t row, uint64_t version)
+{
+    return version != 0 && chosen->row == row && chosen->version == version &&
+           chosen->layout == place_layout(node->place) &&
+           crdt_order_ballot(version + BALLOT_LEFT) == crdt_order_ballot(version);
+}
+
+uint64_t node_strong_ballot(struct node *node, uint64_t floor)
+{
+    uint64_t stamp = crdt_clock_next(&node->clock, node->wall_ms, floor);
+
+    return crdt_stamp_of(crdt_stamp_ms(stamp) + 1) |
+           ((node->self ^ node->actor) & 15) * CRDT_BALLOT_VERSIONS;
+}
+
 struct strong_proposers *node_strong_proposers(struct node *node)
 {
     return node_strong_state(node) ? &node->strong->proposers : NULL;
@@ -45,7 +63,8 @@ struct node_task *node_strong_round(const struct node *node, const struct node_t
 {
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
 
-    return map_get(&node->strong->rounds, strong_key(task, buffer));
+    return node->strong->rounds.count > 0 ? map_get(&node->strong->rounds, strong_key(task, buffer))
+                                          : NULL;
 }
 
 bool node_strong_may_vote(struct node *node, const struct node_task *task)

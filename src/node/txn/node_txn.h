@@ -54,4 +54,9 @@ void node_txn_recover(struct node *node, const struct dot *name, struct slice ns
 /* Recovers the transaction whose record is stored under the given key. */
 void node_txn_recover_record(struct node *node, struct slice ns, struct slice key);
 
+/* --- node_txn_record.c */
+
+/* Returns whether the peer with this clock actor chose the name of a transaction. */
+bool node_txn_is_from(const struct dot *name, uint64_t actor);
+
 #endif

@@ -43,9 +43,9 @@ static void txn_enter(struct node_txn *txn, enum txn_phase phase)
 }
 
 /* Starts an attempt under a new name, so that late messages of the last one have no effect. */
-static void txn_start(struct node *node, struct node_txn *txn)
+static void txn_start(struct node *node, struct node_txn *txn, bool will_lock)
 {
-    node_txn_name(node, txn);
+    node_txn_name(node, txn, will_lock && !txn->is_delete);
     txn->wall_ms = node_wall_ms(node);
     txn->has_conflict = txn->may_lose_lock = false;
     for (uint32_t i = 0; i < txn->count; i++) {
@@ -92,7 +92,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     txn->client = task;
     txn->is_delete = task->op.kv.txn.is_drop;
     if (task->op.wait_ms || node_txn_is_read_only(node, txn)) {
-        txn_start(node, txn);
+        txn_start(node, txn, false);
         node_txn_enter(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_READ);
         return;
     }
@@ -102,13 +102,13 @@ void node_txn_begin(struct node *node, struct node_task *task)
 
 void node_txn_start(struct node *node, struct node_txn *txn)
 {
-    txn_start(node, txn);
+    txn_start(node, txn, true);
     txn_run(node, txn);
 }
 
 void node_txn_start_read(struct node *node, struct node_txn *txn)
 {
-    txn_start(node, txn); /* even reads carry a name */
+    txn_start(node, txn, false); /* even reads carry a name */
     node_txn_enter(node, txn, PHASE_READ);
 }
 
@@ -521,7 +521,7 @@ static bool txn_next_phase(struct node *node, struct node_txn *txn)
     case PHASE_UNLOCK:
         if (!txn_is_wanted(txn) || txn->status != STATUS_OK)
             return false;
-        txn_start(node, txn);
+        txn_start(node, txn, true);
         return true;
     case PHASE_RECOVER:
         txn_enter(txn, PHASE_UNLOCK);

@@ -221,14 +221,15 @@ void node_txn_dequeue(struct node *node, struct node_txn *txn);
 struct txn_owners {
     uint8_t quorum;    /* a majority of all */
     uint8_t reachable; /* not known to be down */
+    bool is_first;     /* this peer is the first owner, which normally proposes all changes */
+    bool has_spare;    /* a quorum is left if one owner fails */
 };
 struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct slice key);
 /* Returns how many replicas the record of a request needs, or 0 for the cluster's default. */
 uint8_t node_txn_replicas(const struct node *node, struct slice request);
-/* Gives a transaction a new name, if possible one whose record has a reachable quorum. */
-void node_txn_name(struct node *node, struct node_txn *txn);
-/* Returns whether the peer with this clock actor chose the name. */
-bool node_txn_is_from(const struct dot *name, uint64_t actor);
+/* Gives a transaction a new name. If it `will_commit`, the name is chosen so that the record has a
+ * reachable quorum and this peer is its proposer, and the record's prepare phase begins. */
+void node_txn_name(struct node *node, struct node_txn *txn, bool will_commit);
 /* Returns the namespace and key of a transaction's record. The key is written to `key`. */
 struct txn_part node_txn_record(const struct dot *name, char key[TXN_RECORD_NAME]);
 

@@ -11,7 +11,8 @@
 #define NAME_SUFFIX UINT64_C(0xffff) /* the bits of the actor that a marked name replaces */
 #define NAME_MARK UINT64_C(0x5ad0)
 #define NAME_REPLICAS UINT64_C(7)
-#define NAME_TRIES 16u /* to find a name whose record has a quorum */
+#define NAME_TRIES 8u /* for each peer, to find a name whose record is well placed */
+#define NAME_PEERS_MAX 16u
 
 _Static_assert(REPLICAS_MAX <= NAME_REPLICAS, "a name holds a number of replicas");
 
@@ -74,27 +75,41 @@ struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct sli
         if (id8 == node->self || node_peer_is_reachable(node, id8))
             count.reachable++;
     }
+    count.is_first = owners.base_count > 0 && owners.peers[0].id8 == node->self;
+    count.has_spare = count.reachable > count.quorum;
     return count;
 }
 
-void node_txn_name(struct node *node, struct node_txn *txn)
+static struct dot name_next(struct node *node, const struct node_txn *txn, uint8_t replicas)
+{
+    uint64_t name_floor = txn->name_floor > node->named ? txn->name_floor : node->named;
+
+    node->named = crdt_clock_next(&node->clock, node->wall_ms, name_floor);
+    if (replicas == 0)
+        return (struct dot){node->actor, node->named};
+    return (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | replicas, node->named | 1};
+}
+
+/* The coordinator does not seek to be an owner that the record's quorum cannot do without: its
+ * failure would then leave the transaction's keys locked until it returns. */
+void node_txn_name(struct node *node, struct node_txn *txn, bool will_commit)
 {
     uint8_t replicas = node_txn_replicas(node, blob_slice(txn->request));
+    struct dot name = txn->name = name_next(node, txn, replicas);
+    uint32_t peers = will_commit ? place_count(node->place) : 0;
 
-    for (unsigned tries = 0; tries < NAME_TRIES; tries++) {
-        uint64_t name_floor = txn->name_floor > node->named ? txn->name_floor : node->named;
+    for (uint32_t i = 0; i < NAME_TRIES * (peers < NAME_PEERS_MAX ? peers : NAME_PEERS_MAX); i++) {
         char key[TXN_RECORD_NAME];
-        struct txn_owners owners;
-        struct txn_part record;
+        struct txn_part record = node_txn_record(&name, key);
+        struct txn_owners owners = node_txn_owners(node, record.ns, record.key);
 
-        node->named = crdt_clock_next(&node->clock, node->wall_ms, name_floor);
-        txn->name = (struct dot){node->actor, node->named};
-        if (replicas > 0)
-            txn->name =
-                (struct dot){(node->actor & ~NAME_SUFFIX) | NAME_MARK | replicas, node->named | 1};
-        record = node_txn_record(&txn->name, key);
-        owners = node_txn_owners(node, record.ns, record.key);
-        if (owners.reachable >= owners.quorum)
-            return;
+        if (owners.reachable >= owners.quorum) {
+            txn->name = name;
+            if (owners.is_first && owners.quorum > 1)
+                node->above->prepare_record(node, record.ns, record.key);
+            if (owners.is_first || !owners.has_spare)
+                return;
+        }
+        name = name_next(node, txn, replicas);
     }
 }

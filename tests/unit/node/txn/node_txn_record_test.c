@@ -107,7 +107,7 @@ TEST(test_a_name_with_replicas_has_an_ordinary_timestamp)
     struct node_txn *txn = node_txn_new(node, add_to(0).kv.body, &why);
     char key[TXN_RECORD_NAME];
 
-    node_txn_name(node, txn);
+    node_txn_name(node, txn, false);
     assert_true(slice_equal(node_txn_record(&txn->name, key).ns, slice_text("_txn5")));
     assert_in_range(txn->name.stamp, node->clock.last, node->clock.last + 1);
     assert_true(node_txn_is_from(&txn->name, node->actor));
