@@ -57,11 +57,7 @@ static void load_die(const char *what)
 
 static uint32_t load_random(struct load *load)
 {
-    uint64_t z = load->random += 0x9e3779b97f4a7c15u;
-
-    z = (z ^ z >> 30) * 0xbf58476d1ce4e5b9u;
-    z = (z ^ z >> 27) * 0x94d049bb133111ebu;
-    return (uint32_t)(z >> 32);
+    return (uint32_t)(load_mix(&load->random) >> 32);
 }
 
 static void load_connect(struct load *load, struct connection *connection)
@@ -92,6 +88,7 @@ static bool load_choose(struct load *load, const struct connection *connection, 
     if (load->is_finished)
         return false;
     *key = options->has_own_key ? (uint32_t)(connection - load->connections)
+           : options->is_zipf   ? load_zipf(options->keys, load_random(load))
                                 : load_random(load) % options->keys;
     while (options->owners && options->owners[*key] != port)
         *key = (*key + 1) % options->keys;
@@ -100,8 +97,8 @@ static bool load_choose(struct load *load, const struct connection *connection, 
         *is_put = load_random(load) % 100 < options->percent_put;
     if (options->verb == LOAD_FILL) {
         *is_put = true;
-        *key = load->filled;
-        return load->filled++ < options->keys;
+        *key = options->first + load->filled++;
+        return *key < options->keys;
     }
     return true;
 }
@@ -150,7 +147,8 @@ static void load_send(struct load *load, struct connection *connection)
            load_choose(load, connection, &is_put, &key)) {
         unsigned at = (connection->first + connection->count++) % LOAD_DEPTH_MAX;
 
-        connection->flights[at] = (struct flight){due, is_put, NULL};
+        connection->flights[at] =
+            (struct flight){due, is_put, is_put && load->options.waits ? "SET\nWAIT" : NULL};
         size += load->options.say_count
                     ? load_say(load, connection, &connection->flights[at], key, out + size)
                     : load_request(out + size, &load->options, connection->port, is_put, key);
@@ -235,7 +233,8 @@ static void load_phase(struct load *load)
         load->finish_ns = load_now() + (uint64_t)load->options.seconds * 1000000000u;
     }
     if (load->options.verb == LOAD_FILL)
-        load->is_finished = load->result.requests >= load->options.keys;
+        load->is_finished =
+            load->result.requests + load->result.broken >= load->options.keys - load->options.first;
     else if (load->is_measuring && !load->options.count && now >= load->finish_ns)
         load->is_finished = true;
 }
@@ -275,6 +274,8 @@ static void load_run(struct load *load)
         list_init(&load->connections[i].in_free);
         load_connect(load, &load->connections[i]);
     }
+    if (load->options.is_zipf)
+        (void)load_zipf(load->options.keys, 0); /* the first call is slow */
     load->due_ns = load_now();
     load->measure_ns = load->due_ns + (uint64_t)load->options.warm_ms * 1000000u;
     load_phase(load);
@@ -364,6 +365,8 @@ static const char *const load_usage =
     "     [--owners FILE]                 a digit per key: the port that is asked for it\n"
     "     [--say COMMANDS]... [--own-key] of Redis, in turn; each connection about a key of its "
     "own\n"
+    "     [--random] [--zipf]             incompressible values and scattered keys; skewed access\n"
+    "     [--first N] [--wait]            fill from key N; WAIT 1 0 after each SET\n"
     "     [--metrics]                     drive it, print one JSON line\n"
     "load --probe ... --port P            print the bytes of one request and of its reply\n"
     "load --free-ports N                  print N free ports\n";
@@ -397,10 +400,20 @@ static void load_option(struct load_options *options, int option, const char *te
     uint32_t *const numbers[128] = {
         ['k'] = &options->keys,        ['c'] = &options->connections, ['t'] = &options->seconds,
         ['n'] = &options->count,       ['w'] = &options->warm_ms,     ['R'] = &options->round,
-        ['u'] = &options->percent_put, ['a'] = &options->rate,        ['h'] = &options->within_ms};
+        ['u'] = &options->percent_put, ['a'] = &options->rate,        ['h'] = &options->within_ms,
+        ['f'] = &options->first};
+    bool *const flags[128] = {['K'] = &options->has_own_key,
+                              ['m'] = &options->has_metrics,
+                              ['x'] = &options->is_random,
+                              ['z'] = &options->is_zipf,
+                              ['W'] = &options->waits};
 
     if (numbers[option]) {
         *numbers[option] = number;
+        return;
+    }
+    if (flags[option]) {
+        *flags[option] = true;
         return;
     }
     switch (option) {
@@ -423,14 +436,8 @@ static void load_option(struct load_options *options, int option, const char *te
         if (options->say_count < LOAD_SAYS_MAX)
             options->says[options->say_count++] = text;
         break;
-    case 'K':
-        options->has_own_key = true;
-        break;
     case 'e':
         options->protocol = LOAD_ETCD;
-        break;
-    case 'm':
-        options->has_metrics = true;
         break;
     case 'i':
         options->pid_count = load_list(text, options->pids);
@@ -448,15 +455,20 @@ static void load_option(struct load_options *options, int option, const char *te
 
 int main(int argc, char **argv)
 {
-    static const struct option names[] = {
-        {"row", 1, 0, 'r'},     {"query", 1, 0, 'q'},      {"verb", 1, 0, 'v'},
-        {"keys", 1, 0, 'k'},    {"size", 1, 0, 's'},       {"connections", 1, 0, 'c'},
-        {"depth", 1, 0, 'd'},   {"seconds", 1, 0, 't'},    {"count", 1, 0, 'n'},
-        {"warm-ms", 1, 0, 'w'}, {"round", 1, 0, 'R'},      {"puts", 1, 0, 'u'},
-        {"etcd", 0, 0, 'e'},    {"metrics", 0, 0, 'm'},    {"rate", 1, 0, 'a'},
-        {"within", 1, 0, 'h'},  {"pid", 1, 0, 'i'},        {"owners", 1, 0, 'o'},
-        {"port", 1, 0, 'p'},    {"probe", 0, 0, 'P'},      {"say", 1, 0, 'S'},
-        {"own-key", 0, 0, 'K'}, {"free-ports", 1, 0, 'F'}, {0}};
+    static const struct option names[] = {{"row", 1, 0, 'r'},        {"query", 1, 0, 'q'},
+                                          {"verb", 1, 0, 'v'},       {"keys", 1, 0, 'k'},
+                                          {"size", 1, 0, 's'},       {"connections", 1, 0, 'c'},
+                                          {"depth", 1, 0, 'd'},      {"seconds", 1, 0, 't'},
+                                          {"count", 1, 0, 'n'},      {"warm-ms", 1, 0, 'w'},
+                                          {"round", 1, 0, 'R'},      {"puts", 1, 0, 'u'},
+                                          {"etcd", 0, 0, 'e'},       {"metrics", 0, 0, 'm'},
+                                          {"rate", 1, 0, 'a'},       {"within", 1, 0, 'h'},
+                                          {"pid", 1, 0, 'i'},        {"owners", 1, 0, 'o'},
+                                          {"port", 1, 0, 'p'},       {"probe", 0, 0, 'P'},
+                                          {"say", 1, 0, 'S'},        {"own-key", 0, 0, 'K'},
+                                          {"free-ports", 1, 0, 'F'}, {"first", 1, 0, 'f'},
+                                          {"random", 0, 0, 'x'},     {"zipf", 0, 0, 'z'},
+                                          {"wait", 0, 0, 'W'},       {0}};
     static struct load load;
     const char *owners = NULL;
     bool is_probe = false;

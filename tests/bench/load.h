@@ -37,6 +37,10 @@ struct load_options {
     uint32_t within_ms;    /* later answers do not count as good; 0: all do */
     const char *says[LOAD_SAYS_MAX]; /* as load_redis.c tells, all about one key; none: `verb` */
     unsigned say_count;
+    uint32_t first;   /* LOAD_FILL starts with this key */
+    bool is_random;   /* values are incompressible, and keys are not created in their sort order */
+    bool is_zipf;     /* keys are drawn as in YCSB, with a Zipf distribution */
+    bool waits;       /* each SET is followed by WAIT 1 0 */
     bool has_own_key; /* each connection keeps to one */
     bool has_metrics; /* the targets serve /metrics */
 };
@@ -78,6 +82,12 @@ bool load_replies(const char *input, size_t size, const char *request, struct lo
  * of at most `size` bytes into `into`; returns its size, 0 if there was none. */
 size_t load_exchange(uint16_t port, const char *request, size_t request_size, char *into,
                      size_t size);
+
+/* load_mix advances a SplitMix64 generator and returns its next number. */
+uint64_t load_mix(uint64_t *state);
+/* load_zipf turns a uniform number into one of `keys` keys; `keys` must be the same in all calls.
+ */
+uint32_t load_zipf(uint32_t keys, uint32_t uniform);
 
 /* load_now is a monotonic clock, ns. */
 uint64_t load_now(void);

@@ -19,10 +19,17 @@ static void load_key(char text[KEY_TEXT], uint32_t key)
     snprintf(text, KEY_TEXT, "key/%010u", key);
 }
 
-/* A value that depends on its key, printable, so that it is the same for every protocol. */
-static void load_value(char *into, uint32_t key, uint32_t size)
+/* A value that is the same for every protocol: printable and derived from its key, or random. */
+static void load_value(char *into, uint32_t key, const struct load_options *options)
 {
-    for (uint32_t i = 0; i < size; i++)
+    uint64_t state = (uint64_t)options->round << 32 | key;
+
+    for (uint32_t i = 0; options->is_random && i < options->size; i += 8) {
+        uint64_t word = load_mix(&state);
+
+        memcpy(into + i, &word, options->size - i < 8 ? options->size - i : 8);
+    }
+    for (uint32_t i = 0; !options->is_random && i < options->size; i++)
         into[i] = (char)('a' + (key + i * 7) % 26);
 }
 
@@ -55,7 +62,7 @@ static size_t load_request_etcd(char *into, const struct load_options *options, 
 
     load_key(text, key);
     (void)load_base64(coded_key, text, strlen(text));
-    load_value(value, key, options->size);
+    load_value(value, key, options);
     (void)load_base64(coded, value, options->size);
     if (is_put)
         size = snprintf(body, sizeof body, "{\"key\":\"%s\",\"value\":\"%s\"}", coded_key, coded);
@@ -80,9 +87,11 @@ static size_t load_request_redis(char *into, const struct load_options *options,
                                 strlen(text), text);
     size = snprintf(into, LOAD_REQUEST_MAX, "*3\r\n$3\r\nSET\r\n$%zu\r\n%s\r\n$%u\r\n",
                     strlen(text), text, options->size);
-    load_value(into + size, key, options->size);
-    memcpy(into + size + options->size, "\r\n", 2);
-    return (size_t)size + options->size + 2;
+    load_value(into + size, key, options);
+    size += (int)options->size;
+    return (size_t)(size +
+                    snprintf(into + size, 64, "\r\n%s",
+                             options->waits ? "*3\r\n$4\r\nWAIT\r\n$1\r\n1\r\n$1\r\n0\r\n" : ""));
 }
 
 size_t load_request(char *into, const struct load_options *options, uint16_t port, bool is_put,
@@ -91,6 +100,8 @@ size_t load_request(char *into, const struct load_options *options, uint16_t por
     char text[KEY_TEXT];
     int size;
 
+    if (options->is_random)
+        key *= 2654435761u; /* odd, so different keys stay different */
     if (options->protocol == LOAD_ETCD)
         return load_request_etcd(into, options, port, is_put, key);
     if (strcmp(options->query, "redis") == 0)
@@ -102,9 +113,10 @@ size_t load_request(char *into, const struct load_options *options, uint16_t por
                                 text, options->query, port);
     size = snprintf(into, LOAD_REQUEST_MAX,
                     "PUT /v1/kv/bench/%s%s HTTP/1.1\r\nHost: 127.0.0.1:%u\r\n"
-                    "Content-Type: text/plain\r\nContent-Length: %u\r\n\r\n",
-                    text, options->query, port, options->size);
-    load_value(into + size, key, options->size);
+                    "Content-Type: %s\r\nContent-Length: %u\r\n\r\n",
+                    text, options->query, port,
+                    options->is_random ? "application/octet-stream" : "text/plain", options->size);
+    load_value(into + size, key, options);
     return (size_t)size + options->size;
 }
 

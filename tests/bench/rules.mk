@@ -4,7 +4,7 @@ BENCH_PROGRAMS := $(addprefix $(BUILD)/bench/,load echo_floor large_floor)
 PROVIDES += bench bench-balance bench-elastic bench-sync bench-membership
 
 $(BUILD)/bench/load: $(call objects,release,$(wildcard tests/bench/load*.c))
-	$(call link_release,)
+	$(call link_release,-lm)
 $(BUILD)/bench/echo_floor: $(call objects,release,tests/bench/echo_floor.c)
 	$(call link_release,)
 $(BUILD)/bench/large_floor: $(call objects,release,tests/bench/large_floor.c)
@@ -47,6 +47,12 @@ PROVIDES += bench-replicated
 bench-replicated: $(BUILD)/gossamerd $(BUILD)/gossamer $(BUILD)/bench/load ## commands of Redis at three peers beside a redis-server that waits for its replica
 	@.ci/deps redis-server
 	@tests/bench/replicated.py $(BUILD)
+
+PROVIDES += bench-size
+.PHONY: bench-size
+bench-size: $(BUILD)/gossamerd $(BUILD)/bench/load ## gigabytes per peer and the YCSB mixes, compared with etcd and redis-server
+	@.ci/deps etcd-server redis-server
+	@tests/bench/size.py $(BUILD)
 
 PROVIDES += bench-proxy
 .PHONY: bench-proxy
