@@ -32,6 +32,9 @@ void host_gauges(struct host *host)
 
     metric_set(&host->metrics, METRIC_FILES_MAX, (uint64_t)host_files_limit());
     metric_set(&host->metrics, METRIC_STORE_COMMIT_TOOK, host_storage_took_us(host->storage));
+    metric_set(&host->metrics, METRIC_STORE_STALLED, host_storage_stalled_us(host->storage));
+    metric_set(&host->metrics, METRIC_STORE_MEMORY, host_storage_memory(host->storage));
+    metric_set(&host->metrics, METRIC_STORE_MEMORY_BUDGET, host_storage_budget(host->storage));
     if (statvfs(host->directory.path, &disk) != 0)
         return;
     metric_set(&host->metrics, METRIC_DISK_SIZE, (uint64_t)disk.f_blocks * disk.f_frsize);

@@ -285,6 +285,7 @@ struct host_storage_config host_setup_storage(struct host *host)
         .is_memory = host_number(host, SETTING_STORAGE_ENGINE) == 1,
         .memory_max = host_number(host, SETTING_STORAGE_MEMORY_MAX),
         .directory = host->directory.path,
+        .memory = host_config_memory(host->config, 1),
         .cache_size = host_number(host, SETTING_STORAGE_CACHE),
         .min_free = host_number(host, SETTING_STORAGE_MIN_FREE),
         .commit_ops = (uint32_t)host_number(host, SETTING_STORAGE_COMMIT_OPS),

@@ -6,7 +6,12 @@
 
 #include "ensure.h"
 #include "os/host_file.h"
+#include "os/host_memory.h"
 #include "seal.h"
+
+/* The default of storage.memory leaves most memory to the page cache and to other programs. */
+#define MEMORY_PART 8u
+#define MEMORY_DEFAULT_MIN (UINT64_C(192) << 20)
 
 static const struct host_setting host_settings[SETTING_COUNT] = {
 #define SETTING(NAME, key, kind, initial, low, high, flags, choices, help)                         \
@@ -189,6 +194,16 @@ uint64_t host_config_number(const struct host_config *config, enum host_setting_
 bool host_config_is_set(const struct host_config *config, enum host_setting_id id)
 {
     return config->values[id].from != NULL;
+}
+
+uint64_t host_config_memory(const struct host_config *config, unsigned peers)
+{
+    uint64_t memory = host_config_number(config, SETTING_STORAGE_MEMORY);
+
+    if (memory > 0)
+        return memory / peers;
+    memory = host_memory_limit("") / MEMORY_PART / peers;
+    return memory > MEMORY_DEFAULT_MIN ? memory : MEMORY_DEFAULT_MIN;
 }
 
 void host_config_directory(const struct host_config *config, char *path)

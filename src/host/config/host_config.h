@@ -65,6 +65,9 @@ void host_config_add(struct host_config *config, int id, const char *text,
 const char *host_config_text(const struct host_config *config, enum host_setting_id id);
 uint64_t host_config_number(const struct host_config *config, enum host_setting_id id);
 bool host_config_is_set(const struct host_config *config, enum host_setting_id id);
+/* host_config_memory returns the memory budget of each of `peers` peers that share storage.memory,
+ * in bytes. Only a budget that was set too low gives less than the setting's minimum. */
+uint64_t host_config_memory(const struct host_config *config, unsigned peers);
 /* host_config_directory writes the data directory into `path` (HOST_PATH_SIZE bytes). */
 void host_config_directory(const struct host_config *config, char *path);
 

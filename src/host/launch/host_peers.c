@@ -97,6 +97,7 @@ static bool host_peers_socket(const struct host_config *config, unsigned number,
 
 int host_peers_check(const struct host_config *config, struct host_log *log)
 {
+    uint64_t least = host_setting(SETTING_STORAGE_MEMORY)->low;
     struct sockaddr_un socket;
 
     for (enum host_setting_id id = 0; id < SETTING_COUNT; id++) {
@@ -115,6 +116,11 @@ int host_peers_check(const struct host_config *config, struct host_log *log)
                                                : "the peers need a fixed port to share");
             return HOST_EXIT_CONFIG;
         }
+    }
+    if (host_config_memory(config, host_peers_size(config)) < least) {
+        host_log(log, LEVEL_ERROR, "storage.memory: each of the %u peers needs at least %u MiB",
+                 host_peers_size(config), (unsigned)(least >> 20));
+        return HOST_EXIT_CONFIG;
     }
     if (host_peers_socket(config, 1, &socket))
         return HOST_EXIT_OK;
@@ -311,6 +317,9 @@ void host_peers_flags(const struct host_config *config, const struct host_peers_
     }
     host_peers_directory(config, number, text);
     host_flag(flags, "storage.dir", text);
+    snprintf(text, sizeof text, "%lluKiB",
+             (unsigned long long)host_config_memory(config, place->size) >> 10);
+    host_flag(flags, "storage.memory", text);
     host_peers_addresses(config, SETTING_MESH_LISTEN, number, flags);
     host_peers_addresses(config, SETTING_MESH_ADVERTISE, number, flags);
     host_peers_seeds(config, place, flags);

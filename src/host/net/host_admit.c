@@ -5,6 +5,9 @@
  * time left the limit grows, for then requests wait for a disk or for other peers. Requests that it
  * answers alone count until the turn of the loop ends, so that a turn is not longer than that.
  *
+ * While the store is stalled, the limit is what the peer completes in STALL_SPAN_US. That is long
+ * enough for group commit on a slow disk, and short enough for requests not to time out.
+ *
  * Clients beyond the limit wait, the first comes first. When the first has waited for too long the
  * queue will not get shorter by itself: from then on the last comes first, who can still be
  * answered in time, and those at the other end are refused, a few for many that are served.
@@ -21,6 +24,7 @@
 #define LIMIT_START 256u        /* before anything is known */
 #define LOOK_US INSTANT_MS(100) /* between looks: a slice of the scheduler is some ms */
 #define SPAN_US INSTANT_MS(20)
+#define STALL_SPAN_US INSTANT_MS(600)
 #define REFUSE_EVERY 16u /* requests served for one that is refused */
 #define LADEN_SIZE (64u << 10)
 #define LOAD_MAX (4u << 20) /* bytes: at 2 MB/s they are done in the default time of a request */
@@ -126,22 +130,32 @@ enum host_turn host_admit_next(struct host_admit *admit, instant now, struct hos
     return HOST_TURN_SERVE;
 }
 
+static bool host_admit_is_full(const struct host_admit *admit)
+{
+    return admit->working >= admit->limit || !list_is_empty(&admit->waiting);
+}
+
 bool host_admit_wants_look(const struct host_admit *admit, instant now)
 {
-    return (admit->working >= admit->limit || !list_is_empty(&admit->waiting)) &&
+    return (host_admit_is_full(admit) || admit->stalled_us > admit->stalled_before) &&
            now >= admit->looked + LOOK_US;
 }
 
 void host_admit_look(struct host_admit *admit, instant now, uint64_t busy_us)
 {
     uint64_t past = now - admit->looked, limit = admit->limit;
+    bool is_stalled = past < 4 * LOOK_US && admit->stalled_us - admit->stalled_before >= past / 2;
 
     /* After a time without need to look this is the first look of a row. */
     admit->is_busy = past < 4 * LOOK_US && busy_us - admit->busy_us >= past / 4 * 3;
     if (admit->is_busy)
         limit = (3 * limit + admit->done * SPAN_US / past) / 4;
-    else if (past < 4 * LOOK_US)
+    else if (is_stalled)
+        limit = (3 * limit + admit->done * STALL_SPAN_US / past) / 4;
+    else if (past < 4 * LOOK_US && host_admit_is_full(admit))
         limit += limit / 2;
+    admit->is_busy |= is_stalled;
+    admit->stalled_before = admit->stalled_us;
     admit->limit = (uint32_t)(limit < LIMIT_MIN   ? LIMIT_MIN
                               : limit > LIMIT_MAX ? LIMIT_MAX
                                                   : limit);

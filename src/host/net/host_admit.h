@@ -24,11 +24,13 @@ struct host_admit {
     uint32_t answered;   /* in the turn in which they came */
     uint32_t limit;      /* beyond so many, clients wait */
     uint32_t credit;     /* completed since somebody was refused */
-    bool is_busy;        /* the thread had no time left before the last look */
+    uint64_t stalled_us; /* host_storage_stalled_us; the caller keeps it current */
+    bool is_busy; /* before the last look, the thread had no time left or the store was stalled */
     /* Since that look: */
     instant looked;
-    uint64_t busy_us; /* what host_admit_look was told then */
-    uint32_t done;    /* requests completed */
+    uint64_t busy_us;        /* the argument of host_admit_look then */
+    uint64_t stalled_before; /* stalled_us then */
+    uint32_t done;           /* requests completed */
 };
 
 /* host_admit_init: who waits longer than wait_max_ms may be refused. */

@@ -66,6 +66,7 @@ bool host_http_pump(struct host_http *http)
     enum host_turn turn;
     bool is_busy = false;
 
+    http->admit.stalled_us = host_storage_stalled_us(http->host->storage);
     if (host_admit_wants_look(&http->admit, http->host->now))
         host_admit_look(&http->admit, http->host->now, host_clock_busy_us());
     while ((turn = host_admit_next(&http->admit, http->host->now, &waiter)) != HOST_TURN_NONE) {

@@ -13,8 +13,6 @@
 #include <limits.h>
 #include <sys/resource.h>
 
-#define FEW 16384 /* a store of a terabyte fits: 64 MiB a file */
-
 int host_files_limit(void)
 {
     struct rlimit limit;
@@ -34,13 +32,9 @@ void host_files_raise(void)
     (void)setrlimit(RLIMIT_NOFILE, &limit); /* refused: it stays as it was */
 }
 
-int host_files_of_store(unsigned count)
+int host_files_of_store(void)
 {
-    int limit = host_files_limit();
-
-    if (limit < FEW)
-        return limit / 8;
-    return count > (unsigned)limit / 4 ? limit / 2 : -1;
+    return host_files_limit() / 8;
 }
 
 int host_files_for_clients(void)

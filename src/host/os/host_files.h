@@ -9,9 +9,9 @@
 void host_files_raise(void);
 /* host_files_limit returns how many files the process may have open. */
 int host_files_limit(void);
-/* host_files_of_store tells how many files a store that has `count` of them may keep open; -1: all
- * of them, and those that come. */
-int host_files_of_store(unsigned count);
+/* host_files_of_store returns how many files the store may keep open. A store with more files
+ * closes the least recently used ones. */
+int host_files_of_store(void);
 /* host_files_for_clients tells the first descriptor that a client may not have. The system gives
  * the lowest that is free: so as many as lie above it are left for the store and for peers. */
 int host_files_for_clients(void);

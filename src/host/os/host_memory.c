@@ -11,8 +11,13 @@
 #include <link.h>
 #include <malloc.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <unistd.h>
+
+#include "host_file.h"
 
 #define MAPPED_SIZE                                                                                \
     (4 << 20) /* bytes; larger blocks are mapped one by one, and given back at once */
@@ -61,4 +66,50 @@ void host_memory_trim(instant now)
     next = instant_add(now, TRIM_US);
     if (mallinfo2().fordblks > MUCH_SIZE)
         (void)malloc_trim(SPARE_SIZE);
+}
+
+/* Lowers `limit` to the numbers in the file `name` of `group` and of its ancestors. In a container
+ * only some of these directories exist. */
+static uint64_t memory_of_group(const char *mount, const char *group, const char *name,
+                                uint64_t limit)
+{
+    for (int size = (int)strlen(group); size >= 0; size--) {
+        char path[2 * HOST_PATH_SIZE], text[32] = "";
+        uint64_t found;
+        size_t got;
+
+        if (group[size] != '/' && group[size] != 0)
+            continue;
+        snprintf(path, sizeof path, "%s%.*s/%s", mount, size, group, name);
+        if (host_file_read(path, text, sizeof text - 1, &got) != STATUS_OK)
+            continue;
+        found = strtoull(text, NULL, 10); /* "max" gives 0 */
+        limit = found > 0 && found < limit ? found : limit;
+    }
+    return limit;
+}
+
+uint64_t host_memory_limit(const char *root)
+{
+    uint64_t limit = (uint64_t)sysconf(_SC_PHYS_PAGES) * (uint64_t)sysconf(_SC_PAGESIZE);
+    char path[HOST_PATH_SIZE], line[HOST_PATH_SIZE / 2];
+    FILE *groups;
+
+    snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
+    groups = fopen(path, "re");
+    while (groups && fgets(line, sizeof line, groups)) {
+        const char *v1 = strstr(line, ":memory:");
+
+        line[strcspn(line, "\n")] = 0;
+        snprintf(path, sizeof path, "%s/sys/fs/cgroup%s", root, v1 ? "/memory" : "");
+        if (v1) {
+            limit = memory_of_group(path, v1 + strlen(":memory:"), "memory.limit_in_bytes", limit);
+        } else if (strncmp(line, "0::", 3) == 0) {
+            limit = memory_of_group(path, line + 3, "memory.max", limit);
+            limit = memory_of_group(path, line + 3, "memory.high", limit);
+        }
+    }
+    if (groups)
+        (void)fclose(groups);
+    return limit;
 }

@@ -1,4 +1,4 @@
-/* host_memory.h: what a peer has resident while it has nothing to do. */
+/* host_memory.h: how much memory a peer may use, and how it returns unused memory. */
 #ifndef GOSSAMER_HOST_MEMORY_H
 #define GOSSAMER_HOST_MEMORY_H
 
@@ -12,5 +12,9 @@ void host_memory_started(void);
 /* host_memory_trim gives free memory back to the system when there is much of it; every ten
  * seconds, however often it is called. For the loop's thread. */
 void host_memory_trim(instant now);
+/* host_memory_limit returns the bytes of memory that this process may use: those of the machine, or
+ * the lowest limit of its cgroup and that cgroup's ancestors. `root` is "", or for tests a
+ * directory that contains proc and sys. */
+uint64_t host_memory_limit(const char *root);
 
 #endif

@@ -11,10 +11,13 @@
 
 #include "bytes.h"
 #include "ensure.h"
+#include "list.h"
 #include "os/host_clock.h"
 
 struct host_commit_request {
     struct host_job job; /* first: a job is cast back to its request */
+    struct list in_queued;
+    instant queued;
     uint64_t write;
     enum status status;
     uint32_t count; /* rows */
@@ -28,6 +31,10 @@ struct host_commit {
     struct host_worker worker;
     struct host_commit_config config;
     _Atomic uint32_t took_us; /* a moving average; written by the thread, read by the loop */
+    /* Of the loop alone: */
+    struct list queued;  /* requests that were not polled yet, the oldest first */
+    uint64_t stalled_us; /* counted up to stalled_until */
+    instant stalled_until;
     /* Of the thread alone: */
     struct host_commit_request **batch; /* owned, ops_max of them */
     struct host_commit_request *held;   /* popped, but too large for the batch before it */
@@ -167,6 +174,22 @@ uint32_t host_commit_took_us(const struct host_commit *commit)
     return atomic_load(&commit->took_us);
 }
 
+uint64_t host_commit_stalled_us(struct host_commit *commit, instant now)
+{
+    instant from;
+
+    if (list_is_empty(&commit->queued))
+        return commit->stalled_us;
+    from = list_entry(commit->queued.next, struct host_commit_request, in_queued)->queued +
+           HOST_STALL_US;
+    from = from > commit->stalled_until ? from : commit->stalled_until;
+    if (now > from) {
+        commit->stalled_us += now - from;
+        commit->stalled_until = now;
+    }
+    return commit->stalled_us;
+}
+
 static void host_commit_free(struct host_commit *commit)
 {
     free(commit->rows);
@@ -184,6 +207,7 @@ enum status host_commit_open(struct host_commit **commit, const struct host_comm
     ensure(config->ops_max > 0 && config->wake);
     memset(new, 0, sizeof *new);
     new->config = *config;
+    list_init(&new->queued);
     new->batch = calloc(config->ops_max, sizeof(struct host_commit_request *));
     if (!new->batch || host_worker_init(&new->worker) != STATUS_OK) {
         host_commit_free(new);
@@ -257,6 +281,9 @@ void host_commit_write(struct host_commit *commit, uint64_t write, const struct 
         host_commit_keep(&request->rows[i], &rows[i], &at);
         request->floor = floor > request->floor ? floor : request->floor;
     }
+    request->queued = host_clock_now();
+    list_init(&request->in_queued);
+    list_push_back(&commit->queued, &request->in_queued);
     host_worker_add(&commit->worker, &request->job);
 }
 
@@ -272,6 +299,8 @@ bool host_commit_poll(struct host_commit *commit, uint64_t *write, enum status *
 
     if (!request)
         return false;
+    (void)host_commit_stalled_us(commit, host_clock_now());
+    list_remove(&request->in_queued);
     *write = request->write;
     *status = request->status;
     for (uint32_t i = 0; i < request->count; i++)

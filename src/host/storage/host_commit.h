@@ -6,6 +6,8 @@
 #include "os/host_worker.h"
 #include "store.h"
 
+#define HOST_STALL_US INSTANT_MS(100) /* a write that waits for longer is stalled */
+
 struct host_commit_config {
     struct store store;    /* only apply is called, only by the thread */
     const char *directory; /* borrowed: its file system must have room; NULL: not looked at */
@@ -32,6 +34,9 @@ void host_commit_flush(struct host_commit *commit);
 bool host_commit_poll(struct host_commit *commit, uint64_t *write, enum status *status);
 /* host_commit_took_us tells how long commits took lately, 0: there was none. */
 uint32_t host_commit_took_us(const struct host_commit *commit);
+/* host_commit_stalled_us returns for how long, up to `now`, the oldest queued write has been older
+ * than HOST_STALL_US. The cause is a slow disk, or RocksDB delaying writes for its compactions. */
+uint64_t host_commit_stalled_us(struct host_commit *commit, instant now);
 /* host_commit_stop writes what is queued and joins the thread. host_commit_poll then still gives
  * every completion. */
 void host_commit_stop(struct host_commit *commit);

@@ -4,17 +4,18 @@
 
 #include "host_read.h"
 
-/* A cold read and a long listing can wait side by side. */
-#define HOST_READ_THREADS 2u
+/* Threads are started when reads queue up, to at most these numbers. Point reads have threads of
+ * their own, so that they never wait behind a range. */
+#define HOST_POINT_THREADS 32u /* the queue depth at which an SSD reaches its top rate */
+#define HOST_RANGE_THREADS 4u
 
 struct host_pool;
 
-/* host_pool_open starts the threads over an engine whose get may wait (copied). `wake` as in
+/* host_pool_open starts two threads over an engine whose get may wait (copied). `wake` as in
  * host_worker.h. OK, MEMORY. */
 enum status host_pool_open(struct host_pool **pool, const struct store *store, host_wake *wake,
                            void *wake_context) MUST_USE;
-/* host_pool_read queues a read; bounds are copied. Range reads go to half of the threads, so that a
- * point read never waits behind all of them. */
+/* host_pool_read queues a read; bounds are copied. Reads may finish in any order. */
 void host_pool_read(struct host_pool *pool, uint64_t read, bool is_point,
                     const struct store_range *range);
 /* host_pool_flush hands over what was queued: once per turn of the loop. */

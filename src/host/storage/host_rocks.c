@@ -58,8 +58,13 @@ static enum status host_rocks_get_cached(void *context, enum store_family family
 {
     struct host_rocks *rocks = context;
     struct store_row row = {.family = family, .key = key};
+    enum status status = host_rocks_get_by(rocks, rocks->settings.read_cached, &row, pin);
 
-    return host_rocks_get_by(rocks, rocks->settings.read_cached, &row, pin);
+    /* If the key may be in a file that is not open, RocksDB 7.8 reports an empty value. */
+    if (status != STATUS_OK || pin->value.size > 0)
+        return status;
+    host_rocks_release(rocks, pin);
+    return STATUS_COLD;
 }
 
 static enum status host_rocks_get_blocking(void *context, enum store_family family,
@@ -170,6 +175,7 @@ static void host_rocks_batch_done(struct host_rocks *rocks)
     size_t size;
 
     (void)rocksdb_writebatch_data(rocks->settings.batch, &size);
+    rocks->reclaim.logged += size;
     if (size > BATCH_KEEP_MAX)
         rocks->batch_kept = BATCH_KEEP_COUNT;
     else if (rocks->batch_kept > 0 && --rocks->batch_kept == 0) {
@@ -219,6 +225,20 @@ static enum status host_rocks_checkpoint(void *context, const char *directory)
         return chmod(directory, S_IRWXU) == 0 ? STATUS_OK : STATUS_IO;
     rocksdb_free(error);
     return STATUS_IO;
+}
+
+uint64_t host_rocks_memory(struct host_rocks *rocks)
+{
+    uint64_t total = rocksdb_cache_get_usage(rocks->settings.cache);
+
+    for (unsigned i = 0; rocks->db && i < FAMILIES; i++) {
+        uint64_t size;
+
+        if (rocksdb_property_int_cf(rocks->db, rocks->families[i], "rocksdb.size-all-mem-tables",
+                                    &size) == 0)
+            total += size;
+    }
+    return total;
 }
 
 /* --- ports */

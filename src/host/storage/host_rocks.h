@@ -8,6 +8,7 @@
 
 struct host_rocks_options {
     uint64_t cache_size;       /* bytes of the block cache; filled as needed */
+    uint64_t memtable_max;     /* bytes to which a memtable may grow; 0: it does not grow */
     uint64_t min_free;         /* bytes; storage.min_free. 0: no thread reclaims space */
     bool is_compressed;        /* zstd in the lower levels */
     bool may_refill;           /* false: a store that cannot be opened is refused, not set aside */
@@ -33,6 +34,8 @@ void host_rocks_close(struct host_rocks *rocks);
 /* host_rocks_settle notes whether the copies were compared with others, or must be: the next commit
  * puts into the mark whether an opening is in recovery. From any thread. */
 void host_rocks_settle(struct host_rocks *rocks, bool is_sound);
+/* host_rocks_memory returns the bytes that the memtables and the cache use now. */
+uint64_t host_rocks_memory(struct host_rocks *rocks);
 
 /* host_rocks_ports fills the five functions for the loop: get never touches the disk (COLD). */
 struct store host_rocks_ports(struct host_rocks *rocks);

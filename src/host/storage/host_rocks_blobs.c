@@ -2,7 +2,7 @@
  * there are, or until those still wanted are copied to a new file. The library would copy a quarter
  * of all files at each compaction, garbage or not, and so write 15 bytes for each that came into a
  * store of 2 GB (docs/internals/storage.md#large-values). Here it copies while there is much to
- * gain, and never so much at once that writes would have to wait for it. */
+ * gain, and no more than it takes to keep up with the garbage. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,17 +13,21 @@
 
 #define GARBAGE_MIN (64u << 20) /* bytes: less is not worth a copy */
 #define GARBAGE_PART 3u         /* copying begins when one in so many bytes is garbage */
-#define STEP_SIZE (128u << 20)  /* bytes of files that one compaction copies */
+#define STEP_SIZE (128u << 20)  /* bytes of files that are copied at first */
+#define STEP_GAIN 4u            /* more bytes of files for each further byte of garbage */
 #define SHARE_ALL 10000u
 #define SHARE_MAX (SHARE_ALL / 4)
 
 unsigned host_rocks_blobs_share(uint64_t size, uint64_t garbage, uint64_t space)
 {
-    uint64_t share;
+    uint64_t step, share;
 
     if (garbage < GARBAGE_MIN || garbage < size / GARBAGE_PART)
         return 0;
-    share = (space < STEP_SIZE ? space : STEP_SIZE) * SHARE_ALL / size;
+    /* A file is freed only when compactions have passed over all keys. The more keys there are, the
+     * longer that takes, and the more files must be freed each time. */
+    step = STEP_SIZE + STEP_GAIN * (garbage - size / GARBAGE_PART);
+    share = (space < step ? space : step) * SHARE_ALL / size;
     return share > SHARE_MAX ? SHARE_MAX : (unsigned)share + 1;
 }
 
@@ -103,6 +107,6 @@ void host_rocks_blobs_look(struct host_rocks *rocks, uint64_t space)
         return;
     share = host_rocks_blobs_share(size, garbage, space);
     /* A change is written to the disk: a small one can wait. */
-    if ((share == 0) != (had == 0) || share > 2 * had || 2 * share < had)
+    if ((share == 0) != (had == 0) || share > had + had / 4 || 2 * share < had)
         host_rocks_blobs_allow(rocks, share);
 }

@@ -12,6 +12,7 @@ struct host_rocks_error_row {
 
 static const struct host_rocks_error_row host_rocks_errors[] = {
     {"Result incomplete", "", STATUS_COLD},
+    {"Operation timed out", "Deadline exceeded", STATUS_COLD},
     {"NotFound", "", STATUS_MISSING},
     {"IO error: No space left", "", STATUS_NO_SPACE},
     {"IO error", "No space left on device", STATUS_NO_SPACE},

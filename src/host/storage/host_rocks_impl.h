@@ -16,10 +16,12 @@
 #define SEAL_SIZE 9u /* bytes: number of the batch u64 | STORE_FORMAT u8 */
 
 struct host_reclaim {
-    _Atomic uint64_t deleted;  /* bytes by which rows shrank since the last pass */
-    _Atomic uint64_t replaced; /* bytes of rows that were deleted or overwritten since then */
-    uint64_t saved;            /* commit thread: `deleted` as the store has it */
-    uint64_t sized_for;        /* reclaim thread: the free space that compactions are sized for */
+    _Atomic uint64_t deleted;      /* bytes by which rows shrank since the last pass */
+    _Atomic uint64_t replaced;     /* bytes of rows that were deleted or overwritten since then */
+    uint64_t saved;                /* commit thread: `deleted` as the store has it */
+    _Atomic uint64_t logged;       /* bytes written to the log since it was last trimmed */
+    struct host_rocks_sizes sizes; /* reclaim thread: those that RocksDB has */
+    bool caches_writes;            /* the same for host_rocks_caches_writes */
     atomic_bool is_stopped;
     bool is_running;
     pthread_t thread;

@@ -86,7 +86,6 @@ static enum status host_rocks_try(struct host_rocks *rocks, enum host_rocks_mode
         return status == STATUS_IO || status == STATUS_MISSING ? STATUS_PERMISSION : status;
     }
     host_rocks_settings_mode(&rocks->settings, mode, count == 0);
-    host_rocks_settings_files(&rocks->settings, count);
     for (unsigned i = 0; i < FAMILIES; i++)
         options[i] = i == STORE_OBJ ? rocks->settings.objects : rocks->settings.plain;
     rocks->db = rocksdb_open_column_families(rocks->settings.plain, rocks->database, FAMILIES,
@@ -271,6 +270,7 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
                             const struct host_rocks_options *options, bool *is_recovering,
                             char *detail)
 {
+    struct host_rocks_budget budget = {options->memtable_max, options->cache_size};
     struct host_rocks *new = calloc(1, sizeof *new);
     enum status status;
 
@@ -283,7 +283,7 @@ enum status host_rocks_open(struct host_rocks **rocks, const char *directory,
     new->options = *options;
     snprintf(new->directory, sizeof new->directory, "%s", directory);
     snprintf(detail, HOST_DETAIL_SIZE, "the installed RocksDB does not support a required option");
-    status = host_rocks_settings_init(&new->settings, options->cache_size, options->is_compressed);
+    status = host_rocks_settings_init(&new->settings, budget, options->is_compressed);
     if (status == STATUS_OK && !host_file_path(new->database, directory, "db"))
         status = STATUS_IO;
     if (status == STATUS_OK)

@@ -1,8 +1,8 @@
 #include "host_rocks_options.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-#include "bounds.h"
 #include "bytes.h"
 #include "ensure.h"
 #include "os/host_files.h"
@@ -11,20 +11,21 @@
 #define READ_TIER_CACHE 1
 #define LEVELS 7
 
-/* Bytes over all families. A peer is budgeted: idle it holds far less, and what a crash leaves to
- * be replayed from the WAL takes less than a second. */
-#define MEMTABLES_SIZE (8u << 20)
-/* Bytes; families that are rarely written (sys) would otherwise keep old logs for ever. */
-#define WAL_SIZE_MAX (64u << 20)
-/* Bytes; from here a value lies in a blob file, so that compaction does not copy it again. */
-#define BLOB_SIZE_MIN (16u << 10)
-/* A shard of the cache holds nothing larger than itself: two of the largest values fit. */
-#define CACHE_SHARD_SIZE (2u * VALUE_SIZE_MAX)
-#define CACHE_SHARD_BITS_MAX 6
-#define BLOB_FILE_SIZE (64u << 20)
+/* The log is kept this short even while the reclaim thread, which normally trims it, is busy. */
+#define WAL_MEMTABLES 3u
+/* Bytes; from here a value is stored in a blob file, so that compactions do not copy it. */
+#define BLOB_SIZE_MIN 512u
+/* A shard of the cache holds nothing larger than itself. Several of the largest values must fit,
+ * and so must the unpartitioned filters of older stores, which have up to 8 MiB. */
+#define CACHE_SHARD_SIZE (32u << 20)
+#define CACHE_SHARD_BITS_MAX 4 /* the cache of a small store has only 64 MiB */
+#define SYNC_SIZE                                                                                  \
+    (1u << 20) /* bytes of a flush or compaction that a commit may have to wait for                \
+                */
 #define BLOCK_SIZE (8u << 10)
 /* Per key: one false positive in a hundred. A new key is nearly always known to be new. */
 #define FILTER_BITS 10
+#define MEMTABLE_FILTER_SHARE 0.01 /* of its size: at least 8 bits per row */
 
 /* What a damaged log could hide: with this, the library notes in the MANIFEST which logs it has
  * synced and misses one that is gone. It has no setter of its own. */
@@ -86,6 +87,15 @@ static void host_rocks_set_tables(struct host_rocks_settings *settings, rocksdb_
     rocksdb_block_based_options_set_filter_policy(
         table, rocksdb_filterpolicy_create_bloom_full(FILTER_BITS));
     rocksdb_block_based_options_set_format_version(table, 5);
+    /* Indexes and filters count against the cache, which evicts them last. They are partitioned,
+     * so that a miss reads 4 KiB and not the filter of a whole file. */
+    rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
+    rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(table, 1);
+    rocksdb_block_based_options_set_index_type(
+        table, rocksdb_block_based_table_index_type_two_level_index_search);
+    rocksdb_block_based_options_set_partition_filters(table, 1);
+    rocksdb_block_based_options_set_pin_top_level_index_and_filter(table, 1);
+    rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(table, 1);
     rocksdb_options_set_block_based_table_factory(options, table);
     rocksdb_block_based_options_destroy(table);
 }
@@ -100,6 +110,22 @@ static void host_rocks_set_compression(rocksdb_options_t *options, bool is_compr
         levels[i] = is_compressed && i >= 2 ? rocksdb_zstd_compression : rocksdb_no_compression;
     rocksdb_options_set_compression(options, rocksdb_no_compression);
     rocksdb_options_set_compression_per_level(options, levels, LEVELS);
+}
+
+static enum status host_rocks_set_sizes(rocksdb_options_t *options, unsigned memtable_part)
+{
+    struct host_rocks_sizes sizes = host_rocks_sizes_initial();
+    enum status status = STATUS_OK;
+
+    sizes.of[HOST_SIZE_MEMTABLE] /= memtable_part;
+    for (unsigned i = 0; i < HOST_SIZES && status == STATUS_OK; i++) {
+        char text[80];
+
+        snprintf(text, sizeof text, "%s=%llu", host_rocks_size_names[i],
+                 (unsigned long long)sizes.of[i]);
+        status = host_rocks_set_text(options, text);
+    }
+    return status;
 }
 
 static void host_rocks_set_common(struct host_rocks_settings *settings, rocksdb_options_t *options,
@@ -117,15 +143,14 @@ static void host_rocks_set_common(struct host_rocks_settings *settings, rocksdb_
     /* The promise of 2xx. */
     rocksdb_options_set_recycle_log_file_num(options, 0);
     rocksdb_options_set_manual_wal_flush(options, 0);
-    rocksdb_options_set_max_total_wal_size(options, WAL_SIZE_MAX);
-    /* Bounds. Index and filter blocks stay at hand with the files open, so that a read that never
-     * waits can say "certainly absent". */
-    rocksdb_options_set_db_write_buffer_size(options, MEMTABLES_SIZE);
-    rocksdb_options_set_write_buffer_size(options, MEMTABLES_SIZE);
-    rocksdb_options_set_max_open_files(options, -1);
+    /* Bounds. */
+    rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
+    rocksdb_options_set_bytes_per_sync(options, SYNC_SIZE);
+    rocksdb_options_set_max_open_files(options, host_files_of_store());
     rocksdb_options_set_max_file_opening_threads(options, 2);
     rocksdb_options_set_table_cache_numshardbits(options, 2);
-    rocksdb_options_set_max_background_jobs(options, 2);
+    rocksdb_options_set_max_background_jobs(options, 3); /* one flush, two compactions */
+    rocksdb_options_set_allow_concurrent_memtable_write(options, 0); /* there is one writer */
     rocksdb_options_set_skip_stats_update_on_db_open(options, 1);
     host_rocks_set_compression(options, is_compressed);
     host_rocks_set_tables(settings, options);
@@ -135,12 +160,10 @@ static void host_rocks_set_blobs(struct host_rocks_settings *settings, rocksdb_o
 {
     rocksdb_options_set_enable_blob_files(options, 1);
     rocksdb_options_set_min_blob_size(options, BLOB_SIZE_MIN);
-    rocksdb_options_set_blob_file_size(options, BLOB_FILE_SIZE);
     /* Uncompressed: a cached blob is sent as it lies. */
     rocksdb_options_set_blob_compression_type(options, rocksdb_no_compression);
     rocksdb_options_set_enable_blob_gc(options, 1);
     rocksdb_options_set_blob_gc_age_cutoff(options, 0); /* host_rocks_blobs.c raises it */
-    /* A value comes in there when it is read: of its owners one is asked for it. */
     rocksdb_options_set_blob_cache(options, settings->cache);
 }
 
@@ -159,11 +182,13 @@ static rocksdb_cache_t *rocks_cache_new(uint64_t size)
     return cache;
 }
 
-enum status host_rocks_settings_init(struct host_rocks_settings *settings, uint64_t cache_size,
-                                     bool is_compressed)
+enum status host_rocks_settings_init(struct host_rocks_settings *settings,
+                                     struct host_rocks_budget budget, bool is_compressed)
 {
+    uint64_t memtable = budget.memtable_max ? budget.memtable_max : HOST_MEMTABLE_MIN;
+
     *settings = (struct host_rocks_settings){
-        .cache = rocks_cache_new(cache_size),
+        .cache = rocks_cache_new(budget.cache_size),
         .plain = rocksdb_options_create(),
         .objects = rocksdb_options_create(),
         .read_cached = rocksdb_readoptions_create(),
@@ -176,12 +201,22 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings, uint6
     host_rocks_set_common(settings, settings->plain, is_compressed);
     host_rocks_set_common(settings, settings->objects, is_compressed);
     host_rocks_set_blobs(settings, settings->objects);
+    /* Point reads of the other families nearly always find their key. */
+    rocksdb_options_set_optimize_filters_for_hits(settings->plain, 1);
+    rocksdb_options_set_max_total_wal_size(settings->plain, WAL_MEMTABLES * memtable);
+    rocksdb_options_set_memtable_prefix_bloom_size_ratio(settings->objects, MEMTABLE_FILTER_SHARE);
+    rocksdb_options_set_memtable_whole_key_filtering(settings->objects, 1);
     rocksdb_options_set_comparator(settings->objects, settings->order);
     rocksdb_readoptions_set_verify_checksums(settings->read_cached, 1);
     rocksdb_readoptions_set_read_tier(settings->read_cached, READ_TIER_CACHE);
+    /* RocksDB 7.8 ignores the read tier for index partitions. It does check the deadline before
+     * each read of a file, and only then, so a deadline in the past keeps it off the disk. */
+    rocksdb_readoptions_set_deadline(settings->read_cached, 1);
     rocksdb_readoptions_set_verify_checksums(settings->read_blocking, 1);
     rocksdb_writeoptions_set_sync(settings->write, 1);
-    if (host_rocks_set_text(settings->objects, NEAR_LAST) != STATUS_OK)
+    if (host_rocks_set_text(settings->objects, NEAR_LAST) != STATUS_OK ||
+        host_rocks_set_sizes(settings->objects, 1) != STATUS_OK ||
+        host_rocks_set_sizes(settings->plain, HOST_MEMTABLE_PART) != STATUS_OK)
         return STATUS_UNSUPPORTED;
     return host_rocks_set_text(settings->plain, TRACK_WALS_ON);
 }
@@ -211,9 +246,4 @@ void host_rocks_settings_mode(struct host_rocks_settings *settings, enum host_ro
      * for a new one. */
     rocksdb_options_set_create_if_missing(settings->plain, is_new);
     rocksdb_options_set_create_missing_column_families(settings->plain, is_new);
-}
-
-void host_rocks_settings_files(struct host_rocks_settings *settings, unsigned count)
-{
-    rocksdb_options_set_max_open_files(settings->plain, host_files_of_store(count));
 }

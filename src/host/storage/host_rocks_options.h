@@ -4,6 +4,7 @@
 
 #include <rocksdb/c.h>
 
+#include "host_rocks_sizes.h"
 #include "status.h"
 #include "types.h"
 
@@ -21,18 +22,15 @@ struct host_rocks_settings {
     rocksdb_comparator_t *order;          /* owned; of the keys of obj */
 };
 
-/* host_rocks_settings_init makes all of them. `cache_size` in bytes; `is_compressed` chooses zstd
- * for the lower levels. OK; UNSUPPORTED when the library refuses a setting. */
-enum status host_rocks_settings_init(struct host_rocks_settings *settings, uint64_t cache_size,
-                                     bool is_compressed) MUST_USE;
+/* host_rocks_settings_init makes all of them. `is_compressed` chooses zstd for the lower
+ * levels. OK; UNSUPPORTED when the library refuses a setting. */
+enum status host_rocks_settings_init(struct host_rocks_settings *settings,
+                                     struct host_rocks_budget budget, bool is_compressed) MUST_USE;
 /* host_rocks_settings_close frees them. Every pin must be released before. */
 void host_rocks_settings_close(struct host_rocks_settings *settings);
 /* host_rocks_settings_mode chooses how the WAL is read at the next open and whether a missing
  * database is created. */
 void host_rocks_settings_mode(struct host_rocks_settings *settings, enum host_rocks_mode mode,
                               bool is_new);
-/* host_rocks_settings_files bounds what is kept open at the next open, of a store of `count` files,
- * by the descriptors there are. */
-void host_rocks_settings_files(struct host_rocks_settings *settings, unsigned count);
 
 #endif

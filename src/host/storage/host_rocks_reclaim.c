@@ -3,7 +3,8 @@
  * when enough was deleted (docs/internals/storage.md#reclaiming-space).
  *
  * A compaction writes its output before it deletes its input. The thread therefore also scales all
- * compactions, RocksDB's own included, to the free space that is left. */
+ * compactions, RocksDB's own included, to the free space that is left. It enlarges the memtables
+ * as the store grows, and keeps the write-ahead log short. */
 #include <stdio.h>
 #include <string.h>
 #include <sys/statvfs.h>
@@ -21,8 +22,6 @@
 #define LOW_MARGIN (16 * MIB) /* above min_free, where large values are refused already */
 #define REST_US INSTANT_S(10) /* between passes, or REST_TIMES as long as the last one took */
 #define REST_TIMES 4u
-#define SIZED_MIN (64 * MIB)        /* the smallest min_free */
-#define SIZED_MAX (2048 * MIB)      /* from here on, sizes are RocksDB's defaults */
 #define SIZED_PASS_MAX (1024 * MIB) /* automatic compactions wait for each step of a pass */
 #define FLUSH_SPACE (16 * MIB)      /* the memtables and a new log */
 #define FORCE_LAST_LEVEL 3          /* BottommostLevelCompaction::kForceOptimized */
@@ -70,7 +69,7 @@ static uint64_t reclaim_free(const struct host_rocks *rocks)
     struct statvfs info;
 
     return statvfs(rocks->database, &info) == 0 ? (uint64_t)info.f_bavail * info.f_frsize
-                                                : SIZED_MAX;
+                                                : UINT64_MAX / 2;
 }
 
 static uint64_t reclaim_property(struct host_rocks *rocks, enum store_family family,
@@ -95,15 +94,16 @@ static struct host_reclaim_state reclaim_state(struct host_rocks *rocks)
         .is_low = reclaim_free(rocks) < min_free + LOW_MARGIN};
 }
 
-/* Returns the output of the one compaction that cannot be split: of level 0 into level 1. It is
- * estimated from the share of the store that was deleted. */
+/* Returns the output of the one compaction that cannot be split: of level 0 into the base level.
+ * It is estimated from the share of the store that was deleted. */
 static uint64_t reclaim_first_step(struct host_rocks *rocks, const struct host_reclaim_state *state)
 {
     const rocksdb_livefiles_t *files = rocksdb_livefiles(rocks->db);
+    int base = (int)reclaim_property(rocks, STORE_OBJ, "rocksdb.base-level");
     uint64_t size = 0;
 
     for (int i = 0; i < rocksdb_livefiles_count(files); i++)
-        if (rocksdb_livefiles_level(files, i) <= 1 &&
+        if (rocksdb_livefiles_level(files, i) <= base &&
             strcmp(rocksdb_livefiles_column_family_name(files, i),
                    host_rocks_families[STORE_OBJ]) == 0)
             size += rocksdb_livefiles_size(files, i);
@@ -112,64 +112,76 @@ static uint64_t reclaim_first_step(struct host_rocks *rocks, const struct host_r
                                          : size / 100 * (100 - state->deleted * 100 / state->size);
 }
 
-/* --- the size of compactions */
+/* --- sizes */
 
-/* Sets the sizes of files, of level 1 and of compactions so that one fits into `space` bytes. */
-static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
+static bool reclaim_set_sizes(struct host_rocks *rocks, enum store_family family,
+                              struct host_rocks_sizes sizes)
 {
-    static const char *const keys[] = {"target_file_size_base",
-                                       "max_bytes_for_level_base",
-                                       "max_compaction_bytes",
-                                       "blob_file_size",
-                                       "level0_file_num_compaction_trigger",
-                                       "level0_slowdown_writes_trigger",
-                                       "level0_stop_writes_trigger"};
-    enum { KEYS = sizeof keys / sizeof keys[0] };
-    uint64_t sized = SIZED_MIN;
-    const char *values[KEYS];
-    char texts[KEYS][24];
+    const char *values[HOST_SIZES];
+    char texts[HOST_SIZES][24], *error = NULL;
 
-    while (sized < SIZED_MAX && 2 * sized <= space)
-        sized *= 2;
-    if (sized == rocks->reclaim.sized_for)
-        return;
-
-    bool is_tight = sized < 512 * MIB; /* level 0 could outgrow it: 36 files of 8 MiB */
-    const uint64_t numbers[KEYS] = {sized / 32,
-                                    sized / 8,
-                                    sized == SIZED_MAX ? 1600 * MIB : sized / 4,
-                                    sized < 512 * MIB ? sized / 8 : 64 * MIB,
-                                    sized == SIZED_MIN ? 2 : 4,
-                                    is_tight ? sized / (16 * MIB) : 20,
-                                    is_tight ? sized / (16 * MIB) + 1 : 36};
-
-    for (unsigned i = 0; i < KEYS; i++) {
-        snprintf(texts[i], sizeof texts[i], "%llu", (unsigned long long)numbers[i]);
+    if (family != STORE_OBJ)
+        sizes.of[HOST_SIZE_MEMTABLE] /= HOST_MEMTABLE_PART;
+    for (unsigned i = 0; i < HOST_SIZES; i++) {
+        snprintf(texts[i], sizeof texts[i], "%llu", (unsigned long long)sizes.of[i]);
         values[i] = texts[i];
     }
-    rocks->reclaim.sized_for = sized;
-    for (unsigned i = 0; i < RECLAIM_FAMILIES; i++) {
-        char *error = NULL;
+    rocksdb_set_options_cf(rocks->db, rocks->families[family], HOST_SIZES, host_rocks_size_names,
+                           values, &error);
+    if (!error)
+        return true;
+    rocksdb_free(error);
+    return false;
+}
 
-        rocksdb_set_options_cf(rocks->db, rocks->families[reclaim_families[i]], KEYS, keys, values,
-                               &error);
-        if (error)
-            rocks->reclaim.sized_for = 0; /* the next tick tries again */
-        rocksdb_free(error);
-    }
+static void reclaim_cache_writes(struct host_rocks *rocks, bool is_wanted)
+{
+    const char *const name = "prepopulate_blob_cache";
+    const char *const value = is_wanted ? "kFlushOnly" : "kDisable";
+    char *error = NULL;
+
+    if (is_wanted == rocks->reclaim.caches_writes)
+        return;
+    rocksdb_set_options_cf(rocks->db, rocks->families[STORE_OBJ], 1, &name, &value, &error);
+    if (!error)
+        rocks->reclaim.caches_writes = is_wanted;
+    rocksdb_free(error);
+}
+
+/* Adapts the sizes to the store, and so that a compaction fits into `space` bytes. */
+static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
+{
+    struct host_rocks_usage usage = {
+        .budget = {rocks->options.memtable_max, rocks->options.cache_size},
+        .space = space,
+        .tables = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size"),
+        .blobs = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size")};
+    struct host_rocks_sizes sizes = host_rocks_sizes(&usage);
+
+    rocksdb_cache_set_capacity(rocks->settings.cache, (size_t)host_rocks_cache_size(&usage));
+    reclaim_cache_writes(rocks, host_rocks_caches_writes(&usage));
+    if (memcmp(&sizes, &rocks->reclaim.sizes, sizeof sizes) == 0)
+        return;
+    rocks->reclaim.sizes = sizes;
+    for (unsigned i = 0; i < RECLAIM_FAMILIES; i++)
+        if (!reclaim_set_sizes(rocks, reclaim_families[i], sizes))
+            rocks->reclaim.sizes.of[HOST_SIZE_COMPACTION] = 0; /* the next tick tries again */
 }
 
 /* --- a pass */
 
-/* A log file is deleted only when every family has flushed what it wrote there. */
-static void reclaim_flush(struct host_rocks *rocks)
+/* A log file is deleted only when every family has flushed what it wrote there. Rarely written
+ * families would keep it for a long time. */
+static void reclaim_flush(struct host_rocks *rocks, bool with_objects)
 {
     rocksdb_flushoptions_t *options = rocksdb_flushoptions_create();
 
+    rocks->reclaim.logged = 0;
     for (unsigned i = 0; i < FAMILIES; i++) {
         char *error = NULL;
 
-        rocksdb_flush_cf(rocks->db, options, rocks->families[i], &error);
+        if (i != STORE_OBJ || with_objects)
+            rocksdb_flush_cf(rocks->db, options, rocks->families[i], &error);
         rocksdb_free(error); /* the next write reports it */
     }
     rocksdb_flushoptions_destroy(options);
@@ -220,7 +232,7 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
 
     if (reclaim_free(rocks) < FLUSH_SPACE)
         return;
-    reclaim_flush(rocks);
+    reclaim_flush(rocks, true);
     if (reclaim_free(rocks) < reclaim_first_step(rocks, &state))
         return;
     if (rocks->blob_share > 0)
@@ -266,6 +278,8 @@ static void *reclaim_run(void *context)
             continue;
         reclaim_scale(rocks, space);
         host_rocks_blobs_look(rocks, space / 4);
+        if (rocks->reclaim.logged > rocks->reclaim.sizes.of[HOST_SIZE_MEMTABLE] / 2 * 3)
+            reclaim_flush(rocks, false);
         rest = state.is_low ? INSTANT_S(1) : rest > REST_US ? rest : REST_US;
         if (now < ended + rest || !host_rocks_reclaim_is_due(&state))
             continue;
@@ -290,7 +304,9 @@ enum status host_rocks_reclaim_start(struct host_rocks *rocks)
     host_rocks_release(rocks, &pin);
     reclaim->deleted = reclaim->saved;
     reclaim->replaced = LOW_GAIN_MIN; /* unknown: a disk that is or becomes full gets one pass */
-    reclaim->sized_for = SIZED_MAX;
+    reclaim->logged = 0;
+    reclaim->caches_writes = false;
+    reclaim->sizes = host_rocks_sizes_initial();
     reclaim->is_stopped = false;
     if (rocks->options.min_free == 0)
         return STATUS_OK;

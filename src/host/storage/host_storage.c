@@ -8,6 +8,8 @@
 #include "host_commit.h"
 #include "host_pool.h"
 #include "host_rocks.h"
+#include "host_rocks_sizes.h"
+#include "os/host_clock.h"
 
 /* A completion of the memory engine, or one that was saved across a reopening. */
 struct host_storage_done {
@@ -27,6 +29,7 @@ struct host_storage {
     struct store store;                      /* of the loop */
     struct host_storage_done *first, **last; /* completions that no thread will bring */
     struct host_storage_done *spare;         /* owned: the memory of one that was told */
+    uint64_t stalled_us;                     /* of commit threads that have ended */
 };
 
 static void host_storage_push(struct host_storage *storage, uint64_t write, enum status status,
@@ -80,8 +83,10 @@ static enum status host_storage_open_memory(struct host_storage *storage)
 static enum status host_storage_open_rocks(struct host_storage *storage, bool *is_recovering,
                                            char *detail)
 {
+    struct host_rocks_budget budget = host_rocks_budget(storage->config.memory);
     struct host_rocks_options options = {
-        .cache_size = storage->config.cache_size,
+        .cache_size = storage->config.cache_size ? storage->config.cache_size : budget.cache_size,
+        .memtable_max = budget.memtable_max,
         .min_free = storage->config.min_free,
         .is_compressed = storage->config.is_compressed,
         .may_refill = storage->config.may_refill,
@@ -136,6 +141,7 @@ static void host_storage_stop_threads(struct host_storage *storage)
         host_commit_stop(storage->commit);
         while (host_commit_poll(storage->commit, &write, &status))
             host_storage_push(storage, write, status, NULL);
+        storage->stalled_us = host_storage_stalled_us(storage);
         host_commit_close(storage->commit);
         storage->commit = NULL;
     }
@@ -309,6 +315,22 @@ void host_storage_settle(struct host_storage *storage, bool is_sound)
 {
     if (storage->rocks)
         host_rocks_settle(storage->rocks, is_sound);
+}
+
+uint64_t host_storage_stalled_us(struct host_storage *storage)
+{
+    return storage->stalled_us +
+           (storage->commit ? host_commit_stalled_us(storage->commit, host_clock_now()) : 0);
+}
+
+uint64_t host_storage_memory(const struct host_storage *storage)
+{
+    return storage->rocks ? host_rocks_memory(storage->rocks) : 0;
+}
+
+uint64_t host_storage_budget(const struct host_storage *storage)
+{
+    return storage->rocks ? storage->config.memory : 0;
 }
 
 uint32_t host_storage_took_us(const struct host_storage *storage)

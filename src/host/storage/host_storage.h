@@ -12,7 +12,8 @@ struct host_storage_config {
     bool is_memory;            /* storage.engine: memory; only memory_max counts then */
     uint64_t memory_max;       /* bytes of keys and values */
     const char *directory;     /* the locked data directory; copied */
-    uint64_t cache_size;       /* bytes; storage.cache */
+    uint64_t memory;           /* bytes; storage.memory */
+    uint64_t cache_size;       /* bytes; storage.cache. 0: it follows from `memory` */
     uint64_t min_free;         /* bytes; storage.min_free */
     uint32_t commit_ops;       /* requests per group commit */
     uint32_t commit_bytes;     /* bytes per group commit */
@@ -66,6 +67,12 @@ uint32_t host_storage_poll(struct host_storage *storage, uint32_t max, host_stor
                            void *context);
 /* host_storage_took_us tells how long commits took lately, 0: there was none, or no disk. */
 uint32_t host_storage_took_us(const struct host_storage *storage);
+/* host_storage_stalled_us returns host_commit_stalled_us, summed over all reopenings. */
+uint64_t host_storage_stalled_us(struct host_storage *storage);
+/* host_storage_memory returns the bytes that RocksDB's memtables and cache use, and
+ * host_storage_budget the peer's memory budget. Both are 0 for the memory engine. */
+uint64_t host_storage_memory(const struct host_storage *storage);
+uint64_t host_storage_budget(const struct host_storage *storage);
 /* host_storage_settle notes whether the copies have been compared with other owners, or must be: an
  * opening after the next commit or close is healthy, or in recovery. */
 void host_storage_settle(struct host_storage *storage, bool is_sound);

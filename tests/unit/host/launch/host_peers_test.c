@@ -158,6 +158,23 @@ TEST_ANEW(test_sizes_and_ports)
     fclose(nowhere);
 }
 
+TEST_ANEW(test_peers_share_the_memory_budget)
+{
+    static const char *const third[] = {"storage.memory=1048576KiB", NULL};
+    FILE *nowhere = fopen("/dev/null", "we");
+    struct host_log log;
+
+    host_log_init(&log, nowhere, LEVEL_ERROR, HOST_LOG_LOGFMT);
+    assert_true(host_config_memory(config, 32) >= 192u << 20);
+    host_config_set(config, SETTING_STORAGE_MEMORY, "3GiB", "test");
+    expect_flags(2, 3, third);
+    host_config_set(config, SETTING_NODE_PEERS, "24", "test");
+    assert_int_equal(host_peers_check(config, &log), HOST_EXIT_OK);
+    host_config_set(config, SETTING_NODE_PEERS, "25", "test");
+    assert_int_equal(host_peers_check(config, &log), HOST_EXIT_CONFIG);
+    fclose(nowhere);
+}
+
 /* Whoever starts with another number of peers by mistake must not find an empty store. */
 TEST_ANEW(test_data_of_one_and_of_several)
 {

@@ -154,6 +154,24 @@ TEST(test_laden)
     assert_ptr_equal(next, &waiters[entered + served]);
 }
 
+/* The disk completes 1,000 requests a second, and clients always fill the limit. */
+TEST(test_a_stalled_store_lowers_the_limit)
+{
+    struct host_admit admit;
+
+    host_admit_init(&admit, 250);
+    admit.limit = 8192;
+    for (instant now = INSTANT_S(1); now < INSTANT_S(4); now += INSTANT_MS(1)) {
+        while (admit.working < admit.limit && admit.working < 3000)
+            host_admit_begin(&admit, 0);
+        host_admit_end(&admit, 0, false);
+        admit.stalled_us += INSTANT_MS(1);
+        if (host_admit_wants_look(&admit, now))
+            host_admit_look(&admit, now, 0);
+    }
+    assert_in_range(admit.limit, 500, 700);
+}
+
 /* Whoever only waits for news, or looks after the cluster, is no work to be refused. */
 TEST(test_counts)
 {

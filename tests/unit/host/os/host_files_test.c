@@ -1,4 +1,4 @@
-/* host_files_test.c: how descriptors are shared out under a small limit and a large one. */
+/* host_files_test.c: how descriptors are shared out under a limit. */
 #include <errno.h>
 #include <sys/resource.h>
 
@@ -29,13 +29,8 @@ TEST(test_shares)
 {
     limit(1024);
     assert_int_equal(host_files_for_clients(), 768);
-    assert_int_equal(host_files_of_store(3), 128);
-    assert_int_equal(host_files_of_store(5000), 128);
+    assert_int_equal(host_files_of_store(), 128);
     host_files_raise();
-    if (host_files_for_clients() < 16384)
-        return; /* the system permits no more here */
-    assert_int_equal(host_files_of_store(100), -1);
-    assert_true(host_files_of_store(1u << 30) > 0);
 }
 
 TEST(test_errors)

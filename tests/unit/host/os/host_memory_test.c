@@ -1,6 +1,9 @@
 /* host_memory_test.c: code that was let go of is not resident, and runs all the same. */
+#include <sys/stat.h>
+
 #include "test.h"
 #include "os/host_memory.h"
+#include "scratch.h"
 
 /* Pages of files: code and constants. */
 static unsigned long resident_of_files(void)
@@ -22,4 +25,43 @@ TEST(test_drops_code)
     host_memory_started();
     assert_true(resident_of_files() < before);
     host_memory_started(); /* it has just run again */
+}
+
+/* Writes a file below `root`, and creates its directories. */
+static void write_file(const char *root, const char *name, const char *text)
+{
+    char path[256];
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/%s", root, name);
+    for (char *at = strchr(path + strlen(root), '/'); at; at = strchr(at + 1, '/')) {
+        *at = 0;
+        (void)mkdir(path, 0700);
+        *at = '/';
+    }
+    file = fopen(path, "we");
+    assert_non_null(file);
+    fputs(text, file);
+    assert_int_equal(fclose(file), 0);
+}
+
+TEST(test_the_lowest_limit_counts)
+{
+    char root[SCRATCH_SIZE];
+    uint64_t machine;
+
+    scratch_make(root);
+    machine = host_memory_limit(root);
+    assert_true(machine > 100000000);
+    write_file(root, "proc/self/cgroup", "4:memory:/old/one\n0::/a/b\n");
+    write_file(root, "sys/fs/cgroup/a/b/memory.max", "max\n");
+    write_file(root, "sys/fs/cgroup/memory/old/memory.limit_in_bytes", "9223372036854771712\n");
+    assert_int_equal(host_memory_limit(root), machine);
+    write_file(root, "sys/fs/cgroup/a/memory.max", "9000000\n");
+    assert_int_equal(host_memory_limit(root), 9000000);
+    write_file(root, "sys/fs/cgroup/a/b/memory.high", "8000000\n");
+    assert_int_equal(host_memory_limit(root), 8000000);
+    write_file(root, "sys/fs/cgroup/memory/memory.limit_in_bytes", "7000000\n"); /* a container */
+    assert_int_equal(host_memory_limit(root), 7000000);
+    scratch_remove(root);
 }

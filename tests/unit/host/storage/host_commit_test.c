@@ -5,6 +5,7 @@
 
 #include "test.h"
 #include "bytes.h"
+#include "os/host_clock.h"
 #include "storage/host_commit.h"
 
 #define OPS_MAX 8u
@@ -273,5 +274,28 @@ TEST(test_stop_finishes_what_is_queued)
     host_commit_stop(commit); /* never flushed: stop does */
     expect(&stub, commit, 1, STATUS_OK);
     expect(&stub, commit, 2, STATUS_OK);
+    host_commit_close(commit);
+}
+
+TEST(test_a_waiting_write_counts_as_a_stall)
+{
+    instant before = host_clock_now(), after;
+    struct host_commit *commit;
+    struct stub stub;
+    uint64_t stalled;
+
+    stub_open(&stub, &commit, 0);
+    assert_int_equal(host_commit_stalled_us(commit, before + INSTANT_S(60)), 0); /* idle */
+    put(commit, 1, "a", "1");
+    put(commit, 2, "b", "2");
+    host_commit_flush(commit);
+    after = host_clock_now();
+    assert_int_equal(host_commit_stalled_us(commit, before + HOST_STALL_US), 0);
+    stalled = host_commit_stalled_us(commit, after + HOST_STALL_US + INSTANT_S(60));
+    assert_in_range(stalled, INSTANT_S(60), INSTANT_S(60) + after - before);
+    stub_let(&stub, 2);
+    expect(&stub, commit, 1, STATUS_OK);
+    expect(&stub, commit, 2, STATUS_OK);
+    assert_int_equal(host_commit_stalled_us(commit, after + INSTANT_S(600)), stalled);
     host_commit_close(commit);
 }

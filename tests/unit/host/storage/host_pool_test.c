@@ -6,16 +6,21 @@
 #include "bytes.h"
 #include "storage/host_pool.h"
 
-/* An engine whose scans wait at a gate; its gets answer at once. */
+/* An engine whose scans wait at a gate; so do its gets of the key "slow". */
 struct stub {
-    sem_t gate, woken;
+    sem_t gate, woken, entered;
 };
 
 static enum status stub_get(void *context, enum store_family family, struct slice key,
                             struct store_pin *pin)
 {
-    (void)context;
+    struct stub *stub = context;
+
     (void)family;
+    if (slice_equal(key, slice_text("slow"))) {
+        sem_post(&stub->entered);
+        assert_int_equal(sem_wait(&stub->gate), 0);
+    }
     pin->value = key;
     return STATUS_OK;
 }
@@ -51,6 +56,7 @@ static struct host_pool *stub_open(struct stub *stub)
     store.context = stub;
     sem_init(&stub->gate, 0, 0);
     sem_init(&stub->woken, 0, 0);
+    sem_init(&stub->entered, 0, 0);
     assert_int_equal(host_pool_open(&pool, &store, stub_wake, stub), STATUS_OK);
     return pool;
 }
@@ -89,10 +95,31 @@ TEST(test_points_pass_ranges)
     for (uint64_t i = 1; i <= 3; i++) {
         sem_post(&stub.gate);
         read = next(&stub, pool);
-        assert_int_equal(read->read, i);
+        assert_in_range(read->read, 1, 3);
         assert_int_equal(read->status, STATUS_END);
         host_read_delete(read);
     }
+    host_pool_close(pool);
+}
+
+/* Reads that wait for the disk are spread over all threads. */
+TEST(test_more_threads_start_when_reads_queue_up)
+{
+    enum { READS = 100 * HOST_POINT_THREADS };
+    struct store_range range = {.family = STORE_OBJ, .from = slice_text("slow")};
+    struct stub stub;
+    struct host_pool *pool = stub_open(&stub);
+
+    for (uint64_t i = 1; i <= READS; i++)
+        host_pool_read(pool, i, true, &range);
+    host_pool_flush(pool);
+    for (unsigned i = 0; i < HOST_POINT_THREADS; i++)
+        assert_int_equal(sem_wait(&stub.entered), 0);
+    assert_int_equal(sem_trywait(&stub.entered), -1);
+    for (unsigned i = 0; i < READS; i++)
+        sem_post(&stub.gate);
+    for (unsigned i = 0; i < READS; i++)
+        host_read_delete(next(&stub, pool));
     host_pool_close(pool);
 }
 

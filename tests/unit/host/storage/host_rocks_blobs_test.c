@@ -10,11 +10,11 @@ TEST(test_copies_only_where_much_is_garbage)
     assert_int_equal(host_rocks_blobs_share(0, 0, UINT64_MAX), 0);
     assert_int_equal(host_rocks_blobs_share(60 * MB, 50 * MB, UINT64_MAX), 0); /* hardly any */
     assert_int_equal(host_rocks_blobs_share(10000 * MB, 3000 * MB, UINT64_MAX), 0);
-    assert_int_equal(host_rocks_blobs_share(10000 * MB, 4000 * MB, UINT64_MAX),
-                     129); /* 128 MiB of them */
+    assert_int_equal(host_rocks_blobs_share(9999 * MB, 3333 * MB, UINT64_MAX), 129); /* 128 MiB */
+    assert_int_equal(host_rocks_blobs_share(9999 * MB, 3433 * MB, UINT64_MAX), 529); /* and 400 */
     assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB, UINT64_MAX), 2500);
     assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB, 16 * MB), 801); /* a full disk */
-    assert_int_equal(host_rocks_blobs_share(100000000 * MB, 50000000 * MB, UINT64_MAX), 1);
+    assert_int_equal(host_rocks_blobs_share(100000000 * MB, 50000000 * MB, UINT64_MAX), 2500);
 }
 
 static void put_all(struct host_rocks *rocks, unsigned from, unsigned step)

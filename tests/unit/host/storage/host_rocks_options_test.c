@@ -2,26 +2,29 @@
 #include <unistd.h>
 
 #include "test.h"
+#include "os/host_files.h"
 #include "storage/host_rocks_options.h"
 #include "scratch.h"
+
+static const struct host_rocks_budget budget = {.cache_size = 1u << 20};
 
 TEST(test_the_settings_that_are_not_optional)
 {
     struct host_rocks_settings settings;
 
-    assert_int_equal(host_rocks_settings_init(&settings, 1u << 20, true), STATUS_OK);
+    assert_int_equal(host_rocks_settings_init(&settings, budget, true), STATUS_OK);
     host_rocks_settings_mode(&settings, HOST_ROCKS_ABSOLUTE, true);
     assert_int_equal(rocksdb_options_get_paranoid_checks(settings.plain), 1);
     assert_int_equal(rocksdb_options_get_info_log_level(settings.plain), 4);
     assert_int_equal(rocksdb_options_get_manual_wal_flush(settings.plain), 0);
     assert_int_equal(rocksdb_options_get_recycle_log_file_num(settings.plain), 0);
     assert_int_equal(rocksdb_options_get_allow_mmap_reads(settings.plain), 0);
-    assert_int_equal(rocksdb_options_get_max_open_files(settings.plain), -1);
+    assert_int_equal(rocksdb_options_get_max_open_files(settings.plain), host_files_of_store());
     assert_int_equal(rocksdb_options_get_wal_recovery_mode(settings.plain), 1);
     assert_int_equal(rocksdb_options_get_create_if_missing(settings.plain), 1);
     assert_int_equal(rocksdb_options_get_enable_blob_files(settings.plain), 0);
     assert_int_equal(rocksdb_options_get_enable_blob_files(settings.objects), 1);
-    assert_int_equal(rocksdb_options_get_min_blob_size(settings.objects), 16384);
+    assert_int_equal(rocksdb_options_get_min_blob_size(settings.objects), 512);
     host_rocks_settings_mode(&settings, HOST_ROCKS_POINT_IN_TIME, false);
     assert_int_equal(rocksdb_options_get_wal_recovery_mode(settings.plain), 2);
     assert_int_equal(rocksdb_options_get_create_if_missing(settings.plain), 0);
@@ -52,7 +55,7 @@ TEST(test_our_order_is_the_librarys)
     rocksdb_t *db;
 
     scratch_make(path);
-    assert_int_equal(host_rocks_settings_init(&settings, 1u << 20, true), STATUS_OK);
+    assert_int_equal(host_rocks_settings_init(&settings, budget, true), STATUS_OK);
     rocksdb_options_set_create_if_missing(settings.objects, 1);
     db = rocksdb_open(settings.objects, path, &error);
     assert_null(error);

@@ -1,6 +1,7 @@
 /* host_rocks_reclaim_test.c: deleted rows give their disk space back. */
 #include <dirent.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "test.h"
 #include "bytes.h"
@@ -38,11 +39,27 @@ static uint64_t size_on_disk(const struct host_rocks *rocks)
     return size;
 }
 
+/* A deleted file keeps its disk space for as long as it is open. */
+static void has_no_deleted_files_open(void)
+{
+    DIR *files = opendir("/proc/self/fd");
+    const struct dirent *file;
+
+    assert_non_null(files);
+    while ((file = readdir(files))) {
+        char path[HOST_PATH_SIZE] = "";
+
+        if (readlinkat(dirfd(files), file->d_name, path, sizeof path - 1) > 0)
+            assert_null(strstr(path, ".blob (deleted)"));
+    }
+    closedir(files);
+}
+
 /* Writes DATA bytes in values of `size`, or deletes three of every four of them. */
 static void change(struct host_rocks *rocks, uint32_t size, bool is_delete)
 {
-    static uint8_t value[65536], keys[DATA / 4096][8];
-    static struct store_row rows[DATA / 4096];
+    static uint8_t value[65536], keys[DATA / 256][8];
+    static struct store_row rows[DATA / 256];
     struct store store = host_rocks_ports(rocks);
     uint32_t count = 0;
 
@@ -77,7 +94,7 @@ static void has_a_quarter(struct host_rocks *rocks, uint32_t size)
 /* Values in tables, then in a blob file that keeps some live ones. A restart comes in between. */
 TEST(test_a_pass_frees_what_was_deleted)
 {
-    for (uint32_t size = 4096; size <= 65536; size *= 16) {
+    for (uint32_t size = 256; size <= 65536; size *= 16) {
         char directory[SCRATCH_SIZE];
         struct host_rocks *rocks;
 
@@ -93,6 +110,7 @@ TEST(test_a_pass_frees_what_was_deleted)
         host_rocks_reclaim_pass(rocks);
         assert_in_range(size_on_disk(rocks), DATA / 4, DATA / 4 + MIB / 2);
         assert_int_equal(rocks->reclaim.deleted, 0);
+        has_no_deleted_files_open();
         has_a_quarter(rocks, size);
         host_rocks_close(rocks);
         rocks = opened(directory, 64 * MIB); /* the thread starts and stops */

@@ -1,9 +1,10 @@
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "test.h"
 #include "bytes.h"
-#include "storage/host_rocks.h"
+#include "storage/host_rocks_impl.h"
 #include "scratch.h"
 
 static const struct host_rocks_options refill = {
@@ -121,4 +122,73 @@ TEST(test_checkpoint_opens)
     host_rocks_close(rocks);
     scratch_remove(directory);
     scratch_remove(copy);
+}
+
+/* Below level 0, index partitions are loaded on demand, but never by the loop's get. */
+TEST(test_cold_index)
+{
+    char directory[SCRATCH_SIZE];
+    struct host_rocks *rocks;
+    struct store loop, thread;
+    bool is_recovering;
+    uint64_t memory;
+
+    scratch_make(directory);
+    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+    assert_int_equal(put(rocks, "key", "value"), STATUS_OK);
+    host_rocks_reclaim_pass(rocks);
+    host_rocks_close(rocks);
+    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+    loop = host_rocks_ports(rocks);
+    thread = host_rocks_ports_blocking(rocks);
+    memory = host_rocks_memory(rocks);
+    assert_int_equal(get(&loop, "key", "value"), STATUS_COLD);
+    assert_int_equal(host_rocks_memory(rocks), memory);
+    assert_int_equal(get(&thread, "key", "value"), STATUS_OK);
+    assert_true(host_rocks_memory(rocks) > memory);
+    assert_int_equal(get(&loop, "key", "value"), STATUS_OK);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
+/* With more files than may be open, the loop's get still gives the right value or COLD. */
+TEST(test_more_files_than_descriptors)
+{
+    enum { FILES = 30 };
+    const char *const names[] = {"disable_auto_compactions"}, *const values[] = {"true"};
+    rocksdb_flushoptions_t *flush = rocksdb_flushoptions_create();
+    char directory[SCRATCH_SIZE], keys[FILES][8], *error = NULL;
+    struct rlimit usual, few;
+    struct host_rocks *rocks;
+    struct store loop, thread;
+    bool is_recovering;
+    unsigned cold = 0;
+
+    scratch_make(directory);
+    assert_int_equal(getrlimit(RLIMIT_NOFILE, &usual), 0);
+    few = (struct rlimit){160, usual.rlim_max};
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &few), 0);
+    assert_int_equal(open_in(directory, &rocks, &is_recovering), STATUS_OK);
+    assert_int_equal(setrlimit(RLIMIT_NOFILE, &usual), 0);
+    rocksdb_set_options_cf(rocks->db, rocks->families[STORE_OBJ], 1, names, values, &error);
+    for (unsigned i = 0; i < FILES; i++) {
+        snprintf(keys[i], sizeof keys[i], "key%02u", i);
+        assert_int_equal(put(rocks, keys[i], "value"), STATUS_OK);
+        rocksdb_flush_cf(rocks->db, flush, rocks->families[STORE_OBJ], &error);
+    }
+    assert_null(error);
+    loop = host_rocks_ports(rocks);
+    thread = host_rocks_ports_blocking(rocks);
+    for (unsigned i = 0; i < FILES; i++)
+        assert_int_equal(get(&thread, keys[i], "value"), STATUS_OK);
+    for (unsigned i = 0; i < FILES; i++) {
+        enum status status = get(&loop, keys[i], "value");
+
+        assert_true(status == STATUS_OK || status == STATUS_COLD);
+        cold += status == STATUS_COLD;
+    }
+    assert_true(cold > 0); /* their blocks are cached, but their files were closed */
+    rocksdb_flushoptions_destroy(flush);
+    host_rocks_close(rocks);
+    scratch_remove(directory);
 }

@@ -1,0 +1,64 @@
+#include "test.h"
+#include "storage/host_rocks_sizes.h"
+
+#define MIB (UINT64_C(1) << 20)
+#define GIB (UINT64_C(1) << 30)
+
+TEST(test_the_parts_fit_into_the_budget)
+{
+    for (uint64_t memory = 128 * MIB; memory <= 16384 * GIB; memory += memory / 7) {
+        struct host_rocks_budget budget = host_rocks_budget(memory);
+
+        assert_in_range(budget.memtable_max, 8 * MIB, 64 * MIB);
+        assert_true(budget.cache_size >= memory / 5);
+        assert_true(3 * budget.memtable_max + budget.cache_size + 64 * MIB <= memory);
+    }
+    assert_true(host_rocks_budget(192 * MIB).cache_size >= 64 * MIB); /* the smallest default */
+}
+
+static struct host_rocks_sizes sizes(uint64_t space, uint64_t tables, uint64_t blobs)
+{
+    return host_rocks_sizes(&(struct host_rocks_usage){{64 * MIB, GIB}, space, tables, blobs});
+}
+
+TEST(test_sizes_grow_with_the_store)
+{
+    struct host_rocks_sizes initial = host_rocks_sizes_initial(), small = sizes(GIB << 6, MIB, 0);
+
+    assert_memory_equal(&small, &initial, sizeof small);
+    assert_int_equal(initial.of[HOST_SIZE_MEMTABLE], 8 * MIB);
+    assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_MEMTABLE], 64 * MIB);
+    assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_BASE_LEVEL], 256 * MIB);
+    assert_int_equal(sizes(100 * GIB, GIB, 20 * GIB).of[HOST_SIZE_BASE_LEVEL], 32 * MIB);
+}
+
+/* storage.min_free keeps 3/8 of its size for flushes, and level 0 must fit into what is free. */
+TEST(test_sizes_shrink_with_the_free_space)
+{
+    for (uint64_t space = 64 * MIB; space < 16 * GIB; space += space / 3) {
+        struct host_rocks_sizes found = sizes(space, 100 * GIB, 0);
+
+        assert_true(3 * found.of[HOST_SIZE_MEMTABLE] <= space / 8 * 3);
+        assert_true(found.of[HOST_SIZE_L0_STOP] * found.of[HOST_SIZE_MEMTABLE] < space);
+        assert_true(found.of[HOST_SIZE_L0_COMPACT] < found.of[HOST_SIZE_L0_SLOW]);
+        assert_true(found.of[HOST_SIZE_COMPACTION] <= space / 4);
+    }
+}
+
+TEST(test_the_cache_follows_the_data)
+{
+    struct host_rocks_usage usage = {.budget = {64 * MIB, GIB}};
+
+    assert_int_equal(host_rocks_cache_size(&usage), 64 * MIB);
+    assert_false(host_rocks_caches_writes(&usage));
+    usage.tables = 10 * MIB;
+    usage.blobs = 200 * MIB;
+    assert_in_range(host_rocks_cache_size(&usage), 210 * MIB, GIB - 1);
+    assert_true(host_rocks_caches_writes(&usage));
+    usage.tables = MIB / 100; /* the same bytes in values of 1 MB */
+    assert_false(host_rocks_caches_writes(&usage));
+    usage.tables = 100 * MIB;
+    usage.blobs = 2 * GIB;
+    assert_int_equal(host_rocks_cache_size(&usage), GIB);
+    assert_false(host_rocks_caches_writes(&usage));
+}
