@@ -43,6 +43,10 @@ enum op_kind {
     OP_ERASE = 32,   /* starts a job that deletes keys of `ns` (erase, jobs) */
     OP_SCAN = 21,    /* reads the encoded rows of a partition or of `key` (scan, scan) */
     OP_RESTORE = 22, /* merges archived rows at a write quorum (restore, restore) */
+    /* Locks strong namespaces against all other clients (nslock, lock). UNSUPPORTED: the cluster
+     * cannot do that. With `lock`, it unlocks them, and succeeds only if the lock has held. The
+     * lock also ends when no request has carried its id for a second. */
+    OP_NSLOCK = 46,
     /* The settings of the namespace `ns`; "_default" names the defaults: */
     OP_SPACE_GET = 15,    /* (-, spaces) */
     OP_SPACE_PUT = 16,    /* replaces them; CONDITION_ABSENT: only if it has none (space, spaces) */
@@ -84,7 +88,7 @@ enum op_kind {
      * run, and set the wall clock, before it takes this client's next request. (-, -) */
     OP_PAUSE = 45,
 };
-#define OP_KINDS (OP_PAUSE + 1)
+#define OP_KINDS (OP_NSLOCK + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -218,7 +222,13 @@ struct op_list {
     struct watch_cursor cursor; /* from the result of the first page; stamp 0: this is the first */
     uint32_t limit;             /* keys; 0: LIST_LIMIT_DEFAULT */
     bool with_values;           /* those of at most WATCH_VALUE_MAX bytes */
+    /* If the namespace can be locked (OP_NSLOCK), the result is not one page, but all keys that
+     * exist at one instant, without their values. TOO_LARGE: there are more than LIST_SNAPSHOT_MAX.
+     */
+    bool is_snapshot;
+    bool is_count; /* a snapshot only counts the keys, and has no limit */
 };
+#define LIST_SNAPSHOT_MAX 100000u
 
 struct op_watch {
     struct slice prefix;
@@ -389,6 +399,7 @@ struct op {
     struct slice session;         /* the client's session token, or "new"; empty: none */
     struct slice idempotency;     /* the idempotency key; empty: none */
     uint64_t client;              /* a hash of the client's address, the same at every peer */
+    uint64_t lock;                /* the id of the namespace lock under which it runs; 0: none */
     struct hash16 trace;          /* the trace id; zero: none */
     union {
         struct op_kv kv;
@@ -411,6 +422,10 @@ struct op {
         struct op_keys keys;
         struct op_invite invite;
         struct op_tokens tokens;
+        struct {
+            struct slice names;  /* of the namespaces, separated by spaces */
+            struct slice prefix; /* only the keys that begin with this */
+        } nslock;
         struct {
             uint32_t mask; /* NOTIFY_* bits */
         } notify;
@@ -451,11 +466,12 @@ static inline bool op_is_update(const struct op *op, enum update_kind update)
 /* op_key_prefix returns the prefix of all keys that a request concerns: its key, if it has one. */
 static inline struct slice op_key_prefix(const struct op *op)
 {
-    return op->key.size > 0       ? op->key
-           : op->kind == OP_LIST  ? op->list.prefix
-           : op->kind == OP_WATCH ? op->watch.prefix
-           : op->kind == OP_ERASE ? op->erase.prefix
-                                  : SLICE_NONE;
+    return op->key.size > 0        ? op->key
+           : op->kind == OP_LIST   ? op->list.prefix
+           : op->kind == OP_WATCH  ? op->watch.prefix
+           : op->kind == OP_ERASE  ? op->erase.prefix
+           : op->kind == OP_NSLOCK ? op->nslock.prefix
+                                   : SLICE_NONE;
 }
 
 /* op_may_wait returns whether the result may be held back on purpose. */
@@ -536,6 +552,7 @@ struct result_list {
     const struct result_item *items;
     struct watch_cursor cursor; /* from before the first item was read; stamp 0: none */
     uint32_t item_count;
+    uint32_t counted;  /* the keys of a snapshot with `is_count`, which has no items */
     bool is_truncated; /* more keys follow */
 };
 
@@ -638,6 +655,7 @@ struct result {
         struct result_scan scan;
         struct result_restore restore;
         struct result_keys keys;
+        uint64_t lock; /* OP_NSLOCK: the id for op.lock */
         const struct result_gossip *gossip;
         const struct result_mesh *mesh;
         struct {

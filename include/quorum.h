@@ -72,7 +72,10 @@ struct quorum_list_request {
     bool (*covers)(void *context, uint64_t id, const uint64_t *peers, unsigned count);
     uint8_t copies_min; /* peers that list a key so that it needs no other's word; see quorum_list.c
                            0: peers may leave nothing out */
-    uint64_t wall_ms;   /* what has expired by now is not listed */
+    /* If not 0, a strong key is unsettled unless it is unlocked, and this many peers have its
+     * latest revision. An unsettled key is listed even if it appears to be deleted. */
+    uint8_t settled_min;
+    uint64_t wall_ms; /* what has expired by now is not listed */
     /* It ends with CONFLICT where a transaction has a key whose name is between these stamps. */
     uint64_t taken_from, taken_to;
     bool is_lww;    /* of concurrent values only the newest counts */
@@ -111,6 +114,7 @@ struct quorum_item {
     struct slice key;
     uint32_t siblings;        /* concurrent values */
     struct crdt_value winner; /* without body */
+    bool is_unsettled;        /* see quorum_list_request.settled_min */
 };
 
 struct quorum_output {

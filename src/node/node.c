@@ -97,6 +97,9 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
     case TIMER_LEASE:
         node_leases_tick(node);
         break;
+    case TIMER_NSLOCK:
+        node_nslock_tick(node, node_ask);
+        break;
     }
 }
 
@@ -132,6 +135,7 @@ static void node_cancel(struct node *node, ticket asker)
     node_watchers_cancel(node->watchers, asker);
     node_watchers_cancel(&node->events->watchers, asker);
     node_watch_cancel(node, asker);
+    node_nslock_cancel(node, asker);
     node_listen_cancel(node, asker);
     node_service_cancel(node, asker);
 }
@@ -183,7 +187,8 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
     case EVENT_LINK_ROOM: /* bulk transfer is paced by its own windows for now */
         break;
     case EVENT_REQUEST:
-        node_request(node, event);
+        if (!node_nslock_intercepts(node, &event->request.op, event->request.ticket))
+            node_ask(node, &event->request.op, event->request.ticket);
         break;
     case EVENT_CANCEL:
         node_cancel(node, event->cancel.ticket);

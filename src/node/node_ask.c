@@ -117,6 +117,14 @@ static void ask_get(struct node *node, const struct op *op, ticket asker)
         node_watch_begin(node, op, asker);
 }
 
+static void ask_keys(struct node *node, const struct op *op, ticket asker)
+{
+    if (op->list.is_snapshot && ask_is_open(node) && node_nslock_is_possible(node, op->ns))
+        node_nslock_ask(node, op, asker);
+    else
+        ask_task(node, op, asker, ask_list);
+}
+
 static void ask_lookup(struct node *node, const struct op *op, ticket asker)
 {
     if (ask_is_open(node) && !op->kv.is_verify &&
@@ -217,9 +225,10 @@ static const struct ask_kind {
     [OP_UPDATE] = {.begin = ask_write},
     [OP_LOOKUP] = {.serve = ask_lookup},
     [OP_COLLECTION] = {.begin = node_group_begin},
-    [OP_LIST] = {.begin = ask_list},
+    [OP_LIST] = {.serve = ask_keys},
     [OP_WATCH] = {.serve = node_watch_begin, .needs_open = true},
     [OP_ERASE] = {.serve = ask_erase},
+    [OP_NSLOCK] = {.serve = node_nslock_ask, .needs_open = true},
     [OP_SCAN] = {.begin = ask_row},
     [OP_RESTORE] = {.begin = ask_row},
     [OP_SPACE_GET] = {.answer = node_space_query},
@@ -258,10 +267,8 @@ static const struct ask_kind {
     [OP_PAUSE] = {.serve = ask_pause},
 };
 
-void node_request(struct node *node, const struct event *event)
+void node_ask(struct node *node, const struct op *op, ticket asker)
 {
-    const struct op *op = &event->request.op;
-    ticket asker = event->request.ticket;
     const struct ask_kind *kind;
 
     ensure(op->kind > 0 && op->kind < OP_KINDS);

@@ -3,6 +3,7 @@
 #include "node_room.h"
 #include "quota/node_quota.h"
 #include "watch/node_watch.h"
+#include "bulk/node_bulk.h"
 #include "gc/node_gc.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
@@ -122,6 +123,8 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
         node_conflicts_note(node, row_key, done->is_split);
     if (status == STATUS_OK && !done->is_delete && !done->is_quiet)
         node_watch_stored(node, done, row_key);
+    if (status == STATUS_OK && !done->is_delete && node->nslocks)
+        node_nslock_stored(node, done, row_key);
     blob_drop(&done->row_key);
     blob_drop(&done->record);
     node_drop_stored(node, done);

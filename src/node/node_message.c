@@ -136,6 +136,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_relay_message(node, peer, message);
     else if (message->kind == MESSAGE_PUBLISH)
         node_publish_message(node, peer, frame, &message->publish);
+    else if (message->kind == MESSAGE_NSLOCK || message->kind == MESSAGE_NSLOCKED)
+        node_nslock_message(node, peer, message);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
     else
@@ -159,6 +161,8 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
     uint64_t peer = link->peer;
     const struct swim_from sender = {.id8 = peer, .address = link->address, .is_stream = true};
 
+    if (node->nslocks && node_nslock_fences(node, peer, message))
+        return;
     message_came(node, peer, frame, message);
     switch (message->kind) {
     case MESSAGE_TABLE:

@@ -9,7 +9,7 @@
 extern const struct node_above node_above;
 
 /* node_ask.c */
-void node_request(struct node *node, const struct event *event);
+void node_ask(struct node *node, const struct op *op, ticket asker);
 
 /* node_boot.c */
 void node_opened(struct node *node, const struct event *event);

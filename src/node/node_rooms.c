@@ -41,7 +41,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
                              .tags = node->config.tags,
                              .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG |
                                          FEATURE_MESH | FEATURE_CHANNELS | FEATURE_TXN_REPLICAS};
-    record->features |= FEATURE_GC_STAMP | FEATURE_BULK | node->config.features;
+    record->features |= FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK | node->config.features;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
     ensure(wire_self_encode(record, node->keyring.cluster_id, &out) == STATUS_OK);
@@ -81,7 +81,7 @@ static bool rooms_pools(struct node *node)
            pool_init(&node->quarantine->pool, sizeof(struct node_quarantined),
                      NODE_QUARANTINED_MAX) == STATUS_OK &&
            pool_init(&node->peers, sizeof(struct node_peer), peers) == STATUS_OK &&
-           heap_init(&node->timers, tasks + config->links_max + 16) == STATUS_OK;
+           heap_init(&node->timers, tasks + config->links_max + 24) == STATUS_OK;
 }
 
 /* The rooms that exist before the cluster is known. */
@@ -345,6 +345,7 @@ void node_delete(struct node *node)
     node_hot_close(node->hot);
     node_sizes_reset(node, false);
     node_erase_forget(node);
+    node_nslocks_close(node);
     node_gc_delete(node);
     node_hints_delete(node);
     swim_delete(node->swim);

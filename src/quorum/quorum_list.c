@@ -104,6 +104,7 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->covers = request->covers;
     listing->grace_end = 0;
     listing->copies_min = request->copies_min;
+    listing->settled_min = request->settled_min;
     buffer_init(&listing->doubts, LIST_DOUBTS_MAX);
     listing->wall_ms = request->wall_ms;
     listing->taken_from = request->taken_from;
@@ -221,6 +222,39 @@ static bool list_doubt(struct quorum_listing *listing, struct slice key)
     return buffer_append(doubts, key.data, key.size);
 }
 
+/* Returns whether the copies of the next key leave open if it exists: one is live or locked, and
+ * they do not show an unlocked version that a quorum has chosen. */
+static bool list_is_unsettled(struct quorum *quorum, const struct quorum_listing *listing,
+                              struct slice key)
+{
+    struct slice decoded = SLICE_NONE;
+    uint64_t latest = 0, revision = 0;
+    unsigned copies = 0, same = 0;
+    bool is_live = false, is_locked = false;
+
+    for (unsigned i = 0; i < listing->peer_count; i++) {
+        const struct quorum_page *page = &listing->pages[i];
+
+        if (!page->has_row || !slice_equal(page->key, key))
+            continue;
+        if (!slice_equal(page->object, decoded) &&
+            crdt_object_decode_head(page->object, &quorum->b) != STATUS_OK)
+            ensure_unreachable(); /* page_is_valid */
+        decoded = page->object;
+        copies++;
+        is_live |= crdt_object_gone(&quorum->b) > listing->wall_ms;
+        if (crdt_order_version(&quorum->b) >= latest) {
+            same = crdt_order_revision(&quorum->b) == revision ? same : 0;
+            latest = crdt_order_version(&quorum->b);
+            revision = crdt_order_revision(&quorum->b);
+            is_locked = crdt_order_is_locked(&quorum->b);
+        }
+        same += crdt_order_revision(&quorum->b) == revision;
+    }
+    return is_live && (is_locked || same < listing->settled_min ||
+                       (same < listing->copies_min && same < copies));
+}
+
 /* Fills the items of one page of the answer. Returns how many; `is_truncated`: there may be more,
  * behind `reach`. */
 static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing,
@@ -240,6 +274,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         bool is_doubtful = list_is_doubtful(listing, key);
         uint64_t locked;
         uint16_t winner;
+        bool is_unsettled, is_live;
 
         if (is_bounded && slice_compare(key, bound) > 0)
             break;
@@ -247,13 +282,15 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
             *is_truncated = true;
             break;
         }
+        is_unsettled = listing->settled_min > 0 && list_is_unsettled(quorum, listing, key);
         /* Heads that cannot be merged would be two contents under one dot; one of them stands. */
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
         locked = crdt_order_locked(&quorum->a);
         listing->is_taken |= locked > listing->taken_from && locked < listing->taken_to;
         list_view(listing, &quorum->a);
-        if (!crdt_object_winner(&quorum->a, &winner) ||
-            quorum->a.values[winner].kind == CRDT_TOMBSTONE) {
+        is_live = crdt_object_winner(&quorum->a, &winner) &&
+                  quorum->a.values[winner].kind != CRDT_TOMBSTONE;
+        if (!is_live && !is_unsettled) {
             *reach = key;
             continue;
         }
@@ -264,7 +301,9 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
         }
         item->key = key;
         item->siblings = crdt_object_live_count(&quorum->a);
-        item->winner = quorum->a.values[winner];
+        item->winner =
+            is_live ? quorum->a.values[winner] : (struct crdt_value){.kind = CRDT_TOMBSTONE};
+        item->is_unsettled = is_unsettled;
         count++;
     }
     if (is_bounded)

@@ -1,6 +1,6 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
  * three workloads, so that each has enough clients to race with each other. Every eighth
- * seed adds large deletions.
+ * seed adds large deletions. Every sixteenth runs only commands on whole databases.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -54,10 +54,21 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
 
 /* --- setting up */
 
+static const char *const front_namespaces[] = {FRONT_NS, FRONT_KEYS_NS, FRONT_FLUSH_NS};
+
+/* Returns how many of these namespaces the run uses. */
+static uint32_t front_namespace_count(const struct front *front)
+{
+    return front->clients[0].workload == &FRONT_KEYS ? FRONT_COUNT(front_namespaces) : 1;
+}
+
 static bool front_is_strong(const struct front *front)
 {
-    for (uint32_t i = 0; i < front->sim->node_count; i++)
-        if (!node_is_ordered(front->sim->nodes[i].node, slice_text(FRONT_NS)))
+    uint32_t count = front_namespace_count(front);
+
+    for (uint32_t i = 0; i < front->sim->node_count * count; i++)
+        if (!node_is_ordered(front->sim->nodes[i / count].node,
+                             slice_text(front_namespaces[i % count])))
             return false;
     return true;
 }
@@ -76,13 +87,16 @@ static bool front_wait(struct front *front, bool (*holds)(const struct front *),
 void front_make_strong(struct front *front)
 {
     struct sim *sim = front->sim;
-    struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
 
-    event.request.op =
-        (struct op){.kind = OP_SPACE_PUT,
-                    .ns = slice_text(FRONT_NS),
-                    .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
-    sim_step(sim, &sim->nodes[0], &event);
+    for (uint32_t i = 0; i < front_namespace_count(front); i++) {
+        struct event event = {.kind = EVENT_REQUEST, .request = {.ticket = ++sim->tickets}};
+
+        event.request.op =
+            (struct op){.kind = OP_SPACE_PUT,
+                        .ns = slice_text(front_namespaces[i]),
+                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+        sim_step(sim, &sim->nodes[0], &event);
+    }
     if (!front_wait(front, front_is_strong, INSTANT_S(20)))
         sim_fail(sim, "F9: the namespace does not become strong");
 }
@@ -133,6 +147,11 @@ static void front_start(struct sim *sim)
     front->history = front_history_new(front);
     front->habit = prng_chance(rng, 1, 3) ? prng_next(rng) & ~1ull : 0;
     kinds = (uint32_t)prng_between(rng, 1, 3);
+    if (sim->seed % 16 == 13) {
+        kinds = 0; /* FLUSHALL would delete the keys of other workloads */
+        front_add_clients(front, &FRONT_KEYS, 5);
+        front_add_clients(front, &FRONT_FLUSH, 5);
+    }
     for (uint32_t i = 0; i < kinds; i++) {
         uint32_t count = (uint32_t)prng_between(rng, 3, kinds == 1 ? 8 : 7 - kinds);
 

@@ -8,7 +8,7 @@
  *   sim_edge_codec    requests and replies in RESP and HTTP
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
- *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock   the workloads */
+ *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole   the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
 
@@ -26,6 +26,8 @@
 #define FRONT_IDS_MAX 20000u  /* transactions or elements of one workload */
 #define FRONT_TEXT_SIZE 2048u /* of a request that is formatted in one piece */
 #define FRONT_NS "app"        /* the strong namespace behind RESP, HTTP and Consul */
+#define FRONT_KEYS_NS "names" /* the strong namespace of FRONT_KEYS */
+#define FRONT_FLUSH_NS "db1"  /* the second one that FRONT_FLUSH empties */
 #define FRONT_COUNT(array) ((uint32_t)(sizeof(array) / sizeof(*(array))))
 
 enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD };
@@ -108,10 +110,11 @@ struct front {
 };
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
-    FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK;
+    FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
+    FRONT_FLUSH;
 
 /* --- sim_edge.c */
-/* Makes FRONT_NS strong, and waits until all peers know it. */
+/* Makes the namespaces of the run strong, and waits until all peers know it. */
 void front_make_strong(struct front *front);
 /* The hooks of struct sim_profile. */
 void front_act(struct sim *sim, const struct sim_event *event);

@@ -51,7 +51,8 @@ enum resp_way {
     WAY_PARTS,   /* each on its own */
     WAY_COLLECT, /* all are read until two passes agree */
     WAY_SIZES,   /* a deletion reads the sizes of the values, or a read marks its absent keys */
-    WAY_TXN      /* in one transaction, which may be a deletion without a record */
+    WAY_TXN,     /* in one transaction, which may be a deletion without a record */
+    WAY_LOCK     /* a deletion that is too large for that locks or unlocks the namespace */
 };
 /* A transaction rewrites each value to lock its key. A deletion of more than this many bytes
  * therefore runs without a record (txn.h), and a failure can leave it done in part. */
@@ -59,6 +60,7 @@ enum resp_way {
 struct resp_atomic {
     enum resp_way way;
     uint64_t bytes;   /* WAY_SIZES: the sum of the sizes so far */
+    uint64_t lock;    /* the namespace lock under which the ops of the command run; 0: none */
     uint32_t passes;  /* that are complete */
     bool is_drop;     /* WAY_TXN: a deletion without a record */
     bool is_slow;     /* two reads of a key without a revision were too far apart */
@@ -276,6 +278,9 @@ enum resp_verdict resp_atomic_size_done(struct resp_call *part, const struct res
 /* resp_atomic_ask and resp_atomic_done build and render the transaction of WAY_TXN. */
 enum resp_verdict resp_atomic_ask(struct resp_call *call);
 enum resp_verdict resp_atomic_done(struct resp_call *call, const struct result *result);
+/* resp_atomic_lock_ask and resp_atomic_lock_done build and render the ops of WAY_LOCK. */
+enum resp_verdict resp_atomic_lock_ask(struct resp_call *call);
+enum resp_verdict resp_atomic_lock_done(struct resp_call *call, const struct result *result);
 /* resp_atomic_partly makes the fault of a deletion that may have removed some of its keys. */
 enum resp_verdict resp_atomic_partly(struct resp_call *call, const struct result *result);
 

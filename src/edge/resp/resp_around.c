@@ -3,7 +3,8 @@
 #include "resp.h"
 
 /* --- RANDOMKEY: reservoir sampling over the pages of a listing. The slot's text holds the key that
- * is chosen so far (resp.size bytes), and then the last key of the page before. */
+ * is chosen so far (resp.size bytes), and then the last key of the page before. A walk can miss a
+ * key that is being renamed, so if it finds none in a strong namespace, a snapshot follows. */
 
 RESP_BUILD(resp_any_build)
 {
@@ -12,7 +13,8 @@ RESP_BUILD(resp_any_build)
 
     call->op->kind = OP_LIST;
     call->op->list.limit = LIST_LIMIT_MAX;
-    if (call->slot->resp.step > 0)
+    call->op->list.is_snapshot = call->slot->resp.step > 0 && call->slot->resp.number == 0;
+    if (call->slot->resp.number > 0)
         call->op->list.after = slice_of(text->data + size, text->size - size);
     return RESP_OP;
 }
@@ -44,6 +46,8 @@ RESP_RENDER(resp_any)
     if (result->list.item_count > 0 && !any_keep(call, result))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     if (result->list.item_count > 0 && result->list.is_truncated)
+        return RESP_OP;
+    if (call->slot->resp.number == 0 && call->slot->resp.step == 0 && resp_is_ordered(call))
         return RESP_OP;
     if (call->slot->resp.number == 0)
         resp_put_null(call->out, call->resp);

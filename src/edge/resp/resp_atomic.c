@@ -8,6 +8,7 @@
  *
  * A deletion first reads the sizes of its values, because locking a key rewrites its value. If they
  * are large, or if a transaction of many keys certainly failed, it runs without a record (txn.h).
+ * With too many keys for a transaction, it deletes them one by one under a namespace lock.
  *
  * A key without a row has no revision, and has none again after it was set, deleted and garbage
  * collected. Two reads of such a key agree only if there was no time for that between them. A slow
@@ -42,8 +43,8 @@ bool resp_atomic_begin(struct resp_call *call)
     if (command->scope != SCOPE_READ) {
         if (command->build != resp_del)
             atomic->way = WAY_TXN;
-        else if (call->slot->resp.parts <= TXN_PARTS_MAX)
-            atomic->way = WAY_SIZES;
+        else
+            atomic->way = call->slot->resp.parts <= TXN_PARTS_MAX ? WAY_SIZES : WAY_LOCK;
         return true;
     }
     atomic->way = WAY_COLLECT;
@@ -84,6 +85,10 @@ enum resp_verdict resp_atomic_check(struct resp_call *call)
 {
     struct resp_atomic *atomic = &call->resp->atomic;
 
+    if (atomic->lock) {
+        atomic->way = WAY_LOCK;
+        return RESP_OP;
+    }
     if (atomic->way == WAY_SIZES && atomic->is_slow) {
         atomic->is_slow = false;
         atomic->way = WAY_COLLECT;
@@ -185,6 +190,34 @@ RESP_BUILD(resp_atomic_ask)
     }
     call->op->kv.txn.is_drop = call->resp->atomic.is_drop;
     return resp_group_ask(call);
+}
+
+/* Locks the keys that share the prefix of all arguments. A token that covers the arguments also
+ * covers that prefix. */
+RESP_BUILD(resp_atomic_lock_ask)
+{
+    struct slice prefix = call->part[0];
+
+    for (uint32_t i = 1; i < call->slot->resp.parts; i++)
+        while (!slice_has_prefix(call->part[i], prefix))
+            prefix.size--;
+    call->op->kind = OP_NSLOCK;
+    call->op->nslock.names = call->op->ns;
+    return prefix.size == 0 || resp_key_name(call, prefix, &call->op->nslock.prefix) ? RESP_OP
+                                                                                     : RESP_FAULT;
+}
+
+RESP_RENDER(resp_atomic_lock_done)
+{
+    struct resp_atomic *atomic = &call->resp->atomic;
+
+    if (atomic->lock)
+        return result->status == STATUS_OK ? RESP_DONE : resp_atomic_partly(call, result);
+    if (result->status != STATUS_OK && result->status != STATUS_UNSUPPORTED)
+        return resp_refused(call, result);
+    atomic->lock = result->status == STATUS_OK ? result->lock : 0;
+    atomic->way = WAY_PARTS;
+    return RESP_OP;
 }
 
 enum resp_verdict resp_atomic_partly(struct resp_call *call, const struct result *result)

@@ -84,6 +84,8 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         verdict = resp_atomic_size_done(call, result);
     else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_TXN)
         verdict = resp_atomic_done(call, result);
+    else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_LOCK)
+        verdict = resp_atomic_lock_done(call, result);
     else if (verdict != RESP_FAULT)
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && resp_is_alone(conn))
@@ -187,13 +189,16 @@ enum edge_step resp_build(struct resp_call *call)
     struct edge_conn *conn = call->conn;
     enum resp_verdict verdict = RESP_DONE;
 
-    if (call->slot->resp.parts > 0 && call->resp->atomic.way != WAY_TXN) {
+    if (call->slot->resp.parts > 0 && call->resp->atomic.way != WAY_TXN &&
+        call->resp->atomic.way != WAY_LOCK) {
         resp_parts_begin(call);
         return STEP_AGAIN;
     }
     conn->number = call->number;
-    *call->op = (struct op){
-        .kind = OP_GET, .is_brief = true, .ns = slice_of(call->resp->ns, call->resp->ns_size)};
+    *call->op = (struct op){.kind = OP_GET,
+                            .is_brief = true,
+                            .lock = call->resp->atomic.lock,
+                            .ns = slice_of(call->resp->ns, call->resp->ns_size)};
     if (call->slot->resp.hollow == HOLLOW_ASKED || call->slot->resp.hollow == HOLLOW_CLEARED)
         verdict = resp_hollow_build(call);
     else if (call->resp->batch && !call->slot->part)
@@ -202,6 +207,8 @@ enum edge_step resp_build(struct resp_call *call)
         verdict = resp_atomic_size_ask(call);
     else if (call->resp->atomic.way == WAY_TXN)
         verdict = resp_atomic_ask(call);
+    else if (call->resp->atomic.way == WAY_LOCK)
+        verdict = resp_atomic_lock_ask(call);
     else if (call->slot->resp.is_edit)
         verdict = resp_edit(call);
     else if (call->command->build)
@@ -451,6 +458,7 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     call.slot->resp.at = conn->start;
     call.slot->asked = conn->now;
     resp->atomic.way = WAY_PARTS;
+    resp->atomic.lock = 0;
     resp_args_at(&call, resp->parser.count);
     conn->start += resp->parser.at;
     resp->parser = (struct resp_parser){0};

@@ -1,6 +1,9 @@
-/* resp_flush.c: FLUSHDB, and FLUSHALL, which flushes one database after the other.
+/* resp_flush.c: FLUSHDB and FLUSHALL. The strong ones among their databases are locked (OP_NSLOCK),
+ * so that no other client sees them while they are emptied, one after the other:
  *
- *   LIST --strong, up to 10,000 keys--> TXN deletes all atomically --> LIST, for new keys
+ *   CHECK that those outside the token are empty --> LOCK --> strong --> unlock --> eventual
+ *
+ *   LIST --strong, up to 10,000 keys--> TXN deletes all atomically --no lock--> LIST, for new keys
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
  * With large values, or after a transaction was refused, TXN runs without a record (txn.h).
@@ -14,37 +17,89 @@
 #define FLUSH_PAGE 1000u
 #define FLUSH_TXNS_MAX 3u /* for one database: clients may keep creating keys */
 
-enum flush_phase { FLUSH_LIST, FLUSH_TXN, FLUSH_ERASE, FLUSH_PAGES };
+#define FLUSH_DATABASES (RESP_DATABASE_LAST + 2) /* the numbered ones, and one selected by name */
+
+enum flush_pass { PASS_UNCOVERED, PASS_STRONG, PASS_EVENTUAL };
+/* FLUSH_LOCK also unlocks. */
+enum flush_phase { FLUSH_CHECK, FLUSH_LOCK, FLUSH_LIST, FLUSH_TXN, FLUSH_ERASE, FLUSH_PAGES };
 
 struct resp_flush {
+    enum flush_pass pass;
     enum flush_phase phase;
-    bool is_drop;  /* TXN: without a record */
-    unsigned txns; /* that this database has had */
-    unsigned next; /* FLUSHALL: number of the next database */
-    char ns[NS_SIZE_MAX + 1];
+    bool is_drop;       /* TXN: without a record */
+    bool has_deleted;   /* an error may leave a partial result */
+    unsigned txns;      /* that this database has had */
+    unsigned at, count; /* the present database, and how many there are */
+    struct {
+        char ns[NS_SIZE_MAX + 1];
+        enum flush_pass pass;
+    } databases[FLUSH_DATABASES];
+    char
+        strong[FLUSH_DATABASES * (NS_SIZE_MAX + 1) + 1]; /* the names to lock, each after a space */
 };
 
-/* Advances to the next database that the client's token covers. False: there is none. */
-static bool flush_advance(struct resp_call *call, struct resp_flush *flush)
+static struct slice flush_ns(const struct resp_flush *flush)
 {
-    struct slice selected = slice_of(call->resp->ns, call->resp->ns_size);
+    return slice_text(flush->databases[flush->at].ns);
+}
+
+static void flush_add(struct resp_call *call, struct resp_flush *flush, struct slice ns)
+{
+    struct op op = {.kind = OP_ERASE, .ns = ns};
     struct resp_call probe = *call;
-    struct op op = {.kind = OP_ERASE};
+    char *end = flush->strong + strlen(flush->strong);
+    enum flush_pass pass;
 
     probe.op = &op;
-    while (strcmp(call->command->name, "flushall") == 0 && flush->next <= RESP_DATABASE_LAST) {
-        unsigned number = flush->next;
-
-        *flush = (struct resp_flush){.next = number + 1};
-        if (number == 0)
-            (void)snprintf(flush->ns, sizeof flush->ns, "%s", call->conn->edge->config.resp_ns);
-        else
-            (void)snprintf(flush->ns, sizeof flush->ns, "db%u", number);
-        op.ns = slice_text(flush->ns);
-        if (!slice_equal(op.ns, selected) && resp_reaches(&probe))
-            return true;
+    pass = !resp_reaches(&probe)                  ? PASS_UNCOVERED
+           : edge_is_strong(call->conn->edge, ns) ? PASS_STRONG
+                                                  : PASS_EVENTUAL;
+    memcpy(flush->databases[flush->count].ns, ns.data, ns.size);
+    flush->databases[flush->count++].pass = pass;
+    if (pass == PASS_STRONG) {
+        *end = ' ';
+        memcpy(end + 1, ns.data, ns.size);
     }
-    return false;
+}
+
+/* Advances to the first database of this pass from `at` on, or else to the next pass. False: the
+ * command is complete. */
+static bool flush_advance(struct resp_call *call, struct resp_flush *flush, unsigned at)
+{
+    while (at < flush->count && flush->databases[at].pass != flush->pass)
+        at++;
+    flush->txns = 0;
+    flush->at = at < flush->count ? at : 0;
+    if (at < flush->count)
+        flush->phase = flush->pass == PASS_UNCOVERED ? FLUSH_CHECK : FLUSH_LIST;
+    else if (flush->pass++ == PASS_EVENTUAL)
+        return false;
+    else if (flush->pass == PASS_STRONG ? flush->strong[0] != 0 : call->resp->atomic.lock != 0)
+        flush->phase = FLUSH_LOCK;
+    else
+        return flush_advance(call, flush, 0);
+    return true;
+}
+
+/* Chooses the databases, beginning with the selected one. False: call->fault. */
+static bool flush_open(struct resp_call *call, struct resp_flush *flush)
+{
+    struct slice selected = slice_of(call->resp->ns, call->resp->ns_size);
+    bool is_all = strcmp(call->command->name, "flushall") == 0;
+
+    flush_add(call, flush, selected);
+    if (flush->databases[0].pass == PASS_UNCOVERED)
+        return false;
+    for (unsigned number = 0; is_all && number <= RESP_DATABASE_LAST; number++) {
+        char name[16];
+        struct slice ns;
+
+        (void)snprintf(name, sizeof name, "db%u", number);
+        ns = slice_text(number == 0 ? call->conn->edge->config.resp_ns : name);
+        if (!slice_equal(ns, selected))
+            flush_add(call, flush, ns);
+    }
+    return flush_advance(call, flush, 0);
 }
 
 /* --- PAGES: the names of a page wait in the slot's text, each as size u16 | bytes */
@@ -102,7 +157,7 @@ static enum resp_verdict flush_page_hear(struct resp_call *call, const struct re
 static bool flush_group(struct resp_call *call, struct resp_flush *flush,
                         const struct result *result)
 {
-    struct slice ns = slice_text(flush->ns);
+    struct slice ns = flush_ns(flush);
     uint64_t bytes = 0;
     bool is_good;
 
@@ -129,7 +184,7 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
 {
     if (flush->phase == FLUSH_TXN && result->status == STATUS_OK) {
         flush->phase = FLUSH_LIST;
-        return ++flush->txns == FLUSH_TXNS_MAX ? RESP_DONE : RESP_OP;
+        return ++flush->txns == FLUSH_TXNS_MAX || call->resp->atomic.lock ? RESP_DONE : RESP_OP;
     }
     if (flush->phase == FLUSH_TXN && !flush->is_drop && result->outcome == OUTCOME_NOT_STORED) {
         flush->is_drop = true;
@@ -151,6 +206,9 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         return flush_page_hear(call, result);
     if (flush->phase == FLUSH_ERASE || (result->list.item_count == 0 && !result->list.is_truncated))
         return RESP_DONE;
+    if (flush->phase == FLUSH_CHECK)
+        return resp_fault(call, PROBLEM_FORBIDDEN,
+                          "this token does not cover all databases that have keys: use FLUSHDB");
     flush->phase = flush_group(call, flush, result) ? FLUSH_TXN : FLUSH_ERASE;
     return RESP_OP;
 }
@@ -166,36 +224,53 @@ RESP_BUILD(resp_flush)
         flush = call->slot->asked_for = calloc(1, sizeof *flush);
         if (!flush)
             return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-        memcpy(flush->ns, call->resp->ns, call->resp->ns_size);
+        if (!flush_open(call, flush))
+            return RESP_FAULT;
     }
-    call->op->ns = slice_text(flush->ns);
+    call->op->ns = flush_ns(flush);
     if (flush->phase == FLUSH_TXN && resp_group_ask(call) != RESP_OP)
         flush->phase = FLUSH_ERASE; /* the names pass 8 MiB */
-    if (flush->phase == FLUSH_TXN) {
+    if (flush->phase == FLUSH_LOCK) {
+        call->op->kind = OP_NSLOCK;
+        call->op->nslock.names = slice_text(flush->strong + 1);
+    } else if (flush->phase == FLUSH_TXN) {
         call->op->kv.txn.is_drop = flush->is_drop;
-    } else if (flush->phase == FLUSH_LIST) {
+    } else if (flush->phase == FLUSH_LIST || flush->phase == FLUSH_CHECK) {
         call->op->kind = OP_LIST;
-        call->op->list.limit = edge_is_strong(call->conn->edge, call->op->ns) ? TXN_PARTS_MAX : 1;
+        call->op->list.limit = flush->pass == PASS_STRONG ? TXN_PARTS_MAX : 1;
     } else if (flush->phase == FLUSH_ERASE) {
         call->op->kind = OP_ERASE;
         call->op->erase = (struct op_erase){0};
         call->op->awaits_job = true;
-    } else if (flush->phase == FLUSH_PAGES) {
+    } else {
         flush_page_ask(call);
     }
     return RESP_OP;
 }
 
+/* Takes or releases the lock. A cluster that cannot lock is flushed without the lock. */
+static enum resp_verdict flush_lock_hear(struct resp_call *call, const struct result *result)
+{
+    if (result->status != STATUS_OK && result->status != STATUS_UNSUPPORTED)
+        return resp_refused(call, result);
+    call->resp->atomic.lock =
+        result->status == STATUS_OK && call->resp->atomic.lock == 0 ? result->lock : 0;
+    return RESP_DONE;
+}
+
 RESP_RENDER(resp_flushed)
 {
     struct resp_flush *flush = call->slot->asked_for;
-    enum resp_verdict verdict = flush_hear(call, flush, result);
+    bool is_lock = flush->phase == FLUSH_LOCK;
+    enum resp_verdict verdict;
 
-    if (verdict == RESP_FAULT && (flush->phase != FLUSH_LIST || flush->txns > 0 || flush->next > 0))
+    flush->has_deleted |= flush->phase > FLUSH_LIST;
+    verdict = is_lock ? flush_lock_hear(call, result) : flush_hear(call, flush, result);
+    if (verdict == RESP_FAULT && flush->has_deleted)
         return resp_atomic_partly(call, result);
     if (verdict != RESP_DONE)
         return verdict;
-    if (flush_advance(call, flush))
+    if (flush_advance(call, flush, is_lock ? 0 : flush->at + 1))
         return RESP_OP;
     EDGE_PUT(call->out, "+OK\r\n");
     return RESP_DONE;

@@ -11,7 +11,6 @@
 #define COUNT_DEFAULT 100u /* each page asks every owner: ten, as with Redis, would be slow */
 #define COUNT_MAX 1000u
 #define CURSORS_SHARE (RESP_CURSORS_MAX / 8) /* that a client keeps when room is short */
-#define KEYS_MAX 100000                      /* looked at by KEYS: ten pages of a listing */
 
 /* What every match begins with. */
 static struct slice scan_prefix(struct slice pattern)
@@ -269,7 +268,15 @@ RESP_BUILD(resp_keys_build)
         return RESP_FAULT;
     call->slot->base.text.max = EDGE_REPLY_MAX + KEY_SIZE_MAX;
     call->op->list.after = scan_after(call);
+    call->op->list.is_snapshot = call->slot->resp.step == 0;
     return scan_build(call, &wish, LIST_LIMIT_MAX);
+}
+
+static enum resp_verdict scan_too_many(struct resp_call *call)
+{
+    return resp_fault(call, PROBLEM_TOO_LARGE,
+                      "KEYS would examine more than 100000 keys: use SCAN, or a pattern with a "
+                      "longer prefix");
 }
 
 /* The protocol wants to know how many there are before the first one. */
@@ -281,6 +288,8 @@ RESP_RENDER(resp_keys)
     struct scan_wish wish;
     struct edge_out out;
 
+    if (result->status == STATUS_TOO_LARGE)
+        return scan_too_many(call);
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     resp_args(call);
@@ -298,10 +307,8 @@ RESP_RENDER(resp_keys)
     if (!edge_out_end(&out, 0) || text->size > EDGE_REPLY_MAX)
         return resp_too_large(call);
     if (result->list.is_truncated && result->list.item_count > 0) {
-        if ((work->step + 1) * LIST_LIMIT_MAX >= KEYS_MAX)
-            return resp_fault(call, PROBLEM_TOO_LARGE,
-                              "KEYS would examine more than 100000 keys: use SCAN, or a pattern "
-                              "with a longer prefix");
+        if ((work->step + 1) * LIST_LIMIT_MAX >= LIST_SNAPSHOT_MAX)
+            return scan_too_many(call);
         return scan_onward(call, result);
     }
     resp_put_count(call->out, (size_t)work->number);
@@ -316,6 +323,7 @@ RESP_BUILD(resp_size_build)
     call->op->kind = OP_LIST;
     call->op->list.limit = LIST_LIMIT_MAX;
     call->op->list.after = scan_after(call);
+    call->op->list.is_snapshot = call->op->list.is_count = call->slot->resp.step == 0;
     return RESP_OP;
 }
 
@@ -323,7 +331,7 @@ RESP_RENDER(resp_size)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    call->slot->resp.number += result->list.item_count;
+    call->slot->resp.number += result->list.item_count + result->list.counted;
     call->slot->base.text.size = 0;
     if (result->list.is_truncated && result->list.item_count > 0)
         return scan_onward(call, result);

@@ -53,6 +53,28 @@ void node_list_send(struct node *node, const struct quorum_output *ask);
 /* Schedules another attempt of a listing that ended with `status`. False: the result is final. */
 bool node_list_repeats(struct node *node, struct node_task *task, enum status status);
 
+/* --- node_nslock_holder.c, node_nslock_lease.c: the lock on whole namespaces (node_nslock.h) */
+
+/* Returns whether these namespaces, separated by spaces, are strong and can be locked. */
+bool node_nslock_is_possible(const struct node *node, struct slice names);
+/* Handles an OP_NSLOCK, or an OP_LIST that asks for a snapshot. */
+void node_nslock_ask(struct node *node, const struct op *op, ticket asker);
+/* Delays a client's request that a lock blocks, or refuses one whose own lock is lost. False: the
+ * request may start. */
+bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker);
+void node_nslock_cancel(struct node *node, ticket asker);
+/* Handles NSLOCK and NSLOCKED. */
+void node_nslock_message(struct node *node, uint64_t peer, const struct message *message);
+/* Returns whether a message must be ignored because its sender is no member of an exclusive lock.
+ * This function and the next two require node->nslocks. */
+bool node_nslock_fences(const struct node *node, uint64_t peer, const struct message *message);
+/* Logs a stored row for the snapshots that cover it. */
+void node_nslock_stored(struct node *node, const struct node_write *write, struct slice row_key);
+/* Advances all locks, and passes the requests that they no longer delay to `start`. */
+typedef void node_nslock_start(struct node *node, const struct op *op, ticket asker);
+void node_nslock_tick(struct node *node, node_nslock_start *start);
+void node_nslocks_close(struct node *node);
+
 /* --- node_page.c */
 
 /* Handles a coordinator's query for a page of this peer's key index. */

@@ -41,24 +41,29 @@ static bool list_is_covered(struct node *node, unsigned class, enum consistency 
     return true;
 }
 
-/* The same for the listing `id`. A set that is too small usually fails at one of the first
- * partitions. One that is enough takes milliseconds to check, and is remembered. */
+/* A set that is too small usually fails at one of the first partitions. One that is enough takes
+ * milliseconds to check, and is remembered. */
+bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
+                      const uint64_t *peers, unsigned count)
+{
+    uint64_t hash = hash_xxh64(place_layout(node->place) + 4 * class + consistency, peers,
+                               count * sizeof(*peers));
+    uint64_t *known = &node->availability->covering[hash % COVERING_MAX];
+
+    if (*known != hash && list_is_covered(node, class, consistency, peers, count))
+        *known = hash;
+    return *known == hash;
+}
+
+/* The same for the listing `id`. */
 static bool list_covers(void *context, uint64_t id, const uint64_t *peers, unsigned count)
 {
     struct node *node = context;
     const struct node_task *task = node_task_find(node, id);
-    uint64_t hash, *known;
-    unsigned class;
 
-    if (!task || task->list.layout != place_layout(node->place))
-        return false;
-    class = node_class(node, task->op.ns);
-    hash = hash_xxh64(task->list.layout + 4 * class + task->op.consistency, peers,
-                      count * sizeof(*peers));
-    known = &node->availability->covering[hash % COVERING_MAX];
-    if (*known != hash && list_is_covered(node, class, task->op.consistency, peers, count))
-        *known = hash;
-    return *known == hash;
+    return task && task->list.layout == place_layout(node->place) &&
+           node_list_covers(node, node_class(node, task->op.ns), task->op.consistency, peers,
+                            count);
 }
 
 /* Asks every peer of the list for its index. */
@@ -81,7 +86,9 @@ static void list_ask_all(struct node *node, struct node_task *task,
             place_half(node->place, id8) != place_half(node->place, node->self))
             continue;
         peers[request->peer_count] = id8;
-        reachable[request->peer_count] = id8 == node->self || node_peer_is_reachable(node, id8);
+        reachable[request->peer_count] =
+            task->op.lock ? node_nslock_has_member(node, task->op.lock, id8)
+                          : id8 == node->self || node_peer_is_reachable(node, id8);
         if (reachable[request->peer_count++])
             up[up_count++] = id8;
     }
@@ -92,6 +99,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
     if (!place_cell_next(node->place, &next))
         request->copies_min = (uint8_t)(quorum_required(task->op.consistency, owners.base_count) +
                                         place_is_moving(node->place));
+    if (task->op.lock)
+        request->settled_min = quorum_required(CONSISTENCY_QUORUM, owners.base_count);
     request->peers = peers;
     request->is_reachable = reachable;
     request->may_miss =
@@ -109,8 +118,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
 static void list_awaits(struct node *node, struct node_task *task,
                         struct quorum_list_request *request)
 {
-    if (!node_is_ordered(node, task->op.ns) || node->now - task->started >= TAKEN_US ||
-        node->now + TAKEN_US >= task->deadline)
+    if (!node_is_ordered(node, task->op.ns) || task->op.lock ||
+        node->now - task->started >= TAKEN_US || node->now + TAKEN_US >= task->deadline)
         return;
     if (task->list.began == 0)
         task->list.began = node_stamp(node);
@@ -123,6 +132,8 @@ void node_list_begin(struct node *node, struct node_task *task)
     struct op_list first_key = {.limit = 1}; /* a change of settings checks whether there is one */
     struct op_list *list = task->op.kind == OP_LIST ? &task->op.list : &first_key;
 
+    if (task->op.lock)
+        task->op.consistency = CONSISTENCY_QUORUM;
     node_space_complete(node, &task->op);
     if (task->kind == TASK_CLIENT && list->cursor.stamp == 0)
         list->cursor = node_watch_here(node, &task->op);
@@ -166,12 +177,16 @@ static struct watch_cursor list_cursor(const struct node *node, const struct nod
     return cursor;
 }
 
-/* The page is one that other work goes on with: a group's. */
+/* The page belongs to a group or to a snapshot. */
 static void list_group(struct node *node, struct node_task *task, const struct quorum_output *done,
                        const struct node_outcome *outcome)
 {
-    struct node_group *group = node_group_of(node, task);
+    struct node_group *group = task->done == node_group_heard ? node_group_of(node, task) : NULL;
 
+    if (done->status == STATUS_OK && node_request_repeats(node, task, outcome))
+        return; /* before the page is used, or its keys would appear twice */
+    if (task->done != node_group_heard)
+        node_snapshot_listed(node, task, done);
     if (group && done->status == STATUS_OK) {
         group->is_last = !done->is_truncated;
         if (group->stage == GROUP_VALUES) {

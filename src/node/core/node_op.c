@@ -23,6 +23,7 @@ static const uint16_t FAMILY_SLICES[OP_KINDS][FAMILY_SLICES_MAX] = {
     [OP_LIST] = {SLICE_AT(list.prefix), SLICE_AT(list.after)},
     [OP_WATCH] = {SLICE_AT(watch.prefix)},
     [OP_ERASE] = {SLICE_AT(erase.prefix), SLICE_AT(erase.context)},
+    [OP_NSLOCK] = {SLICE_AT(nslock.names), SLICE_AT(nslock.prefix)},
     [OP_SCAN] = {SLICE_AT(scan.after)},
     [OP_RESTORE] = {SLICE_AT(restore.rows)},
     [OP_PUBLISH] = {SLICE_AT(publish.channel), SLICE_AT(publish.message)},

@@ -69,6 +69,8 @@ struct node_write {
     bool is_delete; /* of the row and its index row; `record` is empty */
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */
     bool is_quiet;  /* of a key with one order: clients see no change */
+
+    bool changes_listing; /* it creates, deletes or locks a key, or changes its expiry */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
     uint32_t gc, partition;                                  /* gc: a round's, 0: none */
     struct hash16 before, after;
@@ -242,6 +244,7 @@ struct node {
     struct node_services *services;
     struct node_erase *erase;
     struct node_erase_queue *erase_queue;
+    struct node_nslocks *nslocks; /* owned; NULL until a namespace is locked */
     struct node_availability *availability;
     struct node_copies *copies;
     struct node_pace *pace;

@@ -25,6 +25,7 @@ enum node_timer_kind {
     TIMER_QUOTA,
     TIMER_SERVICE,
     TIMER_LEASE,
+    TIMER_NSLOCK,
 };
 struct node_timer {
     struct heap_node in_timers;

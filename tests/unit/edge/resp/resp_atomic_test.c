@@ -173,7 +173,16 @@ TEST(test_more_keys_than_a_transaction_takes)
     assert_string_equal(finish(owner), ":1\r\n");
     assert_int_equal(owner->ops, 2 * (TXN_PARTS_MAX + 1));
     assert_true(ask_many(owner, "DEL", TXN_PARTS_MAX + 1));
-    assert_int_equal(owner->client.op.kind, OP_DELETE);
+    assert_int_equal(owner->client.op.kind, OP_NSLOCK);
+    assert_slice(owner->client.op.nslock.prefix, "k");
+    assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_NSLOCK, .lock = 7}));
+    while (owner->client.op.kind == OP_DELETE) {
+        assert_int_equal(owner->client.op.lock, 7);
+        assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_DELETE, .total = 3}));
+    }
+    assert_true(owner->client.op.kind == OP_NSLOCK && owner->client.op.lock == 7);
+    assert_false(redis_reply(&owner->client, &(struct result){.kind = OP_NSLOCK}));
+    redis_hears(&owner->client, ":10001\r\n");
     owner_close(owner);
 }
 

@@ -45,12 +45,42 @@ static const struct result_item ITEMS[] = {{.key = {(const uint8_t *)"a", 1}},
                                            {.key = {(const uint8_t *)"b", 1}}};
 static const struct result LISTED = {.kind = OP_LIST, .list.item_count = 2, .list.items = ITEMS};
 
+static const struct result LOCKED = {.kind = OP_NSLOCK, .lock = 7};
+static const struct result NO_LOCKS = {.kind = OP_NSLOCK, .status = STATUS_UNSUPPORTED};
+
+TEST(test_a_flush_succeeds_only_if_its_lock_has_held)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    for (unsigned is_lost = 0; is_lost < 2; is_lost++) {
+        assert_true(redis_ask(&client, "FLUSHDB"));
+        assert_true(client.op.kind == OP_NSLOCK && client.op.lock == 0);
+        assert_slice(client.op.nslock.names, "strong");
+        assert_true(redis_reply(&client, &LOCKED));
+        assert_true(client.op.kind == OP_LIST && client.op.lock == 7);
+        assert_true(redis_reply(&client, &(struct result){.kind = OP_LIST,
+                                                          .list.item_count = 2,
+                                                          .list.items = ITEMS,
+                                                          .list.is_truncated = true}));
+        assert_true(client.op.kind == OP_ERASE && client.op.lock == 7);
+        assert_true(redis_reply(&client, &(struct result){.kind = OP_ERASE}));
+        assert_true(client.op.kind == OP_NSLOCK && client.op.lock == 7);
+        assert_false(redis_reply(
+            &client, &(struct result){.kind = OP_NSLOCK,
+                                      .status = is_lost ? STATUS_UNREACHABLE : STATUS_OK}));
+        assert_has(client_take(&client), is_lost ? "in part" : "+OK");
+    }
+    client_close(&client);
+}
+
 TEST(test_a_strong_database_is_flushed_in_one_transaction)
 {
     struct owner *owner = owner_open();
 
     owner_says(owner, "MSET a 1 b 2", "+OK\r\n");
     assert_true(redis_ask(&owner->client, "FLUSHDB"));
+    assert_true(redis_reply(&owner->client, &NO_LOCKS));
     assert_true(redis_reply(&owner->client, &LISTED));
     assert_int_equal(txn_count(owner->client.op.kv.body), 2);
     assert_true(owner_answer(owner));
@@ -60,6 +90,7 @@ TEST(test_a_strong_database_is_flushed_in_one_transaction)
     owner_says(owner, "EXISTS a b", ":0\r\n");
 
     assert_true(redis_ask(&owner->client, "FLUSHDB"));
+    assert_true(redis_reply(&owner->client, &NO_LOCKS));
     assert_true(redis_reply(&owner->client, &LISTED));
     for (unsigned i = 0; i < 2; i++) {
         assert_true(owner->client.op.kv.update == UPDATE_TXN &&
@@ -79,6 +110,7 @@ TEST(test_large_values_are_flushed_without_a_record)
 
     redis_open_strong(&client);
     assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_true(redis_reply(&client, &LOCKED));
     assert_true(redis_reply(
         &client, &(struct result){.kind = OP_LIST, .list.item_count = 2, .list.items = items}));
     assert_true(client.op.kv.update == UPDATE_TXN && client.op.kv.txn.is_drop);
@@ -95,8 +127,12 @@ TEST(test_flushall_covers_every_database)
 
     redis_open_strong(&client);
     assert_true(redis_ask(&client, "FLUSHALL"));
+    assert_true(redis_reply(&client, &LOCKED));
     assert_slice(client.op.ns, "strong");
     assert_true(redis_reply(&client, &EMPTY));
+    assert_int_equal(client.op.kind, OP_NSLOCK); /* eventual ones are flushed without the lock */
+    assert_true(redis_reply(&client, &LOCKED));
+    assert_int_equal(client.op.lock, 0);
     for (unsigned i = 0; i <= 15; i++) {
         snprintf(name, sizeof name, "db%u", i);
         assert_true(redis_reply(&client, &LISTED));

@@ -1,0 +1,109 @@
+/* node_nslock.h: a leased lock on whole strong namespaces (docs/internals/namespace-lock.md). It
+ * makes deletions of any size atomic, and listings linearizable.
+ *
+ *   holder   The peer whose client has requested the lock (node_nslock_holder.c).
+ *   lease    What each peer remembers of a lock, in memory only (node_nslock_lease.c).
+ *   member   A peer on whose lease the holder relies. The members are a quorum of every partition.
+ *   poll     A numbered request of the holder to all peers. It also renews their leases.
+ *
+ * No result depends on a clock: after its work, the holder polls all members once more, and fails
+ * or starts again if one of them has lost its lease. */
+#ifndef GOSSAMER_NODE_NSLOCK_H
+#define GOSSAMER_NODE_NSLOCK_H
+
+#include "node_bulk_impl.h"
+
+#define NSLOCK_RENEW_US INSTANT_MS(250)
+#define NSLOCK_LEASE_US INSTANT_S(3)
+
+/* What a lease makes its peer do. The numbers are on the wire. */
+enum nslock_mode {
+    NSLOCK_RELEASED,
+    NSLOCK_TRACK,     /* Log the keys that are created, deleted, locked or given another expiry. */
+    NSLOCK_PAUSE,     /* Delay the writes of clients, and log all keys that change nevertheless. */
+    NSLOCK_EXCLUSIVE, /* Delay all requests of clients, and ignore peers that are not members. */
+};
+
+/* The keys that a lock covers. */
+struct nslock_scope {
+    struct slice names; /* of namespaces, separated by spaces */
+    struct slice prefix;
+};
+
+/* What a holder knows of one peer. */
+struct nslock_peer {
+    uint64_t id8;
+    uint64_t lease;   /* identifies the peer's lease; 0: it has not replied */
+    uint64_t logged;  /* bytes of its log that have arrived */
+    uint32_t poll;    /* the latest that it has answered */
+    instant asked_at; /* of the oldest request without a reply; 0: none */
+    bool is_member;
+    bool is_drained; /* it has no earlier request in flight */
+};
+
+enum nslock_phase {
+    NSLOCK_JOINING,    /* waits for enough members */
+    NSLOCK_DRAINING,   /* waits until the members have finished earlier requests */
+    NSLOCK_WORKING,    /* the client deletes keys, or the snapshot reads them */
+    NSLOCK_VALIDATING, /* waits for the last poll */
+};
+
+struct nslock_holder {
+    struct list link;
+    uint64_t id;  /* at random; of two exclusive locks, the lower one goes first */
+    ticket asker; /* the request that waits for a reply; 0: none */
+    struct op op; /* the OP_NSLOCK or OP_LIST; its slices are in `memory` */
+    struct blob *memory;
+    struct nslock_scope scope;
+    enum nslock_mode mode;
+    enum nslock_phase phase;
+    struct nslock_peer *peers; /* owned; capacity CELL_MAX */
+    uint32_t peer_count;
+    uint32_t poll;
+    uint64_t layout; /* in which the members were last found to be a quorum */
+    instant began, polled_at, used_at;
+    unsigned restarts;
+    bool is_lost;                     /* a member has lost its lease, or a part of its log */
+    struct nslock_snapshot *snapshot; /* owned; NULL: the lock is exclusive */
+};
+
+struct node_nslocks {
+    struct node_timer timer;
+    instant due; /* of the timer */
+    struct list holders, leases;
+    struct list delayed; /* requests of clients, the oldest first */
+};
+
+/* --- node_nslock_lease.c */
+
+/* Returns the state, which is allocated at its first use. NULL: out of memory. */
+struct node_nslocks *node_nslocks(struct node *node);
+/* Schedules a tick for `when`, unless one comes earlier. */
+void node_nslock_wake(struct node *node, instant when);
+/* Removes the first namespace from `names`, and returns it. */
+struct slice node_nslock_next_name(struct slice *names);
+
+/* --- node_nslock_holder.c */
+
+/* Returns the holder of a lock at this peer, or NULL. */
+struct nslock_holder *node_nslock_find(struct node *node, uint64_t id);
+/* Starts the next poll. */
+void node_nslock_poll(struct node *node, struct nslock_holder *holder);
+/* Returns whether all members have answered the latest poll. */
+bool node_nslock_is_polled(const struct nslock_holder *holder);
+/* Handles a peer's reply to a poll. */
+void node_nslock_replied(struct node *node, uint64_t from, const struct message_nslocked *reply);
+/* Advances a holder, and frees it when it has finished. */
+void node_nslock_step(struct node *node, struct nslock_holder *holder);
+void node_nslock_free(struct nslock_holder *holder);
+
+/* --- node_snapshot.c */
+
+struct nslock_snapshot *node_snapshot_new(struct node *node);
+void node_snapshot_free(struct nslock_snapshot *snapshot);
+/* Takes in the keys that a member has logged: n x (size u16 | key). */
+void node_snapshot_changed(struct node *node, struct nslock_holder *holder, struct slice keys);
+/* Advances a snapshot. INCOMPLETE: it is still running. OK: it has replied to its client. */
+enum status node_snapshot_step(struct node *node, struct nslock_holder *holder);
+
+#endif

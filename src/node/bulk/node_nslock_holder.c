@@ -1,0 +1,344 @@
+/* node_nslock_holder.c: the peer that holds a namespace lock (node_nslock.h).
+ *
+ *   exclusive   JOINING --> DRAINING --> WORKING: the client's requests --> VALIDATING --> reply
+ *   snapshot    JOINING ---------------> WORKING: node_snapshot.c -----------------------> reply
+ *
+ * If a member is lost, the holder starts again, unless its client may have deleted keys. Replies
+ * only record what has happened; all decisions are taken in node_nslock_step. */
+#include <stdlib.h>
+
+#include "node_nslock.h"
+
+#define JOIN_SNAPSHOT_US INSTANT_MS(100) /* for which live peers beyond a quorum are awaited */
+#define JOIN_EXCLUSIVE_US INSTANT_S(1)   /* longer, because the lock fences those that are late */
+#define DRAIN_POLL_US INSTANT_MS(10)
+#define SILENCE_US INSTANT_S(2) /* after which a member is lost */
+#define IDLE_US INSTANT_S(1)    /* after which a lock is released if its client requests nothing */
+#define RESTARTS_MAX 3u
+
+static struct nslock_peer *holder_end(const struct nslock_holder *holder)
+{
+    return holder->peers + holder->peer_count;
+}
+
+static struct nslock_peer *holder_peer(const struct nslock_holder *holder, uint64_t id8)
+{
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        if (peer->id8 == id8)
+            return peer;
+    return NULL;
+}
+
+struct nslock_holder *node_nslock_find(struct node *node, uint64_t id)
+{
+    if (node->nslocks)
+        list_for_each (&node->nslocks->holders, link)
+            if (list_entry(link, struct nslock_holder, link)->id == id)
+                return list_entry(link, struct nslock_holder, link);
+    return NULL;
+}
+
+bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8)
+{
+    const struct nslock_holder *holder = node_nslock_find(node, id);
+    const struct nslock_peer *peer = holder ? holder_peer(holder, id8) : NULL;
+
+    return peer && peer->is_member;
+}
+
+/* --- polls */
+
+static void holder_add_peer(struct nslock_holder *holder, uint64_t id8)
+{
+    if (!holder_peer(holder, id8) && holder->peer_count < CELL_MAX)
+        holder->peers[holder->peer_count++] = (struct nslock_peer){.id8 = id8};
+}
+
+/* Sends the latest poll to every reachable peer, including this one. */
+static void holder_send(struct node *node, struct nslock_holder *holder)
+{
+    struct writer members = effects_writer(node->fx, 8u * holder->peer_count + 1);
+    struct message message = {.kind = MESSAGE_NSLOCK,
+                              .nslock = {.id = holder->id,
+                                         .poll = holder->poll,
+                                         .mode = (uint8_t)holder->mode,
+                                         .names = holder->scope.names,
+                                         .prefix = holder->scope.prefix}};
+
+    holder_add_peer(holder, node->self);
+    for (uint32_t i = 0; i < swim_count(node->swim); i++)
+        if (node_peer_is_reachable(node, id_prefix(&swim_at(node->swim, i)->id)))
+            holder_add_peer(holder, id_prefix(&swim_at(node->swim, i)->id));
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        if (peer->is_member && holder->mode == NSLOCK_EXCLUSIVE)
+            write_u64(&members, peer->id8);
+    message.nslock.members = writer_done(&members);
+    holder->polled_at = node->now;
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
+        peer->asked_at = peer->asked_at ? peer->asked_at : node->now;
+        if (peer->id8 == node->self)
+            node_nslock_message(node, node->self, &message);
+        else
+            (void)node_send(node, peer->id8, &(struct frame){0}, &message);
+    }
+}
+
+void node_nslock_poll(struct node *node, struct nslock_holder *holder)
+{
+    holder->poll++;
+    holder_send(node, holder);
+}
+
+bool node_nslock_is_polled(const struct nslock_holder *holder)
+{
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        if (peer->is_member && peer->poll != holder->poll)
+            return false;
+    return true;
+}
+
+void node_nslock_replied(struct node *node, uint64_t from, const struct message_nslocked *reply)
+{
+    struct nslock_holder *holder = node_nslock_find(node, reply->id);
+    struct nslock_peer *peer = holder ? holder_peer(holder, from) : NULL;
+
+    if (!peer)
+        return;
+    holder->is_lost |=
+        peer->is_member && (reply->lease != peer->lease || reply->offset != peer->logged);
+    if (peer->is_member && holder->snapshot)
+        node_snapshot_changed(node, holder, reply->keys);
+    /* A peer that was late no longer needs to be fenced once it delays its own clients. */
+    peer->is_member |= holder->phase == NSLOCK_WORKING && reply->is_drained;
+    peer->lease = reply->lease;
+    peer->logged = reply->offset + reply->keys.size;
+    peer->poll = reply->poll;
+    peer->is_drained = reply->is_drained;
+    peer->asked_at = 0;
+    node_nslock_wake(node, node->now);
+}
+
+/* Returns whether the members are a quorum of every partition of the scope. */
+static bool holder_has_quorum(struct node *node, const struct nslock_holder *holder)
+{
+    uint64_t *members = effects_alloc(node->fx, 8u * holder->peer_count + 1);
+    struct slice names = holder->scope.names;
+    unsigned count = 0;
+
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        if (holder->phase == NSLOCK_JOINING ? peer->lease != 0 : peer->is_member)
+            members[count++] = peer->id8;
+    while (names.size > 0)
+        if (!node_list_covers(node, node_class(node, node_nslock_next_name(&names)),
+                              CONSISTENCY_QUORUM, members, count))
+            return false;
+    return true;
+}
+
+/* --- starting and finishing */
+
+void node_nslock_free(struct nslock_holder *holder)
+{
+    list_remove(&holder->link);
+    node_snapshot_free(holder->snapshot);
+    free(holder->peers);
+    blob_drop(&holder->memory);
+    free(holder);
+}
+
+static void holder_reply(struct node *node, struct nslock_holder *holder, enum status status)
+{
+    if (holder->asker)
+        node_reply_client(node, &holder->op, holder->asker,
+                          &(struct node_outcome){.status = status})
+            ->lock = holder->snapshot ? 0 : holder->id;
+    holder->asker = 0;
+}
+
+static void holder_release(struct node *node, struct nslock_holder *holder)
+{
+    holder->mode = NSLOCK_RELEASED;
+    node_nslock_poll(node, holder);
+}
+
+/* Starts an attempt under the next id, which keeps the order among locks. False: out of memory. */
+static bool holder_start(struct node *node, struct nslock_holder *holder)
+{
+    holder->id++;
+    holder->phase = NSLOCK_JOINING;
+    holder->mode = holder->op.kind == OP_LIST ? NSLOCK_TRACK : NSLOCK_EXCLUSIVE;
+    holder->began = node->now;
+    holder->is_lost = false;
+    holder->peer_count = 0;
+    node_snapshot_free(holder->snapshot);
+    holder->snapshot = holder->op.kind == OP_LIST ? node_snapshot_new(node) : NULL;
+    if (holder->op.kind == OP_LIST && !holder->snapshot)
+        return false;
+    node_nslock_poll(node, holder);
+    return true;
+}
+
+bool node_nslock_is_possible(const struct node *node, struct slice names)
+{
+    struct place_cell next;
+
+    if (node_cell_depth(node) > 0 || place_cell_next(node->place, &next) ||
+        !node_all_have(node, FEATURE_NSLOCK))
+        return false;
+    while (names.size > 0)
+        if (!node_is_ordered(node, node_nslock_next_name(&names)))
+            return false;
+    return true;
+}
+
+static enum status holder_new(struct node *node, const struct op *op, ticket asker)
+{
+    struct nslock_holder *holder = node_nslocks(node) ? calloc(1, sizeof(*holder)) : NULL;
+
+    if (!holder)
+        return STATUS_OVERLOAD;
+    list_push_back(&node->nslocks->holders, &holder->link);
+    holder->peers = malloc(CELL_MAX * sizeof(*holder->peers));
+    holder->id = prng_next(&node->prng) >> 1;
+    holder->asker = asker;
+    if (holder->peers && node_op_keep(&holder->op, &holder->memory, op)) {
+        holder->scope.names = op->kind == OP_LIST ? holder->op.ns : holder->op.nslock.names;
+        holder->scope.prefix = op_key_prefix(&holder->op);
+        if (holder_start(node, holder))
+            return STATUS_OK;
+    }
+    node_nslock_free(holder);
+    return STATUS_OVERLOAD;
+}
+
+void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
+{
+    struct nslock_holder *holder = node_nslock_find(node, op->lock);
+    enum status status = STATUS_UNSUPPORTED;
+
+    if (holder) {
+        holder->asker = asker;
+        holder->phase = NSLOCK_VALIDATING;
+        node_nslock_poll(node, holder);
+        return;
+    }
+    if (op->kind == OP_LIST || node_nslock_is_possible(node, op->nslock.names))
+        status = holder_new(node, op, asker);
+    if (status != STATUS_OK)
+        (void)node_reply_client(node, op, asker, &(struct node_outcome){.status = status});
+}
+
+/* --- the phases. INCOMPLETE: the holder continues. */
+
+/* Makes members of the peers that have replied, once they are a quorum. */
+static enum status holder_join(struct node *node, struct nslock_holder *holder)
+{
+    instant until = holder->began + (holder->snapshot ? JOIN_SNAPSHOT_US : JOIN_EXCLUSIVE_US);
+
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
+        if (node->now < until && peer->lease == 0 && node_rank(node, peer->id8) == RANK_ALIVE) {
+            node_nslock_wake(node, until);
+            return STATUS_INCOMPLETE;
+        }
+    }
+    if (!holder_has_quorum(node, holder))
+        return node->now < holder->began + SILENCE_US ? STATUS_INCOMPLETE : STATUS_UNREACHABLE;
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        peer->is_member = peer->lease != 0;
+    holder->layout = place_layout(node->place);
+    holder->phase = holder->snapshot ? NSLOCK_WORKING : NSLOCK_DRAINING;
+    if (!holder->snapshot)
+        node_nslock_poll(node, holder); /* sends the list of members */
+    return STATUS_INCOMPLETE;
+}
+
+static enum status holder_drain(struct node *node, struct nslock_holder *holder)
+{
+    bool is_drained = true;
+
+    if (node->now >= holder->began + INSTANT_MS(REQUEST_TIMEOUT_MAX_MS))
+        return STATUS_OVERLOAD;
+    if (!node_nslock_is_polled(holder))
+        return STATUS_INCOMPLETE;
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        is_drained &= !peer->is_member || peer->is_drained;
+    if (is_drained) {
+        holder->phase = NSLOCK_WORKING;
+        holder->used_at = node->now;
+        holder_reply(node, holder, STATUS_OK);
+    } else if (node->now >= holder->polled_at + DRAIN_POLL_US) {
+        node_nslock_poll(node, holder);
+    } else {
+        node_nslock_wake(node, holder->polled_at + DRAIN_POLL_US);
+    }
+    return STATUS_INCOMPLETE;
+}
+
+/* Keeps an exclusive lock for as long as its client has requests in flight. */
+static enum status holder_work(struct node *node, struct nslock_holder *holder)
+{
+    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
+        const struct node_task *task = pool_at(&node->tasks, i);
+
+        if (node->now < holder->used_at + NSLOCK_RENEW_US)
+            break;
+        if (task->id != 0 && task->op.lock == holder->id)
+            holder->used_at = node->now;
+    }
+    return node->now < holder->used_at + IDLE_US ? STATUS_INCOMPLETE : STATUS_CLOSED;
+}
+
+/* Returns whether the holder can no longer rely on its members. */
+static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
+{
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
+        holder->is_lost |=
+            peer->is_member && peer->asked_at != 0 && node->now >= peer->asked_at + SILENCE_US;
+    if (holder->phase != NSLOCK_JOINING && holder->layout != place_layout(node->place)) {
+        holder->is_lost |= holder->snapshot || !holder_has_quorum(node, holder);
+        holder->layout = place_layout(node->place);
+    }
+    return holder->is_lost;
+}
+
+static enum status holder_advance(struct node *node, struct nslock_holder *holder)
+{
+    bool is_deleting = !holder->snapshot && holder->phase >= NSLOCK_WORKING;
+
+    if (node->phase != NODE_OPEN || !node->is_founded)
+        return STATUS_NOT_READY;
+    if (!holder->asker && !is_deleting)
+        return STATUS_CLOSED; /* the request was cancelled */
+    if (holder_is_lost(node, holder)) {
+        if (is_deleting || holder->restarts++ == RESTARTS_MAX)
+            return STATUS_UNREACHABLE;
+        holder_release(node, holder);
+        return holder_start(node, holder) ? STATUS_INCOMPLETE : STATUS_OVERLOAD;
+    }
+    if (holder->phase == NSLOCK_JOINING) {
+        enum status status = holder_join(node, holder);
+
+        if (holder->phase == NSLOCK_JOINING)
+            return status;
+    }
+    if (holder->snapshot)
+        return node_snapshot_step(node, holder);
+    if (holder->phase == NSLOCK_DRAINING)
+        return holder_drain(node, holder);
+    if (holder->phase == NSLOCK_WORKING)
+        return holder_work(node, holder);
+    return node_nslock_is_polled(holder) ? STATUS_OK : STATUS_INCOMPLETE;
+}
+
+void node_nslock_step(struct node *node, struct nslock_holder *holder)
+{
+    enum status status = holder_advance(node, holder);
+
+    if (status != STATUS_INCOMPLETE) {
+        holder_release(node, holder);
+        holder_reply(node, holder, status);
+        node_nslock_free(holder);
+    } else if (node->now >= holder->polled_at + NSLOCK_RENEW_US) {
+        holder_send(node, holder);
+    }
+}

@@ -1,0 +1,398 @@
+/* node_nslock_lease.c: what every peer does while a namespace lock exists (node_nslock.h). Requests
+ * are delayed at the entry peer, before they start. So those in flight, including transactions,
+ * finish undisturbed, and a delayed request does not use up its default timeout. */
+#include <stdlib.h>
+
+#include "node_nslock.h"
+#include "txn.h"
+
+#define LEASE_LOG_MAX (4u << 20) /* bytes of keys between two polls */
+
+struct nslock_lease {
+    struct list link;
+    uint64_t id;     /* of the lock */
+    uint64_t number; /* at random, so that the holder notices a lease that was created again */
+    uint32_t poll;
+    enum nslock_mode mode;
+    struct blob *names, *prefix, *members;
+    struct nslock_scope scope;
+    instant began, expires;
+    struct buffer log; /* n x (size u16 | key) */
+    uint64_t logged;   /* bytes that were sent or dropped before those in `log` */
+};
+
+struct nslock_delayed {
+    struct list link;
+    struct op op;
+    struct blob *memory;
+    ticket asker;
+    instant since;
+    bool is_lifted; /* a lease that delayed it has ended */
+};
+
+struct node_nslocks *node_nslocks(struct node *node)
+{
+    if (!node->nslocks && (node->nslocks = calloc(1, sizeof(*node->nslocks)))) {
+        node->nslocks->timer.kind = TIMER_NSLOCK;
+        node->nslocks->due = INSTANT_NEVER;
+        list_init(&node->nslocks->holders);
+        list_init(&node->nslocks->leases);
+        list_init(&node->nslocks->delayed);
+    }
+    return node->nslocks;
+}
+
+void node_nslock_wake(struct node *node, instant when)
+{
+    node->nslocks->due = instant_min(node->nslocks->due, when);
+    heap_set(&node->timers, &node->nslocks->timer.in_timers, node->nslocks->due);
+}
+
+/* --- scopes */
+
+struct slice node_nslock_next_name(struct slice *names)
+{
+    const uint8_t *space = memchr(names->data, ' ', names->size);
+    struct slice name = slice_of(names->data, space ? (size_t)(space - names->data) : names->size);
+
+    *names = space ? slice_of(space + 1, names->size - name.size - 1) : SLICE_NONE;
+    return name;
+}
+
+static bool scope_has_name(struct slice names, struct slice ns)
+{
+    while (names.size > 0)
+        if (slice_equal(node_nslock_next_name(&names), ns))
+            return true;
+    return false;
+}
+
+static bool scope_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key)
+{
+    return scope_has_name(scope->names, ns) && slice_has_prefix(key, scope->prefix);
+}
+
+static bool scope_overlaps(const struct nslock_scope *a, const struct nslock_scope *b)
+{
+    struct slice names = a->names;
+
+    if (!slice_has_prefix(a->prefix, b->prefix) && !slice_has_prefix(b->prefix, a->prefix))
+        return false;
+    while (names.size > 0)
+        if (scope_has_name(b->names, node_nslock_next_name(&names)))
+            return true;
+    return false;
+}
+
+/* Returns whether a request reads or writes a key of the scope. Waiting for a change does not. */
+static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
+{
+    struct txn_part part;
+    struct reader in;
+
+    if (op->kind == OP_NSLOCK)
+        return scope_overlaps(scope, &(struct nslock_scope){op->nslock.names, op->nslock.prefix});
+    if (op->kind == OP_LIST || op->kind == OP_ERASE)
+        return scope_overlaps(scope, &(struct nslock_scope){op->ns, op_key_prefix(op)});
+    if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
+        return (op_is_kv(op) || op->kind == OP_COLLECTION) && scope_has_key(scope, op->ns, op->key);
+    in = reader_over(op->kv.body);
+    while (op->wait_ms == 0 && txn_part_take(&in, &part))
+        if (scope_has_key(scope, part.ns, part.key))
+            return true;
+    return false;
+}
+
+/* --- the requests of clients */
+
+/* Returns whether a pause delays a request. Changes of tables pass, because they renew leases. */
+static bool lease_is_pausable(const struct node *node, const struct op *op)
+{
+    if (op_is_update(op, UPDATE_EDIT))
+        return !node->value_type->is_read_only(op->kv.body);
+    if (op_is_update(op, UPDATE_TXN))
+        return op->kv.txn.script == SCRIPT_NONE || op->kv.txn.script == SCRIPT_COMMIT;
+    return node_op_is_write(op) && !op_is_update(op, UPDATE_TABLE);
+}
+
+/* Returns whether a lease of at least the mode `least` delays a request. */
+static bool lease_delays(const struct node *node, const struct op *op, enum nslock_mode least)
+{
+    list_for_each (&node->nslocks->leases, link) {
+        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+
+        if (lease->mode >= least && scope_has_op(&lease->scope, op) &&
+            (lease->mode == NSLOCK_EXCLUSIVE || lease_is_pausable(node, op)))
+            return true;
+    }
+    return false;
+}
+
+static void lease_refuse(struct node *node, const struct op *op, ticket asker, enum status status)
+{
+    (void)node_reply_client(
+        node, op, asker,
+        &(struct node_outcome){
+            .status = status, .outcome = node_op_is_write(op) ? OUTCOME_NOT_STORED : OUTCOME_NONE});
+}
+
+static void lease_delayed_free(struct nslock_delayed *delayed)
+{
+    list_remove(&delayed->link);
+    blob_drop(&delayed->memory);
+    free(delayed);
+}
+
+bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker)
+{
+    struct nslock_delayed *delayed;
+
+    if (op->lock != 0) {
+        struct nslock_holder *holder = node_nslock_find(node, op->lock);
+
+        if (holder)
+            holder->used_at = node->now;
+        else
+            lease_refuse(node, op, asker, STATUS_UNREACHABLE);
+        return !holder;
+    }
+    if (!node->nslocks || !lease_delays(node, op, NSLOCK_PAUSE))
+        return false;
+    delayed = calloc(1, sizeof(*delayed));
+    if (!delayed || !node_op_keep(&delayed->op, &delayed->memory, op)) {
+        free(delayed);
+        lease_refuse(node, op, asker, STATUS_OVERLOAD);
+        return true;
+    }
+    delayed->asker = asker;
+    delayed->since = node->now;
+    list_push_back(&node->nslocks->delayed, &delayed->link);
+    return true;
+}
+
+/* Starts the delayed requests that may run. When one pause ends, the others do not count, or
+ * overlapping pauses would starve writers. A timeout that the client has set keeps running. */
+static void lease_resume(struct node *node, node_nslock_start *start)
+{
+    list_for_each_safe (&node->nslocks->delayed, link) {
+        struct nslock_delayed *delayed = list_entry(link, struct nslock_delayed, link);
+        uint64_t waited_ms = (node->now - delayed->since) / 1000u;
+        struct op *op = &delayed->op;
+
+        if (op->timeout_ms > 0 && waited_ms >= op->timeout_ms) {
+            lease_refuse(node, op, delayed->asker, STATUS_DEADLINE);
+        } else if (!lease_delays(node, op, delayed->is_lifted ? NSLOCK_EXCLUSIVE : NSLOCK_PAUSE)) {
+            op->timeout_ms -= op->timeout_ms > 0 ? (uint32_t)waited_ms : 0;
+            effects_hold_blob(node->fx, blob_take(delayed->memory));
+            start(node, op, delayed->asker);
+        } else {
+            continue;
+        }
+        lease_delayed_free(delayed);
+    }
+}
+
+void node_nslock_cancel(struct node *node, ticket asker)
+{
+    if (!node->nslocks)
+        return;
+    list_for_each_safe (&node->nslocks->delayed, link)
+        if (list_entry(link, struct nslock_delayed, link)->asker == asker)
+            lease_delayed_free(list_entry(link, struct nslock_delayed, link));
+    list_for_each (&node->nslocks->holders, link)
+        if (list_entry(link, struct nslock_holder, link)->asker == asker)
+            list_entry(link, struct nslock_holder, link)->asker = 0;
+}
+
+/* --- other peers, and stored rows */
+
+static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct slice ns)
+{
+    struct reader in = reader_over(blob_slice(lease->members));
+
+    if (lease->mode != NSLOCK_EXCLUSIVE || reader_left(&in) == 0 ||
+        !scope_has_name(lease->scope.names, ns))
+        return false;
+    while (reader_left(&in) >= 8)
+        if (read_u64(&in) == peer)
+            return false;
+    return true;
+}
+
+bool node_nslock_fences(const struct node *node, uint64_t peer, const struct message *message)
+{
+    struct slice ns = message->kind == MESSAGE_OP        ? message->op.ns
+                      : message->kind == MESSAGE_GET_OBJ ? message->get_obj.ns
+                      : message->kind == MESSAGE_PUT_OBJ ? message->put_obj.ns
+                      : message->kind == MESSAGE_PREPARE ? message->prepare.ns
+                      : message->kind == MESSAGE_LIST    ? message->list.ns
+                                                         : SLICE_NONE;
+
+    list_for_each (&node->nslocks->leases, link)
+        if (lease_fences(list_entry(link, struct nslock_lease, link), peer, ns))
+            return true;
+    return false;
+}
+
+void node_nslock_stored(struct node *node, const struct node_write *write, struct slice row_key)
+{
+    struct slice ns, key;
+    uint64_t prefix;
+
+    if (list_is_empty(&node->nslocks->leases) ||
+        store_key_split(row_key, &prefix, &ns, &key) != STATUS_OK || store_name_is_element(key))
+        return;
+    list_for_each (&node->nslocks->leases, link) {
+        struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+        uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
+
+        if (lease->mode == NSLOCK_EXCLUSIVE || !scope_has_key(&lease->scope, ns, key) ||
+            !(write->changes_listing || (lease->mode == NSLOCK_PAUSE && !write->is_quiet)))
+            continue;
+        if (!buffer_append(&lease->log, size, 2) ||
+            !buffer_append(&lease->log, key.data, key.size)) {
+            lease->logged += lease->log.size + 1; /* the holder will notice the gap */
+            buffer_clear(&lease->log, 0);
+        }
+    }
+}
+
+/* Returns whether this peer has finished all that an exclusive lock must wait for: requests that
+ * began before the lease, requests from fenced peers, snapshots, and locks that go first. */
+static bool lease_is_drained(struct node *node, const struct nslock_lease *lease)
+{
+    list_for_each (&node->nslocks->holders, link) {
+        const struct nslock_holder *holder = list_entry(link, struct nslock_holder, link);
+
+        if (holder->id != lease->id && scope_overlaps(&holder->scope, &lease->scope) &&
+            (holder->snapshot || holder->phase >= NSLOCK_WORKING || holder->id < lease->id))
+            return false;
+    }
+    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
+        const struct node_task *task = pool_at(&node->tasks, i);
+
+        if (task->id == 0)
+            continue;
+        if (task->kind == TASK_OP && lease_fences(lease, task->origin, task->op.ns))
+            return false;
+        if (task->kind == TASK_CLIENT && !task->done && task->started <= lease->began &&
+            task->op.kind != OP_ERASE && scope_has_op(&lease->scope, &task->op))
+            return false;
+    }
+    return true;
+}
+
+static void lease_free(struct nslock_lease *lease)
+{
+    list_remove(&lease->link);
+    blob_drop(&lease->names);
+    blob_drop(&lease->prefix);
+    blob_drop(&lease->members);
+    buffer_close(&lease->log);
+    free(lease);
+}
+
+static void lease_end(struct node *node, struct nslock_lease *lease)
+{
+    list_for_each (&node->nslocks->delayed, link) {
+        struct nslock_delayed *delayed = list_entry(link, struct nslock_delayed, link);
+
+        delayed->is_lifted |=
+            lease->mode >= NSLOCK_PAUSE && scope_has_op(&lease->scope, &delayed->op);
+    }
+    lease_free(lease);
+    node_nslock_wake(node, node->now);
+}
+
+/* Returns the lease of a lock, which is created if this peer has none. NULL: out of memory. */
+static struct nslock_lease *lease_of(struct node *node, const struct message_nslock *poll)
+{
+    struct nslock_lease *lease;
+
+    list_for_each (&node->nslocks->leases, link)
+        if (list_entry(link, struct nslock_lease, link)->id == poll->id)
+            return list_entry(link, struct nslock_lease, link);
+    lease = calloc(1, sizeof(*lease));
+    if (!lease)
+        return NULL;
+    lease->id = poll->id;
+    lease->number = prng_next(&node->prng) | 1;
+    lease->began = node->now;
+    lease->names = blob_keep(poll->names);
+    lease->prefix = blob_keep(poll->prefix);
+    lease->scope = (struct nslock_scope){blob_slice(lease->names), blob_slice(lease->prefix)};
+    buffer_init(&lease->log, LEASE_LOG_MAX);
+    list_push_back(&node->nslocks->leases, &lease->link);
+    return lease;
+}
+
+static void lease_polled(struct node *node, uint64_t holder, const struct message_nslock *poll)
+{
+    struct message reply = {.kind = MESSAGE_NSLOCKED};
+    struct nslock_lease *lease = lease_of(node, poll);
+
+    if (!lease || poll->poll < lease->poll)
+        return;
+    if (poll->mode == NSLOCK_RELEASED) {
+        lease_end(node, lease);
+        return;
+    }
+    lease->poll = poll->poll;
+    lease->mode = (enum nslock_mode)poll->mode;
+    lease->expires = node->now + NSLOCK_LEASE_US;
+    blob_drop(&lease->members);
+    lease->members = blob_keep(poll->members);
+    node_nslock_wake(node, node->now + NSLOCK_RENEW_US);
+    reply.nslocked = (struct message_nslocked){.id = lease->id,
+                                               .poll = lease->poll,
+                                               .lease = lease->number,
+                                               .is_drained = lease->mode == NSLOCK_EXCLUSIVE &&
+                                                             lease_is_drained(node, lease),
+                                               .offset = lease->logged,
+                                               .keys = slice_of(lease->log.data, lease->log.size)};
+    if (holder == node->self)
+        node_nslock_replied(node, holder, &reply.nslocked);
+    else
+        (void)node_send(node, holder, &(struct frame){0}, &reply);
+    lease->logged += lease->log.size;
+    buffer_clear(&lease->log, 0);
+}
+
+void node_nslock_message(struct node *node, uint64_t peer, const struct message *message)
+{
+    if (node->phase != NODE_OPEN || !node_nslocks(node))
+        return;
+    if (message->kind == MESSAGE_NSLOCK)
+        lease_polled(node, peer, &message->nslock);
+    else
+        node_nslock_replied(node, peer, &message->nslocked);
+}
+
+void node_nslock_tick(struct node *node, node_nslock_start *start)
+{
+    struct node_nslocks *locks = node->nslocks;
+
+    locks->due = INSTANT_NEVER;
+    list_for_each_safe (&locks->holders, link)
+        node_nslock_step(node, list_entry(link, struct nslock_holder, link));
+    list_for_each_safe (&locks->leases, link)
+        if (node->now >= list_entry(link, struct nslock_lease, link)->expires)
+            lease_end(node, list_entry(link, struct nslock_lease, link));
+    lease_resume(node, start);
+    if (!list_is_empty(&locks->leases) || !list_is_empty(&locks->holders))
+        node_nslock_wake(node, node->now + NSLOCK_RENEW_US);
+}
+
+void node_nslocks_close(struct node *node)
+{
+    if (!node->nslocks)
+        return;
+    list_for_each_safe (&node->nslocks->holders, link)
+        node_nslock_free(list_entry(link, struct nslock_holder, link));
+    list_for_each_safe (&node->nslocks->leases, link)
+        lease_free(list_entry(link, struct nslock_lease, link));
+    list_for_each_safe (&node->nslocks->delayed, link)
+        lease_delayed_free(list_entry(link, struct nslock_delayed, link));
+    free(node->nslocks);
+    node->nslocks = NULL;
+}
