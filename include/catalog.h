@@ -112,6 +112,7 @@ struct route {
 /* Cache invalidations name a slot, the hash of a URL modulo this number, and invalidate every URL
  * in it. The number is part of the protocol between peers. */
 #define ROUTE_CACHE_SLOTS 4096u
+#define ROUTE_CACHE_ALL UINT64_MAX /* in place of a slot: all of them */
 
 /* route_write spells a route as the record of a registration; is_full when it does not fit. */
 void route_write(const struct route *route, struct writer *out);

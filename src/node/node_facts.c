@@ -4,6 +4,7 @@
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 #include "move/node_move.h"
+#include "quota/node_quota.h"
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
 #include "admin/node_admin.h"
@@ -114,6 +115,7 @@ static void member_changed(struct node *node, const struct swim_output *fact)
     }
     node_watchers_member(node, fact->id8);
     node_services_member(node, fact->id8);
+    node_spent_member(node, fact->id8, fact->old_rank);
 }
 
 static void fact_swim(struct node *node, const struct swim_output *fact)

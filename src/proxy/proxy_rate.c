@@ -117,7 +117,10 @@ void proxy_rate_hear(struct proxy *proxy, const struct spent *row, instant now)
 {
     struct bucket *bucket;
 
-    if (row->rate == 0)
+    if (row->rate == 0 && row->name == ROUTE_CACHE_ALL)
+        for (unsigned slot = 0; slot < ROUTE_CACHE_SLOTS; slot++)
+            proxy->invalidations[slot]++;
+    else if (row->rate == 0)
         proxy->invalidations[row->name % ROUTE_CACHE_SLOTS]++;
     if (!proxy->buckets || row->rate == 0)
         return;

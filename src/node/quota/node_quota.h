@@ -94,5 +94,8 @@ void node_quota_message(struct node *node, uint64_t peer, const struct message_u
 void node_spent_tell(struct node *node, const struct event *event);
 /* A peer tells the same, or what they have asked for everywhere. */
 void node_spent_message(struct node *node, uint64_t peer, const struct message_spent *spent);
+/* Empties the proxy's cache if a member has died, left or restarted, because its undelivered
+ * invalidations are lost. `old_rank` is -1 for a new member. */
+void node_spent_member(struct node *node, uint64_t id8, int old_rank);
 
 #endif

@@ -129,6 +129,22 @@ static void spent_acked(struct node *node, uint64_t from, uint64_t version)
 
 /* --- events and messages */
 
+void node_spent_member(struct node *node, uint64_t id8, int old_rank)
+{
+    const struct swim_view *view = swim_find(node->swim, id8);
+    struct node_peer *peer = node_peer(node, id8);
+    bool has_stopped;
+
+    if (!view || !view->record)
+        return;
+    has_stopped = (view->rank >= RANK_DEAD && (int)view->rank != old_rank) || !peer ||
+                  peer->boot_counter != view->record->boot_counter;
+    if (peer)
+        peer->boot_counter = view->record->boot_counter;
+    if (has_stopped && old_rank >= 0)
+        spent_show(node, &(struct spent){.name = ROUTE_CACHE_ALL});
+}
+
 void node_spent_tell(struct node *node, const struct event *event)
 {
     uint32_t count = event->spent.count < ROWS_MAX ? event->spent.count : ROWS_MAX;

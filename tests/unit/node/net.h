@@ -155,6 +155,8 @@ struct net_peer {
     uint32_t reopens, stops;  /* effects seen */
     enum status stopped;      /* why */
     uint32_t writes, replies; /* same */
+    uint32_t cache_flushes;   /* of the proxy */
+    enum status status;       /* of the latest reply */
     uint32_t looks;           /* at applications */
     uint32_t requests;        /* it has at every instance */
     unsigned finds;           /* what they come to: 0 passing, 1 warning, 2 critical */

@@ -423,6 +423,7 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
         break;
     case EFFECT_REPLY:
         peer->replies++;
+        peer->status = effect->reply.result->status;
         if (effect->reply.result->kind == OP_WATCH)
             net_replied_event(net, effect);
         if (effect->reply.result->kind == OP_PUBLISH && effect->reply.result->publish.heard) {
@@ -444,6 +445,10 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
         net_push(net, NET_COUNTED, peer->index, slice_of(&effect->count, sizeof(effect->count)));
         break;
     case EFFECT_SPENT:
+        if (effect->spent.name == ROUTE_CACHE_ALL) {
+            peer->cache_flushes++;
+            break;
+        }
         net->spent = effect->spent;
         net->spent_count++;
         break;

@@ -248,6 +248,9 @@ TEST_ANEW(test_a_change_at_another_peer_counts)
     assert_string_equal(cached("GET /b", ""), "other");
     fetch("GET /a", "", MAX_AGE, "new");
     assert_string_equal(cached("GET /a", ""), "new");
+    proxy_rate_hear(proxy, &(struct spent){.name = ROUTE_CACHE_ALL}, now);
+    assert_string_equal(cached("GET /a", ""), "");
+    assert_string_equal(cached("GET /b", ""), "");
 }
 
 /* Passes the invalidations of `proxy` to another peer. */

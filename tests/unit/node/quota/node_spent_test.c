@@ -84,3 +84,19 @@ TEST(test_invalidations_are_resent_until_acknowledged)
         assert_true(list_entry(at, struct node_peer, in_peers)->id8 != net->peers[0].node->self);
     net_delete(net);
 }
+
+TEST(test_caches_are_emptied_when_a_peer_restarts_or_dies)
+{
+    struct net *net = net_formed(3, 3);
+
+    assert_int_equal(net->peers[1].cache_flushes, 0);
+    net_kill(net, 0);
+    net_boot(net, 0); /* too soon for the failure detector */
+    net_run(net, 3000);
+    assert_int_equal(net->peers[1].cache_flushes, 1);
+    net_kill(net, 0);
+    net_run(net, 60000);
+    assert_int_equal(net->peers[1].cache_flushes, 2);
+    assert_int_equal(net->peers[2].cache_flushes, 2);
+    net_delete(net);
+}
