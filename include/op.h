@@ -143,6 +143,9 @@ enum consistency {
 #define CONDITION_NONE_MATCH 2u
 #define CONDITION_EXISTS 4u /* If-Match: * */
 #define CONDITION_ABSENT 8u /* If-None-Match: * */
+/* Makes the other conditions atomic among the writes of a key that have this bit, also if the key
+ * is not strong (node_idempotency.c). The write replaces all siblings. Older peers ignore it. */
+#define CONDITION_EXCLUSIVE 16u
 #define OP_ETAGS_MAX 8
 
 /* The position of a watcher (watch/node_watch.c). It has received every change that the owners
@@ -624,6 +627,7 @@ struct result {
     enum outcome outcome;
     bool is_more;    /* further results follow under this request id, until it is cancelled */
     bool is_created; /* what the request names did not exist before */
+    bool is_final;   /* the outcome is unknown, and no retry can learn it */
     uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */
     uint8_t route_count, absent_count;
     uint32_t took_ms;

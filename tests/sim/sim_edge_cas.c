@@ -7,6 +7,7 @@
 #include "sim_edge_history.h"
 
 #define CAS_KEYS_MAX 2u
+#define CAS_ORIGINS 64u
 
 enum cas_step { CAS_IDLE, CAS_READ };
 
@@ -14,7 +15,8 @@ enum cas_step { CAS_IDLE, CAS_READ };
 struct cas_read {
     uint32_t key;
     char value[FRONT_VALUE_SIZE];
-    char version[48]; /* the ETag, ModifyIndex or mod_revision; "" if the key is absent */
+    char version[48];          /* the ETag, ModifyIndex or mod_revision; "" if the key is absent */
+    int64_t created, modified; /* Consul's CreateIndex and ModifyIndex */
 };
 
 struct cas_client {
@@ -24,11 +26,18 @@ struct cas_client {
 
 struct cas_state {
     struct cas_client clients[FRONT_CLIENTS_MAX];
+    /* By key number modulo CAS_ORIGINS: the first version that a Consul client has replaced. */
+    struct cas_read origins[CAS_ORIGINS];
 };
 
 static struct cas_client *cas_of(struct front_client *client)
 {
     return &((struct cas_state *)client->state)->clients[client->rank];
+}
+
+static struct cas_read *cas_origin(struct front_client *client, uint32_t key)
+{
+    return &((struct cas_state *)client->state)->origins[key % CAS_ORIGINS];
 }
 
 static enum front_store cas_store(const struct front_client *client)
@@ -77,6 +86,19 @@ static void cas_send_get(struct front_client *client, struct front_request reque
         front_http(client, request, "", "GET /v1/kv/" FRONT_NS "/k%u", key);
 }
 
+/* No key of the history is deleted, so a Consul write fixes its CreateIndex for good. */
+static void cas_check_created(struct front_client *client, const json_t *row, struct cas_read *read)
+{
+    const struct cas_read *origin = cas_origin(client, read->key);
+
+    read->created = front_number(json_object_get(row, "CreateIndex"));
+    read->modified = front_number(json_object_get(row, "ModifyIndex"));
+    if (origin->modified && origin->key == read->key && read->modified > origin->modified &&
+        read->created != origin->created)
+        sim_fail(client->front->sim, "F16: the CreateIndex of k%u changed from %lld to %lld",
+                 read->key, (long long)origin->created, (long long)read->created);
+}
+
 static void cas_parse_get(struct front_client *client, const struct front_reply *reply,
                           struct cas_read *read)
 {
@@ -95,12 +117,13 @@ static void cas_parse_get(struct front_client *client, const struct front_reply 
             sim_fail(client->front->sim, "F8: client-%u got a value that is not base64: %s",
                      client->index, code);
         read->value[size] = 0;
+        if (!is_etcd)
+            cas_check_created(client, row, read);
         if (is_etcd)
             (void)snprintf(read->version, sizeof(read->version), "%s",
                            front_text(json_object_get(row, "mod_revision")));
         else
-            (void)snprintf(read->version, sizeof(read->version), "%lld",
-                           (long long)front_number(json_object_get(row, "ModifyIndex")));
+            (void)snprintf(read->version, sizeof(read->version), "%lld", (long long)read->modified);
     }
 }
 
@@ -166,7 +189,11 @@ static void cas_on_write(struct front_client *client, uint32_t id, const struct 
     bool has_won = json_is_object(reply->value)
                        ? json_is_true(json_object_get(reply->value, "succeeded"))
                        : reply->status / 100 == 2 && !json_is_false(reply->value);
+    const struct cas_read *read = &cas_of(client)->reads[0];
+    struct cas_read *origin = cas_origin(client, read->key);
 
+    if (reply->outcome == FRONT_DONE && has_won && (origin->key != read->key || !origin->modified))
+        *origin = *read;
     front_txn_end(client, front_txn_find(client, id),
                   reply->outcome == FRONT_DONE && !has_won ? FRONT_REFUSED : reply->outcome);
 }
@@ -284,7 +311,7 @@ static void cas_ask_final(struct front_client *client, uint32_t key)
 static json_t *cas_read_final(struct front_client *client, uint32_t key)
 {
     const struct front_reply *reply = front_await(client, cas_ask_final, key);
-    struct cas_read read;
+    struct cas_read read = {.key = key};
 
     if (!reply)
         return NULL;

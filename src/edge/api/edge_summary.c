@@ -100,7 +100,7 @@ static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
               "free disk space on those peers; they accept new values again within 10 s");
 }
 
-/* Consul's compare-and-set needs a strong namespace, which older clusters do not have. */
+/* Consul's keys are linearizable only in a strong namespace, which older clusters do not have. */
 static void edge_warn_consul(json_t *warnings, const struct edge *edge)
 {
     const struct edge_config *config = &edge->config;
@@ -109,10 +109,11 @@ static void edge_warn_consul(json_t *warnings, const struct edge *edge)
 
     if (!config->has_consul || ns.size == 0 || config->ordered(config->context, ns))
         return;
-    (void)snprintf(text, sizeof text,
-                   "Consul's keys are in the namespace %.*s, which is not strong: several clients "
-                   "can win the same compare-and-set",
-                   (int)ns.size, (const char *)ns.data);
+    (void)snprintf(
+        text, sizeof text,
+        "Consul's keys are in the namespace %.*s, which is not strong: a compare-and-set "
+        "can miss a concurrent write that has no condition",
+        (int)ns.size, (const char *)ns.data);
     (void)snprintf(next, sizeof next,
                    "upgrade all peers, stop the programs that use Consul's keys, run `gossamer "
                    "namespaces convert %.*s " CONSUL_KV_NS "`%s and start those programs again",

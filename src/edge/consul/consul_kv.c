@@ -5,7 +5,9 @@
  *   GET ?index=N    read --> it is N --> wait for another etag --> read, answer
  *                       '--> it is not: answer
  *   PUT ?cas=N      read --> it is N --> write If-Match: etag --> true, or false
- *                       '--> it is not: false */
+ *                       '--> it is not: false
+ *
+ * Outside a strong namespace, CONDITION_EXCLUSIVE makes the condition of the write atomic. */
 #include "consul_impl.h"
 
 #define REVISION_LOW_BITS 16u /* of a revision, below the millisecond of its ballot */
@@ -202,7 +204,7 @@ static bool kv_write_again(struct flow *flow, const struct result *result)
     flow->step = NULL;
     if (!value || consul_kv_index(value) != ask->cas)
         return false;
-    op.condition = CONDITION_MATCH;
+    op.condition |= CONDITION_MATCH;
     op.etags[op.etag_count++] = value->etag;
     op.kv.body = slice_of(slot->base.body.data, slot->base.body.size);
     return flow_continue(flow, &op);
@@ -211,11 +213,16 @@ static bool kv_write_again(struct flow *flow, const struct result *result)
 /* The op that writes; with a condition on what is there, a question goes before it. */
 static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask)
 {
+    const struct edge_config *config = &call->edge->config;
+
+    if (ask->has_cas && !(config->ordered && config->ordered(config->context, ask->keys.read.ns)))
+        ask->keys.read.condition = CONDITION_EXCLUSIVE;
     *call->op = ask->keys.read;
     if (ask->has_cas && ask->cas == 0) {
-        call->op->condition = CONDITION_ABSENT;
+        call->op->condition |= CONDITION_ABSENT;
     } else if (ask->has_cas) {
         call->op->kind = OP_GET;
+        call->op->condition = 0;
         call->op->kv.meta = SLICE_NONE;
         call->op->kv.is_fresh = true;
         return edge_call_steps(call, &ask->keys.flow, kv_write_again);
@@ -273,9 +280,16 @@ void consul_kv_written(struct edge_answer *answer, const struct result *result)
                      (result->status == STATUS_OK || result->status == STATUS_MISSING));
     bool is_absent = result->status == STATUS_MISSING ||
                      (result->value_count > 0 && result->values[0].is_tombstone);
-    bool is_deleted = is_absent && consul_ask_of(answer->slot)->keys.read.kind == OP_DELETE;
+    const struct op *write = &consul_ask_of(answer->slot)->keys.read;
+    bool is_deleted = is_absent && write->kind == OP_DELETE;
+    static const struct result unknown = {
+        .kind = OP_PUT, .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
 
-    if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
+    /* After a failover, the condition may have failed on the request's own first attempt. */
+    if (result->status == STATUS_PRECONDITION && result->outcome == OUTCOME_UNKNOWN &&
+        (write->condition & CONDITION_EXCLUSIVE))
+        (void)consul_has_failed(answer, &unknown);
+    else if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
         edge_answer_text(answer, 200, "application/json",
                          slice_text(is_other && !is_deleted ? "false\n" : "true\n"));
     else if (result->status == STATUS_TYPE)

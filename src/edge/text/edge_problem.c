@@ -220,6 +220,13 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     if (edge_fault_lock(fault, result))
         return;
     fault->problem = edge_problem_of(result->status);
+    if (result->is_final) {
+        edge_fault_set(fault, fault->problem,
+                       "an earlier attempt may have been applied, but its result is not on record",
+                       NULL);
+        edge_fault_hint(fault, "read the key to find out whether it was changed", NULL);
+        return;
+    }
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT || fault->problem == PROBLEM_QUORUM_UNREACHABLE ||
         result->acks < result->required ||
         (fault->problem == PROBLEM_STORAGE_FULL && result->required > 0))

@@ -98,7 +98,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         if (crdt_context_stamp_max(context) > above)
             above = crdt_context_stamp_max(context);
     }
-    if (!context && (op->condition & CONDITION_MATCH)) {
+    if (!context && (op->condition & CONDITION_MATCH) && !(op->condition & CONDITION_EXCLUSIVE)) {
         /* If-Match names one value: that one is replaced, its siblings stay. */
         context = &node->context;
         crdt_context_of_shown(seen, at, context);
@@ -215,6 +215,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     if (status == STATUS_OK)
         status = crdt_object_merge(object, more);
     if (status == STATUS_OK && !task->coord.is_written) {
+        if (node_idempotency_excludes(node, task, object))
+            return;
         status = coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;
         if (status == STATUS_MISSING && !coord_is_gone(task, object, more)) {

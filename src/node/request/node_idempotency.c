@@ -19,7 +19,11 @@
  * A change of a key with one order has a name, which takes effect once whoever makes it. The claim
  * tells the name: whoever repeats the request when its coordinator is gone goes on under both.
  *
- * Every row here expires after ten minutes. */
+ * A write with CONDITION_EXCLUSIVE uses the same claims as a mutex of its key. The row has an empty
+ * op16 and never holds a result. The coordinator claims it only when the condition holds, reads the
+ * key again, writes, and withdraws the claim, which expires soon after the request's deadline.
+ *
+ * Every other row here expires after ten minutes. */
 #include "node_request_impl.h"
 #include "edit.h"
 #include "gc/node_gc.h"
@@ -27,6 +31,7 @@
 
 #define IDEMPOTENCY_TTL_MS 600000u
 #define IDEMPOTENCY_WAIT_MIN INSTANT_MS(20)
+#define EXCLUSIVE_MARGIN_MS 5000u /* for writes in transit, and for clocks that differ */
 
 /* What a look shows. */
 struct idempotency_view {
@@ -36,6 +41,11 @@ struct idempotency_view {
 };
 
 /* --- operations on the record: tasks of their own that report back */
+
+static bool idempotency_is_mutex(const struct node_task *task)
+{
+    return task->op.condition & CONDITION_EXCLUSIVE;
+}
 
 static bool idempotency_frees_space(const struct op *op)
 {
@@ -61,6 +71,9 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
     node->context.vector_count = 0;
     node->context.dot_count = replaces.stamp ? 1 : 0;
     node->context.dots[0] = replaces;
+    /* A mutex is reused, so a claim also discards the withdrawn claims that the look found. */
+    if (phase == IDEMPOTENCY_CLAIM && idempotency_is_mutex(task))
+        crdt_context_of_all(&node->object_a, &node->context);
     if (op->kind != OP_GET && crdt_context_encode(&node->context, &scope, &out) == STATUS_OK)
         op->kv.context =
             writer_done(&out); /* an empty one discards nothing: claims stand together */
@@ -68,7 +81,8 @@ static void idempotency_ask(struct node *node, struct node_task *task, struct op
         task->idempotency.phase = phase;
         node_task_go(task, STEP_IDEMPOTENCY);
     }
-    child = node_task_for(node, TASK_RECORD, op);
+    /* Without a context, a write would discard the claims of others. */
+    child = op->kind == OP_GET || op->kv.context.size ? node_task_for(node, TASK_RECORD, op) : NULL;
     if (!child) {
         if (phase != IDEMPOTENCY_NONE)
             node_task_fail(node, task, STATUS_OVERLOAD);
@@ -97,6 +111,9 @@ static void idempotency_put(struct node *node, struct node_task *task,
     struct writer out = writer_over(room, sizeof(room));
     struct op op = {.kind = OP_PUT, .kv.ttl_ms = IDEMPOTENCY_TTL_MS};
 
+    if (idempotency_is_mutex(task))
+        op.kv.ttl_ms = EXCLUSIVE_MARGIN_MS +
+                       (task->deadline > node->now ? (task->deadline - node->now) / 1000 : 0);
     node_record_write(&out, value);
     ensure(!out.is_full);
     op.kv.body = writer_done(&out);
@@ -320,7 +337,7 @@ static void idempotency_looked(struct node *node, struct node_task *task, struct
     for (uint16_t i = 0; i < node->object_a.value_count; i++)
         if (crdt_value_is_live(&node->object_a, &node->object_a.values[i], node_wall_ms(node)))
             idempotency_view_add(&view, task, &node->object_a.values[i], &body);
-    if (view.has_mismatch) {
+    if (view.has_mismatch && !idempotency_is_mutex(task)) {
         node_finish(node, task, &mismatch);
     } else if (view.has_done) {
         idempotency_replay(node, task, &view.done);
@@ -344,6 +361,24 @@ bool node_idempotency_holds(struct node *node, struct node_task *task)
     if (task->op.idempotency.size == 0 || task->kind == TASK_RECORD ||
         !node_op_is_write(&task->op) || task->idempotency.phase == IDEMPOTENCY_FREE)
         return false;
+    idempotency_look(node, task);
+    return true;
+}
+
+/* Returns true if a write with CONDITION_EXCLUSIVE would succeed on `object` but does not hold the
+ * mutex yet. The task then claims it, and starts again with a new read. */
+bool node_idempotency_excludes(struct node *node, struct node_task *task,
+                               const struct crdt_object *object)
+{
+    if (!idempotency_is_mutex(task) || task->idempotency.phase == IDEMPOTENCY_FREE ||
+        !node_condition_holds(&task->op, node_seen(node, &task->op, object)))
+        return false;
+    /* The next holder's read must overlap this write. */
+    if (task->op.consistency == CONSISTENCY_ONE)
+        task->op.consistency = CONSISTENCY_QUORUM;
+    task->op.sloppy = SLOPPY_NO;
+    task->coord.is_read_done = false;
+    blob_drop(&task->object);
     idempotency_look(node, task);
     return true;
 }
@@ -387,7 +422,8 @@ const struct node_outcome *node_idempotency_closes(struct node *node, struct nod
         return kept;
     }
     if (task->idempotency.claim.stamp != 0 && task->idempotency.phase == IDEMPOTENCY_FREE &&
-        outcome->status == STATUS_OK && idempotency_record(node, task, outcome))
+        outcome->status == STATUS_OK && !idempotency_is_mutex(task) &&
+        idempotency_record(node, task, outcome))
         return NULL;
     if (idempotency_is_unverified(node, &task->op, outcome))
         outcome = &unknown;

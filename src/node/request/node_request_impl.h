@@ -51,6 +51,8 @@ void node_hot_answered(struct node *node, const struct node_task *task,
 
 /* node_idempotency.c */
 bool node_idempotency_holds(struct node *node, struct node_task *task);
+bool node_idempotency_excludes(struct node *node, struct node_task *task,
+                               const struct crdt_object *object);
 const struct node_outcome *node_idempotency_closes(struct node *node, struct node_task *task,
                                                    const struct node_outcome *outcome);
 void node_idempotency_heard(struct node *node, struct node_task *child,

@@ -98,7 +98,7 @@ TEST_ANEW(test_writing)
     assert_slice(consul.client.op.kv.body, "x");
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
     assert_true(consul_send(&consul, "PUT /v1/kv/a?cas=0", "x"));
-    assert_int_equal(consul.client.op.condition, CONDITION_ABSENT);
+    assert_int_equal(consul.client.op.condition, CONDITION_ABSENT | CONDITION_EXCLUSIVE);
     assert_has(consul_done(&consul, STATUS_PRECONDITION), "\r\n\r\nfalse\n");
     (void)snprintf(line, sizeof line, "PUT /v1/kv/a?cas=%llu",
                    (unsigned long long)CLIENT_WALL_MS << 12 | 7);
@@ -106,7 +106,7 @@ TEST_ANEW(test_writing)
     assert_int_equal(consul.client.op.kind, OP_GET);
     assert_true(found(&value));
     assert_int_equal(consul.client.op.kind, OP_PUT);
-    assert_int_equal(consul.client.op.condition, CONDITION_MATCH);
+    assert_int_equal(consul.client.op.condition, CONDITION_MATCH | CONDITION_EXCLUSIVE);
     assert_int_equal(consul.client.op.etags[0], 7);
     assert_slice(consul.client.op.kv.body, "new");
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
@@ -124,6 +124,19 @@ TEST_ANEW(test_writing)
     assert_has(client_take(&consul.client), "HTTP/1.1 501 ");
     assert_false(consul_send(&consul, "PUT /v1/kv/?recurse", "x"));
     assert_has(client_take(&consul.client), "Missing key name");
+}
+
+TEST_ANEW(test_a_condition_that_fails_after_a_failover_is_not_false)
+{
+    const char *reply;
+
+    assert_true(consul_send(&consul, "PUT /v1/kv/a?cas=0", "x"));
+    client_reply(&consul.client, &(struct result){.kind = OP_PUT,
+                                                  .status = STATUS_PRECONDITION,
+                                                  .outcome = OUTCOME_UNKNOWN});
+    reply = client_take(&consul.client);
+    assert_has(reply, "HTTP/1.1 503 ");
+    assert_has(reply, "an earlier attempt may have been applied");
 }
 
 /* Versions under one ballot share a millisecond, and their entity tags may end alike. */

@@ -205,3 +205,65 @@ TEST(test_a_delete_with_a_key_works_on_full_disks)
         net_delete(net);
     }
 }
+
+static struct op exclusive(enum op_kind kind, const char *body, uint64_t etag)
+{
+    struct op op = net_op(kind, "k", body);
+
+    op.condition = CONDITION_EXCLUSIVE | (etag ? CONDITION_MATCH : CONDITION_ABSENT);
+    op.etags[0] = etag;
+    op.etag_count = etag != 0;
+    return op;
+}
+
+/* Two of the peers forward their request. There are more races than a row can have siblings. */
+TEST(test_exclusive_writes_have_one_winner)
+{
+    struct net *net = net_formed(5, 3);
+    uint64_t etag = 0;
+
+    for (unsigned race = 0; race < 72; race++) {
+        bool deletes = race % 3 == 2;
+        char body[2] = "";
+        unsigned winners = 0;
+
+        for (unsigned i = 0; i < 5; i++) {
+            char own[2] = {(char)('0' + i)};
+            struct op op = exclusive(deletes ? OP_DELETE : OP_PUT, deletes ? NULL : own, etag);
+
+            net->peers[i].status = STATUS_INCOMPLETE;
+            (void)net_ask(net, i, &op);
+        }
+        net_run(net, 500);
+        for (unsigned i = 0; i < 5; i++) {
+            if (net->peers[i].status == STATUS_PRECONDITION)
+                continue;
+            assert_int_equal(net->peers[i].status, STATUS_OK);
+            body[0] = (char)('0' + i);
+            winners++;
+        }
+        assert_int_equal(winners, 1);
+        assert_int_equal(net_value(net, 0, "k")->status, deletes ? STATUS_MISSING : STATUS_OK);
+        etag = deletes ? 0 : net->reply.etag;
+        if (!deletes)
+            assert_string_equal(net->reply.bodies[0], body);
+    }
+    net_delete(net);
+}
+
+TEST(test_the_mutex_of_a_lost_coordinator_expires)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = exclusive(OP_PUT, "v", 0);
+    uint32_t writes = net->peers[0].writes;
+
+    (void)net_ask(net, 0, &op);
+    for (unsigned ms = 0; ms < 1000 && net->peers[0].writes == writes; ms++)
+        net_run(net, 1);
+    net_run(net, 1); /* the claim has left */
+    net_kill(net, 0);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_DEADLINE);
+    net_run(net, 7000);
+    assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    net_delete(net);
+}
