@@ -18,7 +18,11 @@ void node_leaf_list(struct node *node, const struct sync_output *ask)
     struct writer after = writer_over(room, sizeof(room));
     struct store_range range = node_partition_rows(node, ask->partition, bounds);
     struct node_read *read;
+    uint32_t rows;
 
+    (void)sync_fingerprint(node->sync, ask->partition, &rows);
+    range.is_passing =
+        rows <= SYNC_FETCH_MAX; /* of a larger partition, AE_FETCH reads rows again */
     range.bytes_max = LEAF_BYTES_MAX;
     if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX) {
         write_slice(&after, ask->after);
