@@ -136,6 +136,10 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_relay_message(node, peer, message);
     else if (message->kind == MESSAGE_PUBLISH)
         node_publish_message(node, peer, frame, &message->publish);
+    else if (message->kind == MESSAGE_HINT_ASK)
+        node_lag_asked(node, peer, frame, &message->hint_ask);
+    else if (message->kind == MESSAGE_HINT_KEPT)
+        node_lag_answered(node, frame->request, &message->hint_kept);
     else if (message->kind == MESSAGE_NSLOCK || message->kind == MESSAGE_NSLOCKED)
         node_nslock_message(node, peer, message);
     else if (message->kind == MESSAGE_PREPARE)
@@ -145,14 +149,18 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
     return true;
 }
 
-/* Records what traces, request rates and restores need to know of a message. */
-static void message_came(struct node *node, uint64_t peer, const struct frame *frame,
+/* Records what traces, request rates and restores need to know of a message. False: a namespace
+ * lock fences its sender, so it is ignored. */
+static bool message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
+    if (node->nslocks && node_nslock_fences(node, peer, message))
+        return false;
     node_traced_came(node, peer, message);
     node_pace_came(node, peer, frame, message);
     if (message->kind == MESSAGE_SCANNED)
         node_restore_epoch(node, frame->request, message->scanned.gc);
+    return true;
 }
 
 void node_message(struct node *node, struct node_link *link, const struct frame *frame,
@@ -161,9 +169,8 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
     uint64_t peer = link->peer;
     const struct swim_from sender = {.id8 = peer, .address = link->address, .is_stream = true};
 
-    if (node->nslocks && node_nslock_fences(node, peer, message))
+    if (!message_came(node, peer, frame, message))
         return;
-    message_came(node, peer, frame, message);
     switch (message->kind) {
     case MESSAGE_TABLE:
         node_table_received(node, &sender, message);
@@ -193,12 +200,6 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
     case MESSAGE_ROWS:
     case MESSAGE_SCANNED:
         node_quorum_answered(node, peer, frame, message);
-        break;
-    case MESSAGE_HINT_ASK:
-        node_lag_asked(node, peer, frame, &message->hint_ask);
-        break;
-    case MESSAGE_HINT_KEPT:
-        node_lag_answered(node, frame->request, &message->hint_kept);
         break;
     case MESSAGE_LOCATE:
     case MESSAGE_LOCATED:

@@ -40,7 +40,7 @@ void node_group_heard(struct node *node, struct node_task *child,
                       const struct node_outcome *outcome);
 void node_group_run(struct node *node, struct node_group *group);
 
-/* node_list.c */
+/* node_cover.c */
 /* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
 bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
                       const uint64_t *peers, unsigned count);

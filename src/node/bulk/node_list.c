@@ -8,54 +8,7 @@
 #define TAKEN_US INSTANT_MS(250) /* so long a transaction is waited for, */
 #define TAKEN_OLD_MS 5000u       /* unless it is so old: its peer has died */
 
-static bool list_has_peer(const uint64_t *peers, unsigned count, uint64_t id8)
-{
-    while (count > 0 && peers[count - 1] != id8)
-        count--;
-    return count > 0;
-}
-
-/* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
-static bool list_is_covered(struct node *node, unsigned class, enum consistency consistency,
-                            const uint64_t *peers, unsigned count)
-{
-    uint32_t first = place_class_first(node->place, class);
-
-    for (uint32_t p = first; p < first + place_class_count(node->place, class); p++) {
-        struct place_owners owners;
-        uint8_t base = 0, target = 0;
-
-        if (!place_is_ours(node->place, p))
-            continue;
-        place_owners(node->place, p, &owners);
-        for (uint8_t i = 0; i < owners.count; i++) {
-            bool is_in = list_has_peer(peers, count, owners.peers[i].id8);
-
-            base = (uint8_t)(base + (is_in && owners.peers[i].is_base));
-            target = (uint8_t)(target + (is_in && owners.peers[i].is_target));
-        }
-        if (owners.base_count == 0 || base < quorum_required(consistency, owners.base_count) ||
-            target < quorum_required(consistency, owners.target_count))
-            return false;
-    }
-    return true;
-}
-
-/* A set that is too small usually fails at one of the first partitions. One that is enough takes
- * milliseconds to check, and is remembered. */
-bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
-                      const uint64_t *peers, unsigned count)
-{
-    uint64_t hash = hash_xxh64(place_layout(node->place) + 4 * class + consistency, peers,
-                               count * sizeof(*peers));
-    uint64_t *known = &node->availability->covering[hash % COVERING_MAX];
-
-    if (*known != hash && list_is_covered(node, class, consistency, peers, count))
-        *known = hash;
-    return *known == hash;
-}
-
-/* The same for the listing `id`. */
+/* Returns whether the answers of these peers are enough for the listing `id`. */
 static bool list_covers(void *context, uint64_t id, const uint64_t *peers, unsigned count)
 {
     struct node *node = context;
