@@ -148,6 +148,8 @@ class System:
         row: Row = json.loads(subprocess.run(
             cluster.pinned(1, [f"{BUILD}/bench/load", *map(str, words)]),
             check=True, stdout=subprocess.PIPE).stdout)
+        if row["failed"]:
+            print(f"size: {self.name}: replies by status: {row['statuses']}", file=sys.stderr)
         self.rest()
         row["ops_per_cpu_s"] = row["ops"] / (self.cpu() - before)
         return row
@@ -231,9 +233,9 @@ class Gossamer(System):
             time.sleep(max(15, took))
             self.rest()
         return (f"one more peer fetches {moved / MB:,.0f} MB in {took:.0f} s, at "
-                f"{moved / MB / (joined - cpu):.1f} MB per CPU second; the others shrink from "
-                f"{disk / GB:.2f} GB to {self.disk() / GB:.2f} GB in {self.cpu() - joined:.0f} "
-                "more CPU seconds")
+                f"{moved / MB / (joined - cpu):.1f} MB per CPU second; the others used "
+                f"{disk / GB:.2f} GB each, and {self.disk() / GB:.2f} GB after "
+                f"{self.cpu() - joined:.0f} more CPU seconds")
 
 
 class Etcd(System):

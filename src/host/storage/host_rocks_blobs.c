@@ -1,8 +1,8 @@
 /* host_rocks_blobs.c: a large value that was replaced stays in its blob file until all values in
  * there are, or until those still wanted are copied to a new file. The library would copy a quarter
  * of all files at each compaction, garbage or not, and so write 15 bytes for each that came into a
- * store of 2 GB (docs/internals/storage.md#large-values). Here it copies while there is much to
- * gain, and no more than it takes to keep up with the garbage. */
+ * store of 2 GB (docs/internals/storage.md#large-values). Here it copies only when the reclaim
+ * thread asks for it. */
 #include <dirent.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,23 +12,14 @@
 #include "host_rocks_impl.h"
 
 #define GARBAGE_MIN (64u << 20) /* bytes: less is not worth a copy */
-#define GARBAGE_PART 3u         /* copying begins when one in so many bytes is garbage */
-#define STEP_SIZE (128u << 20)  /* bytes of files that are copied at first */
-#define STEP_GAIN 4u            /* more bytes of files for each further byte of garbage */
+#define GARBAGE_PART 3u         /* collection begins when one in so many bytes is garbage */
+#define ADDED_PART 16u /* and when this part is new, in case the last collection freed nothing */
 #define SHARE_ALL 10000u
-#define SHARE_MAX (SHARE_ALL / 4)
 
-unsigned host_rocks_blobs_share(uint64_t size, uint64_t garbage, uint64_t space)
+bool host_rocks_blobs_are_due(uint64_t size, uint64_t left, uint64_t added)
 {
-    uint64_t step, share;
-
-    if (garbage < GARBAGE_MIN || garbage < size / GARBAGE_PART)
-        return 0;
-    /* A file is freed only when compactions have passed over all keys. The more keys there are, the
-     * longer that takes, and the more files must be freed each time. */
-    step = STEP_SIZE + STEP_GAIN * (garbage - size / GARBAGE_PART);
-    share = (space < step ? space : step) * SHARE_ALL / size;
-    return share > SHARE_MAX ? SHARE_MAX : (unsigned)share + 1;
+    return left + added >= GARBAGE_MIN && left + added >= size / GARBAGE_PART &&
+           added >= size / ADDED_PART;
 }
 
 static int blobs_is_file(const struct dirent *file)
@@ -89,24 +80,5 @@ void host_rocks_blobs_allow(struct host_rocks *rocks, unsigned share)
 
     snprintf(text, sizeof text, "%u.%04u", share / SHARE_ALL, share % SHARE_ALL);
     rocksdb_set_options_cf(rocks->db, rocks->families[STORE_OBJ], 1, keys, values, &error);
-    if (error)
-        rocksdb_free(error); /* the next look tries again */
-    else
-        rocks->blob_share = share;
-}
-
-void host_rocks_blobs_look(struct host_rocks *rocks, uint64_t space)
-{
-    rocksdb_column_family_handle_t *family = rocks->families[STORE_OBJ];
-    unsigned had = rocks->blob_share, share;
-    uint64_t size = 0, garbage = 0;
-
-    if (rocksdb_property_int_cf(rocks->db, family, "rocksdb.live-blob-file-size", &size) != 0 ||
-        rocksdb_property_int_cf(rocks->db, family, "rocksdb.live-blob-file-garbage-size",
-                                &garbage) != 0)
-        return;
-    share = host_rocks_blobs_share(size, garbage, space);
-    /* A change is written to the disk: a small one can wait. */
-    if ((share == 0) != (had == 0) || share > had + had / 4 || 2 * share < had)
-        host_rocks_blobs_allow(rocks, share);
+    rocksdb_free(error); /* the next write reports a failing disk */
 }

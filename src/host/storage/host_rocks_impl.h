@@ -19,6 +19,8 @@ struct host_reclaim {
     _Atomic uint64_t deleted;      /* bytes by which rows shrank since the last pass */
     _Atomic uint64_t replaced;     /* bytes of rows that were deleted or overwritten since then */
     uint64_t saved;                /* commit thread: `deleted` as the store has it */
+    _Atomic uint64_t blobs_added;  /* bytes of blobs replaced since the last collection */
+    uint64_t blobs_left;           /* reclaim thread: blob garbage that the last collection left */
     _Atomic uint64_t logged;       /* bytes written to the log since it was last trimmed */
     struct host_rocks_sizes sizes; /* reclaim thread: those that RocksDB has */
     bool caches_writes;            /* the same for host_rocks_caches_writes */
@@ -38,7 +40,6 @@ struct host_rocks {
     char directory[HOST_PATH_SIZE]; /* the data directory */
     char database[HOST_PATH_SIZE];  /* its db */
     unsigned batch_kept;            /* small batches left before the memory of a large one goes */
-    unsigned blob_share;            /* as of host_rocks_blobs_allow */
     struct host_reclaim reclaim;
     struct host_mark mark;     /* as of the last commit */
     uint64_t mark_written_ms;  /* monotonic time of the last replacement */
@@ -87,6 +88,8 @@ void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *
 /* host_rocks_reclaim_pass compacts the store and returns when that is done. It does nothing if the
  * disk has no space for it. */
 void host_rocks_reclaim_pass(struct host_rocks *rocks);
+/* host_rocks_reclaim_collect frees the space of overwritten blobs, if that is due. */
+void host_rocks_reclaim_collect(struct host_rocks *rocks);
 
 /* --- host_rocks_blobs.c: when RocksDB may copy large values to drop replaced ones */
 
@@ -97,14 +100,12 @@ struct host_blob_files {
     unsigned share;          /* the chosen files, as for host_rocks_blobs_allow */
 };
 
-/* host_rocks_blobs_share returns how many of 10,000 blob files, the oldest, a compaction copies
- * when `garbage` of their `size` bytes is obsolete and `space` bytes may be used. 0: none. */
-unsigned host_rocks_blobs_share(uint64_t size, uint64_t garbage, uint64_t space);
+/* host_rocks_blobs_are_due returns whether to collect blob garbage in a store of `size` bytes. The
+ * last collection `left` so many bytes of garbage, and so many were `added` since. */
+bool host_rocks_blobs_are_due(uint64_t size, uint64_t left, uint64_t added);
 /* host_rocks_blobs_oldest chooses the oldest files that fit into `space` bytes, at least one. */
 struct host_blob_files host_rocks_blobs_oldest(const struct host_rocks *rocks, uint64_t space);
-/* host_rocks_blobs_allow has compactions copy that share from now on. */
+/* host_rocks_blobs_allow has compactions copy `share` of 10,000 blob files, the oldest ones. */
 void host_rocks_blobs_allow(struct host_rocks *rocks, unsigned share);
-/* host_rocks_blobs_look allows the share that host_rocks_blobs_share gives for the store. */
-void host_rocks_blobs_look(struct host_rocks *rocks, uint64_t space);
 
 #endif

@@ -253,7 +253,6 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
         *is_recovering = true;
     }
     rocks->mark.commit = found.commit;
-    rocks->blob_share = 0;
     atomic_store(&rocks->is_recovering, *is_recovering);
     atomic_store(&rocks->is_failed, false);
     host_rocks_mark(rocks, true);

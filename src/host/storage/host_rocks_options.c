@@ -13,8 +13,6 @@
 
 /* The log is kept this short even while the reclaim thread, which normally trims it, is busy. */
 #define WAL_MEMTABLES 3u
-/* Bytes; from here a value is stored in a blob file, so that compactions do not copy it. */
-#define BLOB_SIZE_MIN 512u
 /* A shard of the cache holds nothing larger than itself. Several of the largest values must fit,
  * and so must the unpartitioned filters of older stores, which have up to 8 MiB. */
 #define CACHE_SHARD_SIZE (32u << 20)
@@ -143,6 +141,9 @@ static void host_rocks_set_common(struct host_rocks_settings *settings, rocksdb_
     /* The promise of 2xx. */
     rocksdb_options_set_recycle_log_file_num(options, 0);
     rocksdb_options_set_manual_wal_flush(options, 0);
+    /* Scans and compactions read each blob file in order, but one value at a time. They depend on
+     * the kernel's readahead, which RocksDB would turn off. */
+    rocksdb_options_set_advise_random_on_open(options, 0);
     /* Bounds. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
     rocksdb_options_set_bytes_per_sync(options, SYNC_SIZE);
@@ -159,7 +160,7 @@ static void host_rocks_set_common(struct host_rocks_settings *settings, rocksdb_
 static void host_rocks_set_blobs(struct host_rocks_settings *settings, rocksdb_options_t *options)
 {
     rocksdb_options_set_enable_blob_files(options, 1);
-    rocksdb_options_set_min_blob_size(options, BLOB_SIZE_MIN);
+    rocksdb_options_set_min_blob_size(options, HOST_BLOB_SIZE_MIN);
     /* Uncompressed: a cached blob is sent as it lies. */
     rocksdb_options_set_blob_compression_type(options, rocksdb_no_compression);
     rocksdb_options_set_enable_blob_gc(options, 1);

@@ -22,9 +22,9 @@
 #define LOW_MARGIN (16 * MIB) /* above min_free, where large values are refused already */
 #define REST_US INSTANT_S(10) /* between passes, or REST_TIMES as long as the last one took */
 #define REST_TIMES 4u
-#define SIZED_PASS_MAX (1024 * MIB) /* automatic compactions wait for each step of a pass */
-#define FLUSH_SPACE (16 * MIB)      /* the memtables and a new log */
-#define FORCE_LAST_LEVEL 3          /* BottommostLevelCompaction::kForceOptimized */
+#define COLLECTED_PART 4u      /* blob collection ends when less of the store is garbage */
+#define FLUSH_SPACE (16 * MIB) /* the memtables and a new log */
+#define FORCE_LAST_LEVEL 3     /* BottommostLevelCompaction::kForceOptimized */
 #define TICK_NS 250000000L
 
 static const enum store_family reclaim_families[] = {STORE_OBJ, STORE_IDX, STORE_HINT};
@@ -36,16 +36,18 @@ void host_rocks_reclaim_count(struct host_rocks *rocks, const struct store_row *
                               uint32_t count, rocksdb_writebatch_t *batch)
 {
     struct host_reclaim *reclaim = &rocks->reclaim;
-    uint64_t deleted = 0, replaced = 0;
+    uint64_t deleted = 0, replaced = 0, blobs = 0;
     uint8_t number[8];
 
     for (uint32_t i = 0; i < count; i++) {
         uint64_t size = rows[i].is_delete ? 0 : rows[i].key.size + rows[i].value.size;
 
         replaced += rows[i].replaced;
+        blobs += rows[i].replaced >= HOST_BLOB_SIZE_MIN ? rows[i].replaced : 0;
         deleted += rows[i].replaced > size ? rows[i].replaced - size : 0;
     }
     reclaim->replaced += replaced;
+    reclaim->blobs_added += blobs;
     deleted += atomic_fetch_add(&reclaim->deleted, deleted);
     if (deleted / MIB == reclaim->saved / MIB)
         return;
@@ -191,39 +193,71 @@ static void reclaim_flush(struct host_rocks *rocks, bool with_objects)
 static void reclaim_compact(struct host_rocks *rocks, enum store_family family)
 {
     rocksdb_compactoptions_t *options = rocksdb_compactoptions_create();
-    uint64_t space = reclaim_free(rocks);
 
-    reclaim_scale(rocks, space < SIZED_PASS_MAX ? space : SIZED_PASS_MAX);
+    reclaim_scale(rocks, reclaim_free(rocks));
     rocksdb_compactoptions_set_exclusive_manual_compaction(options, 0);
     rocksdb_compactoptions_set_bottommost_level_compaction(options, FORCE_LAST_LEVEL);
     rocksdb_compact_range_cf_opt(rocks->db, rocks->families[family], options, NULL, 0, NULL, 0);
     rocksdb_compactoptions_destroy(options);
 }
 
-static bool reclaim_has_blob_garbage(struct host_rocks *rocks)
+/* RocksDB notices that a blob is garbage only when a compaction drops its key. */
+static uint64_t reclaim_blob_garbage(struct host_rocks *rocks)
+{
+    return reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-garbage-size");
+}
+
+static bool reclaim_has_blob_garbage(struct host_rocks *rocks, bool is_thorough)
 {
     struct host_reclaim_state state = reclaim_state(rocks);
 
-    state.deleted = state.replaced =
-        reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-garbage-size");
-    return host_rocks_reclaim_is_due(&state);
+    state.deleted = state.replaced = reclaim_blob_garbage(rocks);
+    return is_thorough ? host_rocks_reclaim_is_due(&state)
+                       : state.replaced > state.size / COLLECTED_PART;
 }
 
-/* Copies the live values out of the oldest blob files, as many at a time as there is space for,
- * until little garbage is left or every file was rewritten once. */
-static void reclaim_blobs(struct host_rocks *rocks)
+/* The newer half of the files has little garbage after uniform updates. */
+static struct host_blob_files reclaim_next_blobs(struct host_rocks *rocks, bool is_thorough)
 {
-    struct host_blob_files files = host_rocks_blobs_oldest(rocks, reclaim_free(rocks) / 4);
-    uint64_t last = files.newest, done = 0;
+    uint64_t space = reclaim_free(rocks) / 4;
+    uint64_t half = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size") / 2;
 
+    return host_rocks_blobs_oldest(rocks, is_thorough || space < half ? space : half);
+}
+
+/* Compacts obj, which reveals all garbage. Then copies the live values out of the oldest blob
+ * files, as many at a time as there is space for, until little garbage is left or every file was
+ * rewritten once. */
+static void reclaim_objects(struct host_rocks *rocks, bool is_thorough)
+{
+    struct host_blob_files files;
+    uint64_t added = rocks->reclaim.blobs_added, last, done = 0;
+
+    reclaim_compact(rocks, STORE_OBJ);
+    files = reclaim_next_blobs(rocks, is_thorough);
+    last = files.newest;
     while (files.oldest > done && files.oldest <= last && !rocks->reclaim.is_stopped &&
-           files.size < reclaim_free(rocks) && reclaim_has_blob_garbage(rocks)) {
+           files.size < reclaim_free(rocks) && reclaim_has_blob_garbage(rocks, is_thorough)) {
         done = files.oldest;
+        added = rocks->reclaim.blobs_added;
         host_rocks_blobs_allow(rocks, files.share);
         reclaim_compact(rocks, STORE_OBJ);
         host_rocks_blobs_allow(rocks, 0);
-        files = host_rocks_blobs_oldest(rocks, reclaim_free(rocks) / 4);
+        files = reclaim_next_blobs(rocks, is_thorough);
     }
+    rocks->reclaim.blobs_added -= added;
+    rocks->reclaim.blobs_left = reclaim_blob_garbage(rocks);
+}
+
+void host_rocks_reclaim_collect(struct host_rocks *rocks)
+{
+    struct host_reclaim_state state = reclaim_state(rocks);
+    struct host_reclaim *reclaim = &rocks->reclaim;
+
+    if (!state.is_low &&
+        host_rocks_blobs_are_due(state.size, reclaim->blobs_left, reclaim->blobs_added) &&
+        reclaim_free(rocks) >= reclaim_first_step(rocks, &state))
+        reclaim_objects(rocks, false);
 }
 
 void host_rocks_reclaim_pass(struct host_rocks *rocks)
@@ -235,11 +269,9 @@ void host_rocks_reclaim_pass(struct host_rocks *rocks)
     reclaim_flush(rocks, true);
     if (reclaim_free(rocks) < reclaim_first_step(rocks, &state))
         return;
-    if (rocks->blob_share > 0)
-        host_rocks_blobs_allow(rocks, 0);
-    for (unsigned i = 0; i < RECLAIM_FAMILIES; i++)
-        reclaim_compact(rocks, reclaim_families[i]);
-    reclaim_blobs(rocks);
+    reclaim_objects(rocks, true);
+    reclaim_compact(rocks, STORE_IDX);
+    reclaim_compact(rocks, STORE_HINT);
     if (rocks->reclaim.is_stopped)
         return; /* it may have been cancelled: the next start repeats it */
     rocks->reclaim.deleted -= state.deleted;
@@ -277,12 +309,13 @@ static void *reclaim_run(void *context)
         if (space < FLUSH_SPACE)
             continue;
         reclaim_scale(rocks, space);
-        host_rocks_blobs_look(rocks, space / 4);
         if (rocks->reclaim.logged > rocks->reclaim.sizes.of[HOST_SIZE_MEMTABLE] / 2 * 3)
             reclaim_flush(rocks, false);
         rest = state.is_low ? INSTANT_S(1) : rest > REST_US ? rest : REST_US;
-        if (now < ended + rest || !host_rocks_reclaim_is_due(&state))
+        if (now < ended + rest || !host_rocks_reclaim_is_due(&state)) {
+            host_rocks_reclaim_collect(rocks);
             continue;
+        }
         host_rocks_reclaim_pass(rocks);
         ended = host_clock_now();
         took = ended - now;
@@ -305,6 +338,8 @@ enum status host_rocks_reclaim_start(struct host_rocks *rocks)
     reclaim->deleted = reclaim->saved;
     reclaim->replaced = LOW_GAIN_MIN; /* unknown: a disk that is or becomes full gets one pass */
     reclaim->logged = 0;
+    reclaim->blobs_added = reclaim_blob_garbage(rocks);
+    reclaim->blobs_left = 0;
     reclaim->caches_writes = false;
     reclaim->sizes = host_rocks_sizes_initial();
     reclaim->is_stopped = false;

@@ -64,7 +64,7 @@ struct host_rocks_sizes host_rocks_sizes(const struct host_rocks_usage *usage)
         [HOST_SIZE_TABLE_FILE] = base / 4,
         [HOST_SIZE_BLOB_FILE] = sizes_min(space / 8, 64 * MIB),
         [HOST_SIZE_BASE_LEVEL] = base,
-        [HOST_SIZE_COMPACTION] = space / 4,
+        [HOST_SIZE_COMPACTION] = sizes_min(space / 4, 4 * base),
         [HOST_SIZE_L0_COMPACT] = space == SPACE_MIN ? 2 : 4,
         [HOST_SIZE_L0_SLOW] = is_tight ? level0 : 20,
         [HOST_SIZE_L0_STOP] = is_tight ? level0 + 1 : 36,

@@ -6,6 +6,8 @@
 
 #include "types.h"
 
+/* Bytes; from here a value is stored in a blob file, so that compactions do not copy it. */
+#define HOST_BLOB_SIZE_MIN 512u
 #define HOST_MEMTABLE_MIN (UINT64_C(8) << 20)
 #define HOST_MEMTABLE_PART 4u /* the other column families get this part of the size of obj's */
 

@@ -7,14 +7,11 @@
 
 TEST(test_copies_only_where_much_is_garbage)
 {
-    assert_int_equal(host_rocks_blobs_share(0, 0, UINT64_MAX), 0);
-    assert_int_equal(host_rocks_blobs_share(60 * MB, 50 * MB, UINT64_MAX), 0); /* hardly any */
-    assert_int_equal(host_rocks_blobs_share(10000 * MB, 3000 * MB, UINT64_MAX), 0);
-    assert_int_equal(host_rocks_blobs_share(9999 * MB, 3333 * MB, UINT64_MAX), 129); /* 128 MiB */
-    assert_int_equal(host_rocks_blobs_share(9999 * MB, 3433 * MB, UINT64_MAX), 529); /* and 400 */
-    assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB, UINT64_MAX), 2500);
-    assert_int_equal(host_rocks_blobs_share(200 * MB, 100 * MB, 16 * MB), 801); /* a full disk */
-    assert_int_equal(host_rocks_blobs_share(100000000 * MB, 50000000 * MB, UINT64_MAX), 2500);
+    assert_false(host_rocks_blobs_are_due(0, 0, 0));
+    assert_false(host_rocks_blobs_are_due(60 * MB, 0, 50 * MB)); /* hardly any */
+    assert_false(host_rocks_blobs_are_due(10000 * MB, 2000 * MB, 1000 * MB));
+    assert_true(host_rocks_blobs_are_due(10000 * MB, 2000 * MB, 2000 * MB));
+    assert_false(host_rocks_blobs_are_due(10000 * MB, 5000 * MB, 10 * MB)); /* it was just tried */
 }
 
 static void put_all(struct host_rocks *rocks, unsigned from, unsigned step)
@@ -65,12 +62,13 @@ TEST(test_garbage_stays_until_copying_is_allowed)
     put_all(rocks, 0, 1);
     put_all(rocks, 1, 4);
     assert_true(compact(rocks) >= 400000);
-    host_rocks_blobs_look(rocks, UINT64_MAX);
+    host_rocks_reclaim_collect(rocks);
     assert_true(compact(rocks) >= 400000); /* too little to be worth it */
-    host_rocks_blobs_allow(rocks, 9999);
-    assert_true(compact(rocks) < 400000);
-    host_rocks_blobs_look(rocks, UINT64_MAX);
-    assert_int_equal(rocks->blob_share, 0);
+    put_all(rocks, 2, 4);
+    rocks->reclaim.blobs_added = 64 * MB;
+    host_rocks_reclaim_collect(rocks);
+    assert_in_range(compact(rocks), 0, 500000); /* of 800,000: a quarter of the store may stay */
+    assert_int_equal(rocks->reclaim.blobs_added, 0);
     host_rocks_close(rocks);
     scratch_remove(directory);
 }
