@@ -43,9 +43,9 @@ enum op_kind {
     OP_ERASE = 32,   /* starts a job that deletes keys of `ns` (erase, jobs) */
     OP_SCAN = 21,    /* reads the encoded rows of a partition or of `key` (scan, scan) */
     OP_RESTORE = 22, /* merges archived rows at a write quorum (restore, restore) */
-    /* Locks strong namespaces against all other clients (nslock, lock). UNSUPPORTED: the cluster
-     * cannot do that. With `lock`, it unlocks them, and succeeds only if the lock has held. The
-     * lock also ends when no request has carried its id for a second. */
+    /* Locks strong namespaces against all other clients (nslock, lock). UNSUPPORTED: a peer is
+     * older. NO_ORDER: the cluster has cells. With `lock`, it unlocks them, and succeeds only if
+     * the lock has held. The lock also ends when no request has carried its id for a second. */
     OP_NSLOCK = 46,
     /* The settings of the namespace `ns`; "_default" names the defaults: */
     OP_SPACE_GET = 15,    /* (-, spaces) */
@@ -227,7 +227,7 @@ struct op_list {
     bool with_values;           /* those of at most WATCH_VALUE_MAX bytes */
     /* If the namespace can be locked (OP_NSLOCK), the result is not one page, but all keys that
      * exist at one instant, without their values. TOO_LARGE: there are more than LIST_SNAPSHOT_MAX.
-     */
+     * NO_ORDER: as for OP_NSLOCK. */
     bool is_snapshot;
     bool is_count; /* a snapshot only counts the keys, and has no limit */
 };

@@ -119,7 +119,8 @@ static void ask_get(struct node *node, const struct op *op, ticket asker)
 
 static void ask_keys(struct node *node, const struct op *op, ticket asker)
 {
-    if (op->list.is_snapshot && ask_is_open(node) && node_nslock_is_possible(node, op->ns))
+    if (op->list.is_snapshot && ask_is_open(node) &&
+        node_nslock_check(node, op->ns) != STATUS_UNSUPPORTED)
         node_nslock_ask(node, op, asker);
     else
         ask_task(node, op, asker, ask_list);

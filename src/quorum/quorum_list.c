@@ -77,7 +77,8 @@ static void list_send(struct quorum *quorum, const struct quorum_op *op, struct 
     output.prefix = slice_of(listing->prefix, listing->prefix_size);
     output.after = slice_of(listing->after, listing->after_size);
     output.limit = listing->is_checking ? LIST_LIMIT_MAX : listing->ask;
-    output.gone_ms = listing->copies_min > 0 && !listing->is_checking ? listing->wall_ms : 0;
+    if (listing->copies_min > 0 && listing->settled_min == 0 && !listing->is_checking)
+        output.gone_ms = listing->wall_ms;
     if (listing->is_checking)
         output.keys = slice_of(listing->doubts.data, listing->doubts.size);
     quorum->config.emit(quorum->config.context, &output);
@@ -222,8 +223,9 @@ static bool list_doubt(struct quorum_listing *listing, struct slice key)
     return buffer_append(doubts, key.data, key.size);
 }
 
-/* Returns whether the copies of the next key leave open if it exists: one is live or locked, and
- * they do not show an unlocked version that a quorum has chosen. */
+/* Returns whether the copies of the next key leave open if it exists: they do not show an unlocked
+ * version that a quorum has chosen. That includes a tombstone, because a replica that has not
+ * answered may still have the value. */
 static bool list_is_unsettled(struct quorum *quorum, const struct quorum_listing *listing,
                               struct slice key)
 {
@@ -251,8 +253,8 @@ static bool list_is_unsettled(struct quorum *quorum, const struct quorum_listing
         }
         same += crdt_order_revision(&quorum->b) == revision;
     }
-    return is_live && (is_locked || same < listing->settled_min ||
-                       (same < listing->copies_min && same < copies));
+    return (is_live || revision != 0) && (is_locked || same < listing->settled_min ||
+                                          (same < listing->copies_min && same < copies));
 }
 
 /* Fills the items of one page of the answer. Returns how many; `is_truncated`: there may be more,
@@ -282,7 +284,10 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
             *is_truncated = true;
             break;
         }
-        is_unsettled = listing->settled_min > 0 && list_is_unsettled(quorum, listing, key);
+        /* A page of tombstones returns its last key, so that no request has to cross them all. */
+        is_unsettled =
+            listing->settled_min > 0 && ((count == 0 && is_bounded && slice_equal(key, bound)) ||
+                                         list_is_unsettled(quorum, listing, key));
         /* Heads that cannot be merged would be two contents under one dot; one of them stands. */
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
         locked = crdt_order_locked(&quorum->a);

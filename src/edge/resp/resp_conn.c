@@ -494,8 +494,10 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
                 edge_ring_close(&conn->ring);
             resp->is_heavy = false;
         }
+        /* All other clients wait for a deletion under the namespace lock, and its parts have no
+         * replies that take memory. Only resp_parts.c limits how many of them are in flight. */
         if (conn->output.size - conn->sent > EDGE_OUTPUT_HIGH ||
-            conn->ring.open >= conn->edge->config.pipeline_max)
+            (conn->ring.open >= conn->edge->config.pipeline_max && !resp->atomic.lock))
             return false;
         if (resp->due)
             step = resp_step_due(conn);

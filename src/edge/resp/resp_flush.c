@@ -248,7 +248,7 @@ RESP_BUILD(resp_flush)
     return RESP_OP;
 }
 
-/* Takes or releases the lock. A cluster that cannot lock is flushed without the lock. */
+/* Takes or releases the lock. A cluster with an older peer is flushed without it. */
 static enum resp_verdict flush_lock_hear(struct resp_call *call, const struct result *result)
 {
     if (result->status != STATUS_OK && result->status != STATUS_UNSUPPORTED)

@@ -61,6 +61,10 @@ enum resp_verdict resp_refused(struct resp_call *call, const struct result *resu
     if (result->status == STATUS_ONE_ORDER)
         return resp_fault(call, PROBLEM_ONE_ORDER, "'", call->command->name,
                           "' is not supported in a strong namespace: SELECT another namespace");
+    if (result->status == STATUS_NO_ORDER && (result->kind == OP_LIST || result->kind == OP_NSLOCK))
+        return resp_fault(call, PROBLEM_BAD_REQUEST, "'", call->command->name,
+                          "' cannot lock the database because the cluster is divided into cells: "
+                          "use SCAN, and DEL with at most 10,000 keys");
     if (result->status == STATUS_TOO_LARGE)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the value or the reply would exceed 8 MiB");
     if (result->outcome == OUTCOME_UNKNOWN && result->required == 0) /* its owner died with it */

@@ -55,8 +55,8 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 
 /* --- node_nslock_holder.c, node_nslock_lease.c: the lock on whole namespaces (node_nslock.h) */
 
-/* Returns whether these namespaces, separated by spaces, are strong and can be locked. */
-bool node_nslock_is_possible(const struct node *node, struct slice names);
+/* Returns whether these namespaces, separated by spaces, can be locked: see OP_NSLOCK. */
+enum status node_nslock_check(const struct node *node, struct slice names);
 /* Handles an OP_NSLOCK, or an OP_LIST that asks for a snapshot. */
 void node_nslock_ask(struct node *node, const struct op *op, ticket asker);
 /* Delays a client's request that a lock blocks, or refuses one whose own lock is lost. False: the

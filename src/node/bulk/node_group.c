@@ -151,8 +151,9 @@ static void group_sum(struct node_group *group, enum op_kind kind,
         group_route(sum, outcome);
         return;
     }
+    /* Rows that were never written do not spread, as OUTCOME_PARTIAL would promise. */
     if (outcome->outcome > sum->outcome)
-        sum->outcome = outcome->outcome;
+        sum->outcome = outcome->outcome == OUTCOME_PARTIAL ? OUTCOME_UNKNOWN : outcome->outcome;
     if (sum->status != STATUS_OK)
         return;
     sum->status = outcome->status;
@@ -173,9 +174,6 @@ static void group_finish(struct node *node, struct node_group *group)
     if (node_erase_takes_over(node, group))
         return;
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
-    /* Rows that were never written do not spread, as OUTCOME_PARTIAL would promise. */
-    if (outcome.outcome == OUTCOME_PARTIAL)
-        outcome.outcome = OUTCOME_UNKNOWN;
     if (outcome.status != STATUS_OK && parent->op.kind != OP_COLLECTION && group->oks > 0) {
         outcome.outcome = OUTCOME_UNKNOWN;
         /* an answer below 500 would say that nothing was applied */

@@ -178,17 +178,17 @@ static bool holder_start(struct node *node, struct nslock_holder *holder)
     return true;
 }
 
-bool node_nslock_is_possible(const struct node *node, struct slice names)
+enum status node_nslock_check(const struct node *node, struct slice names)
 {
     struct place_cell next;
 
-    if (node_cell_depth(node) > 0 || place_cell_next(node->place, &next) ||
-        !node_all_have(node, FEATURE_NSLOCK))
-        return false;
+    if (!node_all_have(node, FEATURE_NSLOCK))
+        return STATUS_UNSUPPORTED;
     while (names.size > 0)
         if (!node_is_ordered(node, node_nslock_next_name(&names)))
-            return false;
-    return true;
+            return STATUS_UNSUPPORTED;
+    return node_cell_depth(node) > 0 || place_cell_next(node->place, &next) ? STATUS_NO_ORDER
+                                                                            : STATUS_OK;
 }
 
 static enum status holder_new(struct node *node, const struct op *op, ticket asker)
@@ -214,7 +214,7 @@ static enum status holder_new(struct node *node, const struct op *op, ticket ask
 void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
 {
     struct nslock_holder *holder = node_nslock_find(node, op->lock);
-    enum status status = STATUS_UNSUPPORTED;
+    enum status status;
 
     if (holder) {
         holder->asker = asker;
@@ -222,7 +222,8 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
         node_nslock_poll(node, holder);
         return;
     }
-    if (op->kind == OP_LIST || node_nslock_is_possible(node, op->nslock.names))
+    status = node_nslock_check(node, op->kind == OP_LIST ? op->ns : op->nslock.names);
+    if (status == STATUS_OK)
         status = holder_new(node, op, asker);
     if (status != STATUS_OK)
         (void)node_reply_client(node, op, asker, &(struct node_outcome){.status = status});

@@ -34,6 +34,7 @@ struct nslock_snapshot {
     size_t read_at;        /* the next key in `reading` */
     uint32_t open;         /* children in flight */
     bool is_polled;        /* a poll has begun since the last child finished */
+    uint64_t wall_ms;      /* when that poll began, which is the instant of the snapshot */
     instant paused_at;
     enum status status; /* the first error */
 };
@@ -250,10 +251,8 @@ static int snapshot_order(const void *a, const void *b)
 }
 
 static void snapshot_add(struct node *node, struct result_list *list, struct result_item *items,
-                         struct slice name, uint64_t gone)
+                         struct slice name)
 {
-    if (gone <= node_wall_ms(node))
-        return;
     if (items)
         items[list->item_count++].key = effects_copy(node->fx, name);
     else
@@ -279,11 +278,12 @@ static void snapshot_reply(struct node *node, struct nslock_holder *holder)
 
         name = read_slice(&in, size & ~WALK_EXPIRES);
         gone = size & WALK_EXPIRES ? read_u64(&in) : UINT64_MAX;
-        if (!map_get(&snapshot->doubts, name))
-            snapshot_add(node, list, items, name, gone);
+        if (gone > snapshot->wall_ms && !map_get(&snapshot->doubts, name))
+            snapshot_add(node, list, items, name);
     }
     while ((at = map_next(&snapshot->doubts, at, &name, &doubt)))
-        snapshot_add(node, list, items, name, ((struct snapshot_doubt *)doubt)->gone);
+        if (((struct snapshot_doubt *)doubt)->gone > snapshot->wall_ms)
+            snapshot_add(node, list, items, name);
     if (items && snapshot->doubts.count > 0)
         qsort(items, list->item_count, sizeof(*items), snapshot_order);
     list->items = items;
@@ -309,6 +309,7 @@ enum status node_snapshot_step(struct node *node, struct nslock_holder *holder)
         node_nslock_poll(node, holder);
     } else if (!snapshot->is_polled) {
         snapshot->is_polled = true;
+        snapshot->wall_ms = node_wall_ms(node);
         node_nslock_poll(node, holder);
     } else if (node_nslock_is_polled(holder) && snapshot->queued.size > 0) {
         snapshot->reading = snapshot->queued;

@@ -81,7 +81,7 @@ struct net_reply {
     uint16_t key_ids[SEAL_KEYS_MAX];
     char invite[SEAL_INVITE_TEXT_MAX];
     uint64_t etag, expires_ms; /* expiry: of the write, or of the winner */
-    uint64_t revision;
+    uint64_t revision, lock;
     uint32_t values, items, owners, members, rows_stored, rows_known, partition;
     uint32_t siblings;                     /* of the first item */
     uint64_t split;                        /* keys with several values, as a summary says */

@@ -358,6 +358,7 @@ static void net_replied(struct net *net, const struct effect *effect)
                                 .required = result->required,
                                 .etag = result->etag,
                                 .revision = result->revision,
+                                .lock = result->kind == OP_NSLOCK ? result->lock : 0,
                                 .quota = result->quota,
                                 .quota_used = result->quota_used,
                                 .expires_ms = result->value_count ? result->values[0].expires_ms
@@ -392,6 +393,21 @@ static void net_replied(struct net *net, const struct effect *effect)
     net->answered[reply->ticket % NET_ANSWERS] = reply->status == STATUS_OK ? net->now : 0;
 }
 
+static void net_effect_reply(struct net *net, struct net_peer *peer, const struct effect *effect)
+{
+    peer->replies++;
+    peer->status = effect->reply.result->status;
+    if (effect->reply.result->kind == OP_WATCH)
+        net_replied_event(net, effect);
+    if (effect->reply.result->kind == OP_PUBLISH && effect->reply.result->publish.heard) {
+        net_replied_heard(net, effect);
+        return;
+    }
+    /* News for a watcher may come behind the answer that somebody waits for. */
+    if (effect->reply.result->kind != OP_WATCH || !effect->reply.result->is_more)
+        net_replied(net, effect);
+}
+
 void net_effect(struct net *net, struct net_peer *peer, const struct effect *effect)
 {
     unsigned to, other;
@@ -422,17 +438,7 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
         net_read(net, peer, effect);
         break;
     case EFFECT_REPLY:
-        peer->replies++;
-        peer->status = effect->reply.result->status;
-        if (effect->reply.result->kind == OP_WATCH)
-            net_replied_event(net, effect);
-        if (effect->reply.result->kind == OP_PUBLISH && effect->reply.result->publish.heard) {
-            net_replied_heard(net, effect);
-            break;
-        }
-        /* News for a watcher may come behind the answer that somebody waits for. */
-        if (effect->reply.result->kind != OP_WATCH || !effect->reply.result->is_more)
-            net_replied(net, effect);
+        net_effect_reply(net, peer, effect);
         break;
     case EFFECT_RESOLVE:
         net_push(net, NET_SEEDS, peer->index, SLICE_NONE);

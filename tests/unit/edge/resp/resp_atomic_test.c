@@ -162,6 +162,20 @@ TEST(test_many_keys_are_deleted_without_a_record_after_a_failed_transaction)
     owner_close(owner);
 }
 
+TEST(test_a_deletion_under_the_lock_is_not_limited_by_the_pipeline)
+{
+    struct owner *owner = owner_open();
+    struct client *client = &owner->client;
+    unsigned open = 1;
+
+    assert_true(ask_many(owner, "DEL", TXN_PARTS_MAX + 1));
+    assert_true(redis_reply(client, &(struct result){.kind = OP_NSLOCK, .lock = 7}));
+    while (edge_conn_next(client->conn, &client->op, &client->slot))
+        open++;
+    assert_int_equal(open, 256);
+    owner_close(owner);
+}
+
 TEST(test_more_keys_than_a_transaction_takes)
 {
     struct owner *owner = owner_open();

@@ -74,6 +74,21 @@ TEST(test_a_flush_succeeds_only_if_its_lock_has_held)
     client_close(&client);
 }
 
+TEST(test_a_cluster_of_cells_refuses_what_needs_the_lock)
+{
+    static const char *const commands[] = {"FLUSHDB", "FLUSHALL", "DBSIZE", "KEYS *"};
+    struct client client;
+
+    redis_open_strong(&client);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_true(redis_ask(&client, commands[i]));
+        assert_false(redis_reply(
+            &client, &(struct result){.kind = client.op.kind, .status = STATUS_NO_ORDER}));
+        assert_has(client_take(&client), "cells: use SCAN, and DEL with at most 10,000 keys\r\n");
+    }
+    client_close(&client);
+}
+
 TEST(test_a_strong_database_is_flushed_in_one_transaction)
 {
     struct owner *owner = owner_open();
