@@ -81,16 +81,17 @@ static bool host_in_range(const struct host_setting *setting, const struct host_
     return false;
 }
 
-/* People write 64MiB as 64M, 64MB and 64mb, and all mean the same. What has two meanings is not
- * taken: M for a month, and Mb a second for bits. */
+/* 64MiB can also be written as 64M, 64MB, 64mb and 64Mi. Ambiguous units are rejected: M might
+ * mean months, and Mb/s bits. */
 static bool host_unit_is(const struct host_setting *setting, const char *unit, const char *name)
 {
     if (setting->kind == KIND_DURATION)
         return strcasecmp(unit, name) == 0 && strcmp(unit, "M") != 0;
     if (setting->kind == KIND_RATE && strchr(unit, 'b'))
         return false;
-    return strcasecmp(unit, name) == 0 ||
-           (strncasecmp(unit, name, 1) == 0 && (unit[1] == 0 || strcasecmp(unit + 1, "B") == 0));
+    return strcasecmp(unit, name) == 0 || (strncasecmp(unit, name, 1) == 0 &&
+                                           (unit[1] == 0 || strcasecmp(unit + 1, "B") == 0 ||
+                                            (name[1] == 'i' && strcasecmp(unit + 1, "i") == 0)));
 }
 
 static bool host_parse_units(const struct host_setting *setting, const char *text, uint64_t *number,
@@ -105,6 +106,12 @@ static bool host_parse_units(const struct host_setting *setting, const char *tex
     if (!unit) {
         snprintf(why, HOST_WHY_SIZE, "expected a %s such as %s", is_size ? "size" : "duration",
                  example);
+        return false;
+    }
+    if (*unit == '.' || *unit == ',') {
+        snprintf(why, HOST_WHY_SIZE,
+                 "expected a whole number; for a fraction use a smaller unit, as in %s",
+                 is_size ? "1536MiB" : "1500ms");
         return false;
     }
     unit += strspn(unit, " ");

@@ -12,6 +12,7 @@
 #include "host_setup_check.h"
 #include "net/host_socket.h"
 #include "net/host_tls.h"
+#include "os/host_memory.h"
 #include "os/host_secret.h"
 #include "os/host_user.h"
 
@@ -117,6 +118,25 @@ static int host_check_data(struct host *trial)
     return host_setup_exit(status);
 }
 
+/* Warns of memory settings that have no effect or cannot work. */
+static void host_check_memory(const struct host_config *config, struct host_log *log)
+{
+    uint64_t budget = host_config_number(config, SETTING_STORAGE_MEMORY);
+    bool is_memory = host_config_number(config, SETTING_STORAGE_ENGINE) == 1;
+
+    if (is_memory && budget > 0)
+        host_log(
+            log, LEVEL_WARN,
+            "storage.memory has no effect with the memory engine; its limit is storage.memory_max");
+    if (!is_memory && host_config_is_set(config, SETTING_STORAGE_MEMORY_MAX))
+        host_log(log, LEVEL_WARN,
+                 "storage.memory_max has no effect with RocksDB; its budget is storage.memory");
+    if (!is_memory && budget > host_memory_limit(""))
+        host_log(log, LEVEL_WARN, "storage.memory is more than this machine or container has");
+    if (!is_memory && budget > 0 && host_config_number(config, SETTING_STORAGE_CACHE) > budget)
+        host_log(log, LEVEL_WARN, "storage.cache is larger than storage.memory, and overrides it");
+}
+
 int host_setup_check(struct host_config *config, struct host_log *log, bool is_start)
 {
     struct host *trial = calloc(1, sizeof *trial);
@@ -131,6 +151,7 @@ int host_setup_check(struct host_config *config, struct host_log *log, bool is_s
     trial->log = *log;
     if (trial->log.level > LEVEL_WARN)
         trial->log.level = LEVEL_WARN; /* what goes well is told by the start */
+    host_check_memory(config, &trial->log);
     exits[count++] = host_peers_check_data(config, &trial->log);
     exits[count++] = host_config_number(config, SETTING_NODE_PEERS) != 1
                          ? host_peers_check(config, &trial->log)

@@ -96,7 +96,8 @@ TEST(test_choices_and_words)
 /* What has one meaning is taken as people and other programs write it. */
 TEST(test_other_spellings)
 {
-    static const char *const sizes[] = {"64MiB", "64M", "64m", "64mb", "64MB", "64 MiB", "64mib"};
+    static const char *const sizes[] = {"64MiB", "64M",  "64Mi",   "64m",
+                                        "64mb",  "64MB", "64 MiB", "64mib"};
     static const char *const rates[] = {"64MiB/s", "64M", "64MB/s", "64M/s"};
     static const char *const minutes[] = {"5m", "5min", "5 minutes", "300s", "300S", "300sec"};
     static const char *const yes[] = {"true", "True", "TRUE", "yes", "Yes", "on", "ON"};

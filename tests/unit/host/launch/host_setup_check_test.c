@@ -96,6 +96,15 @@ TEST(test_what_a_start_refuses)
 }
 
 /* All of it is said in one run. */
+TEST(test_memory_settings_without_effect_cause_warnings)
+{
+    expect(HOST_EXIT_OK, "", "storage.memory", "256Mi", "storage.cache", "64MiB");
+    expect(HOST_EXIT_OK, "its limit is", "storage.memory", "1GiB", "storage.engine", "memory");
+    expect(HOST_EXIT_OK, "its budget is", "storage.memory_max", "1GiB");
+    expect(HOST_EXIT_OK, "more than this machine", "storage.memory", "16384GiB");
+    expect(HOST_EXIT_OK, "overrides it", "storage.memory", "256MiB", "storage.cache", "1GiB");
+}
+
 TEST(test_everything_at_once)
 {
     expect(HOST_EXIT_CONFIG, "without a token", "http.listen", "0.0.0.0:1", "mesh.secret_file",
