@@ -58,6 +58,7 @@ struct node_id id_from_prefix(uint64_t prefix);
  * of RFC 1918, 4193, 3927, 4291 and 127/8. */
 bool address_equal(const struct address *a, const struct address *b);
 int address_compare(const struct address *a, const struct address *b);
+bool address_is_loopback(const struct address *address);
 bool address_is_loopback_or_private(const struct address *address);
 #define ADDRESS_TEXT_MAX 56
 /* address_format writes "1.2.3.4:5" or "[::1]:5", zero-terminated, and returns `text`. */

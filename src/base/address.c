@@ -30,6 +30,15 @@ static bool address_v4_is_private(const uint8_t ip[4])
            (ip[0] == 192 && ip[1] == 168) || (ip[0] == 169 && ip[1] == 254);
 }
 
+bool address_is_loopback(const struct address *address)
+{
+    static const uint8_t v6[16] = {[15] = 1};
+
+    if (address->family == 4)
+        return address->ip[0] == 127;
+    return address->family == 6 && memcmp(address->ip, v6, sizeof v6) == 0;
+}
+
 bool address_is_loopback_or_private(const struct address *address)
 {
     static const uint8_t loopback[16] = {[15] = 1};

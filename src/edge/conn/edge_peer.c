@@ -35,13 +35,6 @@ static bool member_shares_host(const struct result_member *member, const struct 
            memcmp(member->mesh.ip, self->mesh.ip, sizeof self->mesh.ip) == 0;
 }
 
-static bool member_is_loopback(const struct address *address)
-{
-    static const uint8_t v6[sizeof address->ip] = {[15] = 1};
-
-    return address->family == 4 ? address->ip[0] == 127 : memcmp(address->ip, v6, sizeof v6) == 0;
-}
-
 /* A loopback listener serves only its own machine. A wildcard stands for the member's address. */
 bool edge_member_listens(const struct result_member *member, const struct result_member *self,
                          const char *name, struct slice *scheme, struct address *at)
@@ -57,7 +50,7 @@ bool edge_member_listens(const struct result_member *member, const struct result
         scheme->size++;
     if (url.size == 0 ||
         !address_parse(slice_of(url.data + scheme->size, url.size - scheme->size), &named) ||
-        (member_is_loopback(&named) && !member_shares_host(member, self)))
+        (address_is_loopback(&named) && !member_shares_host(member, self)))
         return false;
     *at = named;
     if (memcmp(named.ip, any, sizeof any) == 0)

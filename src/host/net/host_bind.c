@@ -111,7 +111,7 @@ static int host_bind_guard(const struct host_config *config, enum edge_listener_
                      listen->items[i], HOST_BIND_MAX);
             return HOST_EXIT_CONFIG;
         }
-        if (endpoint.path[0] != 0 || host_socket_is_loopback(&endpoint.address))
+        if (endpoint.path[0] != 0 || address_is_loopback(&endpoint.address))
             continue;
         if (!has_token) {
             host_log(log, LEVEL_ERROR,

@@ -537,7 +537,7 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
                                 const struct address *from)
 {
     struct host_conn *conn = calloc(1, sizeof *conn);
-    bool is_loopback = listener->is_unix || host_socket_is_loopback(from);
+    bool is_loopback = listener->is_unix || address_is_loopback(from);
     int on = 1, unsent = UNSENT_MAX, silent_s = SILENT_S;
 
     if (!conn || !host_conn_init(conn, http->host, listener, is_loopback)) {

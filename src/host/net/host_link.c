@@ -313,7 +313,7 @@ static void host_link_on_accept(struct ev_loop *loop, ev_io *watcher, int events
         }
         from = host_socket_from(&storage);
         if (links->inbound_count >= INBOUND_MAX ||
-            (!host_socket_is_loopback(&from) &&
+            (!address_is_loopback(&from) &&
              host_link_strangers(links, &from) >= STRANGERS_PER_SOURCE)) {
             metric_add(&links->host->metrics, METRIC_DROP_HANDSHAKE, 1);
             close(fd);

@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#include "host_socket.h"
+#include "hash.h"
 #include "os/host_network.h"
 
 bool host_may_reach(const struct host_config *config, const struct catalog *catalog,
@@ -10,7 +10,7 @@ bool host_may_reach(const struct host_config *config, const struct catalog *cata
 {
     const struct host_value *networks = &config->values[SETTING_SERVICES_CHECK_NETWORKS];
 
-    if (host_socket_is_loopback(to))
+    if (address_is_loopback(to))
         return true;
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
         const struct catalog_peer *peer = catalog_peer_at(catalog, i);

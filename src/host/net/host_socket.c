@@ -11,6 +11,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "hash.h"
+
 #define BACKLOG 1024 /* connections the kernel holds while a turn of the loop runs */
 
 struct address host_socket_from(const struct sockaddr_storage *from)
@@ -190,15 +192,6 @@ bool host_socket_is_any(const struct address *address)
     return memcmp(address->ip, zero, sizeof zero) == 0;
 }
 
-bool host_socket_is_loopback(const struct address *address)
-{
-    static const uint8_t v6[16] = {[15] = 1};
-
-    if (address->family == 4)
-        return address->ip[0] == 127;
-    return address->family == 6 && memcmp(address->ip, v6, sizeof v6) == 0;
-}
-
 /* Smaller is better: a routable IPv4 address, then IPv6, then loopback. 9: no use. */
 static int host_socket_rank(const struct ifaddrs *interface, const struct address *bound,
                             struct address *address)
@@ -214,7 +207,7 @@ static int host_socket_rank(const struct ifaddrs *interface, const struct addres
     if (address->family == 6 &&
         (bound->family == 4 || (address->ip[0] == 0xfe && address->ip[1] >= 0x80)))
         return 9;
-    if (host_socket_is_loopback(address))
+    if (address_is_loopback(address))
         return address->family == 4 ? 4 : 5;
     return address->family == 4 ? 1 : 2;
 }

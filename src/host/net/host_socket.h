@@ -29,10 +29,8 @@ int host_socket_open_path(const char *path);
  * closed, and meets the next process or another that shares the port. */
 void host_socket_deafen(int fd);
 
-/* host_socket_is_any tells whether an address stands for every address of the machine;
- * host_socket_is_loopback whether it is reached from this machine only. */
+/* host_socket_is_any returns whether an address is the wildcard address. */
 bool host_socket_is_any(const struct address *address);
-bool host_socket_is_loopback(const struct address *address);
 /* host_socket_advertise finds an address others can reach for one that is bound: itself, or that of
  * the first network interface, or loopback when there is no other. The port stays. */
 struct address host_socket_advertise(const struct address *bound);

@@ -254,8 +254,7 @@ bool host_proxy_is_self(const struct host_proxy *proxy, const struct address *to
     const struct catalog_peer *self =
         catalog_peer(node_catalog(proxy->host->node), id_prefix(node_self(proxy->host->node)));
 
-    if (!host_socket_is_loopback(to) &&
-        !(self && memcmp(self->address.ip, to->ip, sizeof to->ip) == 0))
+    if (!address_is_loopback(to) && !(self && memcmp(self->address.ip, to->ip, sizeof to->ip) == 0))
         return false;
     for (unsigned i = 0; i < proxy->port_count; i++)
         if (proxy->ports[i] == to->port)

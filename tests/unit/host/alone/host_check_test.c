@@ -326,7 +326,7 @@ TEST(test_only_machines_of_the_cluster_are_reached)
     struct in_addr at;
     char network[INET_ADDRSTRLEN];
 
-    if (outside.family != 4 || host_socket_is_loopback(&outside))
+    if (outside.family != 4 || address_is_loopback(&outside))
         skip(); /* there is nothing but loopback here */
     memcpy(&at, outside.ip, sizeof at);
     server_start_at(&server, "HTTP/1.1 200 OK\r\n\r\n", at);

@@ -57,7 +57,7 @@ TEST_WITH(test_names, world_open, world_close)
     world_turn_until(EVENT_SEEDS, 1);
     assert_true(world_node.last[EVENT_SEEDS].seeds.count >= 2);
     assert_int_equal(seeds[0].port, 81);
-    assert_true(host_socket_is_loopback(&seeds[0]));
+    assert_true(address_is_loopback(&seeds[0]));
     resolve(""); /* none is an answer too */
     world_turn_until(EVENT_SEEDS, 2);
     assert_int_equal(world_node.last[EVENT_SEEDS].seeds.count, 0);

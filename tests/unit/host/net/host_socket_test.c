@@ -47,9 +47,9 @@ TEST(test_kinds_of_addresses)
     struct address a = parsed("127.9.9.9:1"), b = parsed("[::1]:1"), c = parsed("0.0.0.0:1"),
                    d = parsed("[::]:1"), e = parsed("10.0.0.1:1");
 
-    assert_true(host_socket_is_loopback(&a) && host_socket_is_loopback(&b));
-    assert_false(host_socket_is_loopback(&c) || host_socket_is_loopback(&d));
-    assert_false(host_socket_is_loopback(&e));
+    assert_true(address_is_loopback(&a) && address_is_loopback(&b));
+    assert_false(address_is_loopback(&c) || address_is_loopback(&d));
+    assert_false(address_is_loopback(&e));
     assert_true(host_socket_is_any(&c) && host_socket_is_any(&d));
     assert_false(host_socket_is_any(&a) || host_socket_is_any(&b));
 }
