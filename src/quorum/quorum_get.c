@@ -147,13 +147,15 @@ static void get_search(struct quorum *quorum, instant now, struct quorum_op *op)
 }
 
 /* An owner with an outdated GC epoch may have purged the tombstone that it accepted for the value
- * in `merged`, if it runs an older release. If it shows no version, its promise must not count. */
+ * in `merged`, if it runs an older release. If it shows no version, its promise must not count.
+ * Nor must that of an owner with a newer epoch and no version. It would reject the value, which may
+ * be a deleted one, while outdated owners would store it as a new version that outlives a purge. */
 static void get_discount_blank(struct quorum *quorum, struct quorum_op *op)
 {
     for (unsigned i = 0; i < op->part_count; i++) {
         struct quorum_part *part = &op->parts[i];
 
-        if (part->state != PART_ANSWERED || !part->is_blank || part->gc >= op->gc)
+        if (part->state != PART_ANSWERED || !part->is_blank || part->gc == op->gc)
             continue;
         if (crdt_object_decode(blob_slice(op->merged), &quorum->a) != STATUS_OK)
             ensure_unreachable();
