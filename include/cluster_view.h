@@ -79,7 +79,6 @@ enum job_kind {
     JOB_REFILL,   /* a peer in recovery compares its copies with others */
     JOB_HAND_OFF, /* rows it owns no more go to their owners */
     JOB_DELETE,   /* it deletes many keys for a client; seen after its end until the next one */
-    JOB_REPLICAS, /* it coordinates a change of a replication factor */
     JOB_KINDS
 };
 /* What a peer is told to do with its jobs (JOBS). */

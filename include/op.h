@@ -323,15 +323,7 @@ struct op_service {
     bool is_enabled; /* false ends a drain or a hold, and removes a route */
 };
 
-/* What a change of `replicas` does about other namespaces that have the same partitions. */
-enum space_group {
-    GROUP_UNNAMED, /* it is refused if it would affect them */
-    GROUP_ALL,     /* they change too */
-    GROUP_OWN      /* the namespace, which must be empty, gets partitions of its own */
-};
-
 struct op_space {
-    uint8_t group;                  /* OP_SPACE_PUT: enum space_group */
     struct space_settings settings; /* OP_SPACE_PUT */
     bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
 };
@@ -360,7 +352,7 @@ struct op_weight {
 struct op_jobs {
     struct slice peer; /* receives the order and the cancellation; empty: no peer does */
     enum job_order order;
-    bool cancels_deletion, cancels_resize;
+    bool cancels_deletion;
 };
 
 enum key_step { KEY_LIST, KEY_INSTALL, KEY_USE, KEY_REMOVE };
@@ -607,7 +599,6 @@ struct result_space {
     struct space_settings full; /* the effective settings, with every bit set */
     uint64_t keys, bytes;       /* if sizes were requested; each key counts once */
     uint64_t used;              /* bytes of its quota, as last reported; 0 without a quota */
-    uint8_t replicas_next;      /* the replication factor to which it is changing; 0: none */
 };
 
 /* Each kind sets the parts that it is about, and leaves the others NULL. */

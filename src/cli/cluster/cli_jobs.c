@@ -193,8 +193,6 @@ int cli_jobs_cancel(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE"};
 
-    if (slice_has_prefix(slice_text(cli->arguments[0]), slice_text("replicas-")))
-        return jobs_change(cli, &request, "cancelled; the previous number of replicas stays");
     return jobs_change(cli, &request, "cancelled; deletes already in flight will finish");
 }
 

@@ -161,17 +161,6 @@ static int space_defaults(const struct cli *cli, json_t **json)
     return CLI_DONE;
 }
 
-static void space_note_change(const json_t *shown)
-{
-    char room[2][32];
-
-    if (json_object_get(shown, "replicas_next"))
-        fprintf(stderr,
-                "note: replicas is changing from %s to %s; `gossamer jobs --watch` shows the "
-                "progress\n",
-                cli_text(shown, "replicas", room[0]), cli_text(shown, "replicas_next", room[1]));
-}
-
 int cli_space_show(struct cli *cli)
 {
     char path[CLI_URL_MAX];
@@ -191,7 +180,6 @@ int cli_space_show(struct cli *cli)
     cli_reply_close(&reply);
     if (code != CLI_DONE || cli->is_json)
         return code == CLI_DONE ? cli_put_json(json) : code;
-    space_note_change(json);
     rows = json_pack("[o]", json);
     code = cli_table(rows, space_columns,
                      sizeof(space_columns) / sizeof(space_columns[0]) - COLUMNS_COUNTED);
@@ -223,8 +211,6 @@ json_t *cli_space_own(const json_t *shown)
         else
             json_object_set(own, json_string_value(name), value);
     }
-    if (json_object_get(own, "replicas") && json_object_get(shown, "replicas_next"))
-        json_object_set(own, "replicas", json_object_get(shown, "replicas_next"));
     return own;
 }
 
@@ -268,41 +254,9 @@ static int space_read(struct cli *cli, const char *path, json_t **own)
     return code;
 }
 
-/* `group` is written like a setting, but is a parameter of the request. */
-static int space_group(json_t *own, char path[CLI_URL_MAX])
-{
-    const char *group = json_string_value(json_object_get(own, "group"));
-    size_t size = strlen(path);
-
-    if (!json_object_get(own, "group"))
-        return CLI_DONE;
-    if (!group || (strcmp(group, "all") != 0 && strcmp(group, "own") != 0))
-        return cli_fail(CLI_USAGE, NULL, "group must be all or own");
-    (void)snprintf(path + size, CLI_URL_MAX - size, "?group=%s", group);
-    json_object_del(own, "group");
-    return CLI_DONE;
-}
-
-static int space_send(const struct cli *cli, const struct cli_request *request)
-{
-    char done[CLI_SAY_MAX];
-    struct cli_reply reply;
-    json_t *shown = NULL;
-    int code = cli_ask_json(cli, request, &shown, &reply);
-
-    snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
-    if (code == CLI_DONE)
-        code = cli_put_done(cli, &reply, cli->is_json ? "set" : done);
-    if (code == CLI_DONE)
-        space_note_change(shown);
-    json_decref(shown);
-    cli_reply_close(&reply);
-    return code;
-}
-
 int cli_space_set(struct cli *cli)
 {
-    char path[CLI_URL_MAX];
+    char path[CLI_URL_MAX], done[CLI_SAY_MAX];
     struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     json_t *own = NULL;
     char *text;
@@ -314,12 +268,11 @@ int cli_space_set(struct cli *cli)
         if (!space_change(own, cli->arguments[i]))
             code = cli_fail(CLI_USAGE, cli->command->example, "expected NAME=VALUE, got \"%s\"",
                             cli->arguments[i]);
-    if (code == CLI_DONE)
-        code = space_group(own, path);
     text = own ? json_dumps(own, JSON_COMPACT) : NULL;
     if (code == CLI_DONE && text) {
         request.body = slice_text(text);
-        code = space_send(cli, &request);
+        snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
+        code = cli_change(cli, &request, cli->is_json ? "set" : done);
     }
     free(text);
     json_decref(own);

@@ -92,20 +92,8 @@ static int settings_send(const struct cli *cli, const char *name, json_t *own, l
     return code;
 }
 
-/* Returns whether the settings would change the number of replicas of existing keys. */
-static bool settings_would_resize(const struct cli *cli, const char *name, const json_t *own)
-{
-    char path[CLI_URL_MAX];
-    json_t *shown = cli_space_path(name, path) == CLI_DONE ? cli_ask_peer(cli, "", path) : NULL;
-    json_t *replicas = json_object_get(shown, "replicas");
-    bool is_other = replicas && !json_equal(replicas, json_object_get(own, "replicas"));
-
-    json_decref(shown);
-    return is_other && !cli_census_is_empty(cli, name);
-}
-
-/* One namespace. Replicas are its own; a restore never changes the replicas of existing keys, nor
- * the cluster's default. */
+/* One namespace. Replicas are its own; there may be keys already, and then they are what they are.
+ * The number of a whole cluster is fixed where that was founded. */
 static int settings_set(const struct cli *cli, const json_t *space)
 {
     const char *name = json_string_value(json_object_get(space, "namespace"));
@@ -119,10 +107,7 @@ static int settings_set(const struct cli *cli, const json_t *space)
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
-    if (json_object_get(own, "replicas") && settings_would_resize(cli, name, own))
-        status = 409;
-    else
-        code = settings_send(cli, name, own, &status);
+    code = settings_send(cli, name, own, &status);
     if (code == CLI_DONE && status == 409) {
         fprintf(stderr, "note: %s already has keys, so its number of replicas was not changed\n",
                 name);

@@ -39,10 +39,7 @@ enum edge_verdict edge_space_get(struct edge_call *call)
 
 enum edge_verdict edge_space_put(struct edge_call *call)
 {
-    int group = edge_query_choice(call, "group", "all own");
-
-    call->op->space.group = group == 0 ? GROUP_ALL : group == 1 ? GROUP_OWN : GROUP_UNNAMED;
-    return group != -2 && space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
+    return space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_space_delete(struct edge_call *call)
@@ -185,8 +182,6 @@ enum edge_verdict edge_space_body(struct edge_call *call, struct slice body)
         is_good = is_good && space_field(call, name, value);
     }
     json_decref(json);
-    if (is_good && call->op->space.group && !(call->op->space.settings.set & SPACE_REPLICAS))
-        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`group` needs the setting `replicas`");
     return is_good ? VERDICT_OP : VERDICT_FAULT;
 }
 
@@ -223,8 +218,6 @@ static json_t *space_json(const struct result_space *space)
 
     edge_json_put(object, "namespace", edge_json_text(space->name));
     edge_json_put(object, "replicas", json_integer(full->replicas));
-    if (space->replicas_next)
-        edge_json_put(object, "replicas_next", json_integer(space->replicas_next));
     edge_json_put(object, "consistency", json_string(space_consistencies[full->consistency - 1]));
     edge_json_put(object, "conflict", json_string(space_conflicts[full->conflict - 1]));
     edge_json_put(object, "ttl", space_duration(full->ttl_ms));
@@ -253,7 +246,7 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_set(&fault, PROBLEM_CONFLICT, "there are keys in the namespace", NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "`conflict=strong` can change only while a namespace "
+                            ? "`conflict=strong` and `replicas` can change only while a namespace "
                               "is empty: use a new namespace, or back up and delete the keys"
                             : "a PUT with the body `{}` resets the namespace's other settings and "
                               "keeps its keys and replicas",
@@ -261,38 +254,13 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
     } else if (result->status == STATUS_UNSUPPORTED) {
         edge_fault_set(
             &fault, PROBLEM_NOT_IMPLEMENTED,
-            "this cluster has no replica group left for the namespace, or has split into cells",
-            NULL);
-        edge_fault_hint(&fault,
-                        "use the number of replicas that `_default` has, or change that one", NULL);
-    } else if (result->status == STATUS_MISMATCH) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       slice_equal(answer->slot->ns, slice_text(SPACE_DEFAULT))
-                           ? "namespaces that set `replicas` themselves share the default replicas"
-                           : "there are keys in the namespace, and it shares its replicas with "
-                             "other namespaces",
-                       NULL);
-        edge_fault_hint(&fault,
-                        "`group=all` changes all namespaces of the replica group; only an "
-                        "empty namespace can leave its group",
-                        NULL);
-    } else if (result->status == STATUS_BUSY) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "the number of replicas is already changing, or this peer is rebalancing",
-                       NULL);
-        edge_fault_hint(&fault, "wait for the job or cancel it; `GET /v1/jobs` shows its progress",
-                        NULL);
-    } else if (result->status == STATUS_PERMISSION) {
-        edge_fault_set(
-            &fault, PROBLEM_CONFLICT,
-            "too many peers are down: some keys could have no quorum with that number of replicas",
-            NULL);
+            "the cluster's default number of replicas is fixed when the cluster is created", NULL);
         edge_fault_hint(
-            &fault, "start those peers, or run `gossamer forget` for peers that are gone for good",
+            &fault, "set `replicas` on one namespace instead, unless cluster.partitions is 65536",
             NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "a peer with an older version does not support this setting", NULL);
+                       "a peer with an older version does not support conflict=strong here", NULL);
         edge_fault_hint(
             &fault,
             "upgrade every peer first, or run `gossamer forget` for peers that are gone for good",

@@ -304,8 +304,7 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
     }
     mesh->wall_ms = node->wall_ms;
     mesh->has_past = task->op.mesh.with_history;
-    mesh->conflicts =
-        node_spaces_once(node, mesh->conflicts, node->place ? place_replicas(node->place, 0) : 0);
+    mesh->conflicts = node_spaces_once(node, mesh->conflicts, node->founding.replicas);
     if (mesh->conflicts < mesh->conflict_count)
         mesh->conflicts = mesh->conflict_count;
     canvas_order(&canvas);

@@ -30,8 +30,6 @@ static void list_ask_all(struct node *node, struct node_task *task,
     bool *reachable = effects_alloc(node->fx, count + 1);
     struct place_owners owners;
     struct place_cell next;
-    bool is_resizing = place_resizing(node->place).replicas > 0;
-    uint8_t size;
 
     for (uint32_t i = 0; i < count; i++) {
         const struct place_record *record = place_at(node->place, i);
@@ -50,21 +48,16 @@ static void list_ask_all(struct node *node, struct node_task *task,
     place_owners(node->place,
                  place_partition(node->place, place_prefix(node->place, node->self, class)),
                  &owners);
-    /* While a peer moves, a key has at most one owner more. A step of the cell changes all, and a
-     * change of the replication factor adds several. */
-    if (!place_cell_next(node->place, &next) && !is_resizing)
+    /* While a peer moves, a key has at most one owner more. A step of the cell changes all. */
+    if (!place_cell_next(node->place, &next))
         request->copies_min = (uint8_t)(quorum_required(task->op.consistency, owners.base_count) +
                                         place_is_moving(node->place));
     if (task->op.lock)
         request->settled_min = quorum_required(CONSISTENCY_QUORUM, owners.base_count);
     request->peers = peers;
     request->is_reachable = reachable;
-    size = is_resizing && owners.target_count < owners.base_count ? owners.target_count
-                                                                  : owners.base_count;
-    request->may_miss = (uint16_t)(size - quorum_required(task->op.consistency, size));
-    if (task->op.lock && is_resizing) /* any so many owners include a quorum of both sets */
-        request->settled_min =
-            (uint8_t)(owners.count - size + quorum_required(CONSISTENCY_QUORUM, size));
+    request->may_miss =
+        (uint16_t)(owners.base_count - quorum_required(task->op.consistency, owners.base_count));
     task->list.layout = place_layout(node->place);
     request->covers = list_covers;
     if (request->peer_count - up_count > request->may_miss &&

@@ -204,11 +204,10 @@ struct node {
     bool is_draining, is_leaving, is_leave_done; /* draining: others coordinate for clients */
     struct list facts; /* queued outputs, handled when the room that made them has returned */
     struct node_damage damage;
-    uint64_t marks_layout;  /* the layout they were last trimmed to */
-    uint64_t marks_factors; /* place_factors when the marks were last reset */
-    bool is_move_new;       /* the layout changed, what follows waits for its owners */
-    instant placed_at;      /* when we went JOINING or LEAVING */
-    uint64_t new_owner_of;  /* the peer by whose move we own more, perhaps; 0: none */
+    uint64_t marks_layout; /* the layout they were last trimmed to */
+    bool is_move_new;      /* the layout changed, what follows waits for its owners */
+    instant placed_at;     /* when we went JOINING or LEAVING */
+    uint64_t new_owner_of; /* the peer by whose move we own more, perhaps; 0: none */
     uint64_t keys, bytes, siblings;
     /* how far we may go by our rows: node_trust.c */
     struct map quarantined; /* in quarantine: row key -> node_quarantined */
