@@ -446,9 +446,12 @@ void node_idempotency_heard(struct node *node, struct node_task *child,
                             const struct node_outcome *outcome)
 {
     struct node_task *task = node_task_find(node, child->parent);
-    struct slice object = effects_copy(node->fx, outcome->object);
+    struct node_outcome kept = *outcome;
     struct dot dot = child->coord.dot;
 
+    kept.object = effects_copy(node->fx, outcome->object); /* the child may own these */
+    kept.context = effects_copy(node->fx, outcome->context);
+    kept.session = effects_copy(node->fx, outcome->session);
     node_task_end(node, child);
     if (!task || task->step != STEP_IDEMPOTENCY)
         return;
@@ -457,12 +460,12 @@ void node_idempotency_heard(struct node *node, struct node_task *child,
             dot; /* also one that may be stored: it is withdrawn if this fails */
     if (task->idempotency.phase == IDEMPOTENCY_RECORD ||
         task->idempotency.phase == IDEMPOTENCY_SHOW) {
-        node_finish(node, task, outcome); /* node_idempotency_closes tells what was kept */
+        node_finish(node, task, &kept); /* node_idempotency_closes chooses the reply */
     } else if (outcome->status != STATUS_OK) {
         node_task_fail(node, task, outcome->status);
     } else if (task->idempotency.phase == IDEMPOTENCY_CLAIM) {
         idempotency_look(node, task);
     } else {
-        idempotency_looked(node, task, object);
+        idempotency_looked(node, task, kept.object);
     }
 }
