@@ -27,7 +27,7 @@
 #define FRONT_TEXT_SIZE 2048u /* of a request that is formatted in one piece */
 #define FRONT_NS "app"        /* the strong namespace behind RESP, HTTP and Consul */
 #define FRONT_KEYS_NS "names" /* the strong namespace of FRONT_KEYS */
-#define FRONT_FLUSH_NS "db1"  /* the second one that FRONT_FLUSH empties */
+#define FRONT_FLUSH_NS "db1", "db2", "db3", "db4", "db5", "db6", "db7" /* also flushed */
 #define FRONT_COUNT(array) ((uint32_t)(sizeof(array) / sizeof(*(array))))
 
 enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD };

@@ -1,7 +1,7 @@
 /* sim_edge_whole.c: two workloads with Redis commands on whole databases (node_nslock.h).
  *
  *   F14 KEYS, DBSIZE and RANDOMKEY see a database at one instant
- *   F15 no client sees a part of FLUSHALL, unless a FLUSHALL has failed */
+ *   F15 no client sees a part of FLUSHALL or loses a later write, unless a FLUSHALL has failed */
 #include "sim_edge.h"
 
 static void whole_on_other(struct front_client *client, uint32_t tag,
@@ -98,7 +98,8 @@ const struct front_workload FRONT_KEYS = {"keys", FRONT_RESP, sizeof(struct keys
                                           NULL};
 
 /* --- F15. One client writes a new key to two databases, and then runs FLUSHALL. The others look
- * for that key in both, one after the other. */
+ * for that key in both, one after the other, and then write to the database that is emptied last.
+ * If they have found the key deleted, their write must survive. */
 
 #define FLUSH_LINGER_US INSTANT_S(10) /* for which a failed FLUSHALL may still delete keys */
 
@@ -106,6 +107,10 @@ struct flush_state {
     uint32_t written, ready; /* the latest key that was sent, and that both databases have had */
     uint32_t acks;           /* of `written` */
     instant failed_at;
+    uint32_t flushes, open;             /* the FLUSHALLs that were sent, and that have no reply */
+    uint32_t alone;                     /* `flushes` while only one can have deleted `written` */
+    bool is_flushed;                    /* the writer's FLUSHALL has succeeded */
+    bool must_survive[FRONT_IDS_MAX];   /* by key: a client has written after it was deleted */
     bool was_absent[FRONT_CLIENTS_MAX]; /* by rank: in the first database that the client read */
     bool is_torn[FRONT_IDS_MAX];        /* by key: it was absent and then present */
     bool is_excused[FRONT_IDS_MAX];
@@ -131,6 +136,8 @@ static void flush_on_flush(struct front_client *client, uint32_t first,
     struct flush_state *flush = client->state;
 
     client->successes += reply->outcome == FRONT_DONE;
+    flush->open--;
+    flush->is_flushed |= reply->outcome == FRONT_DONE && client->rank == 0;
     if (reply->outcome == FRONT_DONE && client->rank == 0)
         return;
     if (reply->outcome != FRONT_DONE)
@@ -156,12 +163,64 @@ static void flush_on_second(struct front_client *client, uint32_t key,
                            json_is_string(reply->value);
 }
 
+static void flush_on_later(struct front_client *client, uint32_t key,
+                           const struct front_reply *reply)
+{
+    struct flush_state *flush = client->state;
+
+    flush->must_survive[key] |= flush->was_absent[client->rank] && reply->outcome == FRONT_DONE;
+}
+
+static void flush_on_survivor(struct front_client *client, uint32_t key,
+                              const struct front_reply *reply)
+{
+    const struct flush_state *flush = client->state;
+
+    if (reply->outcome == FRONT_DONE && json_is_null(reply->value) &&
+        flush->flushes == flush->alone && !flush->is_excused[key])
+        sim_fail(client->front->sim, "F15: FLUSHALL %u has deleted a later write", key);
+}
+
+static void flush_on_old(struct front_client *client, uint32_t key, const struct front_reply *reply)
+{
+    if (reply->outcome == FRONT_DONE && !json_is_null(reply->value))
+        sim_fail(client->front->sim, "F15: key %u has survived FLUSHALL", key);
+}
+
+static void flush_send(struct front_client *client)
+{
+    struct flush_state *flush = client->state;
+
+    flush->flushes++;
+    flush->open++;
+    front_resp(client, FRONT_ON(flush_on_flush, flush->ready), "FLUSHALL %s",
+               prng_chance(&client->front->rng, 2, 3) ? "ASYNC" : "SYNC");
+}
+
+/* Checks what the writer's last FLUSHALL has left. */
+static void flush_check(struct front_client *client)
+{
+    struct flush_state *flush = client->state;
+    uint32_t key = flush->written;
+
+    front_resp(client, FRONT_IGNORE, "SELECT 1");
+    front_resp(client, FRONT_ON(flush_on_old, key), "GET f%u", key);
+    front_resp(client, FRONT_IGNORE, "SELECT 7");
+    if (flush->must_survive[key])
+        front_resp(client, FRONT_ON(flush_on_survivor, key), "GET w%u", key);
+}
+
 static void flush_next(struct front_client *client)
 {
     struct flush_state *flush = client->state;
     uint32_t first = (uint32_t)prng_below(&client->front->rng, 2);
 
-    if (client->rank == 0 && client->step++ % 2 == 0) {
+    if (client->rank == 0 && flush->is_flushed && flush->ready == flush->written) {
+        flush->is_flushed = false;
+        flush_check(client);
+    } else if (client->rank == 0 && client->step++ % 2 == 0) {
+        flush->is_flushed = false;
+        flush->alone = flush->open == 0 ? flush->flushes + 1 : 0;
         flush->written++;
         ensure(flush->written < FRONT_IDS_MAX);
         flush->acks = 0;
@@ -171,16 +230,18 @@ static void flush_next(struct front_client *client)
                        flush->written);
         }
     } else if (client->rank == 0) {
-        front_resp(client, FRONT_ON(flush_on_flush, flush->ready), "FLUSHALL");
+        flush_send(client);
     } else {
         front_resp(client, FRONT_IGNORE, "SELECT %u", first);
         front_resp(client, FRONT_ON(flush_on_first, flush->ready), "GET f%u", flush->ready);
         front_resp(client, FRONT_IGNORE, "SELECT %u", 1 - first);
         front_resp(client, FRONT_ON(flush_on_second, flush->ready), "GET f%u", flush->ready);
+        front_resp(client, FRONT_IGNORE, "SELECT 7");
+        front_resp(client, FRONT_ON(flush_on_later, flush->ready), "SET w%u 1", flush->ready);
         if (client->rank == 1 && prng_chance(&client->front->rng, 1, 8)) /* locks compete */
             front_resp(client, FRONT_ON(whole_on_other, 0), "DBSIZE");
         if (client->rank == 2 && prng_chance(&client->front->rng, 1, 8))
-            front_resp(client, FRONT_ON(flush_on_flush, flush->ready), "FLUSHALL");
+            flush_send(client);
     }
 }
 

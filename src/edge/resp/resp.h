@@ -57,6 +57,8 @@ enum resp_way {
 /* A transaction rewrites each value to lock its key. A deletion of more than this many bytes
  * therefore runs without a record (txn.h), and a failure can leave it done in part. */
 #define RESP_DELETE_TXN_BYTES (1u << 20)
+
+#define RESP_SAMPLES 64u /* positions of RANDOMKEY, which namespaces share by their hash */
 struct resp_atomic {
     enum resp_way way;
     uint64_t bytes;   /* WAY_SIZES: the sum of the sizes so far */
@@ -98,6 +100,7 @@ struct resp_peer {
     uint64_t resp_clients, resp_counts[RESP_COMMANDS_MAX]; /* that ever came; commands by row */
     struct edge_cursor cursors[RESP_CURSORS_MAX];          /* of SCAN */
     uint64_t cursor_count;                                 /* that were ever given */
+    struct buffer samples[RESP_SAMPLES];                   /* where RANDOMKEY continues */
     struct edge_script scripts[RESP_SCRIPTS_MAX];          /* the newest ones */
     unsigned script_next;
     size_t script_bytes;                  /* of their texts, which count in the memory budget */

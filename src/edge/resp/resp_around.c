@@ -1,54 +1,77 @@
 /* resp_around.c: what programs ask of a server about its keys, and about other databases. */
+#include "hash.h"
 #include "keyname.h"
 #include "resp.h"
 
-/* --- RANDOMKEY: reservoir sampling over the pages of a listing. The slot's text holds the key that
- * is chosen so far (resp.size bytes), and then the last key of the page before. A walk can miss a
- * key that is being renamed, so if it finds none in a strong namespace, a snapshot follows. */
+/* --- RANDOMKEY chooses among the next ANY_WINDOW keys after those that the previous call has
+ * listed, and wraps around at the end. The slot's text holds the key that is chosen so far. A walk
+ * can miss a key that is being renamed, so if it finds none in a strong namespace, a snapshot
+ * follows. */
+
+#define ANY_WINDOW 1000u
+
+enum any_phase { ANY_AFTER, ANY_FROM_START, ANY_SNAPSHOT }; /* in resp.last */
+
+static struct buffer *any_position(const struct resp_call *call)
+{
+    uint64_t hash = hash_xxh64(0, call->resp->ns, call->resp->ns_size);
+
+    return &resp_peer(call->conn->edge)->samples[hash % RESP_SAMPLES];
+}
 
 RESP_BUILD(resp_any_build)
 {
-    const struct buffer *text = &call->slot->base.text;
-    size_t size = call->slot->resp.size;
+    struct edge_resp_work *work = &call->slot->resp;
+    const struct buffer *position = any_position(call);
 
+    if (work->step == 0)
+        work->last = position->size > 0 ? ANY_AFTER : ANY_FROM_START;
     call->op->kind = OP_LIST;
-    call->op->list.limit = LIST_LIMIT_MAX;
-    call->op->list.is_snapshot = call->slot->resp.step > 0 && call->slot->resp.number == 0;
-    if (call->slot->resp.number > 0)
-        call->op->list.after = slice_of(text->data + size, text->size - size);
+    call->op->list.limit = ANY_WINDOW - (uint32_t)work->number;
+    call->op->list.is_snapshot = work->last == ANY_SNAPSHOT;
+    if (work->last == ANY_AFTER)
+        call->op->list.after = slice_of(position->data, position->size);
     return RESP_OP;
 }
 
-static bool any_keep(struct resp_call *call, const struct result *result)
+/* Chooses a key by reservoir sampling, and advances the position. */
+static bool any_keep(struct resp_call *call, const struct result_list *list)
 {
     struct edge_resp_work *work = &call->slot->resp;
-    struct buffer *text = &call->slot->base.text;
-    struct slice last = result->list.items[result->list.item_count - 1].key;
+    struct buffer *text = &call->slot->base.text, *position = any_position(call);
+    struct slice last;
     uint64_t at;
 
-    work->number += result->list.item_count;
+    position->size = 0;
+    if (list->item_count == 0)
+        return true;
+    last = list->items[list->item_count - 1].key;
+    position->max = text->max = VALUE_SIZE_MAX;
+    work->number += list->item_count;
     at = prng_below(&call->conn->edge->prng, (uint64_t)work->number);
-    text->max = VALUE_SIZE_MAX;
-    text->size = at < result->list.item_count ? 0 : work->size;
-    if (at < result->list.item_count &&
-        !buffer_append(text, result->list.items[at].key.data, result->list.items[at].key.size))
-        return false;
-    work->size = text->size;
-    return buffer_append(text, last.data, last.size);
+    if (at < list->item_count) {
+        text->size = 0;
+        if (!buffer_append(text, list->items[at].key.data, list->items[at].key.size))
+            return false;
+        work->size = text->size;
+    }
+    return !list->is_truncated || buffer_append(position, last.data, last.size);
 }
 
 RESP_RENDER(resp_any)
 {
+    struct edge_resp_work *work = &call->slot->resp;
     uint8_t buffer[KEY_SIZE_MAX];
 
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    if (result->list.item_count > 0 && !any_keep(call, result))
+    if (!any_keep(call, &result->list))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
-    if (result->list.item_count > 0 && result->list.is_truncated)
+    if ((work->last == ANY_AFTER && !result->list.is_truncated && work->number < ANY_WINDOW) ||
+        (work->last == ANY_FROM_START && work->number == 0 && resp_is_ordered(call))) {
+        work->last++;
         return RESP_OP;
-    if (call->slot->resp.number == 0 && call->slot->resp.step == 0 && resp_is_ordered(call))
-        return RESP_OP;
+    }
     if (call->slot->resp.number == 0)
         resp_put_null(call->out, call->resp);
     else

@@ -617,6 +617,8 @@ static void resp_stop(struct edge *edge)
     free(resp_peer(edge)->args);
     for (unsigned i = 0; i < RESP_CURSORS_MAX; i++)
         buffer_close(&resp_peer(edge)->cursors[i].key);
+    for (unsigned i = 0; i < RESP_SAMPLES; i++)
+        buffer_close(&resp_peer(edge)->samples[i]);
 }
 
 const struct edge_protocol resp_protocol = {.conn_size = sizeof(struct resp),

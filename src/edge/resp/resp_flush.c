@@ -6,8 +6,10 @@
  *   LIST --strong, up to 10,000 keys--> TXN deletes all atomically --no lock--> LIST, for new keys
  *     '--else--> ERASE, a job of the core --another job runs--> PAGES: list some, delete each
  *
- * With large values, or after a transaction was refused, TXN runs without a record (txn.h).
- * Keys that are written after the reply stay. */
+ * Under the lock, ERASE empties all strong databases while their clients continue (node_flush.c).
+ * It also replaces TXN for ASYNC, for large values, and after a transaction was refused. Without
+ * the lock, TXN runs without a record in the last two cases (txn.h). Keys that are written after
+ * the reply stay. */
 #include <stdlib.h>
 
 #include "keyname.h"
@@ -26,9 +28,12 @@ enum flush_phase { FLUSH_CHECK, FLUSH_LOCK, FLUSH_LIST, FLUSH_TXN, FLUSH_ERASE, 
 struct resp_flush {
     enum flush_pass pass;
     enum flush_phase phase;
+    bool is_async;
+    bool is_relocking;  /* the lock lacks a database that has become strong */
     bool is_drop;       /* TXN: without a record */
     bool has_deleted;   /* an error may leave a partial result */
     unsigned txns;      /* that this database has had */
+    uint32_t listed;    /* keys of all databases under the lock, for which clients have waited */
     unsigned at, count; /* the present database, and how many there are */
     struct {
         char ns[NS_SIZE_MAX + 1];
@@ -47,19 +52,28 @@ static void flush_add(struct resp_call *call, struct resp_flush *flush, struct s
 {
     struct op op = {.kind = OP_ERASE, .ns = ns};
     struct resp_call probe = *call;
-    char *end = flush->strong + strlen(flush->strong);
-    enum flush_pass pass;
 
     probe.op = &op;
-    pass = !resp_reaches(&probe)                  ? PASS_UNCOVERED
-           : edge_is_strong(call->conn->edge, ns) ? PASS_STRONG
-                                                  : PASS_EVENTUAL;
     memcpy(flush->databases[flush->count].ns, ns.data, ns.size);
-    flush->databases[flush->count++].pass = pass;
-    if (pass == PASS_STRONG) {
-        *end = ' ';
-        memcpy(end + 1, ns.data, ns.size);
+    flush->databases[flush->count++].pass = resp_reaches(&probe) ? PASS_EVENTUAL : PASS_UNCOVERED;
+}
+
+/* Adds the databases that are strong by now to those to lock. Returns whether it has added any. */
+static bool flush_add_strong(const struct resp_call *call, struct resp_flush *flush)
+{
+    size_t before = strlen(flush->strong), size = before;
+
+    for (unsigned i = 0; i < flush->count; i++) {
+        struct slice ns = slice_text(flush->databases[i].ns);
+
+        if (flush->databases[i].pass != PASS_EVENTUAL || !edge_is_strong(call->conn->edge, ns))
+            continue;
+        flush->databases[i].pass = PASS_STRONG;
+        flush->strong[size] = ' ';
+        memcpy(flush->strong + size + 1, ns.data, ns.size);
+        size += 1 + ns.size;
     }
+    return size > before;
 }
 
 /* Advances to the first database of this pass from `at` on, or else to the next pass. False: the
@@ -70,7 +84,10 @@ static bool flush_advance(struct resp_call *call, struct resp_flush *flush, unsi
         at++;
     flush->txns = 0;
     flush->at = at < flush->count ? at : 0;
-    if (at < flush->count)
+    if (at < flush->count && call->resp->atomic.lock &&
+        (flush->is_async || flush->listed >= TXN_PARTS_MAX))
+        flush->phase = FLUSH_ERASE;
+    else if (at < flush->count)
         flush->phase = flush->pass == PASS_UNCOVERED ? FLUSH_CHECK : FLUSH_LIST;
     else if (flush->pass++ == PASS_EVENTUAL)
         return false;
@@ -87,6 +104,7 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
     struct slice selected = slice_of(call->resp->ns, call->resp->ns_size);
     bool is_all = strcmp(call->command->name, "flushall") == 0;
 
+    flush->is_async = call->count == 2 && resp_is_word(call->args[1], "async");
     flush_add(call, flush, selected);
     if (flush->databases[0].pass == PASS_UNCOVERED)
         return false;
@@ -99,6 +117,7 @@ static bool flush_open(struct resp_call *call, struct resp_flush *flush)
         if (!slice_equal(ns, selected))
             flush_add(call, flush, ns);
     }
+    (void)flush_add_strong(call, flush);
     return flush_advance(call, flush, 0);
 }
 
@@ -164,7 +183,9 @@ static bool flush_group(struct resp_call *call, struct resp_flush *flush,
     for (uint32_t i = 0; i < result->list.item_count; i++)
         bytes += result->list.items[i].value.size;
     flush->is_drop = bytes > RESP_DELETE_TXN_BYTES;
-    is_good = !result->list.is_truncated && edge_is_strong(call->conn->edge, ns) &&
+    flush->listed += call->resp->atomic.lock ? result->list.item_count : 0;
+    is_good = !result->list.is_truncated && !(flush->is_drop && call->resp->atomic.lock) &&
+              edge_is_strong(call->conn->edge, ns) &&
               resp_group_open(call, ns, result->list.item_count);
     for (uint32_t i = 0; is_good && i < result->list.item_count; i++) {
         uint8_t buffer[KEY_SIZE_MAX];
@@ -188,13 +209,14 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
     }
     if (flush->phase == FLUSH_TXN && !flush->is_drop && result->outcome == OUTCOME_NOT_STORED) {
         flush->is_drop = true;
+        flush->phase = call->resp->atomic.lock ? FLUSH_ERASE : FLUSH_TXN;
         return RESP_OP;
     }
     if (flush->phase == FLUSH_TXN && result->status == STATUS_TYPE) {
         flush->phase = FLUSH_ERASE; /* the database holds a lock of the HTTP API */
         return RESP_OP;
     }
-    if (flush->phase == FLUSH_ERASE &&
+    if (flush->phase == FLUSH_ERASE && !call->resp->atomic.lock &&
         (result->status == STATUS_CONFLICT || result->status == STATUS_OVERLOAD)) {
         flush->phase = FLUSH_PAGES;
         call->slot->base.text.size = call->slot->resp.size = 0;
@@ -202,6 +224,9 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
     }
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
+    /* Only an empty database can become strong, so its keys were written during this command. */
+    if (flush->pass == PASS_EVENTUAL && edge_is_strong(call->conn->edge, flush_ns(flush)))
+        return RESP_DONE;
     if (flush->phase == FLUSH_PAGES)
         return flush_page_hear(call, result);
     if (flush->phase == FLUSH_ERASE || (result->list.item_count == 0 && !result->list.is_truncated))
@@ -237,7 +262,7 @@ RESP_BUILD(resp_flush)
         call->op->kv.txn.is_drop = flush->is_drop;
     } else if (flush->phase == FLUSH_LIST || flush->phase == FLUSH_CHECK) {
         call->op->kind = OP_LIST;
-        call->op->list.limit = flush->pass == PASS_STRONG ? TXN_PARTS_MAX : 1;
+        call->op->list.limit = flush->pass == PASS_STRONG ? TXN_PARTS_MAX - flush->listed : 1;
     } else if (flush->phase == FLUSH_ERASE) {
         call->op->kind = OP_ERASE;
         call->op->erase = (struct op_erase){0};
@@ -249,13 +274,18 @@ RESP_BUILD(resp_flush)
 }
 
 /* Takes or releases the lock. A cluster with an older peer is flushed without it. */
-static enum resp_verdict flush_lock_hear(struct resp_call *call, const struct result *result)
+static enum resp_verdict flush_lock_hear(struct resp_call *call, struct resp_flush *flush,
+                                         const struct result *result)
 {
     if (result->status != STATUS_OK && result->status != STATUS_UNSUPPORTED)
         return resp_refused(call, result);
     call->resp->atomic.lock =
         result->status == STATUS_OK && call->resp->atomic.lock == 0 ? result->lock : 0;
-    return RESP_DONE;
+    if (call->resp->atomic.lock)
+        flush->is_relocking = flush_add_strong(call, flush);
+    else if (result->status != STATUS_OK)
+        flush->is_relocking = false;
+    return flush->is_relocking ? RESP_OP : RESP_DONE;
 }
 
 RESP_RENDER(resp_flushed)
@@ -265,11 +295,13 @@ RESP_RENDER(resp_flushed)
     enum resp_verdict verdict;
 
     flush->has_deleted |= flush->phase > FLUSH_LIST;
-    verdict = is_lock ? flush_lock_hear(call, result) : flush_hear(call, flush, result);
+    verdict = is_lock ? flush_lock_hear(call, flush, result) : flush_hear(call, flush, result);
     if (verdict == RESP_FAULT && flush->has_deleted)
         return resp_atomic_partly(call, result);
     if (verdict != RESP_DONE)
         return verdict;
+    if (flush->phase == FLUSH_ERASE && call->resp->atomic.lock)
+        flush->at = flush->count; /* the other databases are empty too, or have new keys */
     if (flush_advance(call, flush, is_lock ? 0 : flush->at + 1))
         return RESP_OP;
     EDGE_PUT(call->out, "+OK\r\n");

@@ -57,7 +57,7 @@ bool node_list_repeats(struct node *node, struct node_task *task, enum status st
 
 /* Returns whether these namespaces, separated by spaces, can be locked: see OP_NSLOCK. */
 enum status node_nslock_check(const struct node *node, struct slice names);
-/* Handles an OP_NSLOCK, or an OP_LIST that asks for a snapshot. */
+/* Handles an OP_NSLOCK, an OP_LIST that asks for a snapshot, or an OP_ERASE under a lock. */
 void node_nslock_ask(struct node *node, const struct op *op, ticket asker);
 /* Delays a client's request that a lock blocks, or refuses one whose own lock is lost. False: the
  * request may start. */

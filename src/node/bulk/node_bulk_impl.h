@@ -48,6 +48,9 @@ bool node_list_covers(struct node *node, unsigned class, enum consistency consis
 /* node_nslock_holder.c */
 /* Returns whether the lock `id` is held here, and relies on the peer `id8`. */
 bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8);
+/* Passes a page to the snapshot or flush whose child has listed it. */
+void node_nslock_listed(struct node *node, const struct node_task *child,
+                        const struct quorum_output *done);
 
 /* node_page.c */
 /* One peer's or one subtree's part of a listing (node_page.c). */
@@ -69,11 +72,6 @@ void node_restore_changed(struct node *node, struct node_task *change,
 /* Marks the owners that a scan waited for in vain, so that the next scans ask them last. */
 void node_scan_note_silent(struct node *node, const struct node_task *task,
                            const struct quorum_output *done);
-
-/* node_snapshot.c */
-/* Takes in a page of the listing that a snapshot has started. */
-void node_snapshot_listed(struct node *node, const struct node_task *child,
-                          const struct quorum_output *done);
 
 /* node_span.c */
 bool node_span_is_wide(const struct node *node, const struct node_task *task);

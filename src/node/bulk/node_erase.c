@@ -19,10 +19,6 @@
 #define ERASE_KEY_US INSTANT_S(60)       /* for one key; a large set takes several tries */
 #define ERASE_HEAD_SIZE 18u              /* before a key: actor, stamp, length */
 #define ERASE_PATIENCE_US INSTANT_S(600) /* without any progress */
-/* Under a namespace lock all other clients wait, so the job hurries, and fails sooner. */
-#define ERASE_LOCKED_PAGE 4096u
-#define ERASE_LOCKED_OPEN_MAX 256u
-#define ERASE_LOCKED_PATIENCE_US INSTANT_S(5)
 
 static bool erase_is_same(struct node *node, const struct op *op)
 {
@@ -122,7 +118,7 @@ void node_erase_pause(struct node *node, bool is_paused)
 {
     struct node_task *task = node_task_find(node, node->erase->task);
 
-    if (!task || task->op.lock)
+    if (!task)
         return;
     node->erase->is_paused = is_paused;
     node->erase->moved = node->now;
@@ -211,8 +207,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
     node->erase->done = group->oks;
     group->parent->deadline = node->now + ERASE_KEY_US;
     in.at = group->name_at;
-    if (node->erase->is_cancelled || node->erase->is_paused ||
-        group->open >= (op.lock ? ERASE_LOCKED_OPEN_MAX : ERASE_OPEN_MAX) ||
+    if (node->erase->is_cancelled || node->erase->is_paused || group->open >= ERASE_OPEN_MAX ||
         (reader_left(&in) == 0 && group->is_asked))
         return false;
     if (group->is_asked) {
@@ -233,7 +228,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
     op = node_group_op(group, OP_LIST);
     op.list.prefix = group->parent->op.erase.prefix;
     op.list.after = slice_of(group->after.data, group->after.size);
-    op.list.limit = op.lock ? ERASE_LOCKED_PAGE : ERASE_PAGE;
+    op.list.limit = ERASE_PAGE;
     op.list.cursor.stamp = 1; /* nobody will watch from here */
     group->is_asked = node_group_child(node, group, &op);
     return false;
@@ -292,9 +287,6 @@ bool node_erase_rests(struct node *node, struct node_group *group)
     erase->done = group->oks;
     if (erase->is_cancelled) {
         erase_end(node, group, JOB_CANCELLED);
-    } else if (parent->op.lock && (!node_nslock_has_member(node, parent->op.lock, node->self) ||
-                                   node->now - erase->moved >= ERASE_LOCKED_PATIENCE_US)) {
-        erase_end(node, group, JOB_FAILED);
     } else if (is_good && group->is_last) {
         erase_end(node, group, JOB_DONE);
     } else if (erase_is_vain(group->sum.status) || node->now - erase->moved >= ERASE_PATIENCE_US) {

@@ -106,7 +106,6 @@ struct op node_group_op(const struct node_group *group, enum op_kind kind)
     struct op op = {.kind = kind,
                     .consistency = parent->consistency,
                     .sloppy = parent->sloppy,
-                    .lock = parent->lock,
                     .ns = parent->ns,
                     .key = parent->key,
                     .trace = parent->trace};

@@ -130,7 +130,7 @@ static struct watch_cursor list_cursor(const struct node *node, const struct nod
     return cursor;
 }
 
-/* The page belongs to a group or to a snapshot. */
+/* The page belongs to a group, a snapshot or a flush. */
 static void list_group(struct node *node, struct node_task *task, const struct quorum_output *done,
                        const struct node_outcome *outcome)
 {
@@ -139,7 +139,7 @@ static void list_group(struct node *node, struct node_task *task, const struct q
     if (done->status == STATUS_OK && node_request_repeats(node, task, outcome))
         return; /* before the page is used, or its keys would appear twice */
     if (task->done != node_group_heard)
-        node_snapshot_listed(node, task, done);
+        node_nslock_listed(node, task, done);
     if (group && done->status == STATUS_OK) {
         group->is_last = !done->is_truncated;
         if (group->stage == GROUP_VALUES) {

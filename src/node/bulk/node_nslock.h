@@ -5,6 +5,8 @@
  *   lease    What each peer remembers of a lock, in memory only (node_nslock_lease.c).
  *   member   A peer on whose lease the holder relies. The members are a quorum of every partition.
  *   poll     A numbered request of the holder to all peers. It also renews their leases.
+ *   clean    During a flush, a key whose old value is deleted. A member requests keys in an
+ * NSLOCKED with poll 0. The holder announces their digests in the same way, with `is_drained`.
  *
  * No result depends on a clock: after its work, the holder polls all members once more, and fails
  * or starts again if one of them has lost its lease. */
@@ -15,6 +17,7 @@
 
 #define NSLOCK_RENEW_US INSTANT_MS(250)
 #define NSLOCK_LEASE_US INSTANT_S(3)
+#define NSLOCK_KEYS_MAX (4u << 20) /* bytes of keys in one message */
 
 /* What a lease makes its peer do. The numbers are on the wire. */
 enum nslock_mode {
@@ -22,6 +25,7 @@ enum nslock_mode {
     NSLOCK_TRACK,     /* Log the keys that are created, deleted, locked or given another expiry. */
     NSLOCK_PAUSE,     /* Delay the writes of clients, and log all keys that change nevertheless. */
     NSLOCK_EXCLUSIVE, /* Delay all requests of clients, and ignore peers that are not members. */
+    NSLOCK_FLUSH,     /* The same, but start the requests whose keys are clean. */
 };
 
 /* The keys that a lock covers. */
@@ -65,6 +69,8 @@ struct nslock_holder {
     unsigned restarts;
     bool is_lost;                     /* a member has lost its lease, or a part of its log */
     struct nslock_snapshot *snapshot; /* owned; NULL: the lock is exclusive */
+    struct nslock_flush *flush;       /* owned; NULL unless the mode is NSLOCK_FLUSH */
+    bool is_flushed;
 };
 
 struct node_nslocks {
@@ -82,6 +88,9 @@ struct node_nslocks *node_nslocks(struct node *node);
 void node_nslock_wake(struct node *node, instant when);
 /* Removes the first namespace from `names`, and returns it. */
 struct slice node_nslock_next_name(struct slice *names);
+bool node_nslock_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key);
+/* Returns whether this peer has the lease of a flush that overlaps with `scope`. */
+bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope *scope);
 
 /* --- node_nslock_holder.c */
 
@@ -93,14 +102,36 @@ void node_nslock_poll(struct node *node, struct nslock_holder *holder);
 bool node_nslock_is_polled(const struct nslock_holder *holder);
 /* Handles a peer's reply to a poll. */
 void node_nslock_replied(struct node *node, uint64_t from, const struct message_nslocked *reply);
+/* Sends the digests of clean keys to all members. */
+void node_nslock_announce(struct node *node, const struct nslock_holder *holder,
+                          struct slice digests);
 /* Advances a holder, and frees it when it has finished. */
 void node_nslock_step(struct node *node, struct nslock_holder *holder);
 void node_nslock_free(struct nslock_holder *holder);
+
+/* --- node_flush.c */
+
+/* Appends a key to a request for clean keys. False: there is no space. */
+bool node_flush_append(struct buffer *keys, struct slice ns, struct slice key);
+/* Returns the name under which a flush remembers a key. It is stored in `digest`. */
+struct slice node_flush_digest(const struct node *node, struct slice ns, struct slice key,
+                               struct hash16 *digest);
+struct nslock_flush *node_flush_new(struct node *node, struct slice names);
+void node_flush_free(struct nslock_flush *flush);
+/* Handles a member's request for clean keys. */
+void node_flush_wanted(struct node *node, struct nslock_holder *holder, struct slice keys);
+/* Takes in a page of the walk. */
+void node_flush_listed(struct nslock_flush *flush, const struct quorum_output *done);
+/* Advances a flush. INCOMPLETE: it is still running. OK: all keys are clean. */
+enum status node_flush_step(struct node *node, struct nslock_holder *holder);
 
 /* --- node_snapshot.c */
 
 struct nslock_snapshot *node_snapshot_new(struct node *node);
 void node_snapshot_free(struct nslock_snapshot *snapshot);
+/* Takes in a page of the walk. */
+void node_snapshot_listed(struct node *node, struct nslock_holder *holder,
+                          const struct quorum_output *done);
 /* Takes in the keys that a member has logged: n x (size u16 | key). */
 void node_snapshot_changed(struct node *node, struct nslock_holder *holder, struct slice keys);
 /* Advances a snapshot. INCOMPLETE: it is still running. OK: it has replied to its client. */

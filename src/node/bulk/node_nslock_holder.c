@@ -1,6 +1,7 @@
 /* node_nslock_holder.c: the peer that holds a namespace lock (node_nslock.h).
  *
  *   exclusive   JOINING --> DRAINING --> WORKING: the client's requests --> VALIDATING --> reply
+ *   flush       JOINING --> DRAINING --> WORKING: node_flush.c ----------> VALIDATING --> reply
  *   snapshot    JOINING ---------------> WORKING: node_snapshot.c -----------------------> reply
  *
  * If a member is lost, the holder starts again, unless its client may have deleted keys. Replies
@@ -46,6 +47,19 @@ bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8)
     return peer && peer->is_member;
 }
 
+void node_nslock_listed(struct node *node, const struct node_task *child,
+                        const struct quorum_output *done)
+{
+    struct nslock_holder *holder = node_nslock_find(node, child->op.lock);
+
+    if (!holder || done->status != STATUS_OK)
+        return;
+    if (holder->snapshot)
+        node_snapshot_listed(node, holder, done);
+    else
+        node_flush_listed(holder->flush, done);
+}
+
 /* --- polls */
 
 static void holder_add_peer(struct nslock_holder *holder, uint64_t id8)
@@ -70,7 +84,7 @@ static void holder_send(struct node *node, struct nslock_holder *holder)
         if (node_peer_is_reachable(node, id_prefix(&swim_at(node->swim, i)->id)))
             holder_add_peer(holder, id_prefix(&swim_at(node->swim, i)->id));
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
-        if (peer->is_member && holder->mode == NSLOCK_EXCLUSIVE)
+        if (peer->is_member && holder->mode >= NSLOCK_EXCLUSIVE)
             write_u64(&members, peer->id8);
     message.nslock.members = writer_done(&members);
     holder->polled_at = node->now;
@@ -97,6 +111,20 @@ bool node_nslock_is_polled(const struct nslock_holder *holder)
     return true;
 }
 
+void node_nslock_announce(struct node *node, const struct nslock_holder *holder,
+                          struct slice digests)
+{
+    struct message message = {.kind = MESSAGE_NSLOCKED,
+                              .nslocked = {.id = holder->id, .is_drained = 1, .keys = digests}};
+
+    for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
+        if (peer->id8 == node->self)
+            node_nslock_message(node, node->self, &message);
+        else if (peer->is_member)
+            (void)node_send(node, peer->id8, &(struct frame){0}, &message);
+    }
+}
+
 void node_nslock_replied(struct node *node, uint64_t from, const struct message_nslocked *reply)
 {
     struct nslock_holder *holder = node_nslock_find(node, reply->id);
@@ -104,6 +132,12 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
 
     if (!peer)
         return;
+    node_nslock_wake(node, node->now);
+    if (reply->poll == 0) {
+        if (peer->is_member && holder->flush)
+            node_flush_wanted(node, holder, reply->keys);
+        return;
+    }
     holder->is_lost |=
         peer->is_member && (reply->lease != peer->lease || reply->offset != peer->logged);
     if (peer->is_member && holder->snapshot)
@@ -115,7 +149,6 @@ void node_nslock_replied(struct node *node, uint64_t from, const struct message_
     peer->poll = reply->poll;
     peer->is_drained = reply->is_drained;
     peer->asked_at = 0;
-    node_nslock_wake(node, node->now);
 }
 
 /* Returns whether the members are a quorum of every partition of the scope. */
@@ -141,6 +174,7 @@ void node_nslock_free(struct nslock_holder *holder)
 {
     list_remove(&holder->link);
     node_snapshot_free(holder->snapshot);
+    node_flush_free(holder->flush);
     free(holder->peers);
     blob_drop(&holder->memory);
     free(holder);
@@ -148,10 +182,12 @@ void node_nslock_free(struct nslock_holder *holder)
 
 static void holder_reply(struct node *node, struct nslock_holder *holder, enum status status)
 {
+    static const struct op erase = {.kind = OP_ERASE};
+    const struct op *op = holder->flush && holder->phase == NSLOCK_WORKING ? &erase : &holder->op;
+
     if (holder->asker)
-        node_reply_client(node, &holder->op, holder->asker,
-                          &(struct node_outcome){.status = status})
-            ->lock = holder->snapshot ? 0 : holder->id;
+        node_reply_client(node, op, holder->asker, &(struct node_outcome){.status = status})->lock =
+            op->kind == OP_NSLOCK ? holder->id : 0;
     holder->asker = 0;
 }
 
@@ -217,11 +253,19 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
     enum status status;
 
     if (holder) {
+        ensure(!holder->flush || op->kind == OP_NSLOCK);
         holder->asker = asker;
-        holder->phase = NSLOCK_VALIDATING;
+        if (op->kind == OP_ERASE) {
+            holder->mode = NSLOCK_FLUSH;
+            holder->flush = node_flush_new(node, holder->scope.names);
+            holder->is_lost |= !holder->flush;
+        } else {
+            holder->phase = NSLOCK_VALIDATING;
+        }
         node_nslock_poll(node, holder);
         return;
     }
+    ensure(op->kind != OP_ERASE); /* node_nslock_intercepts has found its holder */
     status = node_nslock_check(node, op->kind == OP_LIST ? op->ns : op->nslock.names);
     if (status == STATUS_OK)
         status = holder_new(node, op, asker);
@@ -289,6 +333,19 @@ static enum status holder_work(struct node *node, struct nslock_holder *holder)
     return node->now < holder->used_at + IDLE_US ? STATUS_INCOMPLETE : STATUS_CLOSED;
 }
 
+/* Advances a flush, and replies to its OP_ERASE. It finishes even if the client has gone. */
+static enum status holder_flush(struct node *node, struct nslock_holder *holder)
+{
+    enum status status = node_flush_step(node, holder);
+
+    if (status != STATUS_OK || holder->is_flushed)
+        return status;
+    holder->is_flushed = true;
+    holder->used_at = node->now;
+    holder_reply(node, holder, STATUS_OK);
+    return STATUS_OK;
+}
+
 /* Returns whether the holder can no longer rely on its members. */
 static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
 {
@@ -310,6 +367,12 @@ static enum status holder_advance(struct node *node, struct nslock_holder *holde
         return STATUS_NOT_READY;
     if (!holder->asker && !is_deleting)
         return STATUS_CLOSED; /* the request was cancelled */
+    /* A lock that waits for a flush would block all clients, so its request is delayed instead. */
+    if (!is_deleting && !holder->snapshot && node_nslock_is_flushing(node, &holder->scope) &&
+        node_nslock_intercepts(node, &holder->op, holder->asker)) {
+        holder->asker = 0;
+        return STATUS_CLOSED;
+    }
     if (holder_is_lost(node, holder)) {
         if (is_deleting || holder->restarts++ == RESTARTS_MAX)
             return STATUS_UNREACHABLE;
@@ -326,6 +389,12 @@ static enum status holder_advance(struct node *node, struct nslock_holder *holde
         return node_snapshot_step(node, holder);
     if (holder->phase == NSLOCK_DRAINING)
         return holder_drain(node, holder);
+    if (holder->flush) {
+        enum status status = holder_flush(node, holder);
+
+        if (status != STATUS_OK)
+            return status;
+    }
     if (holder->phase == NSLOCK_WORKING)
         return holder_work(node, holder);
     return node_nslock_is_polled(holder) ? STATUS_OK : STATUS_INCOMPLETE;

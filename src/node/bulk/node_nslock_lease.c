@@ -1,12 +1,13 @@
 /* node_nslock_lease.c: what every peer does while a namespace lock exists (node_nslock.h). Requests
  * are delayed at the entry peer, before they start. So those in flight, including transactions,
- * finish undisturbed, and a delayed request does not use up its default timeout. */
+ * finish undisturbed, and a delayed request that starts has its whole default timeout. */
 #include <stdlib.h>
 
 #include "node_nslock.h"
 #include "txn.h"
 
-#define LEASE_LOG_MAX (4u << 20) /* bytes of keys between two polls */
+#define LEASE_CLEAN_MAX (1u << 18)  /* keys that a member remembers */
+#define LEASE_REDIS_DELAY_MS 30000u /* Redis clients expect to wait, and set no timeout */
 
 struct nslock_lease {
     struct list link;
@@ -19,6 +20,11 @@ struct nslock_lease {
     instant began, expires;
     struct buffer log; /* n x (size u16 | key) */
     uint64_t logged;   /* bytes that were sent or dropped before those in `log` */
+    /* During a flush: */
+    uint64_t holder;
+    struct map clean;     /* the digests that the holder has announced */
+    struct map requested; /* those requested since the last poll; a lost request is then repeated */
+    struct buffer wanted; /* the keys of the next request */
 };
 
 struct nslock_delayed {
@@ -67,7 +73,7 @@ static bool scope_has_name(struct slice names, struct slice ns)
     return false;
 }
 
-static bool scope_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key)
+bool node_nslock_has_key(const struct nslock_scope *scope, struct slice ns, struct slice key)
 {
     return scope_has_name(scope->names, ns) && slice_has_prefix(key, scope->prefix);
 }
@@ -95,12 +101,92 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
     if (op->kind == OP_LIST || op->kind == OP_ERASE)
         return scope_overlaps(scope, &(struct nslock_scope){op->ns, op_key_prefix(op)});
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
-        return (op_is_kv(op) || op->kind == OP_COLLECTION) && scope_has_key(scope, op->ns, op->key);
+        return (op_is_kv(op) || op->kind == OP_COLLECTION) &&
+               node_nslock_has_key(scope, op->ns, op->key);
     in = reader_over(op->kv.body);
     while (op->wait_ms == 0 && txn_part_take(&in, &part))
-        if (scope_has_key(scope, part.ns, part.key))
+        if (node_nslock_has_key(scope, part.ns, part.key))
             return true;
     return false;
+}
+
+/* --- a member of a flush */
+
+bool node_nslock_is_flushing(const struct node *node, const struct nslock_scope *scope)
+{
+    list_for_each (&node->nslocks->leases, link) {
+        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+
+        if (lease->mode == NSLOCK_FLUSH && scope_overlaps(&lease->scope, scope))
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether a key may be used. If not, it is requested from the holder. */
+static bool lease_wants_key(struct node *node, struct nslock_lease *lease, struct slice ns,
+                            struct slice key)
+{
+    struct hash16 hash;
+    struct slice digest = node_flush_digest(node, ns, key, &hash);
+
+    if (!node_nslock_has_key(&lease->scope, ns, key) || map_get(&lease->clean, digest))
+        return true;
+    if (!map_get(&lease->requested, digest) &&
+        map_put(&lease->requested, digest, lease) == STATUS_OK &&
+        node_flush_append(&lease->wanted, ns, key))
+        node_nslock_wake(node, node->now);
+    return false;
+}
+
+/* The same for all keys of a request. One that does not name its keys waits for the end. */
+static bool lease_wants_op(struct node *node, struct nslock_lease *lease, const struct op *op)
+{
+    struct txn_part part;
+    struct reader in;
+    bool is_clean = true;
+
+    if (!op_is_kv(op) && op->kind != OP_COLLECTION)
+        return false;
+    if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)
+        return lease_wants_key(node, lease, op->ns, store_name_key(op->key));
+    in = reader_over(op->kv.body);
+    while (txn_part_take(&in, &part))
+        is_clean &= lease_wants_key(node, lease, part.ns, part.key);
+    return is_clean;
+}
+
+static void lease_send_wanted(struct node *node, struct nslock_lease *lease)
+{
+    struct message message = {
+        .kind = MESSAGE_NSLOCKED,
+        .nslocked = {.id = lease->id, .keys = slice_of(lease->wanted.data, lease->wanted.size)}};
+
+    if (lease->wanted.size == 0)
+        return;
+    if (lease->holder == node->self)
+        node_nslock_replied(node, node->self, &message.nslocked);
+    else
+        (void)node_send(node, lease->holder, &(struct frame){0}, &message);
+    lease->wanted.size = 0;
+}
+
+/* Remembers the keys that the holder has announced. */
+static void lease_announced(struct node *node, const struct message_nslocked *message)
+{
+    list_for_each (&node->nslocks->leases, link) {
+        struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+        struct reader in = reader_over(message->keys);
+
+        if (lease->id != message->id)
+            continue;
+        if (lease->clean.count >= LEASE_CLEAN_MAX)
+            map_close(&lease->clean);
+        while (reader_left(&in) >= sizeof(struct hash16) &&
+               map_put(&lease->clean, read_slice(&in, sizeof(struct hash16)), lease) == STATUS_OK)
+            ;
+        node_nslock_wake(node, node->now);
+    }
 }
 
 /* --- the requests of clients */
@@ -116,13 +202,15 @@ static bool lease_is_pausable(const struct node *node, const struct op *op)
 }
 
 /* Returns whether a lease of at least the mode `least` delays a request. */
-static bool lease_delays(const struct node *node, const struct op *op, enum nslock_mode least)
+static bool lease_delays(struct node *node, const struct op *op, enum nslock_mode least)
 {
     list_for_each (&node->nslocks->leases, link) {
-        const struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
+        struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
 
-        if (lease->mode >= least && scope_has_op(&lease->scope, op) &&
-            (lease->mode == NSLOCK_EXCLUSIVE || lease_is_pausable(node, op)))
+        if (lease->mode < least || !scope_has_op(&lease->scope, op) ||
+            (lease->mode == NSLOCK_FLUSH && lease_wants_op(node, lease, op)))
+            continue;
+        if (lease->mode >= NSLOCK_EXCLUSIVE || lease_is_pausable(node, op))
             return true;
     }
     return false;
@@ -170,6 +258,14 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
     return true;
 }
 
+/* Returns for how many milliseconds a request may be delayed. */
+static uint64_t lease_patience(const struct node *node, const struct op *op)
+{
+    return op->timeout_ms > 0 ? op->timeout_ms
+           : op->is_brief     ? LEASE_REDIS_DELAY_MS
+                              : (uint64_t)node->config.request_timeout_ms + op->wait_ms;
+}
+
 /* Starts the delayed requests that may run. When one pause ends, the others do not count, or
  * overlapping pauses would starve writers. A timeout that the client has set keeps running. */
 static void lease_resume(struct node *node, node_nslock_start *start)
@@ -179,13 +275,14 @@ static void lease_resume(struct node *node, node_nslock_start *start)
         uint64_t waited_ms = (node->now - delayed->since) / 1000u;
         struct op *op = &delayed->op;
 
-        if (op->timeout_ms > 0 && waited_ms >= op->timeout_ms) {
-            lease_refuse(node, op, delayed->asker, STATUS_DEADLINE);
+        if (waited_ms >= lease_patience(node, op)) {
+            lease_refuse(node, op, delayed->asker, STATUS_OVERLOAD);
         } else if (!lease_delays(node, op, delayed->is_lifted ? NSLOCK_EXCLUSIVE : NSLOCK_PAUSE)) {
             op->timeout_ms -= op->timeout_ms > 0 ? (uint32_t)waited_ms : 0;
             effects_hold_blob(node->fx, blob_take(delayed->memory));
             start(node, op, delayed->asker);
         } else {
+            node_nslock_wake(node, delayed->since + INSTANT_MS(lease_patience(node, op)));
             continue;
         }
         lease_delayed_free(delayed);
@@ -210,7 +307,7 @@ static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct
 {
     struct reader in = reader_over(blob_slice(lease->members));
 
-    if (lease->mode != NSLOCK_EXCLUSIVE || reader_left(&in) == 0 ||
+    if (lease->mode < NSLOCK_EXCLUSIVE || reader_left(&in) == 0 ||
         !scope_has_name(lease->scope.names, ns))
         return false;
     while (reader_left(&in) >= 8)
@@ -246,7 +343,7 @@ void node_nslock_stored(struct node *node, const struct node_write *write, struc
         struct nslock_lease *lease = list_entry(link, struct nslock_lease, link);
         uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
 
-        if (lease->mode == NSLOCK_EXCLUSIVE || !scope_has_key(&lease->scope, ns, key) ||
+        if (lease->mode >= NSLOCK_EXCLUSIVE || !node_nslock_has_key(&lease->scope, ns, key) ||
             !(write->changes_listing || (lease->mode == NSLOCK_PAUSE && !write->is_quiet)))
             continue;
         if (!buffer_append(&lease->log, size, 2) ||
@@ -289,6 +386,9 @@ static void lease_free(struct nslock_lease *lease)
     blob_drop(&lease->prefix);
     blob_drop(&lease->members);
     buffer_close(&lease->log);
+    buffer_close(&lease->wanted);
+    map_close(&lease->clean);
+    map_close(&lease->requested);
     free(lease);
 }
 
@@ -321,7 +421,10 @@ static struct nslock_lease *lease_of(struct node *node, const struct message_nsl
     lease->names = blob_keep(poll->names);
     lease->prefix = blob_keep(poll->prefix);
     lease->scope = (struct nslock_scope){blob_slice(lease->names), blob_slice(lease->prefix)};
-    buffer_init(&lease->log, LEASE_LOG_MAX);
+    buffer_init(&lease->log, NSLOCK_KEYS_MAX);
+    buffer_init(&lease->wanted, NSLOCK_KEYS_MAX);
+    map_init(&lease->clean, 2 * LEASE_CLEAN_MAX, node->founding.hash_seed);
+    map_init(&lease->requested, LEASE_CLEAN_MAX, node->founding.hash_seed);
     list_push_back(&node->nslocks->leases, &lease->link);
     return lease;
 }
@@ -337,6 +440,10 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
         lease_end(node, lease);
         return;
     }
+    if (poll->mode == NSLOCK_FLUSH)
+        node_nslock_wake(node, node->now);
+    map_close(&lease->requested);
+    lease->holder = holder;
     lease->poll = poll->poll;
     lease->mode = (enum nslock_mode)poll->mode;
     lease->expires = node->now + NSLOCK_LEASE_US;
@@ -346,7 +453,7 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
     reply.nslocked = (struct message_nslocked){.id = lease->id,
                                                .poll = lease->poll,
                                                .lease = lease->number,
-                                               .is_drained = lease->mode == NSLOCK_EXCLUSIVE &&
+                                               .is_drained = lease->mode >= NSLOCK_EXCLUSIVE &&
                                                              lease_is_drained(node, lease),
                                                .offset = lease->logged,
                                                .keys = slice_of(lease->log.data, lease->log.size)};
@@ -364,6 +471,8 @@ void node_nslock_message(struct node *node, uint64_t peer, const struct message 
         return;
     if (message->kind == MESSAGE_NSLOCK)
         lease_polled(node, peer, &message->nslock);
+    else if (message->nslocked.poll == 0 && message->nslocked.is_drained)
+        lease_announced(node, &message->nslocked);
     else
         node_nslock_replied(node, peer, &message->nslocked);
 }
@@ -379,6 +488,8 @@ void node_nslock_tick(struct node *node, node_nslock_start *start)
         if (node->now >= list_entry(link, struct nslock_lease, link)->expires)
             lease_end(node, list_entry(link, struct nslock_lease, link));
     lease_resume(node, start);
+    list_for_each (&locks->leases, link)
+        lease_send_wanted(node, list_entry(link, struct nslock_lease, link));
     if (!list_is_empty(&locks->leases) || !list_is_empty(&locks->holders))
         node_nslock_wake(node, node->now + NSLOCK_RENEW_US);
 }

@@ -133,15 +133,12 @@ void node_snapshot_changed(struct node *node, struct nslock_holder *holder, stru
 
 /* --- children */
 
-void node_snapshot_listed(struct node *node, const struct node_task *child,
+void node_snapshot_listed(struct node *node, struct nslock_holder *holder,
                           const struct quorum_output *done)
 {
-    struct nslock_holder *holder = node_nslock_find(node, child->op.lock);
-    struct nslock_snapshot *snapshot = holder ? holder->snapshot : NULL;
+    struct nslock_snapshot *snapshot = holder->snapshot;
     struct hash16 hash;
 
-    if (!snapshot || done->status != STATUS_OK)
-        return;
     for (uint32_t i = 0; i < done->item_count; i++) {
         const struct quorum_item *item = &done->items[i];
 

@@ -47,7 +47,7 @@ TEST(test_owners_and_databases)
     client_close(&client);
 }
 
-TEST(test_RANDOMKEY_chooses_among_the_keys_of_all_pages)
+TEST(test_RANDOMKEY_continues_after_its_last_page_and_wraps_around)
 {
     const struct result_item items[] = {
         {.key = slice_text("a")}, {.key = slice_text("bb")}, {.key = slice_text("c")}};
@@ -58,11 +58,15 @@ TEST(test_RANDOMKEY_chooses_among_the_keys_of_all_pages)
     struct client client;
 
     redis_open(&client);
+    assert_true(redis_ask(&client, "RANDOMKEY"));
+    assert_false(redis_reply(&client, &first));
+    (void)client_take(&client);
     for (unsigned i = 0; i < 300; i++) {
         assert_true(redis_ask(&client, "RANDOMKEY"));
-        assert_true(redis_reply(&client, &first));
         assert_slice(client.op.list.after, "bb");
-        assert_false(redis_reply(&client, &last));
+        assert_true(redis_reply(&client, &last));
+        assert_true(client.op.list.after.size == 0 && client.op.list.limit == 999);
+        assert_false(redis_reply(&client, &first));
         seen[client_take(&client)[4] - 'a']++;
     }
     for (unsigned i = 0; i < 3; i++)

@@ -74,6 +74,20 @@ TEST(test_a_flush_succeeds_only_if_its_lock_has_held)
     client_close(&client);
 }
 
+TEST(test_an_asynchronous_flush_needs_no_listing)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "FLUSHDB ASYNC"));
+    assert_true(redis_reply(&client, &LOCKED));
+    assert_true(client.op.kind == OP_ERASE && client.op.lock == 7);
+    assert_false(
+        redis_reply(&client, &(struct result){.kind = OP_ERASE, .status = STATUS_OVERLOAD}));
+    assert_has(client_take(&client), "in part");
+    client_close(&client);
+}
+
 TEST(test_a_cluster_of_cells_refuses_what_needs_the_lock)
 {
     static const char *const commands[] = {"FLUSHDB", "FLUSHALL", "DBSIZE", "KEYS *"};
@@ -117,7 +131,7 @@ TEST(test_a_strong_database_is_flushed_in_one_transaction)
     owner_close(owner);
 }
 
-TEST(test_large_values_are_flushed_without_a_record)
+TEST(test_without_the_lock_large_values_are_flushed_without_a_record)
 {
     const struct result_item items[] = {{.key = slice_text("a"), .value.size = 600000},
                                         {.key = slice_text("b"), .value.size = 600000}};
@@ -125,7 +139,7 @@ TEST(test_large_values_are_flushed_without_a_record)
 
     redis_open_strong(&client);
     assert_true(redis_ask(&client, "FLUSHDB"));
-    assert_true(redis_reply(&client, &LOCKED));
+    assert_true(redis_reply(&client, &NO_LOCKS));
     assert_true(redis_reply(
         &client, &(struct result){.kind = OP_LIST, .list.item_count = 2, .list.items = items}));
     assert_true(client.op.kv.update == UPDATE_TXN && client.op.kv.txn.is_drop);
@@ -157,6 +171,38 @@ TEST(test_flushall_covers_every_database)
     }
     redis_hears(&client, "+OK\r\n");
     client_close(&client);
+}
+
+static bool flush_db1_is_strong(void *context, struct slice ns)
+{
+    return client_is_ordered(context, ns) || slice_equal(ns, slice_text("db1"));
+}
+
+TEST(test_flushall_notices_a_database_that_becomes_strong)
+{
+    for (unsigned is_after_lock = 0; is_after_lock < 2; is_after_lock++) {
+        struct client client;
+
+        redis_open_strong(&client);
+        assert_true(redis_ask(&client, "FLUSHALL ASYNC"));
+        if (is_after_lock)
+            assert_true(redis_reply(&client, &LOCKED));
+        client.edge->config.ordered = flush_db1_is_strong;
+        if (!is_after_lock) { /* it unlocks, and locks both */
+            assert_true(redis_reply(&client, &LOCKED));
+            assert_true(redis_reply(&client, &LOCKED));
+            assert_slice(client.op.nslock.names, "strong db1");
+            assert_true(redis_reply(&client, &LOCKED));
+        }
+        assert_int_equal(client.op.kind, OP_ERASE);
+        assert_true(redis_reply(&client, &(struct result){.kind = OP_ERASE}));
+        assert_true(redis_reply(&client, &LOCKED));
+        assert_true(redis_reply(&client, &EMPTY));
+        assert_slice(client.op.ns, is_after_lock ? "db1" : "db2");
+        assert_true(redis_reply(&client, &LISTED));
+        assert_int_equal(client.op.kind, is_after_lock ? OP_LIST : OP_ERASE);
+        client_close(&client);
+    }
 }
 
 TEST(test_a_flush_that_fails_half_way_says_so)

@@ -1,0 +1,71 @@
+/* node_flush_test.c: requests during a lazy flush. */
+#include "bulk/node_nslock.h"
+#include "strong/strong_net.h"
+
+#define FLUSH_KEYS 2000u
+
+static const struct op FLUSH_LOCK = {.kind = OP_NSLOCK,
+                                     .nslock.names = {(const uint8_t *)LOCKS, sizeof(LOCKS) - 1}};
+
+static enum status flush_do(struct net *net, unsigned peer, enum op_kind kind, const char *key)
+{
+    struct op op = strong_op(kind, kind == OP_PUT ? "v" : NULL);
+
+    op.key = slice_text(key);
+    return net_do(net, peer, &op)->status;
+}
+
+static const struct nslock_holder *flush_holder(const struct net *net)
+{
+    return list_entry(net->peers[0].node->nslocks->holders.next, struct nslock_holder, link);
+}
+
+/* Fills a namespace, and locks it at peer 0. Returns the request that flushes it. */
+static struct op flush_prepare(struct net *net)
+{
+    struct op erase = {.kind = OP_ERASE, .ns = slice_text(LOCKS), .awaits_job = true};
+    char key[16];
+
+    for (unsigned i = 0; i < FLUSH_KEYS; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        assert_int_equal(flush_do(net, 0, OP_PUT, key), STATUS_OK);
+    }
+    assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
+    erase.lock = net->reply.lock;
+    return erase;
+}
+
+TEST(test_F15_clients_use_a_namespace_during_its_flush)
+{
+    struct net *net = strong_net(3);
+    struct op erase = flush_prepare(net);
+    struct op list = {.kind = OP_LIST, .ns = slice_text(LOCKS)};
+
+    (void)net_ask(net, 1, &FLUSH_LOCK); /* it must not block the clients while it waits */
+    (void)net_ask(net, 0, &erase);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1999"), STATUS_MISSING);
+    assert_int_equal(flush_do(net, 2, OP_PUT, "k1998"), STATUS_OK);
+    assert_int_equal(flush_do(net, 0, OP_GET, "k1998"), STATUS_OK);
+    assert_false(flush_holder(net)->is_flushed);
+    while (!flush_holder(net)->is_flushed)
+        net_run(net, 1);
+    net_run(net, 5000); /* both locks end, because their clients are idle */
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1998"), STATUS_OK);
+    assert_int_equal(net_do(net, 1, &list)->items, 1);
+    net_delete(net);
+}
+
+TEST(test_a_delayed_request_ends_at_its_timeout)
+{
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, "v");
+    instant began;
+
+    assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
+    began = net->now;
+    net_kill(net, 0);
+    assert_int_equal(net_do(net, 1, &put)->status, STATUS_OVERLOAD);
+    assert_true(net->now - began <= INSTANT_MS(net->peers[1].node->config.request_timeout_ms + 5));
+    assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK); /* the lease has expired */
+    net_delete(net);
+}
