@@ -278,7 +278,8 @@ void node_nslock_ask(struct node *node, const struct op *op, ticket asker)
 /* Makes members of the peers that have replied, once they are a quorum. */
 static enum status holder_join(struct node *node, struct nslock_holder *holder)
 {
-    instant until = holder->began + (holder->snapshot ? JOIN_SNAPSHOT_US : JOIN_EXCLUSIVE_US);
+    bool is_brief = holder->snapshot && holder->restarts == 0;
+    instant until = holder->began + (is_brief ? JOIN_SNAPSHOT_US : JOIN_EXCLUSIVE_US);
 
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++) {
         if (node->now < until && peer->lease == 0 && node_rank(node, peer->id8) == RANK_ALIVE) {

@@ -18,6 +18,7 @@ struct nslock_lease {
     struct blob *names, *prefix, *members;
     struct nslock_scope scope;
     instant began, expires;
+    instant fenced_at; /* when the list of members arrived; 0: not yet */
     struct buffer log; /* n x (size u16 | key) */
     uint64_t logged;   /* bytes that were sent or dropped before those in `log` */
     /* During a flush: */
@@ -372,6 +373,8 @@ static bool lease_is_drained(struct node *node, const struct nslock_lease *lease
             continue;
         if (task->kind == TASK_OP && lease_fences(lease, task->origin, task->op.ns))
             return false;
+        if (task->kind == TASK_PUT && task->started <= lease->fenced_at)
+            return false; /* a fenced peer's write may still be on its way to the disk */
         if (task->kind == TASK_CLIENT && !task->done && task->started <= lease->began &&
             task->op.kind != OP_ERASE && scope_has_op(&lease->scope, &task->op))
             return false;
@@ -447,6 +450,8 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
     lease->poll = poll->poll;
     lease->mode = (enum nslock_mode)poll->mode;
     lease->expires = node->now + NSLOCK_LEASE_US;
+    if (lease->fenced_at == 0 && poll->members.size > 0)
+        lease->fenced_at = node->now;
     blob_drop(&lease->members);
     lease->members = blob_keep(poll->members);
     node_nslock_wake(node, node->now + NSLOCK_RENEW_US);

@@ -171,6 +171,18 @@ static uint64_t snapshot_gone(struct node *node, struct slice found)
     return object->values[winner].expires ? object->values[winner].expires : UINT64_MAX;
 }
 
+/* Returns whether only members took part in a read. Otherwise, a write that one member has already
+ * logged could be missed by the read, and then reach its quorum without another log entry. */
+static bool snapshot_read_members(struct node *node, const struct nslock_holder *holder,
+                                  const struct node_outcome *outcome)
+{
+    for (uint8_t i = 0; i < outcome->route_count; i++)
+        if (outcome->route[i].roles & (ROLE_COORD | ROLE_REPLICA) &&
+            !node_nslock_has_member(node, holder->id, outcome->route[i].id8))
+            return false;
+    return true;
+}
+
 static void snapshot_child_done(struct node *node, struct node_task *child,
                                 const struct node_outcome *outcome)
 {
@@ -184,6 +196,7 @@ static void snapshot_child_done(struct node *node, struct node_task *child,
         doubt =
             map_get(&holder->snapshot->doubts, snapshot_name(node, holder, child->op.key, &hash));
         doubt->gone = snapshot_gone(node, outcome->object);
+        holder->is_lost |= !snapshot_read_members(node, holder, outcome);
     }
     if (holder && --holder->snapshot->open <= DOUBT_READS_MAX / 2)
         node_nslock_wake(node, node->now);

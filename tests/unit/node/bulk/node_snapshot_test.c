@@ -84,6 +84,35 @@ TEST(test_F14_expiry_counts_at_the_start_of_the_last_poll)
     net_delete(net);
 }
 
+/* Peer 2 misses the first poll. Peer 1 later refuses reads, so peer 2 answers for a key in doubt.
+ */
+TEST(test_F14_a_snapshot_does_not_rely_on_a_peer_without_a_lease)
+{
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, "v");
+    const struct list *holders;
+    unsigned restarts = 0, keys = 0;
+    char key[16];
+
+    net->peers[2].sleeps_until = net->now + INSTANT_MS(101);
+    net->peers[0].is_cold = net->peers[1].is_cold = true;
+    (void)net_ask(net, 0, &SNAPSHOT);
+    holders = &net->peers[0].node->nslocks->holders;
+    for (; !list_is_empty(holders); net_run(net, 1)) {
+        const struct nslock_holder *holder = list_entry(holders->next, struct nslock_holder, link);
+
+        restarts = holder->restarts;
+        net->peers[1].node->is_recovering = restarts == 0 && holder->mode == NSLOCK_PAUSE;
+        if (restarts == 0 && holder->mode == NSLOCK_TRACK) {
+            snprintf(key, sizeof key, "k%u", keys++);
+            put.key = slice_text(key);
+            (void)net_ask(net, 1, &put);
+        }
+    }
+    assert_int_equal(restarts, 1);
+    net_delete(net);
+}
+
 TEST(test_cells_refuse_the_lock_and_snapshots)
 {
     struct net *net = cell_net_parted();
