@@ -216,6 +216,11 @@ static enum resp_verdict flush_hear(struct resp_call *call, struct resp_flush *f
         flush->phase = FLUSH_ERASE; /* the database holds a lock of the HTTP API */
         return RESP_OP;
     }
+    if (flush->phase == FLUSH_LIST && result->status == STATUS_DEADLINE &&
+        call->resp->atomic.lock) {
+        flush->phase = FLUSH_ERASE; /* the values are too large for a listing of this length */
+        return RESP_OP;
+    }
     if (flush->phase == FLUSH_ERASE && !call->resp->atomic.lock &&
         (result->status == STATUS_CONFLICT || result->status == STATUS_OVERLOAD)) {
         flush->phase = FLUSH_PAGES;

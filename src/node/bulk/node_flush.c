@@ -10,7 +10,7 @@
 
 #include "node_nslock.h"
 
-#define FLUSH_PAGE 4096u
+#define FLUSH_PAGE 512u             /* keys; listing them reads their values */
 #define FLUSH_WANTED_MAX (1u << 20) /* keys; requests for further ones wait for the end */
 #define FLUSH_BYTES_MAX (32u << 20) /* of a queue */
 #define FLUSH_OPEN_MAX 128u         /* requests in flight, for each of the two queues */

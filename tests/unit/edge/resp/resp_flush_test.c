@@ -74,6 +74,18 @@ TEST(test_a_flush_succeeds_only_if_its_lock_has_held)
     client_close(&client);
 }
 
+TEST(test_a_flush_outlives_a_listing_that_times_out)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask(&client, "FLUSHDB"));
+    assert_true(redis_reply(&client, &LOCKED));
+    assert_true(redis_reply(&client, &(struct result){.kind = OP_LIST, .status = STATUS_DEADLINE}));
+    assert_true(client.op.kind == OP_ERASE && client.op.lock == 7);
+    client_close(&client);
+}
+
 TEST(test_an_asynchronous_flush_needs_no_listing)
 {
     struct client client;
