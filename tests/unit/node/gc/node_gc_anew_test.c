@@ -62,3 +62,43 @@ TEST(test_D1_who_returns_brings_what_only_it_held)
     }
     net_delete(net);
 }
+
+/* Gives peer 0 the placement record in which peer `by` has finished forgetting peer `whom`. */
+static void receive_forgotten(struct net *net, unsigned by, unsigned whom)
+{
+    struct node *node = net->peers[0].node;
+    struct place_record record = *place_find(node->place, gc_id(net, whom));
+    uint8_t buffer[PLACE_RECORD_SIZE_MAX];
+    struct writer out = writer_over(buffer, sizeof(buffer));
+
+    record.state = PLACE_OUT;
+    record.by = gc_id(net, by);
+    record.stamp = node->clock.last + 1;
+    assert_int_equal(wire_place_encode(&record, &out), STATUS_OK);
+    node->fx = &net->fx;
+    node_place_received(node, writer_done(&out));
+    gc_flush(net, 0);
+}
+
+/* When a network split heals, two owners can go from ACTIVE straight to OUT. They may hold the only
+ * copies of a write, so tombstones from before that moment must stay until they return. */
+TEST(test_D1_tombstones_stay_when_two_owners_were_forgotten_elsewhere)
+{
+    struct net *net = gc_formed(5);
+
+    gc_deleted(net, 20);
+    net_run(net, 100);
+    net_kill(net, 3);
+    net_kill(net, 4);
+    uint64_t before = gc_left(net, 0);
+
+    assert_true(before > 0);
+    receive_forgotten(net, 1, 3);
+    receive_forgotten(net, 1, 4);
+    net_run(net, 15000);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 30000);
+    assert_true(gc_left(net, 0) >= before);
+    net_delete(net);
+}
