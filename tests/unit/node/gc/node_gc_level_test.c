@@ -260,6 +260,27 @@ TEST(test_D1_a_purge_makes_no_other_partition_old)
     net_delete(net);
 }
 
+/* A peer that restarts from an older disk has forgotten its votes. While it is still recovering,
+ * it must not trust a ballot that names it, even for a partition that it has already pulled. */
+TEST(test_D4_an_older_disk_purges_a_partition_that_it_has_already_pulled)
+{
+    struct net *net = gc_formed(3);
+    struct node *node = net->peers[2].node;
+    uint32_t partition = gc_partition(net, "k0");
+
+    hand_old(net, 2, 0); /* the others have dropped this row */
+    assert_int_equal(node->keys, 1);
+    node_lack_all(node);
+    node->lacks[partition / 8] &= (uint8_t) ~(1u << partition % 8); /* this one was pulled */
+    assert_false(node_lacks(node, partition));
+    tell_number(net, 2, partition, 3);
+    assert_int_equal(net->traces[TRACE_GC_PURGED], 1);
+    net_run(net, 20000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+    net_delete(net);
+}
+
 TEST(test_D1_nothing_is_purged_while_an_owner_is_suspect)
 {
     struct net *net = gc_formed(3);
