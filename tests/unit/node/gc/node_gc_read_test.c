@@ -112,3 +112,27 @@ TEST(test_no_bytes_are_counted_after_everything_is_collected)
     assert_int_equal(net->peers[0].node->bytes, before);
     net_delete(net);
 }
+
+/* The round clears the partition's schedule and reads the disk before the new row is there. */
+TEST(test_a_value_committed_after_a_gc_round_is_collected_when_it_expires)
+{
+    struct net *net = gc_formed(1);
+    struct node *node = net->peers[0].node;
+    uint32_t partition = gc_partition(net, "k0");
+    struct op put = net_op(OP_PUT, "k0", "v");
+
+    put.kv.ttl_ms = 5000;
+    net->peers[0].is_held = true;
+    (void)net_ask(net, 0, &put);
+    net_run(net, 10);
+    node_gc_due_by(node, partition, 1);
+    gc_on(net, 0);
+    net_run(net, 500);
+    assert_int_equal(node_gc_due(node, partition), 0);
+    net->peers[0].is_held = false;
+    net_run(net, 100);
+    assert_int_equal(node->keys, 1);
+    net_run(net, 15000);
+    assert_int_equal(node->keys, 0);
+    net_delete(net);
+}

@@ -1,5 +1,6 @@
 /* node_strong_absent_test.c: promises for rows that are not there cost no commit, and hold across a
  * restart. */
+#include "gc_net.h"
 #include "strong_net.h"
 #include "strong/node_strong_impl.h"
 
@@ -108,5 +109,30 @@ TEST(test_rows_that_share_a_place)
     assert_int_equal(node_strong_absent_promised(node, &tasks[0]), ballot + 2 * BALLOT);
     assert_in_range(node_strong_absent_promised(node, &tasks[1]), ballot + BALLOT,
                     ballot + 2 * BALLOT);
+    net_delete(net);
+}
+
+/* A lower ballot would give the key a revision that it has had before. */
+TEST(test_the_promise_for_a_collected_key_covers_its_last_version)
+{
+    struct net *net = strong_net(3);
+    uint64_t deleted;
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "v")->status, STATUS_OK);
+    assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+    net_run(net, 100);
+    deleted = strong_version(net, 0);
+    assert_true(deleted > 0);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 15000);
+    for (unsigned i = 0; i < 3; i++) {
+        struct node *node = net->peers[i].node;
+        struct node_task task = absent_task(node, "k");
+
+        assert_int_equal(strong_row(net, i)->entry_count, 0);
+        crdt_object_clear(&node->object_a);
+        assert_true(node_strong_promised(node, &task) >= deleted);
+    }
     net_delete(net);
 }
