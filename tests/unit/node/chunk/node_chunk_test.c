@@ -31,6 +31,31 @@ TEST(test_pages_on_the_disk_are_read_first)
     net_delete(net);
 }
 
+/* The request times out while its chunks are stored, so the version must not be sent afterwards. */
+TEST(test_a_change_refused_while_chunks_are_stored_is_not_applied)
+{
+    struct net *net = filled(3);
+    struct op op;
+
+    is_whole(net);
+    /* After its own write, peer 0 skips the prepare phase. */
+    has_item(list_do(net, 0, "lpop", "", ""), 0);
+    assert_memory_equal(list_do(net, 0, "lpush", item(0), ""), ":100", 4);
+    net_run(net, 100);
+    op = list_op("lrem", "0", item(50));
+    op.timeout_ms = 100;
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].is_held = true;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_DEADLINE);
+    assert_int_equal(net->reply.outcome, OUTCOME_NOT_STORED);
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].is_held = false;
+    net_run(net, 1000);
+    assert_memory_equal(list_do(net, 1, "llen", "", ""), ":100", 4);
+    is_whole(net);
+    net_delete(net);
+}
+
 /* An owner that has none of them asks the others. */
 TEST(test_a_lost_disk)
 {
