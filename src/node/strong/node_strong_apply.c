@@ -3,6 +3,7 @@
  *
  * A change whose name is already in the row is not applied again. It gets its first reply,
  * whichever peers it came through. */
+#include "edit.h"
 #include "node_strong_impl.h"
 
 /* A write with a causal context applies only if the value is still the one that the client read. */
@@ -182,8 +183,19 @@ static bool apply_remember_refusal(struct node_task *task, struct crdt_order *or
     return true;
 }
 
+/* Returns whether the last step of an edit undoes the others, as in the query of a script. */
+static bool apply_rolls_back(struct slice steps)
+{
+    struct reader in = reader_over(steps);
+    bool is_rollback = false;
+
+    while (reader_left(&in) > 0 && !in.is_bad)
+        is_rollback = edit_take(&in).kind == EDIT_ROLLBACK;
+    return is_rollback;
+}
+
 /* A read can run again at any time, so the row need not remember it. It must not, either: a long
- * answer is not kept, and every repeat would then have an unknown outcome. */
+ * answer is not kept, and a remembered answer would be returned with a later revision. */
 static bool apply_only_reads(const struct node *node, const struct op *op)
 {
     struct txn_message message;
@@ -192,7 +204,7 @@ static bool apply_only_reads(const struct node *node, const struct op *op)
         return txn_message_take(op->kv.body, &message) &&
                (message.step == TXN_READ || message.step == TXN_WAIT);
     return op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT &&
-           node->value_type->is_read_only(op->kv.body);
+           (node->value_type->is_read_only(op->kv.body) || apply_rolls_back(op->kv.body));
 }
 
 /* Applies one request. Returns whether the row must be written. */
