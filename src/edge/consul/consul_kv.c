@@ -213,9 +213,7 @@ static bool kv_write_again(struct flow *flow, const struct result *result)
 /* The op that writes; with a condition on what is there, a question goes before it. */
 static enum edge_verdict kv_write(struct edge_call *call, struct consul_ask *ask)
 {
-    const struct edge_config *config = &call->edge->config;
-
-    if (ask->has_cas && !(config->ordered && config->ordered(config->context, ask->keys.read.ns)))
+    if (ask->has_cas && !edge_is_strong(call->edge, ask->keys.read.ns))
         ask->keys.read.condition = CONDITION_EXCLUSIVE;
     *call->op = ask->keys.read;
     if (ask->has_cas && ask->cas == 0) {

@@ -250,8 +250,7 @@ static void flush_delete_next(struct node *node, struct nslock_holder *holder,
     struct slice digest;
 
     in.at = queue->at;
-    op.ns = read_slice(&in, read_u8(&in));
-    op.key = read_slice(&in, read_u16(&in));
+    (void)flush_take(&in, &op.ns, &op.key);
     digest = node_flush_digest(node, op.ns, op.key, &hash);
     if (!is_urgent && map_get(&flush->wanted, digest)) {
         queue->at = in.at;
