@@ -126,6 +126,7 @@ struct task_round {
     bool is_read_only;           /* this attempt has no ballot and refuses every change */
     uint8_t tries;
     uint8_t batch_size; /* when the chunks of the version began to be written */
+    uint8_t polls;      /* consecutive checks of the lock that only read the local row */
 };
 
 /* An idempotent write and its record (node_idempotency.c). */

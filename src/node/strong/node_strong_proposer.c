@@ -22,6 +22,7 @@
 #define PAUSE_MAX 6u              /* doublings of the backoff */
 #define BLOCKED_US INSTANT_MS(50) /* how often a locked key is checked */
 #define PARKED_US INSTANT_MS(500) /* the same if tasks only wait for a change */
+#define LOCAL_POLLS_MAX 8u        /* checks of a lock in the local row, before a quorum is asked */
 
 static void round_start(struct node *node, struct node_task *round);
 static void round_load(struct node *node, struct node_task *round);
@@ -75,6 +76,7 @@ void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t flo
     }
     if (floor > round->round.ballot_floor)
         round->round.ballot_floor = floor;
+    round->round.polls = 0;
     node_task_go(task, STEP_ROUND);
     list_push_back(&round->round.waiting, &task->in_load);
     if (is_new || round->round.phase == ROUND_BLOCKED)
@@ -143,6 +145,8 @@ static void round_load(struct node *node, struct node_task *round)
 
 void node_strong_resume(struct node *node, struct node_task *round)
 {
+    if (round->round.phase == ROUND_BLOCKED && !list_is_empty(&round->round.blocked))
+        round->round.polls++;
     node_strong_unblock(round);
     node_strong_unpark(round, true);
     round_start(node, round);
@@ -215,6 +219,27 @@ static bool round_hand_back(struct node *node, struct node_task *round)
     return true;
 }
 
+/* Returns whether only blocked reads wait, and the local row shows the lock that blocked them. Any
+ * owner may have such reads, and a prepare at each check would keep outbidding the proposer that is
+ * trying to unlock the key. A quorum is still asked now and then, as the local row may be stale. */
+static bool round_stays_blocked(struct node *node, const struct node_task *round)
+{
+    struct crdt_order order;
+
+    if (round->round.polls == 0 || round->round.polls > LOCAL_POLLS_MAX)
+        return false;
+    list_for_each (&round->round.waiting, link) {
+        const struct node_task *task = list_entry(link, struct node_task, in_load);
+
+        if (!node_task_runs(task) || task->op.kind != OP_GET)
+            return false;
+    }
+    crdt_object_copy(&node->object_b, &node->object_a);
+    crdt_order_open(&node->object_b, &order);
+    return order.lock.stamp != 0 && order.lock.stamp == round->round.lock_holder.stamp &&
+           order.lock.actor == round->round.lock_holder.actor;
+}
+
 static uint8_t round_batch_size(const struct node_task *round)
 {
     uint8_t count = 0;
@@ -232,6 +257,12 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
     bool is_found = node_coord_found(node, round, strong_key(round, buffer),
                                      status == STATUS_OK ? &row : NULL, &before);
 
+    if (status == STATUS_OK && is_found && round_stays_blocked(node, round)) {
+        list_take_all(&round->round.blocked, &round->round.waiting);
+        round_idle(node, round);
+        return;
+    }
+    round->round.polls = 0;
     if ((status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) ||
         node_gc_is_purging(node, round->hash_prefix)) {
         round_retry(node, round, STATUS_LAYOUT);
