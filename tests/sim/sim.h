@@ -203,6 +203,7 @@ struct sim_plan {
     uint32_t crash, pause, cut, skew, churn; /* weights of faults in the plan */
     bool keeps_disks;                        /* a crash never wipes the disk */
     bool has_rot;                            /* sim_rot.c */
+    bool has_group_commit;                   /* batches that wait for the disk share a sync */
     bool has_exact_delay; /* no write joins an earlier delivery; only without faults */
     bool is_immediate;    /* stores may take a write within a step */
     uint32_t fault_every_ms;

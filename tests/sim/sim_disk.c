@@ -189,10 +189,13 @@ void sim_disk_write(struct sim *sim, struct sim_node *peer, const struct effect 
     *peer->disk.last = batch;
     peer->disk.last = &batch->next;
 
-    /* One committer: batches are synced one after the other. */
+    /* There is one committer. A backlog above the longest sync means that a sync has not begun
+     * yet; with group commit the batch joins it, as in host_commit.c. */
     instant start = peer->busy_until > sim->now ? peer->busy_until : sim->now;
+    uint64_t sync_us = prng_below(&sim->rng, 2u * sim->plan.disk_us + 1u);
+    bool is_shared = sim->plan.has_group_commit && start - sim->now > 2u * sim->plan.disk_us;
 
-    peer->busy_until = start + prng_below(&sim->rng, 2u * sim->plan.disk_us + 1u);
+    peer->busy_until = start + (is_shared ? 1 : sync_us);
     event = sim_after(sim, peer->busy_until - sim->now, SIM_STORED, SLICE_NONE);
     event->node = peer->index;
     event->boot = peer->boot;

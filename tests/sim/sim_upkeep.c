@@ -33,6 +33,7 @@ static void upkeep_draw(uint64_t seed, struct sim_plan *plan)
     plan->skew = 0;
     plan->crash++;
     plan->keeps_disks = true;
+    plan->has_group_commit = true;
     plan->hints = 1000;
     plan->sync_ms = 2000;
 }
