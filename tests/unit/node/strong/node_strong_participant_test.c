@@ -82,6 +82,42 @@ TEST(test_nobody_else_reads_or_changes_a_key_that_is_had)
     net_delete(net);
 }
 
+/* Every round of a waiting read takes a higher ballot, and so can defeat the round that unlocks. */
+TEST(test_a_waiting_read_rarely_takes_a_ballot)
+{
+    struct net *net = strong_net(4);
+    struct op get = strong_op(OP_GET, NULL), unlock;
+    struct dot name = FIRST;
+    unsigned ballots = 0, owner = 0;
+    ticket reading = 0;
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "old")->status, STATUS_OK);
+    net_run(net, 20);
+    for (unsigned peer = 0; peer < 4; peer++) {
+        if (strong_version(net, peer) > 0)
+            owner = peer;
+        else
+            name.actor = net->peers[peer].node->actor; /* the coordinator is alive */
+    }
+    assert_int_equal(ask(net, 0, TXN_TRY_LOCK, &name), TXN_LOCKED);
+    for (unsigned peer = 0; peer < 4; peer++)
+        reading = net_ask(net, peer, &get);
+    net_run(net, 100);
+    for (unsigned check = 0; check < 16; check++) {
+        uint64_t promised = crdt_order_promised(strong_row(net, owner));
+
+        net_run(net, 50);
+        ballots += crdt_order_promised(strong_row(net, owner)) != promised;
+    }
+    assert_in_range(ballots, 0, 4);
+    assert_false(is_answered(net, reading));
+    unlock = asks(TXN_UNLOCK, &name, SLICE_NONE);
+    (void)net_ask(net, 0, &unlock);
+    net_run(net, 100);
+    assert_true(is_answered(net, reading));
+    net_delete(net);
+}
+
 /* The read began under another lock, so it would pass an ordinary lock that follows. */
 TEST(test_a_read_waits_for_a_lock_that_has_deleted_the_value)
 {
