@@ -28,11 +28,10 @@ uint64_t consul_kv_index(const struct result_value *value)
 static uint64_t kv_create_index(const struct result_value *value)
 {
     uint64_t index = consul_kv_index(value);
+    struct slice meta = value->meta, field;
+    unsigned tag;
 
-    for (struct reader in = reader_over(value->meta); reader_left(&in) > 0 && !in.is_bad;) {
-        uint8_t tag = read_u8(&in);
-        struct slice field = read_slice(&in, read_u16(&in));
-
+    while (edge_meta_next(&meta, &tag, &field)) {
         if (tag == META_CREATED && field.size == sizeof(uint64_t)) {
             uint64_t first = bytes_load_u64(field.data);
 

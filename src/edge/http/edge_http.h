@@ -191,6 +191,8 @@ bool edge_since_is_known(const struct http_slot *slot, const struct result_value
 /* --- edge_meta.c */
 /* edge_meta_encode copies the stored header fields of a PUT; false: call->fault. */
 bool edge_meta_encode(struct edge_call *call, struct slice *meta);
+/* edge_meta_next takes the next field off `meta`; false at the end or if the rest is malformed. */
+bool edge_meta_next(struct slice *meta, unsigned *tag, struct slice *value);
 /* edge_meta_find returns the first field with `tag`, or an empty slice. */
 struct slice edge_meta_find(struct slice meta, enum meta_tag tag);
 /* edge_meta_cache writes Cache-Control as it was stored, or no-store. */

@@ -81,8 +81,7 @@ bool edge_meta_encode(struct edge_call *call, struct slice *meta)
     return true;
 }
 
-/* Takes the next field off `meta`; false at the end or when the rest is malformed. */
-static bool edge_meta_next(struct slice *meta, unsigned *tag, struct slice *value)
+bool edge_meta_next(struct slice *meta, unsigned *tag, struct slice *value)
 {
     struct reader reader = reader_over(*meta);
 
