@@ -628,6 +628,7 @@ struct result {
     bool is_more;    /* further results follow under this request id, until it is cancelled */
     bool is_created; /* what the request names did not exist before */
     bool is_final;   /* the outcome is unknown, and no retry can learn it */
+    bool is_nslock;  /* a namespace lock was lost (UNREACHABLE), or delayed it (OVERLOAD) */
     uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */
     uint8_t route_count, absent_count;
     uint32_t took_ms;

@@ -220,6 +220,14 @@ void edge_fault_of_result(struct edge_fault *fault, const struct result *result)
     if (edge_fault_lock(fault, result))
         return;
     fault->problem = edge_problem_of(result->status);
+    if (result->is_nslock) {
+        edge_fault_set(fault, fault->problem,
+                       result->status == STATUS_OVERLOAD
+                           ? "the namespace is locked by a Redis flush, large deletion or listing"
+                           : "the lock on the namespace was lost: a peer stopped or was too slow",
+                       NULL);
+        return;
+    }
     if (result->is_final) {
         edge_fault_set(fault, fault->problem,
                        "an earlier attempt may have been applied, but its result is not on record",

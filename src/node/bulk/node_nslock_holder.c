@@ -184,10 +184,13 @@ static void holder_reply(struct node *node, struct nslock_holder *holder, enum s
 {
     static const struct op erase = {.kind = OP_ERASE};
     const struct op *op = holder->flush && holder->phase == NSLOCK_WORKING ? &erase : &holder->op;
+    struct result *result;
 
-    if (holder->asker)
-        node_reply_client(node, op, holder->asker, &(struct node_outcome){.status = status})->lock =
-            op->kind == OP_NSLOCK ? holder->id : 0;
+    if (!holder->asker)
+        return;
+    result = node_reply_client(node, op, holder->asker, &(struct node_outcome){.status = status});
+    result->lock = op->kind == OP_NSLOCK ? holder->id : 0;
+    result->is_nslock = status == STATUS_UNREACHABLE && holder->is_lost;
     holder->asker = 0;
 }
 

@@ -219,10 +219,10 @@ static bool lease_delays(struct node *node, const struct op *op, enum nslock_mod
 
 static void lease_refuse(struct node *node, const struct op *op, ticket asker, enum status status)
 {
-    (void)node_reply_client(
-        node, op, asker,
-        &(struct node_outcome){
-            .status = status, .outcome = node_op_is_write(op) ? OUTCOME_NOT_STORED : OUTCOME_NONE});
+    struct node_outcome outcome = {
+        .status = status, .outcome = node_op_is_write(op) ? OUTCOME_NOT_STORED : OUTCOME_NONE};
+
+    node_reply_client(node, op, asker, &outcome)->is_nslock = true;
 }
 
 static void lease_delayed_free(struct nslock_delayed *delayed)

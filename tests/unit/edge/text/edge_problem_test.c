@@ -92,6 +92,20 @@ TEST(test_words_of_no_answer_at_all)
     assert_string_equal(fault.detail, "no owner answered within 9 ms");
 }
 
+TEST(test_a_namespace_lock_is_named_as_the_cause)
+{
+    struct result result = {.kind = OP_GET, .status = STATUS_OVERLOAD, .is_nslock = true};
+    struct edge_fault fault;
+
+    edge_fault_of_result(&fault, &result);
+    assert_int_equal(fault.problem, PROBLEM_OVERLOADED);
+    assert_non_null(strstr(fault.detail, "the namespace is locked"));
+    result.status = STATUS_UNREACHABLE;
+    edge_fault_of_result(&fault, &result);
+    assert_int_equal(fault.problem, PROBLEM_QUORUM_UNREACHABLE);
+    assert_non_null(strstr(fault.detail, "the lock on the namespace was lost"));
+}
+
 TEST(test_words_of_too_much_work)
 {
     const struct result result = {.kind = OP_GET,

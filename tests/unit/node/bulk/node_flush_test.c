@@ -65,7 +65,20 @@ TEST(test_a_delayed_request_ends_at_its_timeout)
     began = net->now;
     net_kill(net, 0);
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OVERLOAD);
+    assert_true(net->reply.is_nslock);
     assert_true(net->now - began <= INSTANT_MS(net->peers[1].node->config.request_timeout_ms + 5));
     assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK); /* the lease has expired */
+    net_delete(net);
+}
+
+TEST(test_a_lost_lock_is_reported_as_such)
+{
+    struct net *net = strong_net(3);
+    struct op unlock = FLUSH_LOCK;
+
+    unlock.lock = net_do(net, 0, &FLUSH_LOCK)->lock;
+    net_kill(net, 1);
+    assert_int_equal(net_do(net, 0, &unlock)->status, STATUS_UNREACHABLE);
+    assert_true(net->reply.is_nslock);
     net_delete(net);
 }
