@@ -317,6 +317,23 @@ static bool lease_fences(const struct nslock_lease *lease, uint64_t peer, struct
     return true;
 }
 
+/* Returns whether this lock and one that goes first fence each other's holders. Neither could
+ * finish, and neither holder knows of the other. */
+static bool lease_is_deadlocked(const struct node *node, const struct nslock_lease *lease)
+{
+    list_for_each (&node->nslocks->leases, link) {
+        const struct nslock_lease *other = list_entry(link, struct nslock_lease, link);
+
+        for (struct slice names = lease->scope.names; other->id < lease->id && names.size > 0;) {
+            struct slice ns = node_nslock_next_name(&names);
+
+            if (lease_fences(other, lease->holder, ns) && lease_fences(lease, other->holder, ns))
+                return true;
+        }
+    }
+    return false;
+}
+
 bool node_nslock_fences(const struct node *node, uint64_t peer, const struct message *message)
 {
     struct slice ns = message->kind == MESSAGE_OP        ? message->op.ns
@@ -454,6 +471,8 @@ static void lease_polled(struct node *node, uint64_t holder, const struct messag
         lease->fenced_at = node->now;
     blob_drop(&lease->members);
     lease->members = blob_keep(poll->members);
+    if (lease_is_deadlocked(node, lease))
+        lease->number += 2; /* the holder will notice that its lease is lost */
     node_nslock_wake(node, node->now + NSLOCK_RENEW_US);
     reply.nslocked = (struct message_nslocked){.id = lease->id,
                                                .poll = lease->poll,

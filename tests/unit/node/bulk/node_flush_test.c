@@ -82,3 +82,19 @@ TEST(test_a_lost_lock_is_reported_as_such)
     assert_true(net->reply.is_nslock);
     net_delete(net);
 }
+
+TEST(test_of_two_holders_that_fence_each_other_one_keeps_its_lock)
+{
+    struct net *net = strong_net(5);
+    unsigned working = 0;
+
+    net->is_silent = net->cut[0][1] = net->cut[1][0] = true;
+    (void)net_ask(net, 0, &FLUSH_LOCK);
+    (void)net_ask(net, 1, &FLUSH_LOCK);
+    net_run(net, 1500);
+    for (unsigned peer = 0; peer < 2; peer++)
+        list_for_each (&net->peers[peer].node->nslocks->holders, link)
+            working += list_entry(link, struct nslock_holder, link)->phase == NSLOCK_WORKING;
+    assert_int_equal(working, 1);
+    net_delete(net);
+}
