@@ -7,6 +7,9 @@
 #include "repair/node_repair.h"
 
 #define PAGE_BYTES_MAX (1u << 20) /* bytes of one peer's page */
+/* A page has no values, but they are read with their metadata. It ends early after this time, so
+ * that large values or a slow disk do not delay it beyond the request's deadline. */
+#define PAGE_US INSTANT_MS(500)
 
 /* Tells whether this peer is among the owners of a row. */
 static bool page_owns(struct node *node, uint64_t prefix)
@@ -140,6 +143,7 @@ static void list_scan(struct node *node, uint64_t peer, uint64_t request,
     read->limit = list->limit;
     read->layout = list->layout;
     read->gone_ms = list->gone_ms;
+    read->ends = node->now + PAGE_US;
     read->until = blob_keep(until);
     read->row_key = blob_keep(list->keys);
     buffer_init(&read->rows, 2 * PAGE_BYTES_MAX);
@@ -224,6 +228,9 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
         last = &event->loaded.rows[i];
         is_full = !list_pack(node, read, last);
     }
+    /* A page that is not the last needs a key to continue after. Named keys must all be read. */
+    is_full |=
+        status == STATUS_OK && node->now >= read->ends && read->count > 0 && read->key_at == 0;
     is_full |= read->rows.size >= PAGE_BYTES_MAX;
     if ((status == STATUS_OK || status == STATUS_END) && !is_full && list_next(node, read))
         return;

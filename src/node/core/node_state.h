@@ -101,6 +101,7 @@ struct node_read {
     bool is_stale;      /* READ_ROW: what it brings is older than what was committed since */
     struct blob *until; /* READ_LIST: where the range ends; how index rows of `row_key` begin */
     size_t key_at;      /* READ_LIST: the next in `row_key` */
+    instant ends;       /* READ_LIST: when the page stops growing */
 };
 
 /* What the engine itself refused (node_damage.c). */

@@ -116,3 +116,37 @@ TEST(test_a_page_across_two_layouts_is_refused)
     assert_int_equal(net->reply.items, 1);
     net_delete(net);
 }
+
+/* Lists namespace n after `after`. With `is_slow`, the page's time is over after its first read. */
+static void list_large(struct net *net, const char *after, bool is_slow)
+{
+    struct node *node = net->peers[0].node;
+    struct op op = {.kind = OP_LIST, .ns = slice_text("n"), .list.after = slice_text(after)};
+
+    net_ask(net, 0, &op);
+    for (uint32_t i = 0; is_slow && i < node->reads.capacity; i++)
+        ((struct node_read *)pool_at(&node->reads, i))->ends = node->now;
+    net_run(net, 100);
+    assert_int_equal(net->reply.ticket, net->tickets);
+    assert_int_equal(net->reply.status, STATUS_OK);
+}
+
+TEST(test_a_page_that_is_slow_to_read_ends_early)
+{
+    static char value[600000];
+    struct net *net = net_formed(1, 1);
+
+    memset(value, 'v', sizeof(value) - 1);
+    assert_int_equal(net_put(net, 0, "a", value)->status, STATUS_OK);
+    assert_int_equal(net_put(net, 0, "b", value)->status, STATUS_OK);
+    assert_int_equal(net_put(net, 0, "c", value)->status, STATUS_OK);
+    list_large(net, "", false);
+    assert_int_equal(net->reply.items, 3);
+    list_large(net, "", true);
+    assert_int_equal(net->reply.items, 2);
+    assert_true(net->reply.is_truncated);
+    list_large(net, "b", true);
+    assert_int_equal(net->reply.items, 1);
+    assert_false(net->reply.is_truncated);
+    net_delete(net);
+}
