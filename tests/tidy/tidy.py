@@ -25,7 +25,8 @@ FILE_LINES_MAX = 600
 FUNCTION_LINES_MAX = 70
 PARAMETERS_MAX = 5
 # Libraries say what these take.
-CALLED_BY_LIBRARIES = {"tls_choose_protocol", "h2_on_header", "h2_on_data", "h2_on_wanted"}
+CALLED_BY_LIBRARIES = {"tls_choose_protocol", "h2_on_header", "h2_on_data", "h2_on_wanted",
+                       "host_rocks_map"}
 COLUMNS_MAX = 100
 OUTER_ROOMS = {"host", "cli", "ui", "client"}  # every other room is core
 HERE = os.path.dirname(os.path.abspath(__file__))

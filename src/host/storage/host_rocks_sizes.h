@@ -9,6 +9,7 @@
 /* Bytes; from here a value is stored in a blob file, so that compactions do not copy it. */
 #define HOST_BLOB_SIZE_MIN 512u
 #define HOST_MEMTABLE_MIN (UINT64_C(8) << 20)
+#define HOST_HUGE_PAGE (2u << 20)
 #define HOST_MEMTABLE_PART 4u /* the other column families get this part of the size of obj's */
 
 /* The parts of storage.memory that RocksDB is configured with, in bytes. */
@@ -26,6 +27,7 @@ struct host_rocks_usage {
 
 enum host_rocks_size {
     HOST_SIZE_MEMTABLE,
+    HOST_SIZE_HUGE_PAGE, /* of memtables; 0: ordinary pages */
     HOST_SIZE_TABLE_FILE,
     HOST_SIZE_BLOB_FILE,
     HOST_SIZE_BASE_LEVEL,

@@ -27,7 +27,9 @@ TEST(test_sizes_grow_with_the_store)
 
     assert_memory_equal(&small, &initial, sizeof small);
     assert_int_equal(initial.of[HOST_SIZE_MEMTABLE], 8 * MIB);
+    assert_int_equal(initial.of[HOST_SIZE_HUGE_PAGE], 0);
     assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_MEMTABLE], 64 * MIB);
+    assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_HUGE_PAGE], 2 * MIB);
     assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_BASE_LEVEL], 256 * MIB);
     assert_int_equal(sizes(100 * GIB, GIB, 20 * GIB).of[HOST_SIZE_BASE_LEVEL], 32 * MIB);
 }
