@@ -7,6 +7,10 @@
  * With op.kv.txn.is_drop, every part must delete its key. That is a large deletion, which has no
  * record. It fails with CONFLICT if another client may have seen a part of it.
  *
+ * With op.kv.txn.is_optional, the client only wants to save round trips, and no part has a
+ * condition or an `other` branch. The transaction changes nothing and fails with CONFLICT if its
+ * keys are contended, or if locking them is too expensive.
+ *
  * All functions are pure. Slices point into the bytes from which they were read. */
 #ifndef GOSSAMER_TXN_H
 #define GOSSAMER_TXN_H

@@ -1,6 +1,7 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
  * three workloads, so that each has enough clients to race with each other. Every eighth
- * seed adds large deletions. Every sixteenth runs only commands on whole databases.
+ * seed adds large deletions, and the next one long pipelines. Every sixteenth runs only commands on
+ * whole databases.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -47,6 +48,7 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
     }
     plan->is_calm = prng_chance(&rng, 1, 3);
     plan->is_immediate = prng_chance(&rng, 1, 2);
+    plan->has_group_commit = seed % 8 == 1; /* the transactions of pipelines rely on it */
     if (plan->is_calm)
         plan->loss = plan->duplicate = plan->corrupt = plan->reset = plan->slow = plan->sync_fail =
             plan->crash = plan->pause = plan->cut = plan->skew = plan->elastic = 0;
@@ -160,6 +162,8 @@ static void front_start(struct sim *sim)
     }
     if (sim->seed % 8 == 0 && front->client_count + 3 <= FRONT_CLIENTS_MAX)
         front_add_clients(front, &FRONT_DROP, 3);
+    if (sim->seed % 8 == 1)
+        front_add_clients(front, &FRONT_PIPELINE, 4);
     front_make_strong(front);
 }
 

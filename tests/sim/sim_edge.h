@@ -111,7 +111,7 @@ struct front {
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
-    FRONT_FLUSH;
+    FRONT_FLUSH, FRONT_PIPELINE;
 
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */

@@ -1,5 +1,6 @@
 /* sim_edge_append.c: Redis clients that run list-append transactions (sim_edge_history.h) in
- * pipelines: single commands, MGET, MULTI, scripts, and read-modify-write under WATCH. */
+ * pipelines: single commands, MGET, MULTI, scripts, and read-modify-write under WATCH. The workload
+ * `pipeline` sends runs of appends or reads that are long enough to become transactions. */
 #include "sim_edge_history.h"
 
 /* Runs operations given as (command, key, other key). It takes the other key if the lengths that it
@@ -14,6 +15,9 @@
     "else\treply=redis.call('APPEND',key,ARGV[1]:sub(1,6));sum=sum+reply/6\tend\n"                 \
     "out[#out+1]=reply\tend\n"                                                                     \
     "return\tout"
+
+#define PIPELINE_KEYS 10u
+#define PIPELINE_REST_US INSTANT_MS(40) /* keeps the history short */
 
 enum append_step { APPEND_IDLE, APPEND_WATCHING };
 
@@ -286,3 +290,48 @@ static void append_audit(struct front_client *client)
 
 const struct front_workload FRONT_APPEND = {"append", FRONT_RESP, sizeof(struct append_state),
                                             append_next, append_audit};
+
+/* --- long pipelines. Each client has keys of its own, which the others sometimes use too. */
+
+struct pipeline_state {
+    uint32_t keys[FRONT_CLIENTS_MAX][PIPELINE_KEYS]; /* by rank; 0: none yet */
+    uint32_t latest;                                 /* the rank of the client that wrote last */
+};
+
+static void pipeline_send(struct front_client *client, uint32_t key, bool is_append)
+{
+    struct front_txn *txn = front_txn_begin(client);
+
+    append_send_op(client, FRONT_ON(append_on_single, txn->id), txn,
+                   front_txn_add(txn, key, is_append));
+}
+
+static void pipeline_next(struct front_client *client)
+{
+    struct pipeline_state *state = client->state;
+    struct front *front = client->front;
+    struct prng *rng = &front->rng;
+    uint32_t *own = state->keys[client->rank], *other = state->keys[state->latest];
+    bool is_new = !own[0] || prng_chance(rng, 1, 4), shares = other[0] && prng_chance(rng, 1, 4);
+
+    if (other[0] && prng_chance(rng, 1, 3)) { /* a later write must not be seen before an earlier */
+        uint32_t last = prng_chance(rng, 1, 2) ? 0 : PIPELINE_KEYS - 3;
+
+        for (uint32_t i = PIPELINE_KEYS; i > last; i--)
+            pipeline_send(client, other[i - 1], false);
+        return;
+    }
+    for (uint32_t i = 0; is_new && i < PIPELINE_KEYS; i++)
+        own[i] = front_history_new_key(front->history,
+                                       prng_chance(rng, 1, 2) ? FRONT_LISTS : FRONT_STRINGS);
+    for (uint32_t i = 0; i < PIPELINE_KEYS; i++) {
+        pipeline_send(client, own[i], true);
+        if (prng_chance(rng, 1, 6))
+            pipeline_send(client, (shares ? other : own)[prng_below(rng, PIPELINE_KEYS)], true);
+    }
+    state->latest = client->rank;
+    client->rest_until = front->sim->now + PIPELINE_REST_US;
+}
+
+const struct front_workload FRONT_PIPELINE = {"pipeline", FRONT_RESP, sizeof(struct pipeline_state),
+                                              pipeline_next, append_audit};

@@ -51,6 +51,15 @@ void front_history_delete(struct front_history *history)
 
 /* --- recording */
 
+uint32_t front_history_new_key(struct front_history *history, enum front_store store)
+{
+    uint32_t key = ++history->key_count;
+
+    ensure(key < KEYS_MAX);
+    history->keys[key].store = store;
+    return key;
+}
+
 void front_history_keys(struct front_history *history, enum front_store store, uint32_t *keys,
                         uint32_t count)
 {
@@ -60,11 +69,8 @@ void front_history_keys(struct front_history *history, enum front_store store, u
     prng_shuffle(&history->front->rng, active, ACTIVE_KEYS, sizeof(*active));
     for (uint32_t i = 0; i < count; i++) {
         if (!active[i] || history->known[active[i]] >= RETIRE_LENGTH ||
-            history->keys[active[i]].draws >= RETIRE_DRAWS) {
-            active[i] = ++history->key_count;
-            ensure(active[i] < KEYS_MAX);
-            history->keys[active[i]].store = store;
-        }
+            history->keys[active[i]].draws >= RETIRE_DRAWS)
+            active[i] = front_history_new_key(history, store);
         history->keys[active[i]].draws++;
         keys[i] = active[i];
     }

@@ -37,6 +37,8 @@ struct front_txn {
 
 struct front_history *front_history_new(struct front *front);
 void front_history_delete(struct front_history *history);
+/* Returns a key that has never been used. */
+uint32_t front_history_new_key(struct front_history *history, enum front_store store);
 /* Draws `count` distinct keys (at most 4) from the few that are in use. */
 void front_history_keys(struct front_history *history, enum front_store store, uint32_t *keys,
                         uint32_t count);

@@ -1,7 +1,9 @@
 /* resp_batch.c: pipelined single-key commands in a strong namespace. A connection runs one command
  * at a time, so each would cost a Paxos round. Consecutive commands on the same key therefore run
  * as one change (resp_group.c). Consecutive GETs of different keys are read like the keys of an
- * MGET (resp_atomic.c), unless the values are large or changing. A pipeline never locks keys.
+ * MGET (resp_atomic.c), unless the values are large or changing. Any other long run of writes, or
+ * of reads, over different keys becomes an optional transaction (txn.h), so that no client sees
+ * them out of order.
  *
  * Only the first command has a slot. The others stay in the input until the result is known. If the
  * op changed nothing and failed, they run one by one, and each gets its own reply. */
@@ -11,14 +13,17 @@
 #include "resp.h"
 
 #define BATCH_COMMANDS_MAX 128u
-#define BATCH_SIZE_MOST 65536u /* bytes of input, after which no further command is added */
-#define BATCH_GETS_MIN 4u      /* each key is read twice */
-#define BATCH_KEY_AT_MAX 48u   /* bytes of a command before its first argument */
+#define BATCH_SIZE_MOST 65536u  /* bytes of input, after which no further command is added */
+#define BATCH_GETS_MIN 4u       /* each key is read twice */
+#define BATCH_TXN_MIN 8u        /* separate ops that a transaction must replace */
+#define BATCH_BACKOFF_MAX 8192u /* commands */
+#define BATCH_KEY_AT_MAX 48u    /* bytes of a command before its first argument */
 
 /* The commands of the op that is in flight. */
 struct resp_batch {
     uint32_t count;
     bool is_write; /* at least one of them is */
+    bool is_txn;   /* they use different keys */
     struct {
         const struct resp_command *command;
         size_t end; /* of its bytes, counted from the first unread one */
@@ -97,6 +102,27 @@ static uint32_t batch_length(const struct resp_call *first, struct slice key)
     return count;
 }
 
+/* Returns how many commands should run as a transaction, the first included, or 0. Reads and writes
+ * are not mixed, because a transaction that writes locks all its keys. */
+static uint32_t batch_txn_length(const struct resp_call *first, struct slice key)
+{
+    struct resp_call next = *first;
+    uint32_t count = 1, ops = 1;
+    struct slice other;
+    size_t at = 0;
+
+    while (count < BATCH_COMMANDS_MAX && batch_read(&next, &at) && at < BATCH_SIZE_MOST &&
+           next.command->scope == first->command->scope && batch_takes(&next, &other)) {
+        ops += !slice_equal(other, key);
+        key = other;
+        count++;
+    }
+    if (ops >= BATCH_TXN_MIN)
+        return count;
+    first->resp->txn_pause = count - 1; /* so that these commands are not scanned again */
+    return 0;
+}
+
 static bool batch_fill(const struct resp_call *first, uint32_t count)
 {
     struct resp_batch *batch = first->resp->batch = calloc(1, sizeof *batch);
@@ -164,20 +190,28 @@ static bool batch_may_repeat(const struct resp_call *first)
 void resp_batch_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
+    size_t size = first->conn->start - first->slot->resp.at;
+    bool may_be_txn = resp->txn_pause == 0 && first->slot->resp.is_edit && size < BATCH_SIZE_MOST;
+    uint32_t count;
     struct slice key;
 
+    resp->txn_pause -= resp->txn_pause > 0;
     if (resp->unbatched > 0) {
         resp->unbatched--;
         return;
     }
     if (resp->track || edge_conn_unread(first->conn).size == 0 ||
-        (first->slot->resp.is_edit ? !batch_may_repeat(first) : !resp_is_ordered(first)) ||
-        first->conn->start - first->slot->resp.at > first->conn->edge->config.value_max ||
-        !batch_takes(first, &key))
+        (first->slot->resp.is_edit ? !may_be_txn && !batch_may_repeat(first)
+                                   : !resp_is_ordered(first)) ||
+        size > first->conn->edge->config.value_max || !batch_takes(first, &key))
         return;
-    if (first->command->render != resp_value || !batch_gets(first, key)) {
-        uint32_t count = batch_length(first, key);
-
+    if (may_be_txn && (count = batch_txn_length(first, key)) > 0) {
+        if (batch_fill(first, count))
+            resp->batch->is_txn = true;
+        else
+            resp_batch_close(resp);
+    } else if (first->command->render != resp_value || !batch_gets(first, key)) {
+        count = batch_length(first, key);
         if (count > 1 && !batch_fill(first, count))
             resp_batch_close(resp);
     }
@@ -198,17 +232,30 @@ static void batch_leave(struct resp_call *first)
 
 void resp_batch_split(struct resp_call *first)
 {
-    first->resp->unbatched = first->resp->batch->count - 1;
+    struct resp *resp = first->resp;
+
+    if (resp->batch->is_txn) {
+        resp->txn_pause = resp->batch->count - 1 + resp->txn_backoff;
+        resp->txn_backoff = 2 * resp->txn_backoff + resp->batch->count;
+        if (resp->txn_backoff > BATCH_BACKOFF_MAX)
+            resp->txn_backoff = BATCH_BACKOFF_MAX;
+    } else {
+        resp->unbatched = resp->batch->count - 1;
+    }
     batch_leave(first);
-    resp_batch_close(first->resp);
+    resp_batch_close(resp);
 }
 
 void resp_batch_end(struct resp_call *first)
 {
     const struct resp_batch *batch = first->resp->batch;
 
-    for (uint32_t i = 1; i < batch->count; i++)
+    for (uint32_t i = 1; i < batch->count; i++) {
         resp_count(first->conn->edge, batch->members[i].command);
+        first->resp->txn_pause -= first->resp->txn_pause > 0;
+    }
+    if (batch->is_txn)
+        first->resp->txn_backoff /= 2;
     if (first->conn->phase != PHASE_CLOSED) /* closing has consumed all input */
         first->conn->start += batch->members[batch->count - 1].end;
     batch_leave(first);

@@ -177,6 +177,7 @@ enum resp_verdict resp_group_ask(struct resp_call *call)
     } else {
         call->op->kv.update = UPDATE_TXN;
         call->op->kv.is_multi_row = true;
+        call->op->kv.txn.is_optional = call->resp->batch != NULL;
     }
     return RESP_OP;
 }

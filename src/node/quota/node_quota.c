@@ -133,6 +133,13 @@ uint64_t node_quota_used(const struct node *node, struct slice ns)
     return quota ? quota->used << node_cell_view(node) : 0;
 }
 
+bool node_quota_has_space(const struct node *node, struct slice ns, uint64_t bytes)
+{
+    const struct node_quota *quota = node_quota_of(node, ns);
+
+    return !quota || quota->used + bytes <= quota_share(node, quota);
+}
+
 void node_quota_show(const struct node *node, struct slice ns, struct result *result)
 {
     const struct node_quota *quota;

@@ -63,6 +63,8 @@ void node_quota_reset(struct node *node);
 void node_quota_tick(struct node *node);
 /* node_quota_used tells how much a namespace holds in the whole cluster, as far as we know. */
 uint64_t node_quota_used(const struct node *node, struct slice ns);
+/* Returns whether a namespace can grow by `bytes` without exceeding its quota, if it has one. */
+bool node_quota_has_space(const struct node *node, struct slice ns, uint64_t bytes);
 /* Adds the limit and the usage to a result with STATUS_QUOTA. Leaves other results alone. */
 void node_quota_show(const struct node *node, struct slice ns, struct result *result);
 /* node_quota_data tells how much clients have put into an object: it grows with what they add, and

@@ -324,6 +324,7 @@ static struct node_task *apply_next(struct node *node, struct node_task *round,
 
         if (!node_participant_blocks(node, task, &node->object_b, order))
             return task;
+        node_strong_note_waiter(node, round);
         list_push_back(&round->round.blocked, link);
     }
     return NULL;

@@ -68,6 +68,8 @@ bool node_strong_edit_replay(struct node_task *task, const struct crdt_once *kno
 bool node_strong_table_admits(const struct crdt_object *object, struct slice request);
 /* Answers a retried table request whose first reply is lost. */
 void node_strong_table_replay(struct node_task *task, const struct crdt_once *known);
+/* Returns whether a task requests a lock for an optional transaction. */
+bool node_participant_is_optional(const struct node_task *task);
 /* Returns whether a task must wait until the key is unlocked. */
 bool node_participant_blocks(struct node *node, struct node_task *task,
                              const struct crdt_object *object, const struct crdt_order *order);
@@ -97,6 +99,18 @@ bool node_strong_only_reads(struct node *node, const struct node_task *round);
 /* Names the full replicas in the outcome of a change that was refused with NO_SPACE. */
 void node_strong_name_full(struct node *node, const struct node_task *task,
                            struct node_outcome *outcome);
+
+/* --- node_strong_optional.c */
+
+#define CONTENDED_SLOTS 1024u
+struct strong_contended {
+    uint64_t row; /* the id of the row */
+    instant until;
+};
+/* Notes that a lock on the round's key has delayed another request. */
+void node_strong_note_waiter(struct node *node, const struct node_task *round);
+/* Fails the waiting requests for optional locks that the key declines. False: there are none. */
+bool node_strong_decline(struct node *node, struct node_task *round, size_t row_size);
 
 /* --- node_strong_handover.c */
 
@@ -129,6 +143,7 @@ struct node_strong {
     struct map rounds; /* row key -> TASK_ROUND */
     struct strong_chosen chosen[CHOSEN_SLOTS];
     struct strong_proposers proposers;
+    struct strong_contended contended[CONTENDED_SLOTS];
 };
 /* These allocate the state at its first use. NULL: out of memory. */
 struct node_strong *node_strong_state(struct node *node);

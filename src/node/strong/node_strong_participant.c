@@ -24,12 +24,26 @@ static bool key_is_locked_by(const struct crdt_order *order, const struct txn_me
     return order->lock.stamp == message->name.stamp && order->lock.actor == message->name.actor;
 }
 
-static bool key_is_delete(const struct txn_message *message)
+/* Returns whether the coordinator has marked a message with txn_mark. */
+static bool key_is_marked(const struct txn_message *message)
 {
     struct reader in = reader_over(message->other);
 
-    return message->step == TXN_LOCK && message->other.size == EDIT_STEP_SIZE &&
-           edit_take(&in).kind == EDIT_ROLLBACK;
+    return message->other.size == EDIT_STEP_SIZE && edit_take(&in).kind == EDIT_ROLLBACK;
+}
+
+static bool key_is_delete(const struct txn_message *message)
+{
+    return message->step == TXN_LOCK && key_is_marked(message);
+}
+
+bool node_participant_is_optional(const struct node_task *task)
+{
+    struct txn_message message;
+
+    return task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_TXN &&
+           txn_message_take(task->op.kv.body, &message) && message.step == TXN_TRY_LOCK &&
+           key_is_marked(&message);
 }
 
 /* Returns whether a task is a read by the garbage collector that would abort a running large

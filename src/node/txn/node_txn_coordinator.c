@@ -17,6 +17,7 @@
 
 #define IN_FLIGHT_MAX 64u   /* messages of one transaction */
 #define IN_FLIGHT_IDLE 512u /* if few tasks are in use; they share a disk commit */
+#define IN_FLIGHT_READS 16u /* of an optional transaction; the answers may be large */
 #define READ_PASSES_MAX 5u  /* then a read-only transaction takes locks */
 
 /* The message that each phase sends. */
@@ -53,7 +54,7 @@ static void txn_start(struct node *node, struct node_txn *txn, bool will_lock)
         blob_drop(&txn->keys[i].answer); /* a read may be outdated when the key is locked */
     }
     txn->is_then = true;
-    txn->busy = node_txn_hot(node, txn);
+    txn->busy = txn->is_optional ? txn->count : node_txn_hot(node, txn);
     txn_enter(txn, txn->busy < txn->count ? PHASE_BACK_OFF : PHASE_LOCK);
     txn->next = txn->busy < txn->count ? txn->busy : 0;
 }
@@ -81,6 +82,11 @@ void node_txn_begin(struct node *node, struct node_task *task)
         error = STATUS_TOO_LARGE;
     else if (node_txn_has_capacity(node))
         txn = node_txn_new(node, node_txn_with_idempotency(node, task), &error);
+    if (txn && task->op.kv.txn.is_optional && !node_txn_is_worthwhile(node, txn)) {
+        node_txn_free(node, txn);
+        txn = NULL;
+        error = STATUS_CONFLICT;
+    }
     if (!txn) {
         node_finish(node, task,
                     &(struct node_outcome){.status = error, .outcome = OUTCOME_NOT_STORED});
@@ -91,6 +97,7 @@ void node_txn_begin(struct node *node, struct node_task *task)
     task->txn = txn->number;
     txn->client = task;
     txn->is_delete = task->op.kv.txn.is_drop;
+    txn->is_optional = task->op.kv.txn.is_optional;
     if (task->op.wait_ms || node_txn_is_read_only(node, txn)) {
         txn_start(node, txn, false);
         node_txn_enter(node, txn, task->op.wait_ms ? PHASE_WAIT : PHASE_READ);
@@ -150,6 +157,8 @@ static bool txn_can_send(const struct node *node, const struct node_txn *txn)
     uint32_t most = is_idle ? IN_FLIGHT_IDLE : IN_FLIGHT_MAX;
     bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_RECOVER;
 
+    if (txn->is_optional && txn->phase == PHASE_READ)
+        most = IN_FLIGHT_READS;
     if (txn->phase == PHASE_RERUN || txn->phase == PHASE_QUEUED ||
         (txn->phase == PHASE_READ && txn->status != STATUS_OK))
         return false;
@@ -166,14 +175,14 @@ static bool txn_skips(const struct node_txn *txn, const struct txn_key *key)
     return (is_unlocking && !key->is_requested) || (txn->phase == PHASE_LOCK && key->is_locked);
 }
 
-/* Marks a request for a lock as part of a large deletion. The mark is an `other` branch that no
- * client can send and that changes nothing. */
-static void txn_mark_delete(struct node *node, struct txn_message *message)
+/* Marks a request for a lock: TXN_LOCK as part of a large deletion, TXN_TRY_LOCK as optional. The
+ * mark is an `other` branch that no client can send and that changes nothing. */
+static void txn_mark(struct node *node, struct txn_message *message, enum txn_step step)
 {
     struct writer out = effects_writer(node->fx, EDIT_STEP_SIZE);
 
     edit_put(&out, &(struct edit_step){.kind = EDIT_ROLLBACK});
-    message->step = TXN_LOCK;
+    message->step = step;
     message->other = writer_done(&out);
 }
 
@@ -184,8 +193,8 @@ static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn
     message->then = key->part.then;
     message->other = key->part.other;
     key->is_requested = true;
-    if (txn->is_delete && txn->phase != PHASE_APPLY)
-        txn_mark_delete(node, message);
+    if ((txn->is_delete || txn->is_optional) && txn->phase != PHASE_APPLY)
+        txn_mark(node, message, txn->is_delete ? TXN_LOCK : TXN_TRY_LOCK);
     if (txn->purpose != FOR_SCRIPTS || txn->phase == PHASE_APPLY)
         return;
     message->then = node_copy_lock_steps(node, txn, (uint32_t)(key - txn->keys));
@@ -352,6 +361,9 @@ void node_txn_responded(struct node *node, struct node_task *child,
         crdt_object_decode(outcome->object, &decoded) != STATUS_OK || decoded.value_count == 0) {
         if (txn->status == STATUS_OK)
             txn->status = outcome->status == STATUS_OK ? STATUS_CORRUPT : outcome->status;
+        if (txn->is_optional && txn->phase == PHASE_LOCK && outcome->status == STATUS_CONFLICT &&
+            outcome->outcome == OUTCOME_NOT_STORED)
+            key->is_requested = false; /* declined; an unlock might rewrite a large value */
         txn->is_unknown |= txn->phase == PHASE_COMMIT && outcome->outcome != OUTCOME_NOT_STORED;
         txn_run(node, txn);
         return;
@@ -407,6 +419,13 @@ static void txn_locks_done(struct node *node, struct node_txn *txn)
 {
     bool is_committed = txn->is_repeated && txn->status == STATUS_OK;
 
+    /* Its client gets the result after the unlocks, so that its own writes do not wait for them. */
+    if (txn->is_optional &&
+        (txn->status == STATUS_CONFLICT || (txn->status == STATUS_OK && txn->has_conflict))) {
+        txn->status = STATUS_CONFLICT;
+        txn_enter(txn, PHASE_UNLOCK);
+        return;
+    }
     if (txn->status == STATUS_OK && txn->has_conflict && !is_committed) {
         txn->has_conflict = false;
         node_txn_note_contention(node, txn);
@@ -451,6 +470,8 @@ static bool txn_reads_done(struct node *node, struct node_txn *txn)
         node_script_read_done(node, txn);
         return false;
     }
+    if (txn->is_optional && txn->has_changed && txn->passes > 0)
+        txn->status = STATUS_CONFLICT;
     if (txn->status != STATUS_OK) {
         txn_finish_client(node, txn, txn->status, OUTCOME_NOT_STORED);
         return false;

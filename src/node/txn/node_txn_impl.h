@@ -64,6 +64,7 @@ struct node_txn {
     bool has_changed;    /* PHASE_READ: a key differs from the last pass */
     bool is_unproven;    /* PHASE_READ: an absent key may have existed since the last pass */
     bool is_delete;      /* a large deletion, which has no record */
+    bool is_optional;    /* it aborts instead of waiting for a lock */
     bool has_conflict;   /* a key is locked by another transaction, or a peer aborted this one */
     bool may_lose_lock;  /* an unlock has failed, and may still take effect at any time */
     bool is_repeated;    /* an earlier attempt with the same Idempotency-Key has committed */
@@ -205,11 +206,15 @@ void node_txn_delete_record(struct node *node, const struct node_txn *txn);
  * recently contended, or the number of keys if there is none. */
 void node_txn_note_contention(struct node *node, const struct node_txn *txn);
 uint32_t node_txn_hot(struct node *node, const struct node_txn *txn);
+/* Returns whether an optional transaction is likely to be better than separate writes. */
+bool node_txn_is_worthwhile(const struct node *node, const struct node_txn *txn);
 /* Returns whether a transaction consists of read-only steps, and so needs no locks. */
 bool node_txn_is_read_only(const struct node *node, const struct node_txn *txn);
 
 /* --- node_txn_queue.c */
 
+/* Returns whether a running transaction of this peer uses one of the keys. */
+bool node_txn_would_queue(const struct node *node, const struct node_txn *txn);
 /* Queues a client's transaction behind one that uses the same key, or adds it to `ready`. */
 void node_txn_enqueue(struct node *node, struct node_txn *txn);
 /* Frees a transaction that has finished, and adds those that may run now to `ready`. */

@@ -12,11 +12,26 @@ static uint64_t queue_hash(const struct txn_part *part)
     return hash_xxh64(hash_xxh64(0, part->ns.data, part->ns.size), part->key.data, part->key.size);
 }
 
+/* Returns the running transaction that uses the key with this hash, or NULL. */
+static struct node_txn *queue_user(const struct node *node, uint64_t hash)
+{
+    const struct txn_user *user = &node->txns->users[hash % TXNS_USERS];
+
+    return user->hash == hash ? node_txn_find(node, user->txn) : NULL;
+}
+
+bool node_txn_would_queue(const struct node *node, const struct node_txn *txn)
+{
+    for (uint32_t i = 0; i < txn->count; i++)
+        if (queue_user(node, queue_hash(&txn->keys[i].part)))
+            return true;
+    return false;
+}
+
 /* Puts `txn` behind the running transaction that uses the key with this hash. False: none does. */
 static bool queue_join(struct node *node, struct node_txn *txn, uint64_t hash)
 {
-    const struct txn_user *user = &node->txns->users[hash % TXNS_USERS];
-    struct node_txn *running = user->hash == hash ? node_txn_find(node, user->txn) : NULL;
+    struct node_txn *running = queue_user(node, hash);
 
     if (!running)
         return false;

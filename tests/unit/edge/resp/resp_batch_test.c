@@ -1,4 +1,4 @@
-/* resp_batch_test.c: consecutive pipelined commands on one key run as one op. */
+/* resp_batch_test.c: consecutive pipelined commands run as one op. */
 #include "bounds.h"
 #include "resp_owner.h"
 
@@ -88,6 +88,73 @@ TEST(test_commands_on_different_keys_run_one_after_the_other)
              ":1\r\n$-1\r\n:2\r\n:-2\r\n:3\r\n$-1\r\n");
     says_all(owner, "INCR a;SET a 7 GET", 2, ":4\r\n$1\r\n4\r\n");
     owner_close(owner);
+}
+
+#define EIGHT "INCR h;INCR g;INCR f;INCR e;INCR d;INCR c;INCR b;INCR a"
+#define TIMES_8(text) text text text text text text text text
+
+TEST(test_a_long_run_of_writes_or_reads_is_one_optional_transaction)
+{
+    struct owner *owner = owner_open();
+
+    says_all(owner, "SET a 1;SET b 1;SET c 1;SET d 1;SET e 1;SET f 1;SET g 1", 7,
+             "+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n+OK\r\n");
+    says_all(
+        owner, "SET h 1;RPUSH h x;" EIGHT ";INCR h", 1,
+        "+OK\r\n-WRONGTYPE Operation against a key holding the wrong kind of value\r\n" TIMES_8(
+            ":2\r\n") ":3\r\n");
+    says_all(owner, "STRLEN a;STRLEN b;STRLEN c;STRLEN d;STRLEN e;STRLEN f;STRLEN g;STRLEN h;DEL a",
+             2, TIMES_8(":1\r\n") ":1\r\n");
+    assert_true(redis_ask_all(&owner->client, EIGHT));
+    assert_true(owner->client.op.kv.update == UPDATE_TXN && owner->client.op.kv.txn.is_optional);
+    owner_close(owner);
+}
+
+/* Sends eight writes, and declines their transaction. Returns whether there was one. */
+static bool declines(struct owner *owner)
+{
+    bool is_txn;
+
+    assert_true(redis_ask_all(&owner->client, EIGHT));
+    is_txn = owner->client.op.kv.update == UPDATE_TXN;
+    if (is_txn)
+        assert_true(redis_reply(&owner->client, &(struct result){.kind = OP_UPDATE,
+                                                                 .status = STATUS_CONFLICT,
+                                                                 .outcome = OUTCOME_NOT_STORED}));
+    for (char key = 'h'; key >= 'a'; key--) {
+        assert_int_equal(owner->client.op.key.data[0], key);
+        assert_int_equal(owner_answer(owner), key > 'a');
+    }
+    return is_txn;
+}
+
+TEST(test_declined_transactions_run_one_by_one_and_become_rare)
+{
+    struct owner *owner = owner_open();
+    unsigned tries = 0;
+
+    assert_true(declines(owner));
+    redis_hears(&owner->client, TIMES_8(":1\r\n"));
+    for (unsigned i = 0; i < 100; i++)
+        tries += declines(owner);
+    assert_in_range(tries, 5, 8);
+    owner_close(owner);
+}
+
+TEST(test_a_transaction_with_an_unknown_outcome_is_not_repeated)
+{
+    struct client client;
+    unsigned errors = 0;
+
+    redis_open_strong(&client);
+    assert_true(redis_ask_all(&client, EIGHT));
+    assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE,
+                                                       .status = STATUS_DEADLINE,
+                                                       .outcome = OUTCOME_UNKNOWN}));
+    for (const char *at = client_take(&client); (at = strstr(at, "-NOQUORUM unknown")); at++)
+        errors++;
+    assert_int_equal(errors, 8);
+    client_close(&client);
 }
 
 TEST(test_GETs_of_large_values_run_one_by_one)

@@ -1,0 +1,48 @@
+/* node_strong_optional.c: when a proposer declines to lock a key for an optional transaction
+ * (docs/internals/transactions.md#optional-transactions). The transaction then aborts, and its
+ * commands run one by one. So nothing in this file affects correctness. */
+#include "node_strong_impl.h"
+
+#define OPTIONAL_ROW_MAX 16384u    /* bytes; a lock rewrites the whole row */
+#define CONTENDED_US INSTANT_S(10) /* a key counts as contended for so long after a wait */
+
+void node_strong_note_waiter(struct node *node, const struct node_task *round)
+{
+    uint64_t row = node_strong_row_id(node, round);
+
+    node->strong->contended[row % CONTENDED_SLOTS] =
+        (struct strong_contended){row, node->now + CONTENDED_US};
+}
+
+static bool optional_is_declined(struct node *node, const struct node_task *task, size_t row_size)
+{
+    const struct strong_contended *slot;
+    uint64_t row;
+
+    if (!node_participant_is_optional(task))
+        return false;
+    row = node_strong_row_id(node, task);
+    slot = &node->strong->contended[row % CONTENDED_SLOTS];
+    return row_size > OPTIONAL_ROW_MAX || node->is_full ||
+           (slot->row == row && node->now < slot->until);
+}
+
+bool node_strong_decline(struct node *node, struct node_task *round, size_t row_size)
+{
+    struct list *link, declined;
+
+    list_init(&declined);
+    list_for_each_safe (&round->round.waiting, waiting) {
+        struct node_task *task = list_entry(waiting, struct node_task, in_load);
+
+        if (node_task_runs(task) && optional_is_declined(node, task, row_size)) {
+            list_remove(waiting);
+            list_push_back(&declined, waiting);
+        }
+    }
+    if (list_is_empty(&declined))
+        return false;
+    while ((link = list_pop_front(&declined)))
+        node_task_fail(node, list_entry(link, struct node_task, in_load), STATUS_CONFLICT);
+    return true;
+}
