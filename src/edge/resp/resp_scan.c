@@ -307,7 +307,8 @@ RESP_RENDER(resp_keys)
     if (!edge_out_end(&out, 0) || text->size > EDGE_REPLY_MAX)
         return resp_too_large(call);
     if (result->list.is_truncated && result->list.item_count > 0) {
-        if ((work->step + 1) * LIST_LIMIT_MAX >= LIST_SNAPSHOT_MAX)
+        work->last += result->list.item_count;
+        if (work->last >= LIST_SNAPSHOT_MAX)
             return scan_too_many(call);
         return scan_onward(call, result);
     }
