@@ -2,9 +2,13 @@
  * (docs/internals/transactions.md#optional-transactions). The transaction then aborts, and its
  * commands run one by one. So nothing in this file affects correctness. */
 #include "node_strong_impl.h"
+#include "quota/node_quota.h"
 
 #define OPTIONAL_ROW_MAX 16384u    /* bytes; a lock rewrites the whole row */
 #define CONTENDED_US INSTANT_S(10) /* a key counts as contended for so long after a wait */
+/* Bytes of a quota that must be free. The writes of an aborted transaction count as data for a
+ * second, so its commands could be refused although they fit. */
+#define QUOTA_MARGIN (1u << 20)
 
 void node_strong_note_waiter(struct node *node, const struct node_task *round)
 {
@@ -24,6 +28,7 @@ static bool optional_is_declined(struct node *node, const struct node_task *task
     row = node_strong_row_id(node, task);
     slot = &node->strong->contended[row % CONTENDED_SLOTS];
     return row_size > OPTIONAL_ROW_MAX || node->is_full ||
+           !node_quota_has_space(node, task->op.ns, QUOTA_MARGIN) ||
            (slot->row == row && node->now < slot->until);
 }
 

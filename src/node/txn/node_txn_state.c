@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "node_txn_impl.h"
-#include "quota/node_quota.h"
 
 #define TXNS_FOR_CLIENTS (TXNS_MAX - 256u) /* the rest is for recovery */
 #define HOT_KEY_US INSTANT_S(1)            /* a contended key is locked first for this long */
@@ -15,7 +14,6 @@
 #define RTT_AGE_US INSTANT_S(1)    /* for which the largest round trip time is cached */
 #define PENDING_US INSTANT_S(10)   /* that a Redis client waits for an outcome */
 #define EXTEND_US INSTANT_S(1)     /* added at a time */
-#define QUOTA_MARGIN (1u << 20)    /* bytes that must be free for an optional transaction */
 
 struct node_txns *node_txns(struct node *node)
 {
@@ -293,12 +291,10 @@ uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
     return position;
 }
 
-/* A single peer in memory needs no round trip for a write (node_strong_local.c). Near a quota, the
- * locks of an aborted transaction would count as data for a second, and cause wrong refusals. */
+/* A single peer in memory needs no round trip for a write (node_strong_local.c). */
 bool node_txn_is_worthwhile(const struct node *node, const struct node_txn *txn)
 {
     return !(node->ports.store.is_immediate && place_count(node->place) == 1) &&
-           node_quota_has_space(node, txn->keys[0].part.ns, QUOTA_MARGIN) &&
            !node_txn_would_queue(node, txn);
 }
 

@@ -92,7 +92,7 @@ TEST(test_a_key_whose_lock_delayed_a_request_is_not_locked_for_a_while)
     net_delete(net);
 }
 
-TEST(test_it_does_not_start_near_a_quota)
+TEST(test_it_locks_nothing_near_a_quota)
 {
     struct net *net = strong_net(3);
     struct op op = {.kind = OP_SPACE_PUT,
