@@ -21,6 +21,9 @@
 enum check_kind { CHECK_TTL = 1, CHECK_TCP = 2, CHECK_HTTP = 3, CHECK_GRPC = 4 };
 /* The method by which peers that know no kind GRPC are told of it, as of a kind of HTTP. */
 #define CHECK_GRPC_METHOD "GRPC"
+/* As the first of a check's headers, this line makes it follow redirects. It is never sent, even by
+ * older peers, because its name begins with "Sec-". */
+#define CHECK_FOLLOW_HEADER "Sec-Gossamer-Redirects: follow\r\n"
 
 /* How good an instance is. Of several checks the least counts. */
 enum health { HEALTH_CRITICAL = 0, HEALTH_WARNING = 1, HEALTH_PASSING = 2 };
@@ -64,6 +67,9 @@ void service_check_write(const struct service_check *check, struct writer *out);
 bool service_check_next(struct reader *checks, struct service_check *check);
 /* service_has_tag tells whether a tag is among those of a service, whatever its case. */
 bool service_has_tag(const struct service *service, struct slice tag);
+/* service_weight returns the weight of an instance in a state. As in Consul, that of the state
+ * `warning` is 1 unless the registration has set Weights.Warning. */
+uint16_t service_weight(const struct service *service, enum health health);
 /* service_speaks_http2 tells whether it takes HTTP/2 in clear at its port: a check by gRPC looks
  * there. */
 bool service_speaks_http2(const struct service *service);

@@ -125,6 +125,28 @@ bool service_check_next(struct reader *checks, struct service_check *check)
     return !checks->is_bad;
 }
 
+uint16_t service_weight(const struct service *service, enum health health)
+{
+    const struct slice field = slice_text("{\"Warning\":");
+    struct reader in = reader_over(service->meta);
+
+    if (health != HEALTH_WARNING)
+        return service->weight;
+    while (reader_left(&in) > 0) {
+        struct slice name = read_slice(&in, read_u8(&in));
+        struct slice json = read_slice(&in, read_u16(&in));
+        uint16_t weight = 0;
+
+        if (!slice_equal(name, slice_text(CONSUL_EXTRA)) || !slice_has_prefix(json, field))
+            continue;
+        for (size_t i = field.size; i < json.size && json.data[i] >= '0' && json.data[i] <= '9';
+             i++)
+            weight = (uint16_t)(weight * 10 + (json.data[i] - '0'));
+        return weight;
+    }
+    return service->weight > 0;
+}
+
 bool service_speaks_http2(const struct service *service)
 {
     struct reader in = reader_over(service->checks);

@@ -83,36 +83,14 @@ static void found_offer(struct dns_found *found, const struct dns_server *server
 
 /* --- services */
 
-/* Returns the SRV weight of an instance whose health is warning. As in Consul, the default is 1. */
-static uint16_t warning_weight(const struct service *service)
-{
-    const struct slice field = slice_text("{\"Warning\":");
-    struct reader in = reader_over(service->meta);
-
-    while (reader_left(&in) > 0) {
-        struct slice name = read_slice(&in, read_u8(&in));
-        struct slice json = read_slice(&in, read_u16(&in));
-        uint16_t weight = 0;
-
-        if (!slice_equal(name, slice_text(CONSUL_EXTRA)) || !slice_has_prefix(json, field))
-            continue;
-        for (size_t i = field.size; i < json.size && json.data[i] >= '0' && json.data[i] <= '9';
-             i++)
-            weight = (uint16_t)(weight * 10 + (json.data[i] - '0'));
-        return weight;
-    }
-    return service->weight > 0;
-}
-
 /* Where an instance is: an address, a name, or its home. False: nobody could find it. */
 static bool server_of(const struct dns *dns, const struct catalog_instance *instance,
                       struct dns_server *server)
 {
-    *server = (struct dns_server){.address = catalog_address(dns->catalog, instance),
-                                  .port = instance->service.port,
-                                  .weight = instance->service.weight};
-    if (catalog_health(dns->catalog, instance) == HEALTH_WARNING)
-        server->weight = warning_weight(&instance->service);
+    *server = (struct dns_server){
+        .address = catalog_address(dns->catalog, instance),
+        .port = instance->service.port,
+        .weight = service_weight(&instance->service, catalog_health(dns->catalog, instance))};
     if (instance->service.address.size > 0) {
         if (server->address.family == 0)
             server->host = instance->service.address;

@@ -44,7 +44,7 @@ static struct proxy_target *target_take(struct proxy *proxy,
 {
     uint64_t name = catalog_name(instance->home, instance->id);
     struct proxy_target *target = map_get(&proxy->targets, target_key(&name));
-
+    enum health health = catalog_health(proxy->catalog, instance);
     bool is_live;
 
     if (!target)
@@ -53,10 +53,10 @@ static struct proxy_target *target_take(struct proxy *proxy,
         return NULL;
     target->address = catalog_address(proxy->catalog, instance);
     target->host = instance->service.address;
-    target->weight = instance->service.weight;
+    target->weight = service_weight(&instance->service, health);
     target->tags = instance->service.tags;
-    is_live = !(instance->flags & SERVICE_DRAINING) && target->weight > 0 &&
-              catalog_health(proxy->catalog, instance) != HEALTH_CRITICAL;
+    is_live =
+        !(instance->flags & SERVICE_DRAINING) && target->weight > 0 && health != HEALTH_CRITICAL;
     if (is_live && !target->is_live && proxy->changed > 0)
         target->since = now; /* it comes to others: it has to warm up */
     target->is_live = is_live;

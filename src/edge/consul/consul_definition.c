@@ -282,8 +282,8 @@ static void definition_names(const struct consul_definitions *all, struct servic
 bool consul_definition(struct edge_call *call, const json_t *json, struct consul_definitions *all)
 {
     struct service_check check = {.kind = 0};
-    uint8_t headers[HEADER_MAX];
-    struct writer lines = writer_over(headers, sizeof headers);
+    uint8_t headers[sizeof CHECK_FOLLOW_HEADER - 1 + HEADER_MAX] = CHECK_FOLLOW_HEADER;
+    struct writer lines = writer_over(headers + sizeof headers - HEADER_MAX, HEADER_MAX);
     char id[256], name[256], url[TARGET_MAX];
 
     all->at++;
@@ -297,6 +297,8 @@ bool consul_definition(struct edge_call *call, const json_t *json, struct consul
         !consul_text(call, json, "Method", 16, &check.method))
         return false;
     check.headers = writer_done(&lines);
+    if (check.kind == CHECK_HTTP && !is_set(consul_field(json, "DisableRedirects")))
+        check.headers = slice_of(headers, sizeof headers - HEADER_MAX + lines.size);
     definition_names(all, &check, id, name);
     service_check_write(&check, &all->out);
     return true;

@@ -5,8 +5,7 @@
  *
  * Whoever may register says what is looked at, and is shown the beginning of the answer. So a check
  * reaches the machines of the cluster only, and what services.check_networks names; each address is
- * looked at when it is connected to, whatever name it came from. Redirects are not followed, and
- * no proxy stands between.
+ * looked at when it is connected to, whatever name or redirect it came from. No proxy is used.
  *
  * The library is loaded for the first check: it and what it needs take 4 MB, and most peers run no
  * services. */
@@ -28,9 +27,10 @@
 #include "net/host_socket.h"
 #include "os/host_file_decode.h"
 
-#define BODY_MAX 65536u /* bytes that are read of an answer; more is as good */
-#define SHOWN_MAX 512u  /* and kept; SERVICE_OUTPUT_MAX of them are told to others */
-#define REPLY_MAX 64u   /* bytes of the answer to a call; it takes 7 */
+#define BODY_MAX 65536u  /* bytes that are read of an answer; more is as good */
+#define SHOWN_MAX 512u   /* and kept; SERVICE_OUTPUT_MAX of them are told to others */
+#define REPLY_MAX 64u    /* bytes of the answer to a call; it takes 7 */
+#define REDIRECTS_MAX 9L /* as in Consul, which makes at most ten requests */
 #define LIBRARY "libcurl.so.4"
 
 /* Its functions that we call. */
@@ -137,6 +137,16 @@ static void check_take_call(struct host_check *check, struct slice line)
     }
 }
 
+/* After the statuses 301 to 303, Consul continues with GET. The library would keep the method. */
+static void check_reset_method(const struct host_check *check)
+{
+    long status = 0;
+
+    (void)check->checks->curl.easy_getinfo(check->easy, CURLINFO_RESPONSE_CODE, &status);
+    if (status >= 301 && status <= 303)
+        (void)check->checks->curl.easy_setopt(check->easy, CURLOPT_CUSTOMREQUEST, NULL);
+}
+
 /* "HTTP/1.1 200 OK": the last of them counts, behind those that only announce it. An empty line
  * ends the head. */
 static size_t check_on_header(char *data, size_t unit, size_t size, void *context)
@@ -148,6 +158,7 @@ static size_t check_on_header(char *data, size_t unit, size_t size, void *contex
         check->has_head = false;
         check->size = 0;
         check_keep(check, data, size * unit);
+        check_reset_method(check);
     } else if (check->is_grpc) {
         check_take_call(check, slice_of(data, size * unit));
     }
@@ -335,6 +346,9 @@ static void check_set(struct host_check *check, const struct effect *effect, str
 #define SET(option, value) (void)curl->easy_setopt(check->easy, CURLOPT_##option, value)
     SET(URL, url ? url : "");
     SET(PROTOCOLS_STR, "http,https");
+    SET(FOLLOWLOCATION,
+        (long)slice_has_prefix(effect->check.headers, slice_text(CHECK_FOLLOW_HEADER)));
+    SET(MAXREDIRS, REDIRECTS_MAX);
     SET(PROXY, "");
     SET(NOSIGNAL, 1L);
     SET(QUICK_EXIT, 1L); /* a name server that is silent must not hold the loop */

@@ -32,6 +32,31 @@ TEST_ANEW(test_changes_hold_at_once)
     assert_string_equal(ask("a", "/", ""), "-");
 }
 
+TEST_ANEW(test_an_instance_with_a_warning_has_its_warning_weight)
+{
+    static const char meta[] = "\15consul-fields\0\15{\"Warning\":3}";
+    uint8_t record[256], check[128];
+    struct writer out = writer_over(record, sizeof record),
+                  checks = writer_over(check, sizeof check);
+    struct service service = {.name = slice_text("shop"), .port = 80, .weight = 7};
+    struct message_service added = {.home = 1, .id = slice_text("one"), .stamp = 1};
+
+    service_check_write(&(struct service_check){.kind = CHECK_TTL,
+                                                .id = slice_text("c"),
+                                                .interval_ms = 10000,
+                                                .passes = 1,
+                                                .fails = 1,
+                                                .first = HEALTH_WARNING},
+                        &checks);
+    service.checks = writer_done(&checks);
+    service.meta = slice_of(meta, sizeof meta - 1);
+    service_write(&service, &out);
+    added.record = writer_done(&out);
+    assert_int_equal(catalog_take(catalog, &added), STATUS_OK);
+    lead("all", (struct route){.path = slice_text("/")});
+    assert_int_equal(target()->weight, 3);
+}
+
 TEST_ANEW(test_an_instance_is_at_its_peer_unless_it_says_more)
 {
     char text[ADDRESS_TEXT_MAX];

@@ -120,10 +120,22 @@ TEST(test_spring)
         &check);
 
     assert_true(service_has_tag(&service, slice_text("v=1")));
-    assert_slice(check.headers, "Accept: a\r\nAccept: b\r\n");
+    assert_slice(check.headers, CHECK_FOLLOW_HEADER "Accept: a\r\nAccept: b\r\n");
     assert_int_equal(check.gone_s, 300);
     assert_int_equal(check.first, HEALTH_CRITICAL);
     assert_int_equal(check.timeout_ms, 10000);
+    answered();
+}
+
+TEST(test_redirects_can_be_disabled)
+{
+    struct service_check check;
+
+    (void)consul_registered(&consul,
+                            "{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://127.0.0.1:9/\","
+                            "\"DisableRedirects\":true,\"Interval\":\"10s\"}}",
+                            &check);
+    assert_slice(check.headers, "");
     answered();
 }
 

@@ -232,6 +232,45 @@ TEST(test_a_redirect_is_not_followed)
     world_close(&world);
 }
 
+/* Runs a check that follows redirects, against a server that redirects to `location`. */
+static void redirected(struct world *world, const char *method, unsigned status,
+                       const char *location)
+{
+    struct server server;
+    char answer[200], target[80];
+
+    snprintf(answer, sizeof answer, "HTTP/1.1 %u Moved\r\nLocation: %s\r\n\r\n", status, location);
+    server_start(&server, answer);
+    snprintf(target, sizeof target, "http://127.0.0.1:%u/", server.port);
+    look(world, target, method, CHECK_FOLLOW_HEADER);
+    server_stop(&server);
+}
+
+TEST(test_a_consul_check_follows_redirects)
+{
+    struct server inner;
+    struct world world;
+    char location[80];
+
+    world_open(&world);
+    server_start(&inner, "HTTP/1.1 200 OK\r\n\r\nup");
+    snprintf(location, sizeof location, "http://127.0.0.1:%u/next", inner.port);
+    redirected(&world, "POST", 302, location);
+    assert_int_equal(world.health, HEALTH_PASSING);
+    assert_memory_equal(inner.request, "GET /next ", 10);
+    assert_non_null(strstr(inner.request, "Sec-Fetch-Site: cross-site"));
+    assert_null(strstr(inner.request, "Redirects"));
+    redirected(&world, "POST", 307, location);
+    assert_memory_equal(inner.request, "POST /next ", 11);
+    redirected(&world, "", 302, "/loop");
+    assert_int_equal(world.health, HEALTH_CRITICAL);
+    snprintf(location, sizeof location, "ftp://127.0.0.1:%u/", inner.port);
+    redirected(&world, "", 302, location);
+    assert_non_null(strstr(world.output, "ftp"));
+    server_stop(&inner);
+    world_close(&world);
+}
+
 TEST(test_of_a_long_answer_the_beginning_counts)
 {
     size_t size = 1u << 20;
@@ -324,7 +363,7 @@ TEST(test_only_machines_of_the_cluster_are_reached)
     struct server server;
     struct world world;
     struct in_addr at;
-    char network[INET_ADDRSTRLEN];
+    char network[INET_ADDRSTRLEN], location[80];
 
     if (outside.family != 4 || address_is_loopback(&outside))
         skip(); /* there is nothing but loopback here */
@@ -335,8 +374,11 @@ TEST(test_only_machines_of_the_cluster_are_reached)
     assert_int_equal(world.health, HEALTH_CRITICAL);
     assert_non_null(strstr(world.output, "is not a machine of this cluster"));
     assert_non_null(strstr(world.output, "services.check_networks"));
-    assert_string_equal(server.request, "");
     assert_non_null(inet_ntop(AF_INET, &at, network, sizeof network));
+    snprintf(location, sizeof location, "http://%s:%u/", network, server.port);
+    redirected(&world, "", 302, location);
+    assert_non_null(strstr(world.output, "is not a machine of this cluster"));
+    assert_string_equal(server.request, "");
     host_config_set(world.config, SETTING_SERVICES_CHECK_NETWORKS, network, "test");
     look_outside(&world, &server, &outside);
     assert_int_equal(world.health, HEALTH_PASSING);
