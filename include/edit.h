@@ -36,6 +36,9 @@ enum edit_kind {
 #define EDIT_RESP3 8u /* reply in RESP3 */
 /* With EDIT_IF_REPLY: a status or a score matches `text` of any type that has the same value. */
 #define EDIT_BY_VALUE 16u
+/* With EDIT_CALL: `number` is the keyspace event (listen.h) to report in place of the command's
+ * own. Older peers use it as a seed, so the command must not choose at random. */
+#define EDIT_EVENT 32u
 
 struct edit_step {
     enum edit_kind kind;

@@ -27,6 +27,23 @@ enum listen_kind {
 #define NOTIFY_LIST 256u
 #define NOTIFY_ZSET 512u
 #define NOTIFY_STREAM 1024u
+#define NOTIFY_EVICTED 2048u     /* never occurs, because nothing is evicted */
+#define NOTIFY_UNSUPPORTED 4096u /* the classes "new" and "keymiss" */
+
+enum key_event {
+    KEY_EVENT_NONE,
+    KEY_EVENT_LOST, /* stands for events that are not known; subscribers are disconnected */
+#define KEY_EVENT(id, name, class) KEY_EVENT_##id,
+#include "key_events.def"
+    KEY_EVENT_COUNT
+};
+
+/* The events of one atomic change of a key, in order. If there are more, the last one is LOST. */
+#define KEY_EVENTS_MAX 8192u
+struct key_events {
+    uint32_t count;
+    uint8_t items[KEY_EVENTS_MAX]; /* enum key_event */
+};
 
 /* What somebody said, for a client that listens. */
 struct result_heard {

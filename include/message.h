@@ -90,6 +90,7 @@ struct self_record {
 #define FEATURE_BULK 2048u        /* accepts a second link for large messages */
 #define FEATURE_GC_STAMP 512u /* votes to drop no row that is newer than the GC round proposes */
 #define FEATURE_COUNTS FEATURE_TXN_REPLICAS /* counts subscribers for scripts; same release */
+#define FEATURE_NOTIFY 8192u                /* answers NOTIFY_ASK */
 #define FEATURE_NSLOCK 4096u                /* answers NSLOCK */
 #define SELF_LEFT 1u                        /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                        /* its disk takes no new values */

@@ -199,6 +199,7 @@ struct op_kv {
     } txn;                     /* an UPDATE_TXN from a client */
     enum update_kind update;   /* OP_UPDATE */
     enum value_type only_type; /* OP_DELETE: deletes only values of this type; 0: all */
+    enum key_event event;      /* of an eventual write; NONE: it follows from the operation */
     uint32_t item_index;       /* OP_GET for a listing with values: the key's index in the page */
     /* The request may change several rows, so the entry peer divides it. An OP_DELETE removes the
      * elements of a collection first. The body of an OP_UPDATE other than UPDATE_TXN is then
@@ -230,7 +231,8 @@ struct op_list {
      * exist at one instant, without their values. TOO_LARGE: there are more than LIST_SNAPSHOT_MAX.
      * NO_ORDER: as for OP_NSLOCK. */
     bool is_snapshot;
-    bool is_count; /* a snapshot only counts the keys, and has no limit */
+    bool marks_empty; /* a set or map without elements is listed as a tombstone */
+    bool is_count;    /* a snapshot only counts the keys, and has no limit */
 };
 #define LIST_SNAPSHOT_MAX 100000u
 
@@ -253,6 +255,7 @@ struct op_scan {
     struct slice after; /* a row name; in a partition, `next` of the previous result */
     uint32_t partition;
     uint32_t limit;        /* rows; 0: a full page */
+    uint32_t item_index;   /* for a listing with `marks_empty`: the key's index in the page */
     bool is_onward;        /* it continues with the next partitions until the page is full */
     bool is_single_row;    /* it reads only the row `key` */
     bool is_degraded_only; /* it reads only degraded partitions */
@@ -626,10 +629,11 @@ struct result {
     enum op_kind kind; /* that of the request; OP_GET wherever it holds a page of a collection */
     enum status status;
     enum outcome outcome;
-    bool is_more;    /* further results follow under this request id, until it is cancelled */
-    bool is_created; /* what the request names did not exist before */
-    bool is_final;   /* the outcome is unknown, and no retry can learn it */
-    bool is_nslock;  /* a namespace lock was lost (UNREACHABLE), or delayed it (OVERLOAD) */
+    bool is_more;      /* further results follow under this request id, until it is cancelled */
+    bool is_created;   /* what the request names did not exist before */
+    bool is_unchanged; /* an update of a HyperLogLog has raised no register */
+    bool is_final;     /* the outcome is unknown, and no retry can learn it */
+    bool is_nslock;    /* a namespace lock was lost (UNREACHABLE), or delayed it (OVERLOAD) */
     uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */
     uint8_t route_count, absent_count;
     uint32_t took_ms;

@@ -10,6 +10,7 @@
 
 #include "bytes.h"
 #include "crdt.h"
+#include "listen.h"
 #include "value_type.h"
 
 /* Redis values as the state machine of strong keys. */
@@ -22,6 +23,7 @@ struct redis_edit {
     struct date_clock *clock;        /* for TIME in scripts; NULL: it reports `wall_ms` */
     uint64_t default_expiry;         /* wall ms, for a new value without a time to live; 0: never */
     uint64_t seed;                   /* for random choices */
+    struct key_events *events;       /* receives the keyspace events; may be NULL */
     struct script_code_cache *texts; /* the cache of compiled scripts; may be NULL */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
@@ -64,6 +66,11 @@ void redis_call_put(struct writer *out, const struct slice *args, uint32_t count
  * `steps` is full. */
 bool redis_step_put(struct buffer *steps, enum edit_kind kind, bool is_resp3,
                     const struct slice *args, uint32_t count) MUST_USE;
+/* redis_step_report makes an encoded EDIT_CALL step report `event` in place of its own. */
+void redis_step_report(uint8_t *step, enum key_event event);
+/* redis_step_within does that if the step's `command` is a part of the command `whole`, which has
+ * an event of its own: the DEL within RENAME is reported as rename_from. */
+void redis_step_within(uint8_t *step, struct slice command, struct slice whole);
 #define REDIS_ARG_SIZE 4u /* bytes that the encoding adds to each argument */
 /* redis_key_at returns the index of a command's key argument, or 0 if this module does not
  * implement the command. */

@@ -14,6 +14,7 @@
 
 struct crdt_object;
 struct dot;
+struct key_events;
 
 #define VALUE_INLINED_MAX (1u << 20) /* bytes of a chunked value that a plain read returns */
 #define VALUE_COPY_MAX (1u << 20)    /* bytes of a value of which a working copy is made */
@@ -23,10 +24,11 @@ struct value_call {
     struct slice steps;
     struct chunk_store *chunks; /* NULL: the value is never split into chunks */
     uint64_t wall_ms;
-    struct date_clock *clock; /* the time that commands report; NULL: they report `wall_ms` */
-    uint64_t default_expiry;  /* wall ms, for a new value without a time to live; 0: never */
-    uint64_t seed;            /* for random choices */
-    void **cache;             /* belongs to the type, and is NULL at first; it changes no result */
+    struct date_clock *clock;  /* the time that commands report; NULL: they report `wall_ms` */
+    uint64_t default_expiry;   /* wall ms, for a new value without a time to live; 0: never */
+    uint64_t seed;             /* for random choices */
+    struct key_events *events; /* receives the keyspace events of the change; may be NULL */
+    void **cache;              /* belongs to the type, and is NULL at first; it changes no result */
     /* Returns memory that lives as long as the object, and never NULL. */
     void *(*alloc)(void *context, size_t size);
     void *context;

@@ -85,6 +85,9 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
     case TIMER_WATCH:
         node_watch_tick(node);
         break;
+    case TIMER_NOTIFY:
+        node_notes_tick(node);
+        break;
     case TIMER_MISPLACED:
         node_misplaced_tick(node);
         break;

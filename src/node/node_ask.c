@@ -101,7 +101,7 @@ static void ask_write(struct node *node, struct node_task *task)
 
 static void ask_list(struct node *node, struct node_task *task)
 {
-    if (task->op.list.with_values)
+    if (task->op.list.with_values || task->op.list.marks_empty)
         node_group_begin(node, task);
     else
         node_task_begin(node, task);

@@ -134,6 +134,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_services_message(node, peer, message);
     else if (message->kind == MESSAGE_RELAY)
         node_relay_message(node, peer, message);
+    else if (message->kind == MESSAGE_NOTIFY_ASK || message->kind == MESSAGE_NOTIFY)
+        node_notify_message(node, peer, message);
     else if (message->kind == MESSAGE_PUBLISH)
         node_publish_message(node, peer, frame, &message->publish);
     else if (message->kind == MESSAGE_HINT_ASK)

@@ -25,22 +25,22 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
     struct node *node = context;
     struct writer out = writer_over(into, SELF_RECORD_SIZE_MAX);
 
-    *record =
-        (struct self_record){.incarnation = incarnation,
-                             .boot_counter = node->boot_counter,
-                             .actor = node->actor,
-                             .epoch = node->epoch,
-                             .flags = (uint16_t)(flags | (node_full_is(node) ? SELF_FULL : 0)),
-                             .protocol_min = 1,
-                             .protocol_max = 1,
-                             .address_count = node->config.address_count,
-                             .http_port = node->config.http_port,
-                             .name = node->config.name,
-                             .host = node->config.host,
-                             .zone = node->config.zone,
-                             .tags = node->config.tags,
-                             .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG |
-                                         FEATURE_MESH | FEATURE_CHANNELS | FEATURE_TXN_REPLICAS};
+    *record = (struct self_record){
+        .incarnation = incarnation,
+        .boot_counter = node->boot_counter,
+        .actor = node->actor,
+        .epoch = node->epoch,
+        .flags = (uint16_t)(flags | (node_full_is(node) ? SELF_FULL : 0)),
+        .protocol_min = 1,
+        .protocol_max = 1,
+        .address_count = node->config.address_count,
+        .http_port = node->config.http_port,
+        .name = node->config.name,
+        .host = node->config.host,
+        .zone = node->config.zone,
+        .tags = node->config.tags,
+        .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG | FEATURE_MESH |
+                    FEATURE_CHANNELS | FEATURE_NOTIFY | FEATURE_TXN_REPLICAS};
     record->features |= FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK | node->config.features;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));

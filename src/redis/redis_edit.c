@@ -64,15 +64,22 @@ static void edit_set(struct edit_work *work, const struct edit_step *step)
     (void)edit_is_string(work);
     redis_drop(&work->call);
     redis_put(&work->call, REDIS_STRING, step->text);
-    if (step->flags & EDIT_TTL)
+    redis_event_add(&work->call, KEY_EVENT_SET);
+    if (step->flags & EDIT_TTL) {
         redis_until(&work->call, redis_end(&work->call, step->number));
+        redis_event_add(&work->call, KEY_EVENT_EXPIRE);
+    }
     work->answer = (struct edit_answer){.kind = ANSWER_NUMBER, .number = 1};
 }
 
 static void edit_delete(struct edit_work *work, const struct edit_step *step)
 {
-    if (step->flags & EDIT_TTL)
+    if (step->flags & EDIT_TTL) {
         work->held_until = redis_end(&work->call, step->number);
+        work->value.event_count = 0; /* WATCH has set the key only to leave this tombstone */
+    } else if (work->value.type != REDIS_NONE) {
+        redis_event_add(&work->call, KEY_EVENT_DEL);
+    }
     work->answer =
         (struct edit_answer){.kind = ANSWER_NUMBER, .number = work->value.type != REDIS_NONE};
     redis_drop(&work->call);
@@ -98,11 +105,17 @@ static void edit_if_revision(struct edit_work *work, const struct edit_step *ste
 
 static void edit_call(struct edit_work *work, const struct edit_step *step)
 {
-    if (step->number != 0)
+    enum key_event event =
+        (uint64_t)step->number < KEY_EVENT_COUNT ? (enum key_event)step->number : KEY_EVENT_LOST;
+
+    if (step->flags & EDIT_EVENT)
+        work->call.reported = &event;
+    else if (step->number != 0)
         work->edit.seed = (uint64_t)step->number;
     work->call.is_resp3 = (step->flags & EDIT_RESP3) != 0;
     redis_call_read(&work->call, step->text);
     redis_call_make(&work->call);
+    work->call.reported = NULL;
     work->answer = (struct edit_answer){.kind = ANSWER_TEXT,
                                         .text = slice_of(work->reply.data, work->reply.size)};
 }
@@ -265,5 +278,7 @@ enum status redis_edit(struct crdt_object *object, const struct dot *dot,
     if (work.status != STATUS_OK)
         return work.status;
     redis_shut(&work.call);
+    if (edit->events)
+        edit->events->count = work.value.event_count;
     return work.value.is_changed ? edit_write(object, dot, &work) : STATUS_NOT_MODIFIED;
 }

@@ -24,9 +24,11 @@ struct redis_call {
     uint32_t count;
     bool is_resp3;
     struct buffer *reply;
-    bool is_too_long; /* the reply, by now */
-    uint64_t changes; /* commands that write, in these steps: each draws other lots */
-    uint64_t samples; /* SRANDMEMBER and the like so far: each draws other numbers */
+    bool is_too_long;               /* the reply, by now */
+    uint64_t changes;               /* commands that write, in these steps: each draws other lots */
+    const enum key_event *reported; /* in place of the command's own event; NULL: none */
+    enum key_event side_event;      /* that the command has caused beside its own */
+    uint64_t samples;               /* SRANDMEMBER and the like so far: each draws other numbers */
 };
 
 /* --- redis_table.c: a command packed as n x (size u32 | argument) */
@@ -41,6 +43,13 @@ uint64_t redis_call_measure(struct redis_call *call);
 /* redis_script runs a script about this key: args are its text, the key, and its arguments. False:
  * it asks for something else, and has changed nothing. */
 bool redis_script(struct redis_call *call);
+
+/* --- redis_event.c */
+/* redis_event_add records a keyspace event of the value, if the caller of the edit wants them. */
+void redis_event_add(struct redis_call *call, enum key_event event);
+/* redis_event_run runs the handler of the write command `name`, and records its events. */
+void redis_event_run(struct redis_call *call, const char *name,
+                     void (*handler)(struct redis_call *call));
 
 /* Declares the handler of every command. */
 #define HANDLER(name, arity, scope, form, handler) void handler(struct redis_call *call);
@@ -147,7 +156,8 @@ struct redis_value {
     uint64_t expires;         /* wall ms, 0: never */
     uint64_t revision;
     bool is_changed;
-    uint64_t visits; /* entries that were read: the work of a script's command */
+    uint32_t event_count; /* of edit->events: a rollback of the value also discards its events */
+    uint64_t visits;      /* entries that were read: the work of a script's command */
 };
 /* redis_is_sound tells whether bytes from outside are a value of a type. */
 bool redis_is_sound(const struct redis_call *call, enum redis_type type, struct slice body);

@@ -241,6 +241,7 @@ uint32_t stream_meet(struct stream *stream, const struct stream_group *group, st
 
     if (!stream_consumer(stream, group, name, &consumer)) {
         consumer.number = ++stream->numbers;
+        stream->call->side_event = KEY_EVENT_XGROUP_CREATECONSUMER;
         stream_put(seq, stream_record(stream, 'n', consumer.number, SLICE_NONE), name);
     }
     write_u32(&out, consumer.number);

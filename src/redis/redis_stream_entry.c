@@ -204,7 +204,8 @@ void redis_cmd_xadd(struct redis_call *call)
     if (!add_choose(&stream, &add))
         return;
     stream_add(&stream, add.id, stream_pack(call, add.fields));
-    (void)trim_make(&stream, &add.trim);
+    if (trim_make(&stream, &add.trim) > 0)
+        call->side_event = KEY_EVENT_XTRIM;
     stream_close(&stream);
     stream_say_id(call, add.id);
 }

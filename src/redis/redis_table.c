@@ -128,6 +128,8 @@ void redis_call_make(struct redis_call *call)
              (command->arity > 0 ? call->count != (uint32_t)command->arity
                                  : call->count < (uint32_t)-command->arity))
         reply_error(call, "ERR wrong number of arguments");
+    else if (command->writes && call->edit->events)
+        redis_event_run(call, command->name, command->run);
     else
         command->run(call);
 }

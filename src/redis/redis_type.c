@@ -10,6 +10,7 @@ static struct redis_edit type_edit(const struct value_call *call)
                                .clock = call->clock,
                                .default_expiry = call->default_expiry,
                                .seed = call->seed,
+                               .events = call->events,
                                .alloc = call->alloc,
                                .context = call->context};
 }

@@ -1,6 +1,5 @@
 /* resp_pubsub_test.c: Redis clients at three real peers that talk to each other through channels,
  * and hear of changes of keys. */
-#include <poll.h>
 #include <time.h>
 
 #include "redis.h"
@@ -84,16 +83,6 @@ TEST(test_a_batch_arrives_in_order)
 /* A listener, and another client. */
 static int pair[2];
 
-/* Until its peer hears of all changes the listener may miss some. */
-static bool is_told(void *context)
-{
-    struct pollfd listener = {.fd = pair[0], .events = POLLIN};
-
-    (void)context;
-    assert_string_equal(redis_ask(pair[1], "SET probe 1"), "+OK\r\n");
-    return poll(&listener, 1, 100) == 1;
-}
-
 TEST(test_changes_of_keys_are_told)
 {
     pair[0] = redis_connect(ports[2]);
@@ -101,10 +90,9 @@ TEST(test_changes_of_keys_are_told)
     assert_string_equal(redis_ask(pair[0], "CONFIG SET notify-keyspace-events KEA"), "+OK\r\n");
     listen_to(pair[0], "PSUBSCRIBE __keyevent@0__:*",
               "*3\r\n$10\r\npsubscribe\r\n$16\r\n__keyevent@0__:*\r\n:1\r\n");
-    cluster_await(is_told, NULL, 20, "the listener is told of changes");
     assert_string_equal(redis_ask(pair[1], "SET cart 1"), "+OK\r\n");
-    (void)redis_read(pair[0], "*4\r\n$8\r\npmessage\r\n$16\r\n__keyevent@0__:*\r\n"
-                              "$18\r\n__keyevent@0__:set\r\n$4\r\ncart\r\n");
+    hears(pair[0], "*4\r\n$8\r\npmessage\r\n$16\r\n__keyevent@0__:*\r\n"
+                   "$18\r\n__keyevent@0__:set\r\n$4\r\ncart\r\n");
     assert_string_equal(redis_ask(pair[1], "DEL cart"), ":1\r\n");
     hears(pair[0], "*4\r\n$8\r\npmessage\r\n$16\r\n__keyevent@0__:*\r\n"
                    "$18\r\n__keyevent@0__:del\r\n$4\r\ncart\r\n");

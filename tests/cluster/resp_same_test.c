@@ -317,4 +317,47 @@ TEST(test_what_is_gone_is_not_counted_again)
     }
 }
 
+/* The key keeps its root row, so only its elements show that it is gone. */
+TEST(test_an_emptied_set_is_not_listed_and_types_are_checked)
+{
+    static const char *const steps[][2] = {{"SADD e:set a b c d", ":4\r\n"},
+                                           {"SREM e:set a b c", ":3\r\n"},
+                                           {"KEYS e:*", "*1\r\n$5\r\ne:set\r\n"},
+                                           {"HGET e:set f", "-WRONGTYPE"},
+                                           {"SREM e:set d", ":1\r\n"},
+                                           {"KEYS e:*", "*0\r\n"},
+                                           {"SCAN 0 MATCH e:*", "*2\r\n$1\r\n0\r\n*0\r\n"},
+                                           {"HMGET e:set f", "*1\r\n$-1\r\n"},
+                                           {"PFADD e:hll a", ":1\r\n"},
+                                           {"PFADD e:hll a", ":0\r\n"},
+                                           {"SISMEMBER e:hll a", "-WRONGTYPE"},
+                                           {"HEXISTS e:hll a", "-WRONGTYPE"}};
+    int fd = redis_connect(ports[0]);
+
+    for (unsigned i = 0; i < sizeof steps / sizeof steps[0]; i++)
+        assert_memory_equal(redis_ask(fd, steps[i][0]), steps[i][1], strlen(steps[i][1]));
+    close(fd);
+}
+
+TEST(test_one_of_concurrent_conditional_writes_wins)
+{
+    int fds[PEERS];
+    char words[64], text[128];
+
+    for (unsigned i = 0; i < PEERS; i++)
+        fds[i] = redis_connect(ports[i]);
+    for (unsigned key = 0; key < 10; key++) {
+        unsigned winners = 0;
+
+        snprintf(words, sizeof words, key % 2 ? "SETNX race%u 1" : "HSETNX race%u f 1", key);
+        for (unsigned i = 0; i < PEERS; i++)
+            redis_send(fds[i], text, redis_spell(text, sizeof text, words));
+        for (unsigned i = 0; i < PEERS; i++)
+            winners += strcmp(redis_read(fds[i], "\r\n"), ":1") == 0;
+        assert_int_equal(winners, 1);
+    }
+    for (unsigned i = 0; i < PEERS; i++)
+        close(fds[i]);
+}
+
 TEST_FILE(setup, cluster_down);

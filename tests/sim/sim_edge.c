@@ -1,7 +1,7 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
  * three workloads, so that each has enough clients to race with each other. Every eighth
  * seed adds large deletions, and the next one long pipelines. Every sixteenth runs only commands on
- * whole databases.
+ * whole databases, and every 32nd only keyspace notifications.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -153,6 +153,10 @@ static void front_start(struct sim *sim)
         kinds = 0; /* FLUSHALL would delete the keys of other workloads */
         front_add_clients(front, &FRONT_KEYS, 5);
         front_add_clients(front, &FRONT_FLUSH, 5);
+    }
+    if (sim->seed % 32 == 19) {
+        kinds = 0;
+        front_add_clients(front, &FRONT_NOTIFY, 8);
     }
     for (uint32_t i = 0; i < kinds; i++) {
         uint32_t count = (uint32_t)prng_between(rng, 3, kinds == 1 ? 8 : 7 - kinds);

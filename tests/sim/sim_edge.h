@@ -8,7 +8,8 @@
  *   sim_edge_codec    requests and replies in RESP and HTTP
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
- *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole   the workloads */
+ *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole, _notify
+ *                     the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
 
@@ -80,13 +81,14 @@ struct front_client {
     uint32_t peer, session;  /* of the connection; sessions are numbered from 1 */
     struct front_request pending[FRONT_PENDING_MAX];
     uint32_t head, tail;
-    struct buffer input; /* received and not yet parsed */
-    uint32_t step;       /* within an exchange of several round trips; 0 after a disconnect */
-    uint64_t habit;      /* see front_pick */
-    instant rest_until;  /* it sends nothing before */
-    instant sent_at;     /* of the last pipeline */
-    bool must_close;     /* the state of the connection is in doubt */
-    uint32_t successes;  /* counted by the workload, for the progress check */
+    struct buffer input;    /* received and not yet parsed */
+    uint32_t step;          /* within an exchange of several round trips; 0 after a disconnect */
+    uint64_t habit;         /* see front_pick */
+    instant rest_until;     /* it sends nothing before */
+    instant sent_at;        /* of the last pipeline */
+    front_handler *on_push; /* of a subscriber: receives what arrives without a request */
+    bool must_close;        /* the state of the connection is in doubt */
+    uint32_t successes;     /* counted by the workload, for the progress check */
 };
 
 struct front {
@@ -111,7 +113,7 @@ struct front {
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
-    FRONT_FLUSH, FRONT_PIPELINE;
+    FRONT_FLUSH, FRONT_PIPELINE, FRONT_NOTIFY;
 
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */

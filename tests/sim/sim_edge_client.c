@@ -128,6 +128,7 @@ void front_client_disconnect(struct front_client *client)
         client_complete(client, &none);
     client->input.size = 0;
     client->step = 0;
+    client->on_push = NULL;
     client->must_close = false;
     client_rest(client);
 }
@@ -154,7 +155,14 @@ void front_client_receive(struct front_client *client, struct slice bytes)
         front_reply_release(&reply);
         buffer_consume(&client->input, size);
     }
-    if (client->head != client->tail)
+    while (client->on_push &&
+           (size = front_parse(client, slice_of(client->input.data, client->input.size), &reply))) {
+        client_log(client, "<-", slice_of(client->input.data, size));
+        client->on_push(client, 0, &reply);
+        front_reply_release(&reply);
+        buffer_consume(&client->input, size);
+    }
+    if (client->head != client->tail || client->on_push)
         return;
     if (client->input.size > 0)
         sim_fail(sim, "F8: client-%u received more replies than it sent requests", client->index);

@@ -335,7 +335,8 @@ bool front_net_is_idle(const struct front *front)
     for (uint32_t i = 0; i < FRONT_CONNS_MAX; i++) {
         const struct front_conn *conn = &front->net->conns[i];
 
-        if (conn->edge && (!conn->client || conn->request_count > 0 || conn->up.bytes.size > 0))
+        if (conn->edge && (!conn->client || conn->up.bytes.size > 0 ||
+                           conn->request_count > (conn->client->on_push ? 1u : 0u)))
             return false;
     }
     return true;

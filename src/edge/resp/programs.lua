@@ -55,6 +55,11 @@ local out, into = 'RIGHT', 'LEFT'
 if KEYS[1]:find('lmove') then out, into = ARGV[3]:upper(), ARGV[4]:upper() end
 local side = {LEFT = 'L', RIGHT = 'R'}
 if not side[out] or not side[into] then return redis.error_reply('ERR syntax error') end
+if from == to then -- pushes first, so that a list of one element keeps its TTL
+  local value = redis.call('LINDEX', from, out == 'LEFT' and 0 or -1)
+  if value then redis.call(side[into] .. 'PUSH', to, value) end
+  return value and redis.call(side[out] .. 'POP', from)
+end
 local value = redis.call(side[out] .. 'POP', from)
 if value then redis.call(side[into] .. 'PUSH', to, value) end
 return value
@@ -261,9 +266,10 @@ for _, element in ipairs(redis.call('SORTED', ARGV[1], letters, offset, count, u
   end
 end
 if not to then return values end
-redis.call('DEL', to)
+-- UNLINK and RPUSHX cause no keyspace event here (redis_step_within).
+redis.call(values[1] and 'UNLINK' or 'DEL', to)
 for k = 1, #values, 1000 do
-  redis.call('RPUSH', to, unpack(values, k, math.min(k + 999, #values)))
+  redis.call(k == 1 and 'RPUSH' or 'RPUSHX', to, unpack(values, k, math.min(k + 999, #values)))
 end
 return #values
 

@@ -470,6 +470,8 @@ void resp_track_close(struct resp *resp);
 size_t resp_track_held(const struct resp *resp);
 
 /* --- resp_pubsub.c */
+/* resp_exclusive returns the bit that makes the condition of call->op atomic, if it needs one. */
+uint8_t resp_exclusive(const struct resp_call *call);
 /* resp_notify_text spells what resp_notify_read reads. */
 #define NOTIFY_TEXT 16u
 const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT]);

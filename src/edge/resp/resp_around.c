@@ -10,7 +10,8 @@
 
 #define ANY_WINDOW 1000u
 
-enum any_phase { ANY_AFTER, ANY_FROM_START, ANY_SNAPSHOT }; /* in resp.last */
+/* In resp.last. ANY_ONWARD follows ANY_FROM_START as long as pages have only empty sets. */
+enum any_phase { ANY_AFTER, ANY_FROM_START, ANY_SNAPSHOT, ANY_ONWARD };
 
 static struct buffer *any_position(const struct resp_call *call)
 {
@@ -29,7 +30,8 @@ RESP_BUILD(resp_any_build)
     call->op->kind = OP_LIST;
     call->op->list.limit = ANY_WINDOW - (uint32_t)work->number;
     call->op->list.is_snapshot = work->last == ANY_SNAPSHOT;
-    if (work->last == ANY_AFTER)
+    call->op->list.marks_empty = !resp_is_ordered(call);
+    if (work->last == ANY_AFTER || work->last == ANY_ONWARD)
         call->op->list.after = slice_of(position->data, position->size);
     return RESP_OP;
 }
@@ -40,18 +42,19 @@ static bool any_keep(struct resp_call *call, const struct result_list *list)
     struct edge_resp_work *work = &call->slot->resp;
     struct buffer *text = &call->slot->base.text, *position = any_position(call);
     struct slice last;
-    uint64_t at;
 
     position->size = 0;
     if (list->item_count == 0)
         return true;
     last = list->items[list->item_count - 1].key;
     position->max = text->max = VALUE_SIZE_MAX;
-    work->number += list->item_count;
-    at = prng_below(&call->conn->edge->prng, (uint64_t)work->number);
-    if (at < list->item_count) {
+    for (const struct result_item *item = list->items; item < list->items + list->item_count;
+         item++) {
+        if (item->value.is_tombstone ||
+            prng_below(&call->conn->edge->prng, (uint64_t)++work->number) > 0)
+            continue;
         text->size = 0;
-        if (!buffer_append(text, list->items[at].key.data, list->items[at].key.size))
+        if (!buffer_append(text, item->key.data, item->key.size))
             return false;
         work->size = text->size;
     }
@@ -67,6 +70,10 @@ RESP_RENDER(resp_any)
         return resp_refused(call, result);
     if (!any_keep(call, &result->list))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    if (work->number == 0 && result->list.is_truncated && result->list.item_count > 0) {
+        work->last = work->last == ANY_AFTER ? ANY_AFTER : ANY_ONWARD;
+        return RESP_OP;
+    }
     if ((work->last == ANY_AFTER && !result->list.is_truncated && work->number < ANY_WINDOW) ||
         (work->last == ANY_FROM_START && work->number == 0 && resp_is_ordered(call))) {
         work->last++;

@@ -21,7 +21,7 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     bool is_good;
 
     if (scope == SCOPE_WRITE) {
-        is_good = resp_notify_read(value, &wish->notify);
+        is_good = resp_notify_read(value, &wish->notify) && !(wish->notify & NOTIFY_UNSUPPORTED);
     } else if (resp_is_word(name, CONFIG_SLOWER)) {
         is_good = resp_integer(value, &wish->slow_us) && wish->slow_us >= -1;
     } else if (resp_is_word(name, CONFIG_LENGTH)) {
@@ -37,7 +37,7 @@ static bool config_take(struct resp_call *call, struct slice name, struct slice 
     if (!is_good)
         (void)resp_fault(call, PROBLEM_BAD_REQUEST,
                          scope == SCOPE_WRITE
-                             ? "the valid flags of " CONFIG_EVENTS " are KEg$lshzxetdmnA"
+                             ? "the supported flags of " CONFIG_EVENTS " are KEg$lshzxetdA"
                              : CONFIG_SLOWER " must be at least -1, and " CONFIG_LENGTH
                                              " must be between 0 and 128");
     return is_good && resp_may_also(call, scope);

@@ -184,6 +184,11 @@ RESP_RENDER(resp_ttl)
 
 /* --- writing */
 
+uint8_t resp_exclusive(const struct resp_call *call)
+{
+    return edge_is_strong(call->conn->edge, call->op->ns) ? 0 : CONDITION_EXCLUSIVE;
+}
+
 /* Which of them a command is: the fourth letter of its name. */
 enum { FORM_SET = 0, FORM_SETNX = 'n', FORM_SETEX = 'e', FORM_PSETEX = 't' };
 
@@ -212,7 +217,7 @@ RESP_BUILD(resp_set)
     if (options.has & OPTION_XX)
         call->op->condition = CONDITION_EXISTS;
     else if ((options.has & OPTION_NX) || form == FORM_SETNX)
-        call->op->condition = CONDITION_ABSENT;
+        call->op->condition = CONDITION_ABSENT | resp_exclusive(call);
     call->op->kind = OP_PUT;
     call->op->kv.body = call->args[is_setex ? 3 : 2];
     return RESP_OP;
@@ -382,6 +387,10 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
     op->kind = is_put ? OP_PUT : OP_DELETE;
     if (is_put && plan.at_ms)
         resp_end_put(call, plan.at_ms, plan.unit);
+    if (is_put && rule->kind != MODIFY_STORE)
+        op->kv.event = plan.at_ms ? KEY_EVENT_EXPIRE : KEY_EVENT_PERSIST;
+    else if (is_put && !plan.unit)
+        op->kv.event = KEY_EVENT_SET; /* a TTL that is kept causes no event */
     if (plan.is_typed && is_put) {
         op->kind = OP_UPDATE;
         op->kv.update = UPDATE_EXPIRY;
@@ -391,6 +400,8 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
         return;                 /* whatever was counted meanwhile: it is over */
     op->kv.has_siblings = true; /* what is written replaces all of them */
     op->condition = plan.is_there ? CONDITION_MATCH : CONDITION_ABSENT;
+    if (rule->kind == MODIFY_TAKE || rule->kind == MODIFY_STORE)
+        op->condition |= resp_exclusive(call);
     op->etags[0] = plan.etag;
     op->etag_count = plan.is_there;
     op->kv.context = plan.context;

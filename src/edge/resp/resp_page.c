@@ -185,9 +185,12 @@ bool resp_is_hollow(const struct result *page)
 /* Tells whether a result is about the head of a collection whose elements matter to the command. */
 static bool hollow_is_met(const struct resp_call *call, const struct result *result)
 {
-    if (!(result->types & RESP_COLLECTIONS) || result->element_count > 0 ||
-        call->command->width == 0 || call->command->build == resp_page ||
-        call->command->join == JOIN_LIST)
+    const struct resp_command *command = call->command;
+
+    if (!(result->types & RESP_COLLECTIONS) || result->element_count > 0 || command->width == 0 ||
+        command->build == resp_page || command->render == resp_value_or_null ||
+        (command->build == resp_member_get && result->types == 1u << TYPE_SET) ||
+        (command->build == resp_field_get && result->types == 1u << TYPE_MAP))
         return false;
     return result->status == STATUS_TYPE || result->status == STATUS_PRECONDITION ||
            (result->status == STATUS_OK && result->kind == OP_GET);

@@ -9,6 +9,7 @@
 #include "resp.h"
 #include <stdlib.h>
 
+#include "glob.h"
 #include "resp_track.h"
 
 bool resp_hears(struct resp_call *call)
@@ -305,29 +306,19 @@ RESP_RENDER(resp_reset)
  *   __keyevent@3__:expired    database 3, which is the namespace db3
  *   __key*__:*                no database is named: all from 0 to 15 */
 
-/* Letters of notify-keyspace-events. Those of events that are not told here are read, and mean
- * nothing. */
+/* The letters of notify-keyspace-events. */
 static const struct notify_letter {
     char letter;
     unsigned bits;
-} notify_letters[] = {{'K', NOTIFY_KEYSPACE},
-                      {'E', NOTIFY_KEYEVENT},
-                      {'g', NOTIFY_GENERIC},
-                      {'$', NOTIFY_STRING},
-                      {'l', NOTIFY_LIST},
-                      {'s', NOTIFY_SET},
-                      {'h', NOTIFY_HASH},
-                      {'z', NOTIFY_ZSET},
-                      {'x', NOTIFY_EXPIRED},
-                      {'t', NOTIFY_STREAM},
-                      {'d', NOTIFY_OTHER},
-                      {'e', 0},
-                      {'m', 0},
-                      {'n', 0}};
+} notify_letters[] = {{'K', NOTIFY_KEYSPACE},    {'E', NOTIFY_KEYEVENT},   {'g', NOTIFY_GENERIC},
+                      {'$', NOTIFY_STRING},      {'l', NOTIFY_LIST},       {'s', NOTIFY_SET},
+                      {'h', NOTIFY_HASH},        {'z', NOTIFY_ZSET},       {'x', NOTIFY_EXPIRED},
+                      {'t', NOTIFY_STREAM},      {'d', NOTIFY_OTHER},      {'e', NOTIFY_EVICTED},
+                      {'m', NOTIFY_UNSUPPORTED}, {'n', NOTIFY_UNSUPPORTED}};
 #define LETTERS (sizeof notify_letters / sizeof notify_letters[0])
 #define NOTIFY_ALL                                                                                 \
     (NOTIFY_GENERIC | NOTIFY_STRING | NOTIFY_SET | NOTIFY_HASH | NOTIFY_EXPIRED | NOTIFY_OTHER |   \
-     NOTIFY_LIST | NOTIFY_ZSET | NOTIFY_STREAM)
+     NOTIFY_LIST | NOTIFY_ZSET | NOTIFY_STREAM | NOTIFY_EVICTED)
 
 bool resp_notify_read(struct slice text, unsigned *notify)
 {
@@ -341,8 +332,6 @@ bool resp_notify_read(struct slice text, unsigned *notify)
             return false;
         *notify |= at == LETTERS ? NOTIFY_ALL : notify_letters[at].bits;
     }
-    if ((*notify & (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)) == 0 || (*notify & NOTIFY_ALL) == 0)
-        *notify = 0; /* nothing would be told */
     return true;
 }
 
@@ -353,7 +342,7 @@ const char *resp_notify_text(unsigned notify, char into[NOTIFY_TEXT])
     if ((notify & NOTIFY_ALL) == NOTIFY_ALL)
         into[size++] = 'A';
     for (size_t i = 0; i < LETTERS; i++)
-        if ((notify & notify_letters[i].bits) &&
+        if ((notify & notify_letters[i].bits & ~NOTIFY_UNSUPPORTED) &&
             !(into[0] == 'A' && size > 0 && (notify_letters[i].bits & NOTIFY_ALL)))
             into[size++] = notify_letters[i].letter;
     into[size] = 0;
@@ -391,6 +380,12 @@ bool resp_notify_ask(struct resp_call *call, struct slice name, bool is_pattern)
     if (!notify_begins(name, is_pattern, "__keyspace@") &&
         !notify_begins(name, is_pattern, "__keyevent@"))
         return true;
+    if (resp_peer(call->conn->edge)->notify & NOTIFY_UNSUPPORTED && /* from resp.notify */
+        (glob_matches(slice_text("__keyevent@*__:new"), name) ||
+         glob_matches(slice_text("__keyevent@*__:keymiss"), name))) {
+        (void)resp_fault(call, PROBLEM_BAD_REQUEST, "the events new and keymiss are not supported");
+        return false;
+    }
     databases = notify_database(name);
     if (databases.size == 0 && !is_pattern)
         return true;

@@ -53,6 +53,8 @@ bool resp_random_fix(struct buffer *step, struct slice reply)
     }
     buffer_init(&fixed, VALUE_SIZE_MAX);
     is_good = redis_step_put(&fixed, EDIT_CALL, false, args, (uint32_t)count + 2);
+    if (is_good)
+        redis_step_report(fixed.data, KEY_EVENT_SPOP);
     free(args);
     buffer_close(step);
     *step = fixed;

@@ -137,6 +137,19 @@ static bool run_here(struct resp_call *here, struct resp_run *run)
     return command->render(here, NULL) == RESP_DONE && edge_out_end(&out, 0);
 }
 
+/* Gives the step of `command` its random seed, or the keyspace event of the built-in program that
+ * has called it. */
+static void run_mark_step(const struct resp_call *call, struct resp_run *run, struct slice command)
+{
+    uint32_t count;
+
+    resp_random_seed(call->conn->edge, &run->step, command);
+    if (run->is_writing && run->are_ours[run->depth - 1])
+        redis_step_within(run->step.data, command,
+                          run->depth > 1 ? script_call(run->stack[run->depth - 2], &count)[0]
+                                         : slice_text(call->command->name));
+}
+
 /* A command of a script. DONE: `reply` answers it; OP: its owner does. */
 static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, struct slice *reply)
 {
@@ -202,7 +215,7 @@ static enum resp_verdict run_want(struct resp_call *call, struct resp_run *run, 
         return RESP_DONE;
     }
     run->is_writing = redis_writes(args[0]);
-    resp_random_seed(call->conn->edge, &run->step, args[0]);
+    run_mark_step(call, run, args[0]);
     return resp_run_on_copy(run, reply);
 }
 

@@ -51,6 +51,7 @@ static bool copy_compact(struct run_key *key, size_t max)
         return false;
     }
     copy_make_quiet(&steps, 0);
+    redis_step_report(steps.data, KEY_EVENT_LOST);
     buffer_close(&key->steps);
     key->steps = steps;
     if (key->copied_size > steps.size) /* the earlier writes are gone, and never needed again */

@@ -128,7 +128,8 @@ static bool scan_fits(const struct glob *pattern, struct slice name)
 static bool scan_wants(const struct scan_wish *wish, const struct glob *pattern,
                        const struct result_item *item)
 {
-    return (!wish->type.size || resp_is_word(wish->type, resp_type_text(item->value.type))) &&
+    return !item->value.is_tombstone &&
+           (!wish->type.size || resp_is_word(wish->type, resp_type_text(item->value.type))) &&
            scan_fits(pattern, item->key);
 }
 
@@ -149,6 +150,7 @@ static enum resp_verdict scan_build(struct resp_call *call, const struct scan_wi
         return RESP_FAULT;
     call->op->kind = OP_LIST;
     call->op->list.limit = limit;
+    call->op->list.marks_empty = !resp_is_ordered(call);
     return RESP_OP;
 }
 
@@ -323,6 +325,7 @@ RESP_BUILD(resp_size_build)
 {
     call->op->kind = OP_LIST;
     call->op->list.limit = LIST_LIMIT_MAX;
+    call->op->list.marks_empty = !resp_is_ordered(call);
     call->op->list.after = scan_after(call);
     call->op->list.is_snapshot = call->op->list.is_count = call->slot->resp.step == 0;
     return RESP_OP;
@@ -332,7 +335,9 @@ RESP_RENDER(resp_size)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    call->slot->resp.number += result->list.item_count + result->list.counted;
+    call->slot->resp.number += result->list.counted;
+    for (uint32_t i = 0; i < result->list.item_count; i++)
+        call->slot->resp.number += !result->list.items[i].value.is_tombstone;
     call->slot->base.text.size = 0;
     if (result->list.is_truncated && result->list.item_count > 0)
         return scan_onward(call, result);

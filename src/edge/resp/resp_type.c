@@ -77,7 +77,7 @@ RESP_RENDER(resp_hll_added)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    resp_put_number(call->out, 1);
+    resp_put_number(call->out, !result->is_unchanged);
     return RESP_DONE;
 }
 
@@ -163,16 +163,25 @@ RESP_RENDER(resp_new_one)
     return RESP_DONE;
 }
 
+/* A reader that finds no element reads the key itself, which may have another type. */
 RESP_BUILD(resp_member_get)
 {
+    if (call->slot->resp.step > 0)
+        return resp_key(call, call->args[1]) ? RESP_OP : RESP_FAULT;
     return resp_element(call, TYPE_SET, call->args[2], 0) ? RESP_OP : RESP_FAULT;
 }
 
 RESP_RENDER(resp_member)
 {
+    bool is_member = call->slot->resp.step == 0;
+
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    resp_put_number(call->out, result->status == STATUS_OK);
+    if (is_member && result->status == STATUS_MISSING)
+        return RESP_OP;
+    if (!is_member && result->status == STATUS_OK && result->types != 1u << TYPE_SET)
+        return resp_other_type(call, result);
+    resp_put_number(call->out, is_member);
     return RESP_DONE;
 }
 
@@ -215,21 +224,39 @@ RESP_RENDER(resp_field_new)
     return RESP_DONE;
 }
 
+#define FIELD_STEP_KEY 2 /* the step that reads the type of the key, if the field is missing */
+
 RESP_BUILD(resp_field_get)
 {
+    if (call->slot->resp.step == FIELD_STEP_KEY)
+        return resp_key(call, call->args[1]) ? RESP_OP : RESP_FAULT;
     return hash_row(call, call->part[0]);
+}
+
+/* Handles a result of resp_field_get. DONE: `is_found` is set. */
+static enum resp_verdict hash_find(struct resp_call *call, const struct result *result,
+                                   bool *is_found)
+{
+    *is_found = call->slot->resp.step < FIELD_STEP_KEY;
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return resp_refused(call, result);
+    if (*is_found && result->status == STATUS_MISSING)
+        return RESP_OP;
+    if (!*is_found && result->status == STATUS_OK && result->types != 1u << TYPE_MAP)
+        return resp_other_type(call, result);
+    return RESP_DONE;
 }
 
 RESP_RENDER(resp_field)
 {
     char number[EDGE_NUMBER_TEXT];
+    bool is_found;
+    enum resp_verdict verdict = hash_find(call, result, &is_found);
 
-    if (result->status == STATUS_MISSING && call->slot->resp.step == 0)
-        return RESP_OP;
-    if (result->status == STATUS_MISSING)
+    if (verdict != RESP_DONE)
+        return verdict;
+    if (!is_found)
         resp_put_null(call->out, call->resp);
-    else if (result->status != STATUS_OK)
-        return resp_refused(call, result);
     else if (result->types & 1u << FIELD_NUMBER)
         resp_put_text(call->out, resp_number_text(number, result->number));
     else
@@ -239,12 +266,12 @@ RESP_RENDER(resp_field)
 
 RESP_RENDER(resp_field_is)
 {
-    if (result->status == STATUS_MISSING && call->slot->resp.step == 0)
-        return RESP_OP;
-    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return resp_refused(call, result);
-    resp_put_number(call->out, result->status == STATUS_OK);
-    return RESP_DONE;
+    bool is_found;
+    enum resp_verdict verdict = hash_find(call, result, &is_found);
+
+    if (verdict == RESP_DONE)
+        resp_put_number(call->out, is_found);
+    return verdict;
 }
 
 /* HSETNX: its number is looked for first, the text is written where none is. */
@@ -255,7 +282,7 @@ RESP_BUILD(resp_field_make)
     if (child == FIELD_TEXT) {
         call->op->kind = OP_UPDATE;
         call->op->kv.update = (enum update_kind)FIELD_TEXT;
-        call->op->condition = CONDITION_ABSENT;
+        call->op->condition = CONDITION_ABSENT | resp_exclusive(call);
         call->op->kv.body = call->args[3];
     }
     return resp_element(call, TYPE_MAP, call->args[2], child) ? RESP_OP : RESP_FAULT;

@@ -94,6 +94,8 @@ bool node_sweep_list(struct node *node, struct node_group *group);
 void node_values_listed(struct node_group *group, const struct quorum_output *done);
 void node_values_read(struct node *node, struct node_group *group, const struct op *read,
                       const struct node_outcome *outcome);
+void node_values_scanned(struct node *node, struct node_group *group, uint32_t place,
+                         const struct result *page);
 bool node_values_step(struct node *node, struct node_group *group);
 bool node_values_show(struct node *node, struct node_group *group);
 

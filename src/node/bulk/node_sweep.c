@@ -85,7 +85,9 @@ void node_group_scanned(struct node *node, const struct node_task *child, const 
 {
     struct node_group *group = node_group_of(node, child);
 
-    if (!group)
+    if (group && group->stage == GROUP_VALUES)
+        node_values_scanned(node, group, child->op.scan.item_index, page);
+    if (!group || group->stage == GROUP_VALUES)
         return;
     group->is_last = !page->scan.is_truncated;
     group->seen += page->scan.item_count;

@@ -4,10 +4,13 @@
  *   LIST --> names     a  b  c  d ...           what the index says of each is the first row
  *   GET              --> b  a  d ...            what was read takes its place
  *
+ * With `marks_empty`, the rows of each set and map are read instead, until one of them is live.
+ *
  * The page ends early when it is large; whoever goes on behind it misses nothing. */
 #include "node_bulk_impl.h"
 
 #define VALUES_OPEN_MAX 32u         /* read at once: a share of the tasks */
+#define VALUES_ROWS_FIRST 2u        /* of a collection; usually the first one is live */
 #define VALUES_BYTES_MAX (4u << 20) /* then no further one is begun */
 
 /* What is known of a key; its meta and its body lie behind it. */
@@ -39,7 +42,9 @@ void node_values_listed(struct node_group *group, const struct quorum_output *do
         uint8_t head[3] = {0, (uint8_t)(key.size >> 8), (uint8_t)key.size};
 
         node_value_show(&done->items[i].winner, &row.value);
-        head[0] = row.value.type == TYPE_VALUE && row.value.size <= WATCH_VALUE_MAX;
+        head[0] = group->parent->op.list.marks_empty
+                      ? row.value.type == TYPE_SET || row.value.type == TYPE_MAP
+                      : row.value.type == TYPE_VALUE && row.value.size <= WATCH_VALUE_MAX;
         if (!buffer_append(&group->names, head, 3) ||
             !buffer_append(&group->names, key.data, key.size))
             group->sum.status = STATUS_MEMORY;
@@ -65,6 +70,57 @@ void node_values_read(struct node *node, struct node_group *group, const struct 
     values_keep(group, &row);
 }
 
+/* Takes a page of the rows of a collection. If it shows no element and more rows follow, the scan
+ * is pushed on the stack in `group->after`, as row name | its size u32 | place u32. */
+void node_values_scanned(struct node *node, struct node_group *group, uint32_t place,
+                         const struct result *page)
+{
+    struct slice ns, name;
+    uint64_t prefix;
+
+    for (uint32_t i = 0; i < page->scan.item_count; i++) {
+        size_t at = store_name_key(name = page->scan.items[i].key).size + 1;
+
+        if (at >= name.size || (name.data[at] != CRDT_SET && name.data[at] != CRDT_MAP))
+            continue;
+        if (crdt_object_decode(page->scan.items[i].object, &node->object_c) != STATUS_OK ||
+            !crdt_object_is_dead(&node->object_c, node_wall_ms(node)))
+            return;
+    }
+    group->after.max = VALUES_BYTES_MAX;
+    if (!page->scan.is_truncated)
+        values_keep(group, &(struct values_row){.place = place, .value.is_tombstone = true});
+    else if (store_key_split(page->scan.next, &prefix, &ns, &name) != STATUS_OK ||
+             !buffer_append(&group->after, name.data, name.size) ||
+             !buffer_append(&group->after, (uint32_t[]){(uint32_t)name.size, place}, 8))
+        group->sum.status = STATUS_MEMORY;
+}
+
+/* Continues the scan on top of that stack. */
+static bool values_scan_on(struct node *node, struct node_group *group)
+{
+    struct op op = node_group_op(group, OP_SCAN);
+    uint32_t entry[2];
+
+    memcpy(entry, group->after.data + group->after.size - sizeof(entry), sizeof(entry));
+    group->after.size -= sizeof(entry) + entry[0];
+    op.scan.after = slice_of(group->after.data + group->after.size, entry[0]);
+    op.scan.item_index = entry[1];
+    op.key = store_name_key(op.scan.after);
+    if (!node_group_child(node, group, &op))
+        group->sum.status = STATUS_OVERLOAD;
+    return true;
+}
+
+/* Returns whether a page of many collections should end, because half of its time is over. */
+static bool values_is_late(const struct node *node, const struct node_group *group)
+{
+    const struct node_task *parent = group->parent;
+
+    return parent->op.list.marks_empty && group->at > 0 &&
+           node->now > parent->started + (parent->deadline - parent->started) / 2;
+}
+
 bool node_values_step(struct node *node, struct node_group *group)
 {
     struct reader in = reader_over(slice_of(group->names.data, group->names.size));
@@ -76,19 +132,26 @@ bool node_values_step(struct node *node, struct node_group *group)
         op.list.after = group->parent->op.list.after;
         op.list.cursor = group->parent->op.list.cursor;
         op.list.limit = group->parent->op.list.limit;
-        if (op.list.limit > LIST_LIMIT_DEFAULT)
+        if (op.list.limit > LIST_LIMIT_DEFAULT && group->parent->op.list.with_values)
             op.list.limit = LIST_LIMIT_DEFAULT;
         group->is_asked = node_group_child(node, group, &op);
         return false;
     }
+    if (group->after.size > 0)
+        return values_scan_on(node, group);
     in.at = group->name_at;
     if (reader_left(&in) == 0 || group->open >= VALUES_OPEN_MAX ||
-        group->rows.size > VALUES_BYTES_MAX)
+        group->rows.size > VALUES_BYTES_MAX || values_is_late(node, group))
         return false;
     is_read = read_u8(&in) != 0;
     op.key = read_slice(&in, read_u16(&in));
-    op.kv.item_index = (uint32_t)group->at;
-    op.kv.has_siblings = true;
+    if (group->parent->op.list.marks_empty) {
+        op.kind = OP_SCAN;
+        op.scan = (struct op_scan){.limit = VALUES_ROWS_FIRST, .item_index = (uint32_t)group->at};
+    } else {
+        op.kv.item_index = (uint32_t)group->at;
+        op.kv.has_siblings = true;
+    }
     if (is_read && !node_group_child(node, group, &op))
         return false;
     group->name_at = in.at;

@@ -24,6 +24,17 @@ struct node_channels {
     unsigned notify;                 /* NOTIFY_* */
     struct node_note notes[NODE_NOTES_MAX];
     uint32_t note_count;
+    bool has_streams;       /* the peers send their events; otherwise watches are the only source */
+    bool is_live;           /* subscribers have been promised every event */
+    struct blob *wanted;    /* owned: the namespaces, as in NOTIFY_ASK; NULL: no streams run */
+    uint32_t classes;       /* that were requested with them */
+    uint32_t number;        /* of that request */
+    instant confirm_until;  /* when the wait for its confirmation ends; 0: there is no wait */
+    struct list delayed;    /* requests that wait for that confirmation */
+    uint32_t delayed_count; /* of them */
+    struct list receivers;  /* other peers that want this peer's events */
+    bool is_ticking;        /* keyspace events have subscribers, and the timer is set */
+    struct node_timer timer;
 };
 
 /* --- node_listen.c */
@@ -44,6 +55,24 @@ uint32_t node_listen_count(const struct node *node, enum listen_kind kind, struc
 void node_notes_set(struct node *node, const struct op *op, ticket asker);
 /* A key of a namespace changed that somebody listens to. */
 void node_notes_tell(struct node *node, uint64_t watch, const struct result *result);
+/* Renews the requests for events, and checks that all peers still answer. */
+void node_notes_tick(struct node *node);
+
+/* --- node_notify.c */
+
+/* Returns the classes of events (NOTIFY_*) that any peer wants for a namespace. */
+unsigned node_notify_classes(struct node *node, struct slice ns);
+/* Keeps the events of the steps that a task has just applied to a strong key. */
+void node_notify_keep(struct node *node, struct node_task *task, struct slice events);
+/* Completes the events of a task whose verdict a proposer has just computed. */
+void node_notify_applied(struct node *node, struct node_task *task, bool is_changed);
+/* Sends the events of a finished task, or reports that they are lost. */
+void node_notify_finished(struct node *node, struct node_task *task,
+                          const struct node_outcome *outcome);
+/* Sends EXPIRED or LOST if a round has proposed an expiry that it has not reported yet. */
+void node_notify_round(struct node *node, struct node_task *round, enum key_event event);
+/* Handles NOTIFY_ASK and NOTIFY. */
+void node_notify_message(struct node *node, uint64_t id8, const struct message *message);
 
 /* --- node_publish.c */
 

@@ -19,5 +19,27 @@ bool node_notes_want(struct node *node, struct slice first, struct slice databas
 bool node_notes_keys(struct node *node, struct slice ns);
 /* node_notes_rest ends what nobody listens to. */
 void node_notes_rest(struct node *node);
+/* node_notes_publish delivers the events of one change to the subscribers at this peer. */
+void node_notes_publish(struct node *node, struct slice ns, struct slice key, struct slice events);
+/* node_notes_lost disconnects all subscribers to keyspace events. */
+void node_notes_lost(struct node *node);
+/* node_notes_reply answers an OP_NOTIFY. */
+void node_notes_reply(struct node *node, const struct op *op, ticket asker);
+
+/* node_listen_delay keeps an OP_SUBSCRIBE or OP_NOTIFY until node_listen_resume. False: no memory
+ * or too many, and the caller answers it at once. */
+bool node_listen_delay(struct node *node, const struct op *op, ticket asker);
+void node_listen_resume(struct node *node);
+
+/* node_event_class returns the NOTIFY_* bit of an event, or 0 if the number is that of no event. */
+unsigned node_event_class(uint8_t event);
+/* node_notify_is_possible returns whether all peers can send their events to this one. */
+bool node_notify_is_possible(struct node *node);
+/* node_notify_request asks all peers for the events of `wanted`, which is as in NOTIFY_ASK. */
+void node_notify_request(struct node *node, struct slice wanted, unsigned classes);
+/* node_notify_renew repeats that request. It must be called every second. */
+void node_notify_renew(struct node *node);
+/* node_notify_close frees the requests of this peer and of the others. */
+void node_notify_close(struct node *node);
 
 #endif

@@ -34,6 +34,14 @@ struct node_tap {
     struct node_listener *listener;
 };
 
+/* A request that is answered when all peers have begun to send their keyspace events. */
+struct listen_delayed {
+    struct list in_delayed;
+    ticket ticket;
+    struct op op;
+    struct blob *memory;
+};
+
 void node_channels_open(struct node *node, const uint8_t seed[HASH_SEED_SIZE])
 {
     struct node_channels *channels = node->channels;
@@ -42,6 +50,9 @@ void node_channels_open(struct node *node, const uint8_t seed[HASH_SEED_SIZE])
         map_init(&channels->names[kind], LISTEN_BYTES_MAX / MAP_ENTRY, seed);
     map_init(&channels->by_client, LISTENERS_MAX, seed);
     map_init(&channels->by_ticket, LISTENERS_MAX, seed);
+    list_init(&channels->delayed);
+    list_init(&channels->receivers);
+    channels->timer.kind = TIMER_NOTIFY;
 }
 
 static struct slice listen_name(const struct node_channel *channel)
@@ -193,14 +204,26 @@ static struct node_listener *listener_new(struct node_channels *channels, uint64
     return NULL;
 }
 
+static void listen_delayed_free(struct node_channels *channels, struct listen_delayed *delayed)
+{
+    channels->delayed_count--;
+    list_remove(&delayed->in_delayed);
+    blob_drop(&delayed->memory);
+    free(delayed);
+}
+
 void node_listen_cancel(struct node *node, ticket asker)
 {
     struct node_listener *listener = map_get(&node->channels->by_ticket, listen_key(&asker));
+    uint32_t before = node->channels->delayed_count;
 
-    if (!listener)
-        return;
-    listener_free(node->channels, listener);
-    node_notes_rest(node);
+    list_for_each_safe (&node->channels->delayed, at)
+        if (list_entry(at, struct listen_delayed, in_delayed)->ticket == asker)
+            listen_delayed_free(node->channels, list_entry(at, struct listen_delayed, in_delayed));
+    if (listener)
+        listener_free(node->channels, listener);
+    if (listener || node->channels->delayed_count < before)
+        node_notes_rest(node);
 }
 
 void node_channels_close(struct node *node)
@@ -211,6 +234,10 @@ void node_channels_close(struct node *node)
 
     while ((entry = map_next(&channels->by_client, NULL, NULL, &listener)))
         listener_free(channels, listener);
+    while (channels->delayed_count > 0)
+        listen_delayed_free(channels,
+                            list_entry(channels->delayed.next, struct listen_delayed, in_delayed));
+    node_notify_close(node);
     for (unsigned kind = 0; kind < LISTEN_KINDS; kind++)
         map_close(&channels->names[kind]);
     map_close(&channels->by_client);
@@ -283,7 +310,7 @@ static bool listen_watch_keys(struct node *node, const struct op *op)
     return node_notes_want(node, op->ns, op->subscribe.databases);
 }
 
-void node_listen(struct node *node, const struct op *op, ticket asker)
+static void listen_serve(struct node *node, const struct op *op, ticket asker, bool is_watched)
 {
     static const struct node_outcome outcome = {.status = STATUS_OK};
     struct node_listener *listener =
@@ -296,7 +323,7 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
         listener = listener_new(node->channels, op->subscribe.subscriber, asker);
         result->is_more = listener != NULL;
     }
-    if (op->subscribe.is_subscribe && (!listener || !listen_watch_keys(node, op)))
+    if (op->subscribe.is_subscribe && (!listener || !is_watched))
         result->status = STATUS_OVERLOAD;
     else if (op->subscribe.names.size > 0)
         result->status = listen_each(node, listener, op, result);
@@ -306,6 +333,47 @@ void node_listen(struct node *node, const struct op *op, ticket asker)
         result->channels.subscriptions = listen_total(listener, op->subscribe.listen);
     if (!op->subscribe.is_subscribe)
         node_notes_rest(node);
+}
+
+bool node_listen_delay(struct node *node, const struct op *op, ticket asker)
+{
+    struct node_channels *channels = node->channels;
+    struct listen_delayed *delayed =
+        channels->delayed_count < LISTENERS_MAX ? calloc(1, sizeof(*delayed)) : NULL;
+
+    if (!delayed || !node_op_keep(&delayed->op, &delayed->memory, op)) {
+        free(delayed);
+        return false;
+    }
+    delayed->ticket = asker;
+    list_push_back(&channels->delayed, &delayed->in_delayed);
+    channels->delayed_count++;
+    return true;
+}
+
+void node_listen_resume(struct node *node)
+{
+    struct list *at;
+
+    while ((at = list_pop_front(&node->channels->delayed))) {
+        struct listen_delayed *delayed = list_entry(at, struct listen_delayed, in_delayed);
+
+        if (delayed->op.kind == OP_NOTIFY)
+            node_notes_reply(node, &delayed->op, delayed->ticket);
+        else
+            listen_serve(node, &delayed->op, delayed->ticket, true);
+        listen_delayed_free(node->channels, delayed);
+    }
+}
+
+void node_listen(struct node *node, const struct op *op, ticket asker)
+{
+    bool is_watched = !op->subscribe.is_subscribe || listen_watch_keys(node, op);
+
+    if (!is_watched || op->subscribe.databases.size == 0 || node->channels->confirm_until == 0)
+        listen_serve(node, op, asker, is_watched);
+    else if (!node_listen_delay(node, op, asker))
+        listen_serve(node, op, asker, false);
 }
 
 uint32_t node_listen_count(const struct node *node, enum listen_kind kind, struct slice name)

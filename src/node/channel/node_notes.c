@@ -1,11 +1,12 @@
-/* node_notes.c: changes of keys, for clients that listen to them as Redis tells them.
+/* node_notes.c: publishes changes of keys to the Redis clients of this peer, as keyspace
+ * notifications and for CLIENT TRACKING.
  *
- *   owners --- CHANGED ---> watch of a namespace (watch/node_watch.c) --- key_changed --->
- *        "__keyspace@0__:cart" says "set"       to the listeners of this peer: each peer
- *        "__keyevent@0__:set"  says "cart"      that has some watches for itself
+ *   "__keyspace@0__:cart" gets the message "set", and "__keyevent@0__:set" the message "cart".
  *
- * One watch serves all listeners of a peer, and there is none while nobody listens. When the watch
- * has missed changes, subscribers are disconnected: Redis has no other way to report a gap. */
+ * Keyspace events come from the peers that commit the changes (node_notify.c). A watch of the
+ * namespace (watch/node_watch.c) is the source of everything else: of tracking, of expiry in
+ * eventual namespaces, and of all events if some peers cannot send theirs. Nothing runs without a
+ * subscriber. After a gap, subscribers are disconnected: Redis has no other way to report one. */
 #include "keyname.h"
 #include "node_channel_impl.h"
 #include "redis.h"
@@ -13,15 +14,49 @@
 
 #define NOTES_KEYS_MAX (8u * WATCH_KEYS_MAX) /* changed keys that may wait for their events */
 
-/* Starts the watch of a namespace if it needs one. False: there is no free watch. */
+#define NOTES_TICK_US INSTANT_S(1)
+#define NOTES_CHANNELS (NOTIFY_KEYSPACE | NOTIFY_KEYEVENT)
+
+static const struct {
+    const char *name;
+    unsigned class;
+} NOTES_EVENTS[KEY_EVENT_COUNT] = {
+#define KEY_EVENT(id, name, class) [KEY_EVENT_##id] = {name, class},
+#include "key_events.def"
+};
+
+unsigned node_event_class(uint8_t event)
+{
+    return event < KEY_EVENT_COUNT ? NOTES_EVENTS[event].class : 0;
+}
+
+static struct slice notes_ns(const struct node_note *note)
+{
+    return slice_of(note->ns, note->ns_size);
+}
+
+/* Returns the classes of events that are published. */
+static unsigned notes_classes(const struct node_channels *channels)
+{
+    return channels->notify & NOTES_CHANNELS ? channels->notify & ~NOTES_CHANNELS : 0;
+}
+
+/* Starts or stops the watch of a namespace as needed. False: there is no free watch. */
 static bool notes_watch(struct node *node, struct node_note *note)
 {
-    struct op op = {.kind = OP_WATCH, .ns = slice_of(note->ns, note->ns_size)};
+    struct op op = {.kind = OP_WATCH, .ns = notes_ns(note)};
+    unsigned classes = notes_classes(node->channels);
 
-    if (note->watch != 0 || (node->channels->notify == 0 && !note->is_keys))
+    if (node->channels->has_streams)
+        classes &= node_space_is_strong(node, op.ns, SLICE_NONE) ? 0 : NOTIFY_EXPIRED;
+    if (classes == 0 && !note->is_keys) {
+        node_watch_stop(node, note->watch);
+        note->watch = 0;
         return true;
+    }
     /* Tracking can flush everything after an overflow, but keyspace events would be lost. */
-    note->watch = node_watch_start(node, &op, note->is_keys ? WATCH_KEYS_MAX : NOTES_KEYS_MAX);
+    if (note->watch == 0)
+        note->watch = node_watch_start(node, &op, note->is_keys ? WATCH_KEYS_MAX : NOTES_KEYS_MAX);
     return note->watch != 0;
 }
 
@@ -42,22 +77,56 @@ static void notes_fail(struct node *node, const struct node_note *note)
     }
 }
 
-/* Channels hear of nothing any more. */
-static void notes_stop(struct node *node)
+void node_notes_lost(struct node *node)
 {
-    struct node_channels *channels = node->channels;
-
-    for (uint32_t i = 0; i < channels->note_count; i++) {
-        if (channels->notes[i].is_keys)
-            continue;
-        node_watch_stop(node, channels->notes[i].watch);
-        channels->notes[i].watch = 0;
-    }
+    for (uint32_t i = 0; i < node->channels->note_count; i++)
+        if (!node->channels->notes[i].is_keys)
+            notes_fail(node, &node->channels->notes[i]);
 }
 
-static struct slice notes_ns(const struct node_note *note)
+/* Adapts the watches and the request for events to the subscriptions and to the cluster. */
+static void notes_update(struct node *node)
 {
-    return slice_of(note->ns, note->ns_size);
+    struct node_channels *channels = node->channels;
+    uint8_t buffer[NODE_NOTES_MAX * (1 + NS_SIZE_MAX)];
+    struct writer wanted = writer_over(buffer, sizeof(buffer));
+
+    for (uint32_t i = 0; i < channels->note_count; i++) {
+        struct node_note *note = &channels->notes[i];
+
+        if (note->is_keys)
+            continue;
+        if (!notes_watch(node, note))
+            notes_fail(node, note);
+        if (notes_classes(channels) == 0)
+            continue;
+        write_u8(&wanted, note->ns_size);
+        write_slice(&wanted, notes_ns(note));
+    }
+    if (wanted.size == 0 || !channels->is_ticking)
+        heap_set(&node->timers, &channels->timer.in_timers,
+                 wanted.size > 0 ? node->now + NOTES_TICK_US : INSTANT_NEVER);
+    channels->is_ticking = wanted.size > 0;
+    node_notify_request(node, channels->has_streams ? writer_done(&wanted) : SLICE_NONE,
+                        notes_classes(channels));
+}
+
+/* Chooses the source of the events. Some may be missed when it changes. */
+static void notes_choose(struct node *node)
+{
+    bool has_streams = node_notify_is_possible(node);
+
+    if (node->channels->is_ticking && node->channels->has_streams != has_streams)
+        node_notes_lost(node);
+    node->channels->has_streams = has_streams;
+}
+
+void node_notes_tick(struct node *node)
+{
+    notes_choose(node);
+    node->channels->is_ticking = false;
+    notes_update(node);
+    node_notify_renew(node);
 }
 
 /* The place of a note, which is begun if need be. False: there are too many. */
@@ -101,6 +170,7 @@ bool node_notes_want(struct node *node, struct slice first, struct slice databas
     uint32_t before = channels->note_count;
     bool is_good = true;
 
+    notes_choose(node);
     for (size_t from = 0, to = 0; from < databases.size && is_good; from = ++to) {
         while (to < databases.size && databases.data[to] != ' ')
             to++;
@@ -108,6 +178,7 @@ bool node_notes_want(struct node *node, struct slice first, struct slice databas
     }
     while (!is_good && channels->note_count > before)
         node_watch_stop(node, channels->notes[--channels->note_count].watch);
+    notes_update(node);
     return is_good;
 }
 
@@ -127,56 +198,57 @@ void node_notes_rest(struct node *node)
         struct node_note note = channels->notes[i];
 
         if (note.is_keys ? node_listen_count(node, LISTEN_KEYS, notes_ns(&note)) > 0
-                         : channels->by_client.count > 0)
+                         : channels->by_client.count + channels->delayed_count > 0)
             channels->notes[left++] = note;
         else
             node_watch_stop(node, note.watch);
     }
+    if (left == channels->note_count)
+        return;
     channels->note_count = left;
+    notes_update(node);
+}
+
+void node_notes_reply(struct node *node, const struct op *op, ticket asker)
+{
+    static const struct node_outcome outcome = {.status = STATUS_OK};
+
+    (void)node_reply_client(node, op, asker, &outcome);
 }
 
 void node_notes_set(struct node *node, const struct op *op, ticket asker)
 {
-    static const struct node_outcome outcome = {.status = STATUS_OK};
-
+    notes_choose(node);
     node->channels->notify = op->notify.mask;
-    if (op->notify.mask == 0)
-        notes_stop(node);
-    for (uint32_t i = 0; i < node->channels->note_count; i++)
-        if (!notes_watch(node, &node->channels->notes[i]) && !node->channels->notes[i].is_keys)
-            notes_fail(node, &node->channels->notes[i]);
-    (void)node_reply_client(node, op, asker, &outcome);
+    notes_update(node);
+    if (node->channels->confirm_until == 0 || !node_listen_delay(node, op, asker))
+        node_notes_reply(node, op, asker);
 }
 
-/* What Redis calls a change, and the class it belongs to. Which command made it nobody remembers:
- * the name is that of the usual one. */
-static const char *notes_event(const struct result *result, unsigned *class)
+/* A watch does not know which command has changed a key, so this returns the usual event for the
+ * key's type. */
+static enum key_event notes_event(const struct result *result)
 {
     static const struct {
-        const char *type, *event;
-        unsigned class;
-    } usual[] = {{"list", "rpush", NOTIFY_LIST},
-                 {"set", "sadd", NOTIFY_SET},
-                 {"hash", "hset", NOTIFY_HASH},
-                 {"zset", "zadd", NOTIFY_ZSET},
-                 {"stream", "xadd", NOTIFY_STREAM}};
+        const char *type;
+        enum key_event event;
+    } usual[] = {{"list", KEY_EVENT_RPUSH},
+                 {"set", KEY_EVENT_SADD},
+                 {"hash", KEY_EVENT_HSET},
+                 {"zset", KEY_EVENT_ZADD},
+                 {"stream", KEY_EVENT_XADD}};
     unsigned type = result->value_count > 0 ? result->values[0].type : TYPE_VALUE;
     const char *name = type == TYPE_REDIS ? redis_type_name(result->values[0].body)
                        : type == TYPE_SET ? "set"
                        : type == TYPE_MAP ? "hash"
                                           : "string";
 
-    if (result->watch.event == WATCH_DELETE) {
-        *class = result->watch.reason == REASON_EXPIRED ? NOTIFY_EXPIRED : NOTIFY_GENERIC;
-        return result->watch.reason == REASON_EXPIRED ? "expired" : "del";
-    }
-    for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++) {
-        *class = usual[i].class;
-        if (slice_equal(slice_text(name), slice_text(usual[i].type)))
+    if (result->watch.event == WATCH_DELETE)
+        return result->watch.reason == REASON_EXPIRED ? KEY_EVENT_EXPIRED : KEY_EVENT_DEL;
+    for (size_t i = 0; i < sizeof usual / sizeof usual[0]; i++)
+        if (strcmp(name, usual[i].type) == 0)
             return usual[i].event;
-    }
-    *class = type == TYPE_HLL ? NOTIFY_OTHER : NOTIFY_STRING;
-    return "set";
+    return type == TYPE_HLL ? KEY_EVENT_PFADD : KEY_EVENT_SET;
 }
 
 /* Says `body` to who listens to "__keyspace@0__:cart". */
@@ -194,27 +266,52 @@ static void notes_say(struct node *node, const char *what, const struct label *d
     (void)node_listen_tell(node, LISTEN_CHANNEL, writer_done(&out), texts[1]);
 }
 
+static void notes_publish(struct node *node, const struct node_note *note, struct slice name,
+                          uint8_t event)
+{
+    unsigned notify = node->channels->notify;
+    uint8_t buffer[KEY_SIZE_MAX];
+    struct slice key = keyname_key(name, buffer), text;
+
+    if (node_event_class(event) == 0)
+        notes_fail(node, note);
+    if ((notify & node_event_class(event)) == 0)
+        return;
+    text = slice_text(NOTES_EVENTS[event].name);
+    if (notify & NOTIFY_KEYSPACE)
+        notes_say(node, "__keyspace@", &note->database, (struct slice[]){key, text});
+    if (notify & NOTIFY_KEYEVENT)
+        notes_say(node, "__keyevent@", &note->database, (struct slice[]){text, key});
+}
+
+void node_notes_publish(struct node *node, struct slice ns, struct slice key, struct slice events)
+{
+    for (uint32_t i = 0; i < node->channels->note_count; i++) {
+        const struct node_note *note = &node->channels->notes[i];
+
+        if (note->is_keys || !slice_equal(notes_ns(note), ns))
+            continue;
+        for (size_t k = 0; k < events.size; k++)
+            notes_publish(node, note, key, events.data[k]);
+    }
+}
+
 void node_notes_tell(struct node *node, uint64_t watch, const struct result *result)
 {
     const struct node_channels *channels = node->channels;
-    unsigned class;
-    struct slice event = slice_text(notes_event(result, &class));
-    uint8_t room[KEY_SIZE_MAX];
-    struct slice key = keyname_key(result->watch.key, room);
+    enum key_event event = notes_event(result);
 
     for (uint32_t i = 0; i < channels->note_count; i++) {
         const struct node_note *note = &channels->notes[i];
 
-        if (note->watch == watch && note->is_keys)
-            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(note), result->watch.key);
-        else if (note->watch == watch && result->watch.event == WATCH_RESET)
-            notes_fail(node, note);
-        if (note->watch != watch || note->is_keys || result->watch.key.size == 0 ||
-            (channels->notify & class) == 0)
+        if (note->watch != watch)
             continue;
-        if (channels->notify & NOTIFY_KEYSPACE)
-            notes_say(node, "__keyspace@", &note->database, (struct slice[]){key, event});
-        if (channels->notify & NOTIFY_KEYEVENT)
-            notes_say(node, "__keyevent@", &note->database, (struct slice[]){event, key});
+        if (note->is_keys)
+            (void)node_listen_tell(node, LISTEN_KEYS, notes_ns(note), result->watch.key);
+        else if (result->watch.event == WATCH_RESET)
+            notes_fail(node, note);
+        else if (result->watch.key.size > 0 &&
+                 (!channels->has_streams || event == KEY_EVENT_EXPIRED))
+            notes_publish(node, note, result->watch.key, (uint8_t)event);
     }
 }

@@ -14,7 +14,8 @@ struct node_outcome {
     enum outcome outcome;
     uint8_t acks, required, total;
     bool is_created;
-    bool is_final; /* the outcome is unknown, and no retry can learn it */
+    bool is_unchanged; /* an update of a HyperLogLog has raised no register */
+    bool is_final;     /* the outcome is unknown, and no retry can learn it */
     uint64_t etag, expires;
     uint64_t revision; /* of a key with one order; 0: it has none */
     struct slice context, object, session;

@@ -28,6 +28,20 @@ struct node_watch_peer {
     instant heard;  /* 0: never */
 };
 
+/* Keyspace notifications between this peer and another one (channel/node_notify.c). */
+struct node_notify_peer {
+    /* to it */
+    struct list in_receivers;
+    struct blob *wanted; /* owned, as in NOTIFY_ASK; NULL: it is not in that list */
+    instant wanted_until;
+    uint32_t number, classes; /* of its last NOTIFY_ASK */
+    uint64_t sent;            /* the sequence number of the last NOTIFY */
+    /* from it */
+    uint64_t received;  /* the same; 0: none is expected, because it is down */
+    uint32_t confirmed; /* the number of the last NOTIFY_ASK that it has answered */
+    uint8_t silent;     /* seconds since its last NOTIFY */
+};
+
 /* What a peer says of the keys in partitions it speaks for (admin/node_copies.c). */
 #define COPIES_LEVELS 3u
 enum copies_level { COPIES_FULL = 1, COPIES_FEWER = 2, COPIES_SINGLE = 3 };
@@ -73,6 +87,7 @@ struct node_peer {
     struct address proved;  /* where it last echoed a cookie from */
     struct list in_peers;
     struct node_watch_peer watch;
+    struct node_notify_peer notify;
     struct node_copies_told copies;
     struct node_flows flows;
     size_t told;      /* bytes for listeners there that it has not answered: node_publish.c */

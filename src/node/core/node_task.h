@@ -74,7 +74,7 @@ struct task_coord {
     uint64_t alone;        /* the layout in which nobody else owns the row; 0: somebody does */
     struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */
     uint64_t expires;      /* of the value written: wall ms, 0 never */
-    bool is_created;
+    bool is_created, is_unchanged; /* as in struct node_outcome */
     /* The following fields are for strong keys. */
     struct dot next;     /* the version that a round gives this change; timestamp 0: no round */
     enum status verdict; /* the result, which is final when a quorum has accepted that version */
@@ -175,6 +175,9 @@ struct node_task {
     uint8_t locates;      /* STEP_LOCATE: lookups that ended */
     bool may_use_reserve; /* replicas store what it writes although their disks are nearly full */
     struct task_old old;
+    /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
+    struct blob *events;
+    uint64_t events_revision; /* of the last attempt that had events; TASK_ROUND: of an expiry */
     union {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;

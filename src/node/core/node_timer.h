@@ -26,6 +26,7 @@ enum node_timer_kind {
     TIMER_SERVICE,
     TIMER_LEASE,
     TIMER_NSLOCK,
+    TIMER_NOTIFY,
 };
 struct node_timer {
     struct heap_node in_timers;

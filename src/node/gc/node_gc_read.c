@@ -1,6 +1,7 @@
 /* node_gc_read.c: looking at rows for a round. Rows come in pages, as they are on the disk; what
  * was written meanwhile is told by node_gc_touch, so that a row is dropped only as it was read. */
 #include "edit.h"
+#include "channel/node_channel.h"
 #include "node_gc_impl.h"
 #include "watch/node_watch.h"
 
@@ -146,16 +147,18 @@ static bool gc_is_queued(struct node *node, const struct gc_round *round,
            gc_is_touched(round, bytes_load_u64(row->key.data));
 }
 
-/* Returns whether the row in object_a references chunks. When it expires, a Paxos round must delete
- * it: dropping the row would orphan them. */
-static bool gc_has_chunks(const struct node *node, const struct store_row *row)
+/* Returns whether a Paxos round must delete the value in object_a when it expires. Dropping the row
+ * would orphan its chunks, or lose the keyspace event that a subscriber waits for. */
+static bool gc_needs_round(struct node *node, const struct store_row *row)
 {
     const struct crdt_object *object = &node->object_a;
     struct slice ns, key;
     uint64_t prefix;
 
-    return node_value_has_chunks(node, object) &&
+    return !crdt_object_is_dead(object, 0) &&
            store_key_split(row->key, &prefix, &ns, &key) == STATUS_OK &&
+           (node_value_has_chunks(node, object) ||
+            (node_notify_classes(node, ns) & NOTIFY_EXPIRED && crdt_order_version(object) > 0)) &&
            node_space_is_strong(node, ns, key);
 }
 
@@ -164,7 +167,7 @@ static bool gc_has_chunks(const struct node *node, const struct store_row *row)
 static bool gc_is_done_with(struct node *node, const struct gc_round *round,
                             const struct store_row *row)
 {
-    return crdt_object_is_dead(&node->object_a, node->wall_ms) && !gc_has_chunks(node, row) &&
+    return crdt_object_is_dead(&node->object_a, node->wall_ms) && !gc_needs_round(node, row) &&
            !crdt_order_is_locked(&node->object_a) && !gc_is_queued(node, round, row);
 }
 
@@ -258,7 +261,7 @@ static bool gc_row_own(struct node *node, struct gc_round *round, const struct s
         node_gc_note(node, round->partition, &node->object_a);
         if (crdt_object_is_dead(&node->object_a, node->wall_ms) &&
             (crdt_order_is_locked(&node->object_a) ? !gc_is_young(node, row)
-                                                   : gc_has_chunks(node, row)))
+                                                   : gc_needs_round(node, row)))
             gc_row_read(node, round, row);
         return true;
     }

@@ -297,6 +297,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         outcome.object = blob_slice(task->object);
     outcome.is_created =
         task->step == STEP_WRITE && task->coord.is_created; /* also of what was gone */
+    outcome.is_unchanged = task->coord.is_unchanged;
     if (task->step == STEP_WRITE && done->status == STATUS_OK && task->coord.dot.stamp != 0 &&
         (task->op.is_brief ||
          crdt_object_decode(blob_slice(task->object), &node->object_a) == STATUS_OK))

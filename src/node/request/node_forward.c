@@ -273,6 +273,7 @@ static void forward_outcome(struct node *node, const struct message_op_reply *re
                                      .required = reply->required,
                                      .total = reply->total,
                                      .is_created = reply->created,
+                                     .is_unchanged = reply->unchanged,
                                      .etag = reply->etag,
                                      .expires = reply->expires,
                                      .revision = reply->revision,

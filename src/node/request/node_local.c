@@ -4,6 +4,7 @@
  * other owner takes part in needs no quorum either: it is over when the row is stored; in a store
  * that waits for nothing, within the same step. */
 #include "node_request_impl.h"
+#include "channel/node_channel.h"
 #include "quota/node_quota.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
@@ -131,7 +132,8 @@ static bool local_write(struct node *node, const struct op *op, ticket asker)
 bool node_local_write(struct node *node, const struct op *op, ticket asker)
 {
     return op->kind == OP_PUT && node_local_is_immediate(node, op) &&
-           !node_space_is_strong(node, op->ns, op->key) && local_write(node, op, asker);
+           !node_space_is_strong(node, op->ns, op->key) && !node_notify_classes(node, op->ns) &&
+           local_write(node, op, asker);
 }
 
 /* Notes whether nobody else owns the row of a task. */

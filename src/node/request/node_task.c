@@ -8,6 +8,7 @@
  *
  * Whoever coordinates is an owner; an edge that is none forwards once. */
 #include "node_request_impl.h"
+#include "channel/node_channel.h"
 #include "quota/node_quota.h"
 
 #define WAKE_US INSTANT_S(1) /* until a peer that stood still has its links again */
@@ -101,6 +102,7 @@ static void reply_edge(struct node *node, const struct node_task *task,
                      .required = outcome->required,
                      .total = outcome->total,
                      .created = outcome->is_created,
+                     .unchanged = outcome->is_unchanged,
                      .etag = outcome->etag,
                      .expires = outcome->expires,
                      .revision = outcome->revision,
@@ -206,6 +208,7 @@ void node_request_finish(struct node *node, struct node_task *task,
     if (outcome != &kept)
         kept = *outcome;
     reply_count(node, &kept);
+    node_notify_finished(node, task, &kept);
     kept.object = effects_keep(node->fx, outcome->object); /* may lie in what the task owns */
     kept.context = effects_copy(node->fx, outcome->context);
     kept.session = effects_copy(node->fx, outcome->session);

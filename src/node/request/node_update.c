@@ -190,6 +190,20 @@ static enum status update_end(struct node *node, struct node_task *task, struct 
                               effects_alloc(node->fx, CRDT_UPDATE_ROOM));
 }
 
+/* Returns whether a HyperLogLog that exists already accounts for all elements of an update. */
+static bool update_is_counted(struct node *node, const struct node_task *task,
+                              const struct crdt_object *object)
+{
+    SCRATCH struct crdt_hll before, after;
+    struct reader in = reader_over(task->op.kv.body);
+
+    crdt_hll_of_object(&before, node_seen(node, &task->op, object));
+    after = before;
+    while (reader_left(&in) > 0)
+        crdt_hll_add(&after, node->founding.hash_seed, read_slice(&in, read_u16(&in)));
+    return !task->coord.is_created && memcmp(&before, &after, sizeof(before)) == 0;
+}
+
 /* Puts the task's change into `object`, stamped above `above`. OK, or why it is refused. */
 enum status node_update_apply(struct node *node, struct node_task *task, struct crdt_object *object,
                               uint64_t above)
@@ -216,6 +230,7 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
         update.arg = SLICE_NONE;
     if (status != STATUS_OK)
         return status;
+    task->coord.is_unchanged = update.type == CRDT_HLL && update_is_counted(node, task, object);
     task->coord.dot = node_actor_dot(node, task, above);
     status = crdt_object_update(object, context, &task->coord.dot, &update,
                                 effects_alloc(node->fx, CRDT_UPDATE_ROOM));

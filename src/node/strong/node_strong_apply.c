@@ -227,6 +227,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     if (!is_read && !apply_is_new(node, task, order))
         return false;
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
+    blob_drop(&task->events);
     task->coord.verdict = apply_is_fenced(&task->op, order) ? STATUS_PRECONDITION
                           : task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_TXN
                               ? node_participant_apply(node, task, object, order)
@@ -243,6 +244,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         task->coord.dot = (struct dot){CRDT_ORDER_ACTOR, version};
         is_changed = true;
     }
+    node_notify_applied(node, task, is_changed);
     if (!is_changed)
         return !is_read && apply_remember_refusal(task, order);
     if (node_op_is_edit(&task->op))
@@ -272,6 +274,21 @@ static bool apply_expiry(struct node *node, struct crdt_object *object, struct c
     order->revision = version;
     gone.expires = object->values[0].expires; /* so that watchers can report an expiry */
     return crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, version, &gone) == STATUS_OK;
+}
+
+/* Keeps the event of an expiry with the round. If a retry finds a later version, and no other
+ * proposer has visibly deleted the value, it is unknown whose expiry was chosen. */
+static void apply_note_expiry(struct node *node, struct node_task *round,
+                              const struct crdt_object *object, uint64_t revision, bool is_expired)
+{
+    if (is_expired) {
+        round->events_revision = node_notify_classes(node, round->op.ns) ? revision : 0;
+    } else if (round->events_revision != 0 && round->events_revision != revision) {
+        if (object->value_count == 0 || object->values[0].kind != CRDT_TOMBSTONE ||
+            object->values[0].expires == 0)
+            node_notify_round(node, round, KEY_EVENT_LOST);
+        round->events_revision = 0;
+    }
 }
 
 /* What was written before the namespace became strong becomes the key's first version. */
@@ -398,7 +415,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
     struct crdt_order order;
     /* After a prepare, the version may already be outdated for tasks that arrived later. Only a
      * successful accept proves that it was the latest. */
-    bool is_new = round->round.phase != ROUND_LOAD;
+    bool is_new = round->round.phase != ROUND_LOAD, is_expired;
     unsigned count = 0;
     struct blob *shown = round->object;
     struct node_task *task;
@@ -413,7 +430,10 @@ bool node_strong_apply(struct node *node, struct node_task *round)
     }
     if (order.version <= 1 && node_strong_collected(node, round) > order.forgotten)
         order.forgotten = node_strong_collected(node, round); /* some acceptors may have no row */
-    if (order.lock.stamp == 0 && apply_expiry(node, object, &order, round->round.version + 1)) {
+    is_expired =
+        order.lock.stamp == 0 && apply_expiry(node, object, &order, round->round.version + 1);
+    apply_note_expiry(node, round, object, order.revision, is_expired);
+    if (is_expired) {
         round->round.version++;
         is_new = true;
         shown = NULL;
@@ -457,6 +477,7 @@ static void reply_to_write(struct node *node, struct node_task *task, struct nod
     uint64_t revision = task->coord.dot.stamp;
 
     outcome->is_created = task->coord.is_created;
+    outcome->is_unchanged = task->coord.is_unchanged;
     outcome->expires = task->coord.expires;
     outcome->revision = revision;
     outcome->object = blob_slice(task->object);
@@ -501,6 +522,7 @@ void node_strong_reply(struct node *node, struct node_task *round, const struct 
     struct node_outcome outcome = {0};
     struct list batch, *link;
 
+    node_notify_round(node, round, KEY_EVENT_EXPIRED);
     node_quorum_outcome(node, done, &outcome);
     list_take_all(&batch, &round->round.batch);
     while ((link = list_pop_front(&batch))) {

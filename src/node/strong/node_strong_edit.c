@@ -20,6 +20,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
         node_value_call(node, task->coord.wall_ms ? task->coord.wall_ms : node_wall_ms(node));
     uint64_t revision = crdt_object_stamp_max(object);
     struct crdt_value old = {.kind = CRDT_TOMBSTONE};
+    SCRATCH struct key_events events;
     struct buffer answers;
     enum status status;
 
@@ -28,6 +29,8 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
     call.default_expiry = node_value_expiry(node, task->op.ns, call.wall_ms);
     call.clock = &node->script_clock;
     call.chunks = node_chunks_store(node, node_strong_round(node, task));
+    call.events = node_notify_classes(node, task->op.ns) ? &events : NULL;
+    events.count = 0;
     buffer_init(&answers, ANSWERS_MAX);
     if (!crdt_object_is_dead(object, call.wall_ms))
         old = object->values[0];
@@ -39,6 +42,7 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
                          status == STATUS_OK ? task->coord.next.stamp
                          : revision          ? revision
                                              : 1);
+    node_notify_keep(node, task, slice_of(events.items, events.count));
     buffer_close(&answers);
     return status;
 }

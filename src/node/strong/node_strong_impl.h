@@ -3,6 +3,7 @@
 #define GOSSAMER_NODE_STRONG_IMPL_H
 
 #include "node_strong.h"
+#include "channel/node_channel.h"
 #include "gc/node_gc.h"
 #include "request/node_request.h"
 

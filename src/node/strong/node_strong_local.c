@@ -3,7 +3,8 @@
  * step, and nothing can come in between. The row is written exactly as a round would write it.
  *
  * Only the common case is handled here. If the key is locked, expired or chunked, has waiting
- * requests, or if anything fails, nothing is written and a round takes the request. */
+ * requests or subscribers, or if anything fails, nothing is written and a round takes the request.
+ */
 #include "node_strong_impl.h"
 
 /* Loads the row of a task into node->object_a. False: the key needs a round. */
@@ -104,7 +105,7 @@ bool node_strong_local(struct node *node, const struct op *op, ticket asker)
         !op->kv.is_multi_row && op->kv.context.size == 0 && op->kv.fence.stamp == 0 &&
         op->consistency == CONSISTENCY_DEFAULT && op->sloppy != SLOPPY_YES && op->kv.ttl_ms == 0 &&
         !node->is_full && node_local_is_immediate(node, op) &&
-        node_space_is_strong(node, op->ns, op->key)) {
+        node_space_is_strong(node, op->ns, op->key) && !node_notify_classes(node, op->ns)) {
         struct node_task task = {.kind = TASK_CLIENT, .op = *op};
 
         node_task_hash(node, &task);

@@ -595,6 +595,7 @@ static void round_end(struct node *node, struct node_task *round)
 
     ensure(list_is_empty(&round->round.waiting) && list_is_empty(&round->round.batch) &&
            list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked));
+    node_notify_round(node, round, KEY_EVENT_LOST);
     (void)map_remove(&node->strong->rounds, strong_key(round, buffer));
     node_chunks_free(round);
     node_task_end(node, round);

@@ -15,8 +15,10 @@ TEST(test_which_changes_are_told)
     redis_hears(&client, "*2\r\n$22\r\nnotify-keyspace-events\r\n$2\r\nEx\r\n");
     assert_false(redis_ask(&client, "CONFIG SET save 1"));
     assert_memory_equal(client_take(&client), "-ERR only notify-keyspace", 25);
+    assert_false(redis_ask(&client, "CONFIG SET notify-keyspace-events En"));
+    assert_memory_equal(client_take(&client), "-ERR the supported flags", 24);
     assert_false(redis_ask(&client, "CONFIG SET notify-keyspace-events q"));
-    assert_memory_equal(client_take(&client), "-ERR the valid flags of", 15);
+    assert_memory_equal(client_take(&client), "-ERR the supported flags", 24);
     client_close(&client);
 }
 

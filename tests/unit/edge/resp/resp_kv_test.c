@@ -66,7 +66,7 @@ TEST(test_options_of_set)
     redis_open(&client);
     assert_true(redis_ask(&client, "SET k v px 2500 nx"));
     assert_int_equal(client.op.kv.ttl_ms, 2500);
-    assert_int_equal(client.op.condition, CONDITION_ABSENT);
+    assert_int_equal(client.op.condition, CONDITION_ABSENT | CONDITION_EXCLUSIVE);
     redis_reply(&client, &(struct result){.kind = OP_PUT, .status = STATUS_PRECONDITION});
     redis_hears(&client, "$-1\r\n");
     assert_true(redis_ask(&client, "SET k v XX KEEPTTL"));
@@ -74,7 +74,7 @@ TEST(test_options_of_set)
     assert_true(redis_reply(&client, &found));
     assert_int_equal(client.op.kind, OP_PUT);
     assert_int_equal(client.op.kv.ttl_ms, 70000);
-    assert_int_equal(client.op.condition, CONDITION_MATCH); /* with the end that was read */
+    assert_int_equal(client.op.condition, CONDITION_MATCH | CONDITION_EXCLUSIVE);
     redis_reply(&client, &(struct result){.kind = OP_PUT});
     redis_hears(&client, "+OK\r\n");
     assert_true(redis_ask(&client, "SETNX k v"));

@@ -30,7 +30,7 @@ TEST(test_getdel)
     assert_int_equal(client.op.kind, OP_GET);
     assert_true(redis_reply(&client, shown("old", 0)));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_int_equal(client.op.condition, CONDITION_MATCH);
+    assert_int_equal(client.op.condition, CONDITION_MATCH | CONDITION_EXCLUSIVE);
     assert_int_equal(client.op.etags[0], 7);
     assert_slice(client.op.kv.context, "context");
     /* Somebody wrote meanwhile: what is deleted must be what is returned. */
@@ -122,7 +122,7 @@ TEST(test_getdel_of_a_counter)
     result.number = -5;
     assert_true(redis_reply(&client, &result));
     assert_int_equal(client.op.kind, OP_DELETE);
-    assert_int_equal(client.op.condition, CONDITION_MATCH);
+    assert_int_equal(client.op.condition, CONDITION_MATCH | CONDITION_EXCLUSIVE);
     assert_slice(client.op.kv.context, "context");
     assert_false(redis_reply(&client, &(struct result){.kind = OP_DELETE}));
     redis_hears(&client, "$2\r\n-5\r\n");
@@ -144,7 +144,7 @@ TEST(test_another_value_takes_its_place)
     redis_hears(&client, "$3\r\nold\r\n");
     assert_true(redis_ask(&client, "GETSET k new"));
     assert_true(redis_reply(&client, &(struct result){.status = STATUS_MISSING}));
-    assert_int_equal(client.op.condition, CONDITION_ABSENT);
+    assert_int_equal(client.op.condition, CONDITION_ABSENT | CONDITION_EXCLUSIVE);
     assert_false(redis_reply(&client, &(struct result){.kind = OP_PUT}));
     redis_hears(&client, "$-1\r\n");
     client_close(&client);

@@ -4,9 +4,9 @@
 
 TEST(test_letters)
 {
-    static const char *const rows[][2] = {{"KEA", "AKE"},      {"Ex", "Ex"}, {"K$g", "Kg$"},
-                                          {"KE", ""},          {"A", ""},    {"", ""},
-                                          {"Elztxem", "Elzxt"}};
+    static const char *const rows[][2] = {{"KEA", "AKE"},       {"Ex", "Ex"}, {"K$g", "Kg$"},
+                                          {"KE", "KE"},         {"A", "A"},   {"", ""},
+                                          {"Elztxem", "Elzxte"}};
     char text[NOTIFY_TEXT];
     unsigned notify;
 

@@ -55,7 +55,9 @@ TEST(test_members_are_rows)
     redis_hears(&client, ":0\r\n"); /* no owner was asked to store anything */
     assert_true(redis_ask(&client, "SISMEMBER s a"));
     assert_int_equal(client.op.kind, OP_GET);
-    assert_false(redis_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_MISSING}));
+    assert_true(redis_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_MISSING}));
+    assert_slice(client.op.key, "s");
+    assert_false(redis_reply(&client, &(struct result){.kind = OP_GET, .types = 1u << TYPE_SET}));
     redis_hears(&client, ":0\r\n");
     assert_false(redis_ask(&client, "SADD s \xff"));
     assert_memory_equal(client_take(&client), "-ERR invalid member", 19);

@@ -152,6 +152,7 @@ TEST(test_keys_with_one_order_tell_what_has_happened)
     assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "rpush"), 1);
     assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "sadd"), 1);
     command(net, 0, (const char *[]){"pexpire", "jobs", "500"});
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "expire"), 1);
     net_run(net, 30000);
     assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "expired"), 1);
     assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "del"), 0);
@@ -167,7 +168,7 @@ static void burst(struct net *net, unsigned count)
     for (unsigned i = 0; i < count; i++) {
         (void)snprintf(key, sizeof key, "session:%040u", i);
         node_watch_note(node, node->watches->items[0], slice_text(key),
-                        &(struct node_watch_key){.fingerprint = 1});
+                        &(struct node_watch_key){.is_expired = true});
     }
     net_run(net, 3000);
 }
@@ -178,15 +179,15 @@ TEST(test_a_burst_is_delivered_or_subscribers_are_disconnected)
     struct net *net = net_formed(1, 1);
     ticket events = listen(net, 0, 1, "__keyspace@0__:*", ALL);
     ticket others[] = {listen(net, 0, 2, "__keyspace@1__:*", ALL), listen(net, 0, 3, "news*", ALL)};
-    ticket named = channel_listen(net, 0, 4, LISTEN_CHANNEL, "__keyevent@0__:expired");
+    ticket named = channel_listen(net, 0, 4, LISTEN_CHANNEL, "__keyevent@0__:del");
 
     net_run(net, 2000);
     burst(net, 3000);
-    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "del"), 3000);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), 3000);
     assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", ""), 0);
     burst(net, 9000);
     assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", ""), 1);
-    assert_int_equal(channel_heard(net, named, "__keyevent@0__:expired", ""), 1);
+    assert_int_equal(channel_heard(net, named, "__keyevent@0__:del", ""), 1);
     assert_int_equal(channel_heard(net, others[0], "__keyspace@1__:*", ""), 0);
     assert_int_equal(channel_heard(net, others[1], "news*", ""), 0);
     net_delete(net);
@@ -303,6 +304,38 @@ TEST(test_one_subscription_covers_several_databases)
     net_delete(net);
 }
 
+/* Makes the second peer believe that the first one cannot send events. */
+static void make_older(struct net *net)
+{
+    const struct swim_view *view = swim_find(net->peers[1].node->swim, net->peers[0].node->self);
+
+    ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_NOTIFY;
+}
+
+TEST(test_a_subscription_is_confirmed_when_all_peers_send_events)
+{
+    struct net *net = net_formed(3, 3);
+    ticket listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
+
+    assert_int_equal(
+        node_listen_count(net->peers[1].node, LISTEN_PATTERN, slice_text("__keyspace@0__:*")),
+        node_notify_classes(net->peers[0].node, slice_text("n")) != 0);
+    net_run(net, 50);
+    assert_int_equal(node_notify_classes(net->peers[0].node, slice_text("other")), 0);
+    (void)net_put(net, 0, "k", "1");
+    net_run(net, 10000);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "set"), 1);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), 0);
+    net->cut[1][2] = net->cut[2][1] = true;
+    net_run(net, 6000);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), 1);
+    net_step(net, &net->peers[1], &(struct event){.kind = EVENT_CANCEL, .cancel.ticket = listener});
+    net_run(net, 11000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(node_notify_classes(net->peers[i].node, slice_text("n")), 0);
+    net_delete(net);
+}
+
 /* A key is deleted, collected, and then read or watched, all before the watch reads it. */
 TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
 {
@@ -329,6 +362,7 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
         op.kv.update = UPDATE_EDIT;
         op.kv.body = writer_done(&out);
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        make_older(net);
         listener = listen(net, 1, 1, "__keyspace@0__:*", ALL);
         net_run(net, 3000);
         node_watch_note_one(node, node->watches->items[0], slice_text("k"),
@@ -363,8 +397,9 @@ TEST(test_an_expiry_is_reported_once)
             net_run(net, 20000);
             assert_int_equal(node->keys, 0);
             assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), times);
-            node_watch_note_one(node, node->watches->items[0], slice_text("k"),
-                                &(struct node_watch_row){0});
+            if (!is_strong)
+                node_watch_note_one(node, node->watches->items[0], slice_text("k"),
+                                    &(struct node_watch_row){0});
             net_run(net, 5000);
             assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), times);
         }
