@@ -76,7 +76,7 @@
 #define DATAGRAM_SIZE_MAX 1350    /* bytes; fits every common MTU with tunnels */
 #define DATAGRAM_OVERHEAD 84      /* clear header 20, hello 40, stamp 8, tag 16 */
 #define SELF_RECORD_SIZE_MAX 700  /* bytes of a signed self record */
-#define PLACE_RECORD_SIZE_MAX 340 /* bytes of one placement record */
+#define PLACE_RECORD_SIZE_MAX 350 /* bytes of one placement record */
 #define FRAME_HEADER_MIN 6        /* bytes of a frame that neither asks nor answers */
 #define FRAME_HEADER_SIZE 18      /* and of one that does */
 #define FRAME_CHUNK_MAX                                                                            \

@@ -79,6 +79,7 @@ enum job_kind {
     JOB_REFILL,   /* a peer in recovery compares its copies with others */
     JOB_HAND_OFF, /* rows it owns no more go to their owners */
     JOB_DELETE,   /* it deletes many keys for a client; seen after its end until the next one */
+    JOB_REPLICAS, /* it coordinates a change of a replication factor */
     JOB_KINDS
 };
 /* What a peer is told to do with its jobs (JOBS). */
@@ -171,6 +172,7 @@ struct result_cluster {
     struct label clock_of;  /* whose wall clock is farthest from most others', empty: all agree */
     int64_t clock_ahead_ms; /* by so much; below 0: it is behind */
     uint32_t seeds, seeds_silent;
+    struct label too_old; /* a peer that was recently refused because of its version, or empty */
     bool is_split;        /* this peer recently met a second cluster with the same key */
     uint64_t key_id_seen; /* a cluster key id that peers used and we do not have, 0: none */
     uint64_t key_id_ours;

@@ -92,6 +92,7 @@ struct self_record {
 #define FEATURE_COUNTS FEATURE_TXN_REPLICAS /* counts subscribers for scripts; same release */
 #define FEATURE_NOTIFY 8192u                /* answers NOTIFY_ASK */
 #define FEATURE_NSLOCK 4096u                /* answers NSLOCK */
+#define FEATURE_REPLICAS 16384u             /* changes replication factors online: gos-place-7 */
 #define SELF_LEFT 1u                        /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                        /* its disk takes no new values */
 
@@ -111,6 +112,11 @@ static inline bool place_may_begin(unsigned state)
     return state == PLACE_JOINING || state == PLACE_LEAVING || state == PLACE_WEIGHING;
 }
 
+/* A change of the replication factor of one class of partitions. All zero: none. */
+struct place_resize {
+    uint8_t class, replicas;
+};
+
 /* One row of the placement list: last writer (larger stamp, then larger by) wins. */
 struct place_record {
     struct node_id id;
@@ -125,8 +131,10 @@ struct place_record {
     uint32_t life; /* how often it lost rows or promises it had given its word for, as far as that
                       mattered (move/node_lack.c) */
     uint64_t cell; /* place_cell_pack: that of its list when it was written; 0: all peers are one */
-    uint64_t stamp; /* hybrid clock */
-    uint64_t by;    /* id8 of the writer */
+    uint64_t factors; /* the replication factors that its writer knew (place_replicas.c) */
+    struct place_resize resize; /* WEIGHING only: the change that this peer coordinates */
+    uint64_t stamp;             /* hybrid clock */
+    uint64_t by;                /* id8 of the writer */
 };
 
 /* What holds for the keys of a namespace. A setting counts where its bit is in `set` and is 0 where

@@ -329,6 +329,7 @@ struct op_service {
 
 struct op_space {
     struct space_settings settings; /* OP_SPACE_PUT */
+    bool is_forced;  /* OP_SPACE_PUT: `replicas` may change for other namespaces too */
     bool with_sizes; /* OP_SPACE_LIST: it counts keys, and lists every namespace that has some */
 };
 
@@ -356,7 +357,7 @@ struct op_weight {
 struct op_jobs {
     struct slice peer; /* receives the order and the cancellation; empty: no peer does */
     enum job_order order;
-    bool cancels_deletion;
+    bool cancels_deletion, cancels_resize;
 };
 
 enum key_step { KEY_LIST, KEY_INSTALL, KEY_USE, KEY_REMOVE };
@@ -603,6 +604,7 @@ struct result_space {
     struct space_settings full; /* the effective settings, with every bit set */
     uint64_t keys, bytes;       /* if sizes were requested; each key counts once */
     uint64_t used;              /* bytes of its quota, as last reported; 0 without a quota */
+    uint8_t replicas_next;      /* the replication factor to which it is changing; 0: none */
 };
 
 /* Each kind sets the parts that it is about, and leaves the others NULL. */

@@ -187,6 +187,21 @@ uint32_t place_class_first(const struct place *place, unsigned class);
 uint32_t place_class_count(const struct place *place, unsigned class);
 unsigned place_partition_class(const struct place *place, uint32_t partition);
 
+/* --- replication factors (place_replicas.c) */
+
+/* place_replicas returns the factor of a class that is in effect. place_replicas_planned returns
+ * the factor that it will have when all queued changes have finished. */
+uint8_t place_replicas(const struct place *place, unsigned class);
+uint8_t place_replicas_planned(const struct place *place, unsigned class);
+/* place_was_resized returns whether the factor of a class was ever changed. */
+bool place_was_resized(const struct place *place, unsigned class);
+/* place_resizing returns the change of a factor that is the current move, or all zero. */
+struct place_resize place_resizing(const struct place *place);
+/* place_factors returns the factors of all classes with their version, as records carry them.
+ * place_factors_next returns the next version, with `resize` applied unless that is all zero. */
+uint64_t place_factors(const struct place *place);
+uint64_t place_factors_next(uint64_t factors, struct place_resize resize);
+
 /* --- settings of namespaces (place_space.c): a bounded list of last-writer records that every peer
  * of the cell holds, and what follows from it for a name. */
 struct place_spaces;

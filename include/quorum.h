@@ -72,6 +72,7 @@ struct quorum_list_request {
     bool (*covers)(void *context, uint64_t id, const uint64_t *peers, unsigned count);
     uint8_t copies_min; /* peers that list a key so that it needs no other's word; see quorum_list.c
                            0: peers may leave nothing out */
+    bool has_epochs;    /* all peers report GC epochs for keys in doubt */
     /* If not 0, a strong key is unsettled unless it is unlocked, and this many peers have its
      * latest revision. An unsettled key is listed even if it appears to be deleted. */
     uint8_t settled_min;
@@ -248,8 +249,11 @@ struct quorum_answer {
     struct slice items;  /* rows, OK: n x (key length u16 | key | length u32 | head) */
     bool is_last;        /* rows: nothing follows the last */
     bool has_passed;     /* rows: some were left out, in which nothing lives */
+    struct slice epochs; /* rows, if keys were named: n x (has no row u8 | GC epoch u32) */
     struct slice reach;  /* scanned, not the last: rows were read up to this one */
 };
+
+#define LIST_EPOCH_SIZE 5u /* bytes of an entry in `epochs` */
 
 /* quorum_get_answer: OK with an object, NOT_MODIFIED when it equals the local copy, MISSING; any
  * other status is not counted. */

@@ -128,6 +128,10 @@ bool store_key_partition(unsigned bits, uint32_t partition, uint8_t bounds[16]);
 
 #define STORE_RECORD_HEADER 4 /* bytes */
 #define STORE_FORMAT 3        /* of all rows of a store; another one is refused */
+/* A batch with the row STORE_RESIZED_KEY of `sys` gives the store this format for good. The rows
+ * are the same, but versions that cannot change a replication factor refuse the store. */
+#define STORE_FORMAT_RESIZED 4
+#define STORE_RESIZED_KEY "resized"
 
 /* store_record_new makes a record with room for a body of `size` bytes, which `body` writes into;
  * store_record_seal makes it valid when they are written. NULL when no memory is left. */

@@ -51,6 +51,11 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
     uint64_t subject;
 
     node_peer_heard(node, sender->id8);
+    if (node_peer_is_too_old(node, sender->id8)) {
+        node_peer_refuse(node, sender->id8, node_peer_name(node, sender->id8));
+        if (message->kind == MESSAGE_PLACE || message->kind == MESSAGE_NAMESPACE)
+            return;
+    }
     switch (message->kind) {
     case MESSAGE_PING:
         node_rows_heard(node, sender->id8, message->ping.rows);
@@ -151,13 +156,16 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
     return true;
 }
 
-/* Records what traces, request rates and restores need to know of a message. False: a namespace
- * lock fences its sender, so it is ignored. */
+/* Records what traces, request rates and restores need to know of a message. False: it is ignored,
+ * because a namespace lock fences its sender, or the sender is too old to know the placement. */
 static bool message_came(struct node *node, uint64_t peer, const struct frame *frame,
                          const struct message *message)
 {
     if (node->nslocks && node_nslock_fences(node, peer, message))
         return false;
+    if (node_peer_is_too_old(node, peer) && message->kind != MESSAGE_JOIN &&
+        message->kind != MESSAGE_JOINED && message->kind != MESSAGE_SELF)
+        return false; /* those three announce its upgrade */
     node_traced_came(node, peer, message);
     node_pace_came(node, peer, frame, message);
     if (message->kind == MESSAGE_SCANNED)

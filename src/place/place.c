@@ -117,6 +117,21 @@ static void place_account(struct place *place, const struct place_record *record
         place->gone += (uint32_t)sign;
 }
 
+static const struct place_record *place_first(const struct place *place, unsigned half,
+                                              bool is_begun);
+
+/* Updates what the list says about replication factors. A change that has begun has a version. */
+static void place_factors_find(struct place *place)
+{
+    const struct place_record *current = place_first(place, 0, true);
+
+    place->resizing = current ? current->resize : (struct place_resize){0};
+    place->factors = 0;
+    for (uint32_t i = 0; i < place->count; i++)
+        if (place->records[i].factors > place->factors)
+            place->factors = place->records[i].factors;
+}
+
 enum status place_merge(struct place *place, const struct place_record *record)
 {
     uint64_t id8 = id_prefix(&record->id);
@@ -137,6 +152,8 @@ enum status place_merge(struct place *place, const struct place_record *record)
     }
     place->records[index] = *record;
     place_account(place, record, true);
+    if (place->factors || record->factors)
+        place_factors_find(place);
     place->is_fresh = place->knows_moves = false;
     if (!place_may_step(record->state))
         (void)place_hear(place, record->cell, id8); /* with the end of the step, in one */
@@ -168,6 +185,8 @@ void place_remove(struct place *place, uint64_t id8)
     place->count--;
     memmove(&place->records[index], &place->records[index + 1],
             (place->count - index) * sizeof *place->records);
+    if (place->factors)
+        place_factors_find(place);
     place->is_fresh = place->knows_moves = false;
 }
 
@@ -262,7 +281,7 @@ bool place_cell_next(const struct place *place, struct place_cell *next)
 
 uint64_t place_layout(struct place *place)
 {
-    uint64_t layout = place->layout + place->version;
+    uint64_t layout = place->layout + place->version + place->factors * 0xc4ceb9fe1a85ec53u;
 
     if (!place->knows_moves) {
         place->knows_moves = true;
@@ -349,8 +368,10 @@ static struct place_table *place_table_of(struct place *place, unsigned class,
                                           const struct place_part *part)
 {
     struct place_input input = {.records = place->eligible,
-                                .replicas = (uint8_t)(class ? class : place->config.replicas)};
+                                .replicas = place_replicas(place, class)};
 
+    if (part->set == PLACE_TARGET && place->resizing.replicas > 0 && place->resizing.class == class)
+        input.replicas = place->resizing.replicas;
     memcpy(input.seed, place->config.seed, sizeof input.seed);
     place_cell_range(place, class, part->depth, part->half, &input);
     for (uint32_t i = 0; i < place->count; i++) {

@@ -66,6 +66,8 @@ struct place {
     uint64_t layout;                      /* sum of hashes of what the owners depend on */
     uint64_t moves;                       /* which have begun, in the layout; */
     bool knows_moves;                     /* false: the list has changed since */
+    uint64_t factors;                     /* the highest of all records */
+    struct place_resize resizing;         /* of the current move */
     struct prefix_cut cut;
     uint8_t classes;           /* in use; bit 0 always */
     uint64_t version;          /* of the classes, in the layout */

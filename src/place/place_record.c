@@ -6,7 +6,7 @@
 #include "place_private.h"
 
 /* Bytes of one record in its canonical form; for comparing and hashing only, never sent. */
-#define PLACE_FORM_SIZE_MAX (1 + NODE_ID_SIZE + 2 + 4 + 4 * (NAME_SIZE_MAX + 1) + 28)
+#define PLACE_FORM_SIZE_MAX (1 + NODE_ID_SIZE + 2 + 4 + 4 * (NAME_SIZE_MAX + 1) + 38)
 
 bool place_may_step(unsigned state)
 {
@@ -35,6 +35,12 @@ static struct slice place_form(const struct place_record *record, bool is_whole,
         write_u64(&writer, record->cell);
     if (record->life)
         write_u32(&writer, record->life);
+    if (record->resize.replicas) {
+        write_u8(&writer, record->resize.class);
+        write_u8(&writer, record->resize.replicas);
+    }
+    if (record->factors && is_whole)
+        write_u64(&writer, record->factors);
     if (is_whole) {
         write_u64(&writer, record->stamp);
         write_u64(&writer, record->by);
@@ -67,7 +73,9 @@ bool place_record_is_valid(const struct place_record *record)
 {
     return record->state >= PLACE_JOINING && record->state <= PLACE_WEIGHING &&
            (record->state == PLACE_WEIGHING ||
-            (record->weight_next == 0 && !record->has_labels_next)) &&
+            (record->weight_next == 0 && !record->has_labels_next &&
+             record->resize.replicas == 0)) &&
+           record->resize.class < PREFIX_CLASSES && record->resize.replicas <= REPLICAS_MAX &&
            (place_may_begin(record->state) || !record->is_begun) &&
            record->host.size <= NAME_SIZE_MAX && record->zone.size <= NAME_SIZE_MAX &&
            record->host_next.size <= NAME_SIZE_MAX && record->zone_next.size <= NAME_SIZE_MAX;

@@ -246,6 +246,7 @@ enum status quorum_get(struct quorum *quorum, instant now, const struct quorum_r
         return STATUS_OVERLOAD;
     quorum_op_fill(op, request);
     op->gc = request->gc;
+    op->newest_gc = request->is_local_counted || request->object.size > 0 ? request->gc : 0;
     op->is_ordered = request->is_ordered;
     op->ballot = request->ballot;
     status = get_local(quorum, op, request);
@@ -306,6 +307,24 @@ static uint32_t get_epoch(const struct quorum_op *op, const struct hash16 *befor
     return copy_gc < op->gc ? copy_gc : op->gc;
 }
 
+/* Returns whether an answer and the copies merged so far have different GC epochs, and the older
+ * side holds something that the newer one does not know. That may be a deleted value. */
+static bool get_is_apart(struct quorum *quorum, const struct quorum_op *op,
+                         const struct quorum_answer *answer)
+{
+    bool is_newer = answer->gc > op->newest_gc;
+
+    if (answer->gc == op->newest_gc || op->is_ordered || op->ballot)
+        return false;
+    if (answer->status == STATUS_NOT_MODIFIED)
+        return is_newer && !digest_equal(&op->local_digest, &op->merged_digest);
+    if (crdt_object_decode(blob_slice(op->merged), &quorum->a) != STATUS_OK ||
+        crdt_object_decode(answer->object, &quorum->b) != STATUS_OK)
+        return false; /* get_merge reports it */
+    return is_newer ? !crdt_object_dominates(&quorum->b, &quorum->a)
+                    : !crdt_object_dominates(&quorum->a, &quorum->b);
+}
+
 void quorum_get_answer(struct quorum *quorum, instant now, uint64_t id,
                        const struct quorum_answer *answer)
 {
@@ -316,6 +335,9 @@ void quorum_get_answer(struct quorum *quorum, instant now, uint64_t id,
 
     if (!part)
         return;
+    if ((status == STATUS_OK || status == STATUS_NOT_MODIFIED || status == STATUS_MISSING) &&
+        get_is_apart(quorum, op, answer))
+        status = STATUS_LAYOUT;
     if (status == STATUS_OK) {
         struct hash16 before = op->merged_digest;
 
@@ -329,6 +351,8 @@ void quorum_get_answer(struct quorum *quorum, instant now, uint64_t id,
     } else if (status == STATUS_MISSING) {
         status = STATUS_OK;
     }
+    if (status == STATUS_OK && answer->gc > op->newest_gc)
+        op->newest_gc = answer->gc;
     part->digest = digest;
     get_part_end(quorum, now, part, status);
     get_judge(quorum, now, op);

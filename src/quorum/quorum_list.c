@@ -22,13 +22,15 @@
  *      page 1   (a c passed)  d      page 2   (a c passed)  d      page 3   c  d
  *      c?       c: gone                       c: gone
  *      merged   d
+ *
+ * An owner may also list a value whose tombstone the others dropped while it was no owner. So all
+ * peers report their GC epochs for the keys in doubt, and an outdated peer's page does not count.
  */
 #include "ensure.h"
 #include "quorum_room.h"
 
 #define LIST_MORE 32u /* times as many rows are asked for after a page without a live one */
 #define LIST_GRACE_MIN INSTANT_MS(20)
-#define LIST_DOUBTS_MAX 65536u /* bytes of keys asked about at once */
 
 /* --- pages */
 
@@ -62,6 +64,19 @@ static enum status page_keep(struct quorum *quorum, const struct quorum_listing 
         (last.size == 0 && !answer->is_last))
         return STATUS_BAD;
     return quorum_page_keep(quorum, page, answer, last);
+}
+
+/* Adds a peer's answer about the keys in doubt to its page. */
+static enum status page_extend(struct quorum *quorum, const struct quorum_listing *listing,
+                               struct quorum_page *page, const struct quorum_answer *answer)
+{
+    struct slice last;
+
+    if (!page_is_valid(quorum, listing, answer->items, &last))
+        return STATUS_BAD;
+    blob_drop(&page->epochs);
+    page->epochs = blob_copy(answer->epochs);
+    return page->epochs ? quorum_page_add(quorum, page, answer->items) : STATUS_MEMORY;
 }
 
 /* --- asking */
@@ -105,6 +120,7 @@ static void list_fill(struct quorum_op *op, const struct quorum_list_request *re
     listing->covers = request->covers;
     listing->grace_end = 0;
     listing->copies_min = request->copies_min;
+    listing->has_epochs = request->has_epochs;
     listing->settled_min = request->settled_min;
     buffer_init(&listing->doubts, LIST_DOUBTS_MAX);
     listing->wall_ms = request->wall_ms;
@@ -190,39 +206,6 @@ static bool list_pack(struct quorum *quorum, struct slice key)
     return true;
 }
 
-/* Tells whether a peer may know that the next key is gone, and passed over it. */
-static bool list_is_doubtful(const struct quorum_listing *listing, struct slice key)
-{
-    unsigned copies = 0;
-    bool has_passed = false;
-
-    for (unsigned i = 0; i < listing->peer_count && copies < listing->copies_min; i++) {
-        const struct quorum_page *page = &listing->pages[i];
-
-        if (page->has_row && slice_equal(page->key, key))
-            copies++;
-        else
-            has_passed |= page->bytes && page->has_passed;
-    }
-    return has_passed && copies < listing->copies_min;
-}
-
-/* Notes a key that is in doubt; when all were asked about, tells whether it was among them. False:
- * the page ends before it. */
-static bool list_doubt(struct quorum_listing *listing, struct slice key)
-{
-    struct buffer *doubts = &listing->doubts;
-    uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
-
-    if (listing->is_checked)
-        return slice_compare(key, slice_of(doubts->data + listing->doubt_at,
-                                           doubts->size - listing->doubt_at)) <= 0;
-    if (doubts->size + 2 + key.size > LIST_DOUBTS_MAX || !buffer_append(doubts, size, 2))
-        return false;
-    listing->doubt_at = doubts->size;
-    return buffer_append(doubts, key.data, key.size);
-}
-
 /* Returns whether the copies of the next key leave open if it exists: they do not show an unlocked
  * version that a quorum has chosen. That includes a tombstone, because a replica that has not
  * answered may still have the value. */
@@ -264,6 +247,8 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
 {
     struct slice bound = SLICE_NONE, key;
     struct quorum_page *pages = listing->pages;
+    struct quorum_asked asked = {
+        .keys = reader_over(slice_of(listing->doubts.data, listing->doubts.size))};
     bool is_bounded = quorum_pages_bound(pages, listing->peer_count, &bound);
     uint32_t count = 0;
 
@@ -273,7 +258,9 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
     *reach = slice_of(listing->after, listing->after_size);
     while (quorum_pages_first(pages, listing->peer_count, &key)) {
         struct quorum_item *item = &quorum->items[count];
-        bool is_doubtful = list_is_doubtful(listing, key);
+        bool is_doubtful = quorum_doubt_is_rare(listing, key),
+             is_mixed = quorum_doubt_is_mixed(listing, key);
+        bool was_asked = listing->is_checked && quorum_doubt_was_asked(listing, &asked, key);
         uint64_t locked;
         uint16_t winner;
         bool is_unsettled, is_live;
@@ -284,12 +271,16 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
             *is_truncated = true;
             break;
         }
+        if (was_asked && listing->has_epochs &&
+            (listing->outdated = quorum_pages_outdated(quorum, pages, listing->peer_count, key)))
+            return 0;
         /* A page of tombstones returns its last key, so that no request has to cross them all. */
         is_unsettled =
             listing->settled_min > 0 && ((count == 0 && is_bounded && slice_equal(key, bound)) ||
                                          list_is_unsettled(quorum, listing, key));
         /* Heads that cannot be merged would be two contents under one dot; one of them stands. */
         (void)quorum_pages_merge(quorum, pages, listing->peer_count, key);
+        is_doubtful |= is_mixed && quorum->a.value_count > 1;
         locked = crdt_order_locked(&quorum->a);
         listing->is_taken |= locked > listing->taken_from && locked < listing->taken_to;
         list_view(listing, &quorum->a);
@@ -299,7 +290,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
             *reach = key;
             continue;
         }
-        if ((is_doubtful && !list_doubt(listing, key)) ||
+        if ((is_doubtful && !was_asked && !quorum_doubt_add(listing, key)) ||
             (listing->is_packed && !list_pack(quorum, key))) {
             *is_truncated = true;
             return count;
@@ -320,6 +311,7 @@ static uint32_t list_merge(struct quorum *quorum, struct quorum_listing *listing
 static void list_uncheck(struct quorum_listing *listing)
 {
     listing->is_checked = false;
+    listing->outdated = NULL;
     buffer_clear(&listing->doubts, LIST_DOUBTS_MAX);
 }
 
@@ -394,14 +386,14 @@ static void list_again(struct quorum *quorum, struct quorum_op *op, struct slice
             list_send(quorum, op, &listing->pages[i]);
 }
 
-/* Asks those who passed over rows about the keys that are in doubt. */
+/* Asks the peers about the keys that are in doubt. */
 static void list_check(struct quorum *quorum, struct quorum_op *op)
 {
     struct quorum_listing *listing = op->listing;
 
     listing->is_checking = true;
     for (unsigned i = 0; i < listing->peer_count; i++)
-        if (listing->pages[i].bytes && listing->pages[i].has_passed)
+        if (listing->pages[i].bytes && (listing->pages[i].has_passed || listing->has_epochs))
             list_send(quorum, op, &listing->pages[i]);
 }
 
@@ -467,6 +459,19 @@ static bool list_is_complete(struct quorum *quorum, instant now, struct quorum_o
     return now >= listing->grace_end || list_count(listing, PART_ASKED) == 0;
 }
 
+static void list_page_end(struct quorum *quorum, instant now, struct quorum_op *op,
+                          struct quorum_page *page);
+
+/* Continues without the page that may hold a deleted value. */
+static void list_discard(struct quorum *quorum, instant now, struct quorum_op *op)
+{
+    struct quorum_page *page = op->listing->outdated;
+
+    page->status = STATUS_LAYOUT;
+    list_uncheck(op->listing);
+    list_page_end(quorum, now, op, page);
+}
+
 static void list_judge(struct quorum *quorum, instant now, struct quorum_op *op)
 {
     struct quorum_listing *listing = op->listing;
@@ -477,7 +482,9 @@ static void list_judge(struct quorum *quorum, instant now, struct quorum_op *op)
         return;
     if (list_is_complete(quorum, now, op)) {
         output.item_count = list_merge(quorum, listing, &output.is_truncated, &reach);
-        if (listing->is_taken)
+        if (listing->outdated)
+            list_discard(quorum, now, op);
+        else if (listing->is_taken)
             list_finish(quorum, op, &(struct quorum_output){.status = STATUS_CONFLICT});
         else if (listing->doubts.size > 0 && !listing->is_checked)
             list_check(quorum, op);
@@ -534,12 +541,12 @@ void quorum_rows(struct quorum *quorum, instant now, uint64_t id,
         list_send(quorum, op, page);
         return;
     }
-    if (answer->status == STATUS_OK && !page->bytes)
+    if (answer->status == STATUS_OK && !page->bytes) {
+        list_uncheck(op->listing); /* this peer was not asked about the keys in doubt */
         page->status = page_keep(quorum, op->listing, page, answer);
-    else if (answer->status == STATUS_OK)
-        page->status = page_is_valid(quorum, op->listing, answer->items, &last)
-                           ? quorum_page_add(quorum, page, answer->items)
-                           : STATUS_BAD;
+    } else if (answer->status == STATUS_OK) {
+        page->status = page_extend(quorum, op->listing, page, answer);
+    }
     list_page_end(quorum, now, op, page);
 }
 

@@ -12,6 +12,7 @@ void quorum_pages_drop(struct quorum *quorum, struct quorum_page *pages, unsigne
         if (pages[i].bytes)
             quorum->list_bytes -= pages[i].bytes->size;
         blob_drop(&pages[i].bytes);
+        blob_drop(&pages[i].epochs);
     }
 }
 
@@ -35,6 +36,7 @@ enum status quorum_page_keep(struct quorum *quorum, struct quorum_page *page,
     quorum->list_bytes += page->bytes->size;
     page->is_last = answer->is_last;
     page->has_passed = answer->has_passed;
+    page->gc = answer->gc;
     page->rows_size = items;
     page->last = SLICE_NONE;
     if (last.size > 0)
@@ -44,8 +46,7 @@ enum status quorum_page_keep(struct quorum *quorum, struct quorum_page *page,
     return STATUS_OK;
 }
 
-/* Steps to the next row of a checked page. */
-static void page_next(struct quorum_page *page)
+void quorum_page_next(struct quorum_page *page)
 {
     page->has_row = reader_left(&page->rest) > 0;
     if (!page->has_row)
@@ -68,8 +69,8 @@ enum status quorum_page_add(struct quorum *quorum, struct quorum_page *page, str
     if (!bytes)
         return STATUS_MEMORY;
     out = writer_over(bytes->data, bytes->size);
-    page_next(&old);
-    page_next(&new);
+    quorum_page_next(&old);
+    quorum_page_next(&new);
     while (old.has_row || new.has_row) {
         int order = !old.has_row ? 1 : !new.has_row ? -1 : slice_compare(old.key, new.key);
         struct quorum_page *next = order < 0 ? &old : &new;
@@ -80,8 +81,8 @@ enum status quorum_page_add(struct quorum *quorum, struct quorum_page *page, str
         write_u32(&out, (uint32_t)next->object.size);
         write_slice(&out, next->object);
         if (order == 0)
-            page_next(&old);
-        page_next(next);
+            quorum_page_next(&old);
+        quorum_page_next(next);
     }
     quorum->list_bytes += bytes->size - page->bytes->size;
     blob_drop(&page->bytes);
@@ -112,7 +113,7 @@ void quorum_pages_rewind(struct quorum_page *pages, unsigned count, struct slice
             continue;
         pages[i].rest = reader_over(slice_of(pages[i].bytes->data, pages[i].rows_size));
         do
-            page_next(&pages[i]);
+            quorum_page_next(&pages[i]);
         while (pages[i].has_row && after.size > 0 && slice_compare(pages[i].key, after) <= 0);
     }
 }
@@ -129,6 +130,14 @@ bool quorum_pages_first(const struct quorum_page *pages, unsigned count, struct 
     return is_found;
 }
 
+static void page_decode(const struct quorum_page *page, struct crdt_object *object)
+{
+    enum status status = page->is_head ? crdt_object_decode_head(page->object, object)
+                                       : crdt_object_decode(page->object, object);
+
+    ensure(status == STATUS_OK);
+}
+
 enum status quorum_pages_merge(struct quorum *quorum, struct quorum_page *pages, unsigned count,
                                struct slice key)
 {
@@ -142,17 +151,42 @@ enum status quorum_pages_merge(struct quorum *quorum, struct quorum_page *pages,
         if (!page->has_row || !slice_equal(page->key, key))
             continue;
         if (merged.size == 0 || !slice_equal(page->object, merged)) {
-            enum status status = page->is_head ? crdt_object_decode_head(page->object, &quorum->b)
-                                               : crdt_object_decode(page->object, &quorum->b);
+            enum status status;
 
-            ensure(status == STATUS_OK);
+            page_decode(page, &quorum->b);
             status = crdt_object_merge(&quorum->a, &quorum->b);
             if (status == STATUS_OK)
                 merged = page->object;
             else
                 result = status;
         }
-        page_next(page);
+        quorum_page_next(page);
     }
     return result;
+}
+
+struct quorum_page *quorum_pages_outdated(struct quorum *quorum, struct quorum_page *pages,
+                                          unsigned count, struct slice key)
+{
+    uint32_t newest = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        if (pages[i].bytes && pages[i].gc > newest)
+            newest = pages[i].gc;
+    crdt_object_clear(&quorum->a);
+    for (unsigned i = 0; i < count; i++) {
+        if (!pages[i].has_row || !slice_equal(pages[i].key, key) || pages[i].gc < newest)
+            continue;
+        page_decode(&pages[i], &quorum->b);
+        if (crdt_object_merge(&quorum->a, &quorum->b) != STATUS_OK)
+            return NULL; /* quorum_pages_merge reports it */
+    }
+    for (unsigned i = 0; i < count; i++) {
+        if (!pages[i].has_row || !slice_equal(pages[i].key, key) || pages[i].gc == newest)
+            continue;
+        page_decode(&pages[i], &quorum->b);
+        if (!crdt_object_is_dead(&quorum->b, 0) && !crdt_object_dominates(&quorum->a, &quorum->b))
+            return &pages[i];
+    }
+    return NULL;
 }

@@ -40,13 +40,15 @@ struct quorum_page {
     uint64_t id8;
     enum quorum_state state;
     enum status status;
-    bool is_head;       /* objects in it are heads */
-    bool is_last;       /* nothing follows its last row */
-    bool has_passed;    /* LIST: rows in which nothing lives were left out */
-    struct blob *bytes; /* rows, checked; NULL until it came */
-    uint32_t row_count; /* SCAN */
-    size_t rows_size;   /* bytes of them; a SCAN's last key may stand behind */
-    struct slice last;  /* rows were read up to this key, into bytes; empty: no rows */
+    bool is_head;        /* objects in it are heads */
+    bool is_last;        /* nothing follows its last row */
+    bool has_passed;     /* LIST: rows in which nothing lives were left out */
+    struct blob *bytes;  /* rows, checked; NULL until it came */
+    uint32_t row_count;  /* SCAN */
+    uint32_t gc;         /* the peer's GC epoch; LIST: for the key that is being merged */
+    struct blob *epochs; /* LIST: as in the answer about keys in doubt */
+    size_t rows_size;    /* bytes of them; a SCAN's last key may stand behind */
+    struct slice last;   /* rows were read up to this key, into bytes; empty: no rows */
     /* While pages are merged: what is left, and the row at the front. */
     struct reader rest;
     struct slice key, object;
@@ -66,7 +68,8 @@ struct quorum_listing {
     uint8_t copies_min;               /* of a key that peers with has_passed are not asked about */
     bool is_checking, is_checked;     /* they are asked about `doubts`; have told */
     struct buffer doubts;             /* n x (length u16 | key), ascending */
-    size_t doubt_at;                  /* the last of them */
+    bool has_epochs;                  /* as in the request */
+    struct quorum_page *outdated;     /* the merge has stopped at a row of this page */
     uint64_t wall_ms;                 /* values expired by now are not listed */
     bool is_lww;                      /* of concurrent values only the newest counts */
     bool is_packed;                   /* rows are wanted as they would be told to a peer */
@@ -105,8 +108,9 @@ struct quorum_op {
     uint8_t base_required, target_required; /* PUT, GET, SCAN */
     uint8_t base_count, target_count;       /* sizes of both sets */
     uint8_t part_count;
-    uint64_t layout; /* of the request */
-    uint32_t gc;     /* GET: the GC epoch under which `merged` may be sent */
+    uint64_t layout;    /* of the request */
+    uint32_t gc;        /* GET: the GC epoch under which `merged` may be sent */
+    uint32_t newest_gc; /* GET: the newest GC epoch of the copies in `merged` */
     uint8_t ns_size;
     uint16_t key_size;
     struct quorum_part parts[SET_MAX];
@@ -226,5 +230,33 @@ bool quorum_pages_first(const struct quorum_page *pages, unsigned count, struct 
  * OK, or why one of them is left out. */
 enum status quorum_pages_merge(struct quorum *quorum, struct quorum_page *pages, unsigned count,
                                struct slice key);
+/* Steps to the next row of a page. */
+void quorum_page_next(struct quorum_page *page);
+/* Returns a page whose row `key` may hold a deleted value, or NULL. Such a page has an older GC
+ * epoch than another, and a value that the pages with the newest epoch do not know. */
+struct quorum_page *quorum_pages_outdated(struct quorum *quorum, struct quorum_page *pages,
+                                          unsigned count, struct slice key);
+
+/* --- quorum_doubt.c */
+
+#define LIST_DOUBTS_MAX 65536u /* bytes of keys asked about at once */
+
+/* A position among the keys in doubt. */
+struct quorum_asked {
+    struct reader keys;
+    struct slice key;
+    size_t count; /* of the keys up to `key` */
+};
+
+/* Returns whether so few peers list the next key that another peer may know it to be deleted. */
+bool quorum_doubt_is_rare(const struct quorum_listing *listing, struct slice key);
+/* Returns whether the copies of the next key differ. A sibling may then be a deleted value. */
+bool quorum_doubt_is_mixed(const struct quorum_listing *listing, struct slice key);
+/* Adds a key to those in doubt. False: the page ends before it. */
+bool quorum_doubt_add(struct quorum_listing *listing, struct slice key);
+/* Returns whether the peers were asked about `key`, and if so gives each page the epoch that its
+ * peer reported. Keys must be passed in ascending order. */
+bool quorum_doubt_was_asked(struct quorum_listing *listing, struct quorum_asked *asked,
+                            struct slice key);
 
 #endif

@@ -128,8 +128,38 @@ static void scan_finish(struct quorum *quorum, struct quorum_op *op, enum status
     quorum_op_free(quorum, op);
 }
 
+/* Returns a page that may hold a deleted value, or NULL. */
+static struct quorum_page *scan_outdated(struct quorum *quorum, struct quorum_op *op)
+{
+    struct quorum_page *pages = op->scanning->pages, *outdated = NULL;
+    struct slice bound = SLICE_NONE, key;
+    bool is_bounded = quorum_pages_bound(pages, op->part_count, &bound);
+    uint32_t oldest = UINT32_MAX, newest = 0;
+
+    for (unsigned i = 0; i < op->part_count; i++) {
+        oldest = pages[i].bytes && pages[i].gc < oldest ? pages[i].gc : oldest;
+        newest = pages[i].bytes && pages[i].gc > newest ? pages[i].gc : newest;
+    }
+    quorum_pages_rewind(pages, op->part_count, SLICE_NONE);
+    while (oldest < newest && !outdated && quorum_pages_first(pages, op->part_count, &key) &&
+           (!is_bounded || slice_compare(key, bound) <= 0)) {
+        outdated = quorum_pages_outdated(quorum, pages, op->part_count, key);
+        (void)quorum_pages_merge(quorum, pages, op->part_count, key);
+    }
+    return outdated;
+}
+
 static void scan_judge(struct quorum *quorum, instant now, struct quorum_op *op)
 {
+    struct quorum_page *page;
+
+    while ((page = scan_outdated(quorum, op))) {
+        struct quorum_part *part = &op->parts[page - op->scanning->pages];
+
+        quorum_pages_drop(quorum, page, 1);
+        part->state = PART_FAILED;
+        part->status = STATUS_LAYOUT;
+    }
     if (quorum_op_suffices(op, 1u << PART_ANSWERED)) {
         scan_finish(quorum, op, STATUS_OK);
         return;

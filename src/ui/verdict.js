@@ -91,6 +91,7 @@ const WORK = {
   join: (job) => `${job.peer} is joining and receiving its share of the data`,
   leave: (job) => `${job.peer} is handing over its data and leaving`,
   weigh: (job) => `${job.peer} is rebalancing after a weight change`,
+  replicas: (job) => `${job.peer} is changing the number of replicas`,
   inherit: (job) => `${job.peer} is taking over data from ${job.of}`,
   refill: (job) => `${job.peer} is recovering its missing data`,
   "hand-off": (job) => `${job.peer} is handing off data that belongs to other peers`,

@@ -12,6 +12,7 @@
 #define WIRE_CELL_MAGIC "gos-place-4"     /* where there are several cells: any record */
 #define WIRE_LABELS_MAGIC "gos-place-5"   /* of a peer whose host or zone changes: WEIGHING */
 #define WIRE_LIFE_MAGIC "gos-place-6"     /* of a peer that lost promises: any record */
+#define WIRE_FACTORS_MAGIC "gos-place-7"  /* any record, once a replication factor was changed */
 #define WIRE_SPACE_MAGIC "gos-namespace-1"
 #define WIRE_FOUNDING_MAGIC "gos-founding-1"
 
@@ -25,12 +26,12 @@
      SELF_ADDRESSES_MAX * WIRE_ADDRESS_SIZE_MAX + 2 + 3 * WIRE_LABEL_SIZE_MAX + 2 +                \
      TAGS_SIZE_MAX + 4 + SIGNATURE_SIZE)
 #define WIRE_PLACE_SIZE_MAX                                                                        \
-    (WIRE_TEXT_SIZE(WIRE_PLACE_MAGIC) + NODE_ID_SIZE + 2 + 8 + 4 * WIRE_LABEL_SIZE_MAX + 3 * 8)
+    (WIRE_TEXT_SIZE(WIRE_PLACE_MAGIC) + NODE_ID_SIZE + 2 + 8 + 4 * WIRE_LABEL_SIZE_MAX + 4 * 8 + 2)
 #define WIRE_SPACE_SIZE_MAX                                                                        \
     (WIRE_TEXT_SIZE(WIRE_SPACE_MAGIC) + 1 + NS_SIZE_MAX + 1 + 6 + 8 + 8 + 8 + 8)
 
 #define WIRE_BEGUN 1u       /* the move has begun */
-#define WIRE_LABELS_NEXT 2u /* labels to come follow; in gos-place-6 only */
+#define WIRE_LABELS_NEXT 2u /* labels to come follow; from gos-place-6 on */
 
 _Static_assert(WIRE_SELF_SIZE_MAX <= SELF_RECORD_SIZE_MAX, "the greatest self record fits SELF");
 _Static_assert(WIRE_PLACE_SIZE_MAX <= PLACE_RECORD_SIZE_MAX, "the greatest row fits PLACE");
@@ -191,16 +192,24 @@ static bool wire_place_is_valid(const struct place_record *place)
 {
     return place->state >= PLACE_JOINING && place->state <= PLACE_WEIGHING &&
            (place->state == PLACE_WEIGHING ||
-            (place->weight_next == 0 && !place->has_labels_next)) &&
+            (place->weight_next == 0 && !place->has_labels_next && place->resize.replicas == 0)) &&
+           place->resize.replicas <= REPLICAS_MAX &&
+           place->resize.class <= (place->resize.replicas ? REPLICAS_MAX : 0) &&
            (place_may_begin(place->state) || !place->is_begun) &&
            wire_label_is_valid(&place->host) && wire_label_is_valid(&place->zone) &&
            wire_label_is_valid(&place->host_next) && wire_label_is_valid(&place->zone_next);
 }
 
+static bool wire_place_has_factors(const struct place_record *place)
+{
+    return place->factors || place->resize.replicas;
+}
+
 /* The magic says which fields there are. */
 static const char *wire_place_magic(const struct place_record *place)
 {
-    return place->life                      ? WIRE_LIFE_MAGIC
+    return wire_place_has_factors(place)    ? WIRE_FACTORS_MAGIC
+           : place->life                    ? WIRE_LIFE_MAGIC
            : place->has_labels_next         ? WIRE_LABELS_MAGIC
            : place->cell                    ? WIRE_CELL_MAGIC
            : place->is_begun                ? WIRE_BEGUN_MAGIC
@@ -213,8 +222,9 @@ enum status wire_place_encode(const struct place_record *place, struct writer *o
     if (!wire_place_is_valid(place))
         return STATUS_BAD;
     struct writer before = *out;
-    bool has_cell = place->cell || place->has_labels_next || place->life;
-    uint8_t labels_next = place->life && place->has_labels_next ? WIRE_LABELS_NEXT : 0;
+    bool has_life = place->life || wire_place_has_factors(place);
+    bool has_cell = place->cell || place->has_labels_next || has_life;
+    uint8_t labels_next = has_life && place->has_labels_next ? WIRE_LABELS_NEXT : 0;
 
     write_slice(out, slice_text(wire_place_magic(place)));
     write_bytes(out, place->id.bytes, NODE_ID_SIZE);
@@ -223,8 +233,13 @@ enum status wire_place_encode(const struct place_record *place, struct writer *o
         write_u8(out, (uint8_t)((place->is_begun ? WIRE_BEGUN : 0) | labels_next));
         write_u64(out, place->cell);
     }
-    if (place->life)
+    if (has_life)
         write_u32(out, place->life);
+    if (wire_place_has_factors(place)) {
+        write_u64(out, place->factors);
+        write_u8(out, place->resize.class);
+        write_u8(out, place->resize.replicas);
+    }
     write_u16(out, place->weight);
     if (place->state == PLACE_WEIGHING || place->is_begun || has_cell)
         write_u16(out, place->weight_next);
@@ -242,7 +257,8 @@ enum status wire_place_encode(const struct place_record *place, struct writer *o
 enum status wire_place_decode(struct slice record, struct place_record *place)
 {
     bool has_labels = slice_has_prefix(record, slice_text(WIRE_LABELS_MAGIC));
-    bool has_life = slice_has_prefix(record, slice_text(WIRE_LIFE_MAGIC));
+    bool has_factors = slice_has_prefix(record, slice_text(WIRE_FACTORS_MAGIC));
+    bool has_life = has_factors || slice_has_prefix(record, slice_text(WIRE_LIFE_MAGIC));
     bool has_cell = has_labels || has_life || slice_has_prefix(record, slice_text(WIRE_CELL_MAGIC));
     bool is_begun = slice_has_prefix(record, slice_text(WIRE_BEGUN_MAGIC));
     bool has_next =
@@ -264,6 +280,11 @@ enum status wire_place_decode(struct slice record, struct place_record *place)
     }
     if (has_life)
         place->life = read_u32(&in);
+    if (has_factors) {
+        place->factors = read_u64(&in);
+        place->resize.class = read_u8(&in);
+        place->resize.replicas = read_u8(&in);
+    }
     place->is_begun = is_begun;
     place->weight = read_u16(&in);
     if (has_next)

@@ -215,6 +215,11 @@ def strong(call: Checker) -> None:
     for target in ("", "?sizes=true", "/brief"):
         call("GET /v1/namespaces" + target)
     call("DELETE /v1/namespaces/brief")
+    call("PUT /v1/namespaces/grown", {"replicas": 2})
+    call("PUT /v1/kv/grown/k", "v")
+    call("PUT /v1/namespaces/grown", {"replicas": 3})
+    wait_until("the number of replicas has changed",
+               lambda: call("GET /v1/namespaces/grown")["replicas"] == 3)
     token = call("POST /v1/locks/strong/lock?ttl=1m", "note")["token"]
     call(f"PUT /v1/locks/strong/lock?token={token}")
     call("GET /v1/locks/strong/lock")

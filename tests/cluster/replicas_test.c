@@ -61,7 +61,6 @@ TEST(test_a_namespace_has_its_own_number_of_owners)
 {
     assert_int_equal(replicas_put(0, "wide", "{\"replicas\":5}"), 201);
     assert_int_equal(replicas_put(1, "narrow", "{\"replicas\":1}"), 201);
-    assert_int_equal(replicas_put(1, "_default", "{\"replicas\":5}"), 501);
     cluster_await(is_known, NULL, 10, "the replicas are known");
     for (unsigned i = 0; i < KEYS; i++) {
         assert_int_equal(
@@ -72,7 +71,7 @@ TEST(test_a_namespace_has_its_own_number_of_owners)
     assert_int_equal(owners_of(2, "wide"), 5);
     assert_int_equal(owners_of(2, "narrow"), 1);
     assert_int_equal(owners_of(2, "other"), 3);
-    assert_int_equal(replicas_put(2, "wide", "{\"replicas\":3}"), 409);
+    assert_int_equal(replicas_put(2, "wide", "{\"conflict\":\"strong\"}"), 409);
     assert_int_equal(replicas_put(2, "wide", "{\"ttl\":\"none\"}"), 200); /* and they stay five */
     assert_int_equal(owners_of(3, "wide"), 5);
 }

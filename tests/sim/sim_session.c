@@ -87,7 +87,8 @@ void sim_sessions_start(struct sim *sim)
     ensure(all && sim->plan.sessions <= SESSIONS_MAX);
     prng_init(&all->rng, sim->seed ^ 0x5e5510000000ull);
     all->count = sim->plan.sessions;
-    all->may_move = sim->plan.elastic > 0 || sim->plan.churn > 0;
+    all->may_move =
+        sim->plan.elastic > 0 || sim->plan.churn > 0 || !strcmp(sim->plan.profile, "resize");
     all->keys = (uint32_t)(prng_chance(&all->rng, 1, 2) ? prng_between(&all->rng, 4, 20)
                                                         : prng_between(&all->rng, 32, KEYS_MAX));
     for (uint32_t i = 0; i < all->count; i++) {

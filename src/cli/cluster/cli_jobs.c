@@ -65,9 +65,9 @@ static const char *jobs_time(const json_t *value, char room[32])
 static int jobs_table(const json_t *jobs)
 {
     static const struct cli_column columns[] = {
-        {"JOB", "id", false},   {"STATE", "state", false}, {"OF", "of", false},
-        {"DONE", "done", true}, {"TOTAL", "total", true},  {"RATE", "rate", true},
-        {"LEFT", "left", true},
+        {"JOB", "id", false},   {"STATE", "state", false},          {"OF", "of", false},
+        {"DONE", "done", true}, {"TOTAL", "total", true},           {"RATE", "rate", true},
+        {"LEFT", "left", true}, {"PARTITIONS", "partitions", true},
     };
     json_t *rows = json_array(), *job;
     size_t at;
@@ -75,15 +75,20 @@ static int jobs_table(const json_t *jobs)
 
     json_array_foreach((json_t *)(uintptr_t)jobs, at, job)
     {
-        char room[4][32], rate[40];
+        const json_t *partitions = json_object_get(job, "partitions");
+        char room[4][32], rate[40], parts[72] = "-";
 
+        if (json_integer_value(json_object_get(partitions, "total")) > 0)
+            snprintf(parts, sizeof(parts), "%s/%s", cli_text(partitions, "done", room[0]),
+                     cli_text(partitions, "total", room[1]));
         snprintf(rate, sizeof(rate), "%s/s", jobs_amount(job, "rate", room[0]));
         json_array_append_new(
-            rows, json_pack("{s:O,s:O,s:O,s:s,s:s,s:s,s:s}", "id", json_object_get(job, "id"),
-                            "state", json_object_get(job, "state"), "of",
-                            json_object_get(job, "of"), "done", jobs_amount(job, "done", room[1]),
-                            "total", jobs_amount(job, "total", room[2]), "rate", rate, "left",
-                            jobs_time(json_object_get(job, "eta_s"), room[3])));
+            rows,
+            json_pack("{s:O,s:O,s:O,s:s,s:s,s:s,s:s,s:s}", "id", json_object_get(job, "id"),
+                      "state", json_object_get(job, "state"), "of", json_object_get(job, "of"),
+                      "done", jobs_amount(job, "done", room[1]), "total",
+                      jobs_amount(job, "total", room[2]), "rate", rate, "left",
+                      jobs_time(json_object_get(job, "eta_s"), room[3]), "partitions", parts));
     }
     code = cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
                     "no data transfers or bulk deletes are in progress");
@@ -193,6 +198,8 @@ int cli_jobs_cancel(struct cli *cli)
 {
     struct cli_request request = {.method = "DELETE"};
 
+    if (slice_has_prefix(slice_text(cli->arguments[0]), slice_text("replicas-")))
+        return jobs_change(cli, &request, "cancelled; the previous number of replicas stays");
     return jobs_change(cli, &request, "cancelled; deletes already in flight will finish");
 }
 

@@ -21,6 +21,7 @@ static const struct cli_column space_columns[] = {
 };
 #define COLUMNS_COUNTED 2 /* the last ones: of a list */
 #define COUNTED_MAX 1024  /* namespaces that a peer counts */
+#define SPACE_NO_DOWNGRADE "the cluster cannot be downgraded to a version without this feature"
 #define SPACES_NOTE                                                                                \
     "note: only namespaces with settings are listed; use --all to include the others\n"
 
@@ -124,7 +125,8 @@ static int space_table(const struct cli *cli, const json_t *json)
         fputs(SPACES_NOTE, stderr);
     if (json_is_true(json_object_get(json, "counting")) ||
         json_integer_value(json_object_get(json, "peers_silent")) > 0)
-        fputs("note: some peers are down or still counting, so the numbers may be too low\n",
+        fputs("note: some peers are down, still counting or moving data, so the numbers are "
+              "estimates\n",
               stderr);
     json_decref(rows);
     return code;
@@ -161,6 +163,17 @@ static int space_defaults(const struct cli *cli, json_t **json)
     return CLI_DONE;
 }
 
+static void space_note_change(const json_t *shown)
+{
+    char room[2][32];
+
+    if (json_object_get(shown, "replicas_next"))
+        fprintf(stderr,
+                "note: replicas is changing from %s to %s; `gossamer jobs --watch` shows the "
+                "progress\nnote: " SPACE_NO_DOWNGRADE "\n",
+                cli_text(shown, "replicas", room[0]), cli_text(shown, "replicas_next", room[1]));
+}
+
 int cli_space_show(struct cli *cli)
 {
     char path[CLI_URL_MAX];
@@ -180,6 +193,7 @@ int cli_space_show(struct cli *cli)
     cli_reply_close(&reply);
     if (code != CLI_DONE || cli->is_json)
         return code == CLI_DONE ? cli_put_json(json) : code;
+    space_note_change(json);
     rows = json_pack("[o]", json);
     code = cli_table(rows, space_columns,
                      sizeof(space_columns) / sizeof(space_columns[0]) - COLUMNS_COUNTED);
@@ -211,6 +225,8 @@ json_t *cli_space_own(const json_t *shown)
         else
             json_object_set(own, json_string_value(name), value);
     }
+    if (json_object_get(own, "replicas") && json_object_get(shown, "replicas_next"))
+        json_object_set(own, "replicas", json_object_get(shown, "replicas_next"));
     return own;
 }
 
@@ -254,9 +270,67 @@ static int space_read(struct cli *cli, const char *path, json_t **own)
     return code;
 }
 
+/* Decides whether a change that the peer refused goes ahead for the other namespaces too. */
+static int space_confirm(const struct cli *cli, const char *detail)
+{
+    char command[CLI_SAY_MAX] = "to change them all, run: gossamer namespaces set";
+
+    if (cli->options[OPTION_YES]) {
+        fprintf(stderr, "note: %s\n", detail);
+        return CLI_DONE;
+    }
+    if (cli_is_asked(cli))
+        return cli_consent(cli, "Note that %s.\nAfterwards, " SPACE_NO_DOWNGRADE ".", detail);
+    for (unsigned i = 0; i <= cli->argument_count; i++)
+        (void)snprintf(command + strlen(command), sizeof(command) - strlen(command), " %s",
+                       i < cli->argument_count ? cli->arguments[i] : "--yes");
+    return cli_fail(cli_exit_of_status(409), command, "nothing was changed: %s", detail);
+}
+
+/* Sends the settings, and once more with force=true if that is needed and confirmed. */
+static int space_put(const struct cli *cli, struct cli_request request, struct cli_reply *reply)
+{
+    char path[CLI_URL_MAX + 16];
+    int code = cli_ask(cli, &request, reply);
+    json_t *problem = json_loadb((const char *)reply->body.data, reply->body.size, 0, NULL);
+    const char *hint = json_string_value(json_object_get(problem, "hint"));
+    const char *detail = json_string_value(json_object_get(problem, "detail"));
+
+    if (code == CLI_DONE && reply->status == 409 && detail && hint && strstr(hint, "force=true")) {
+        code = space_confirm(cli, detail);
+        (void)snprintf(path, sizeof(path), "%s?force=true", request.path);
+        request.path = path;
+        if (code == CLI_DONE) {
+            cli_reply_close(reply);
+            code = cli_ask(cli, &request, reply);
+        } else if (cli->is_json) {
+            (void)cli_put_body(reply);
+        }
+    }
+    json_decref(problem);
+    return code == CLI_DONE && reply->status >= 400 ? cli_problem(cli, reply) : code;
+}
+
+static int space_send(const struct cli *cli, const struct cli_request *request)
+{
+    char done[CLI_SAY_MAX];
+    struct cli_reply reply;
+    int code = space_put(cli, *request, &reply);
+    json_t *shown = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+
+    snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
+    if (code == CLI_DONE)
+        code = cli_put_done(cli, &reply, cli->is_json ? "set" : done);
+    if (code == CLI_DONE)
+        space_note_change(shown);
+    json_decref(shown);
+    cli_reply_close(&reply);
+    return code;
+}
+
 int cli_space_set(struct cli *cli)
 {
-    char path[CLI_URL_MAX], done[CLI_SAY_MAX];
+    char path[CLI_URL_MAX];
     struct cli_request request = {.method = "PUT", .path = path, .type = "application/json"};
     json_t *own = NULL;
     char *text;
@@ -271,8 +345,7 @@ int cli_space_set(struct cli *cli)
     text = own ? json_dumps(own, JSON_COMPACT) : NULL;
     if (code == CLI_DONE && text) {
         request.body = slice_text(text);
-        snprintf(done, sizeof(done), "changed the settings of %s", cli->arguments[0]);
-        code = cli_change(cli, &request, cli->is_json ? "set" : done);
+        code = space_send(cli, &request);
     }
     free(text);
     json_decref(own);

@@ -92,8 +92,35 @@ static int settings_send(const struct cli *cli, const char *name, json_t *own, l
     return code;
 }
 
-/* One namespace. Replicas are its own; there may be keys already, and then they are what they are.
- * The number of a whole cluster is fixed where that was founded. */
+/* Returns whether the settings would change the number of replicas of existing keys. */
+static bool settings_would_resize(const struct cli *cli, const char *name, const json_t *own)
+{
+    char path[CLI_URL_MAX];
+    json_t *shown = cli_space_path(name, path) == CLI_DONE ? cli_ask_peer(cli, "", path) : NULL;
+    json_t *replicas = json_object_get(shown, "replicas");
+    bool is_other = replicas && !json_equal(replicas, json_object_get(own, "replicas"));
+
+    json_decref(shown);
+    return is_other && !cli_census_is_empty(cli, name);
+}
+
+/* A restore leaves the cluster's default number of replicas alone, and says how to change it. */
+static void settings_note_default(const struct cli *cli, const json_t *space)
+{
+    json_t *wanted = json_object_get(json_object_get(space, "settings"), "replicas");
+    json_t *shown = wanted ? cli_ask_peer(cli, "", "/v1/namespaces/" SPACE_DEFAULT) : NULL;
+    json_t *replicas = json_object_get(shown, "replicas");
+
+    if (replicas && !json_equal(replicas, wanted))
+        fprintf(stderr,
+                "note: the default is %lld replicas here and %lld in the backup; to change it, run "
+                "`gossamer namespaces set _default replicas=%lld`\n",
+                (long long)json_integer_value(replicas), (long long)json_integer_value(wanted),
+                (long long)json_integer_value(wanted));
+    json_decref(shown);
+}
+
+/* Applies the settings of one namespace, but never changes the replicas of existing keys. */
 static int settings_set(const struct cli *cli, const json_t *space)
 {
     const char *name = json_string_value(json_object_get(space, "namespace"));
@@ -107,15 +134,19 @@ static int settings_set(const struct cli *cli, const json_t *space)
     }
     if (strcmp(name, SPACE_DEFAULT) == 0)
         json_object_del(own, "replicas");
-    code = settings_send(cli, name, own, &status);
-    if (code == CLI_DONE && status == 409) {
+    if (json_object_get(own, "replicas") && settings_would_resize(cli, name, own))
+        status = 409;
+    else
+        code = settings_send(cli, name, own, &status);
+    if (code == CLI_DONE && status == 409 && !cli_census_is_empty(cli, name)) {
         fprintf(stderr, "note: %s already has keys, so its number of replicas was not changed\n",
                 name);
         json_object_del(own, "replicas");
         code = settings_send(cli, name, own, &status);
     }
     if (code == CLI_DONE && status == 409)
-        code = cli_fail(CLI_FAILURE, "gossamer namespaces list",
+        code = cli_fail(CLI_FAILURE,
+                        "check `gossamer namespaces list` and `gossamer jobs`, then restore again",
                         "cannot apply settings to namespace %s", name);
     json_decref(own);
     return code;
@@ -156,6 +187,8 @@ int cli_settings_set(const struct cli *cli, struct slice text, const char *ns, b
     list = settings_list(cli, &code);
     json_array_foreach(wanted, at, space)
     {
+        if (code == CLI_DONE && settings_are_of(space, ns) && settings_are_of(space, SPACE_DEFAULT))
+            settings_note_default(cli, space);
         if (code == CLI_DONE && settings_are_of(space, ns) &&
             !settings_stay(list, space, is_replacing))
             code = settings_set(cli, space);

@@ -17,9 +17,9 @@ enum edge_verdict edge_jobs(struct edge_call *call)
 static const char *job_kind_name(enum job_kind kind)
 {
     static const char *const names[] = {
-        [JOB_JOIN] = "join",       [JOB_LEAVE] = "leave",   [JOB_WEIGH] = "weigh",
-        [JOB_INHERIT] = "inherit", [JOB_REFILL] = "refill", [JOB_HAND_OFF] = "hand-off",
-        [JOB_DELETE] = "delete"};
+        [JOB_JOIN] = "join",       [JOB_LEAVE] = "leave",      [JOB_WEIGH] = "weigh",
+        [JOB_INHERIT] = "inherit", [JOB_REFILL] = "refill",    [JOB_HAND_OFF] = "hand-off",
+        [JOB_DELETE] = "delete",   [JOB_REPLICAS] = "replicas"};
 
     return names[kind];
 }
@@ -43,12 +43,14 @@ static enum job_kind job_named(struct edge_call *call)
 enum edge_verdict edge_job_cancel(struct edge_call *call)
 {
     enum edge_verdict verdict = edge_jobs(call);
+    enum job_kind kind = job_named(call);
 
-    if (job_named(call) != JOB_DELETE)
-        return edge_call_fault(
-            call, PROBLEM_CONFLICT,
-            "only a bulk deletion can be cancelled: the other jobs maintain the replicas");
-    call->op->jobs.cancels_deletion = true;
+    if (kind != JOB_DELETE && kind != JOB_REPLICAS)
+        return edge_call_fault(call, PROBLEM_CONFLICT,
+                               "only a bulk deletion or a change of `replicas` can be cancelled: "
+                               "the other jobs maintain the replicas");
+    call->op->jobs.cancels_deletion = kind == JOB_DELETE;
+    call->op->jobs.cancels_resize = kind == JOB_REPLICAS;
     return verdict;
 }
 
@@ -275,7 +277,8 @@ void edge_weight_reply(struct edge_answer *answer, const struct result *result)
         &fault, fault.problem,
         result->status == STATUS_MISSING
             ? "no member has this name or id"
-            : "the peer is joining or leaving, or no other peer would be left to store the data",
+            : "the peer is joining, leaving or changing the number of replicas, or no other peer "
+              "would be left to store the data",
         NULL);
     edge_answer_fault(answer, &fault, result);
 }

@@ -4,6 +4,8 @@
  * named. Only what this version acts on is taken: a setting without effect would be a promise. */
 #include "edge_api_impl.h"
 
+#include <stdio.h>
+
 #define SPACE_DEFAULT "_default"
 
 static enum edge_verdict space_op(struct edge_call *call, enum op_kind kind)
@@ -39,7 +41,10 @@ enum edge_verdict edge_space_get(struct edge_call *call)
 
 enum edge_verdict edge_space_put(struct edge_call *call)
 {
-    return space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
+    int force = edge_query_choice(call, "force", "false true");
+
+    call->op->space.is_forced = force == 1;
+    return force != -2 && space_name(call) ? space_op(call, OP_SPACE_PUT) : VERDICT_FAULT;
 }
 
 enum edge_verdict edge_space_delete(struct edge_call *call)
@@ -218,6 +223,8 @@ static json_t *space_json(const struct result_space *space)
 
     edge_json_put(object, "namespace", edge_json_text(space->name));
     edge_json_put(object, "replicas", json_integer(full->replicas));
+    if (space->replicas_next)
+        edge_json_put(object, "replicas_next", json_integer(space->replicas_next));
     edge_json_put(object, "consistency", json_string(space_consistencies[full->consistency - 1]));
     edge_json_put(object, "conflict", json_string(space_conflicts[full->conflict - 1]));
     edge_json_put(object, "ttl", space_duration(full->ttl_ms));
@@ -234,6 +241,33 @@ static json_t *space_json(const struct result_space *space)
     return object;
 }
 
+/* Names the other namespaces that a change of `replicas` would affect, as far as they fit. */
+static void space_refuse_shared(struct edge_fault *fault, const struct result *result)
+{
+    char names[EDGE_DETAIL_MAX / 2 + NS_SIZE_MAX + 8] = "";
+    bool has_default = false;
+    int size = 0;
+
+    for (uint32_t i = 0; i < result->spaces.count; i++) {
+        struct slice name = result->spaces.items[i].name;
+
+        if (slice_equal(name, slice_text(SPACE_DEFAULT))) {
+            has_default = true;
+        } else if ((size_t)size + name.size > EDGE_DETAIL_MAX / 2) {
+            (void)snprintf(names + size, sizeof names - (size_t)size, " and others");
+            break;
+        } else {
+            size += snprintf(names + size, sizeof names - (size_t)size, "%s%.*s", size ? ", " : "",
+                             (int)name.size, (const char *)name.data);
+        }
+    }
+    edge_fault_set(fault, PROBLEM_CONFLICT, "this also changes the number of replicas of ", names,
+                   has_default && size > 0 ? ", and of " : "",
+                   has_default ? "every namespace that does not set `replicas`" : "",
+                   ", because they are stored in the same partitions", NULL);
+    edge_fault_hint(fault, "repeat the request with `?force=true` to change them all", NULL);
+}
+
 static void space_refuse(struct edge_answer *answer, const struct result *result)
 {
     struct edge_fault fault;
@@ -246,21 +280,37 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_set(&fault, PROBLEM_CONFLICT, "there are keys in the namespace", NULL);
         edge_fault_hint(&fault,
                         result->kind == OP_SPACE_PUT
-                            ? "`conflict=strong` and `replicas` can change only while a namespace "
+                            ? "`conflict=strong` can change only while a namespace "
                               "is empty: use a new namespace, or back up and delete the keys"
                             : "a PUT with the body `{}` resets the namespace's other settings and "
                               "keeps its keys and replicas",
                         NULL);
     } else if (result->status == STATUS_UNSUPPORTED) {
+        edge_fault_set(&fault, PROBLEM_NOT_IMPLEMENTED,
+                       "this cluster has split into cells, or has no separate partitions left for "
+                       "the namespace",
+                       NULL);
+        edge_fault_hint(&fault,
+                        "use the number of replicas that `_default` has, or change that one", NULL);
+    } else if (result->status == STATUS_MISMATCH) {
+        space_refuse_shared(&fault, result);
+    } else if (result->status == STATUS_BUSY) {
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "the number of replicas is already changing, or this peer is rebalancing",
+                       NULL);
+        edge_fault_hint(&fault, "wait for the job or cancel it; `GET /v1/jobs` shows its progress",
+                        NULL);
+    } else if (result->status == STATUS_PERMISSION) {
         edge_fault_set(
-            &fault, PROBLEM_NOT_IMPLEMENTED,
-            "the cluster's default number of replicas is fixed when the cluster is created", NULL);
+            &fault, PROBLEM_CONFLICT,
+            "too many peers are down: some keys could have no quorum with that number of replicas",
+            NULL);
         edge_fault_hint(
-            &fault, "set `replicas` on one namespace instead, unless cluster.partitions is 65536",
+            &fault, "start those peers, or run `gossamer forget` for peers that are gone for good",
             NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
-                       "a peer with an older version does not support conflict=strong here", NULL);
+                       "a peer with an older version does not support this setting", NULL);
         edge_fault_hint(
             &fault,
             "upgrade every peer first, or run `gossamer forget` for peers that are gone for good",

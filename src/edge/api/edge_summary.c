@@ -28,6 +28,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "some keys cannot reach their quorum";
     if (cluster->is_split)
         return "a second cluster uses the same key and holds different data";
+    if (cluster->too_old.size > 0)
+        return "a peer is refused because its version is too old";
     if (cluster->is_read_only)
         return "this peer takes no writes";
     if (cluster->suspect || cluster->dead)
@@ -82,6 +84,17 @@ static void edge_warn_clock(json_t *warnings, const struct result_cluster *c)
     edge_warn(warnings, c->clock_of.size > 0, "clock-wrong", text,
               "correct the clock, for example with NTP; until then all peers use the time on which "
               "a majority agrees");
+}
+
+static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
+{
+    char text[NAME_SIZE_MAX + 96];
+
+    (void)snprintf(
+        text, sizeof(text),
+        "%.*s is refused: its version is too old for a cluster in which `replicas` was changed",
+        (int)c->too_old.size, c->too_old.text);
+    edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text, "upgrade that peer");
 }
 
 /* Names the peers whose disks are full: each takes no new values, and what two owners of a key
@@ -180,6 +193,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn(warnings, c->is_split, "two-clusters",
               "a second cluster uses the same key; its clients see different data",
               "choose one cluster, then move the other one's data and peers into it");
+    edge_warn_too_old(warnings, c);
     edge_warn_clock(warnings, c);
     edge_warn_consul(warnings, edge);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",

@@ -160,12 +160,15 @@ static enum status host_rocks_read_seal(struct host_rocks *rocks, uint64_t *comm
     struct store_row row = {.family = FAMILY_DEFAULT, .key = slice_text(SEAL_KEY)};
     struct store_pin pin = {.handle = NULL};
     enum status status;
+    unsigned format;
 
     *commit = 0;
     status = host_rocks_get_by(rocks, rocks->settings.read_blocking, &row, &pin);
     if (status != STATUS_OK)
         return status;
-    if (pin.value.size == SEAL_SIZE && pin.value.data[SEAL_SIZE - 1] == STORE_FORMAT)
+    format = pin.value.size == SEAL_SIZE ? pin.value.data[SEAL_SIZE - 1] : 0;
+    rocks->is_resized |= format == STORE_FORMAT_RESIZED;
+    if (format == STORE_FORMAT || format == STORE_FORMAT_RESIZED)
         *commit = bytes_load_u64(pin.value.data);
     else
         status = pin.value.size == SEAL_SIZE || pin.value.size + 1 == SEAL_SIZE ? STATUS_UNSUPPORTED

@@ -90,7 +90,7 @@ void node_ring(struct node *node, const struct op *op, struct result *result);
 /* Answers a request about namespace settings that needs no other peer. */
 void node_space_query(struct node *node, const struct op *op, struct result *result);
 /* Returns whether a change of settings needs a listing, and therefore node_space_change. */
-bool node_space_asks_all(const struct node *node, const struct op *op);
+bool node_space_asks_all(struct node *node, const struct op *op);
 /* Changes or resets settings. A change that affects the meaning or placement of keys is made only
  * if a listing finds the namespace empty. */
 void node_space_change(struct node *node, struct node_task *task);

@@ -304,7 +304,8 @@ void node_picture_show(struct node *node, const struct node_task *task, struct r
     }
     mesh->wall_ms = node->wall_ms;
     mesh->has_past = task->op.mesh.with_history;
-    mesh->conflicts = node_spaces_once(node, mesh->conflicts, node->founding.replicas);
+    mesh->conflicts =
+        node_spaces_once(node, mesh->conflicts, node->place ? place_replicas(node->place, 0) : 0);
     if (mesh->conflicts < mesh->conflict_count)
         mesh->conflicts = mesh->conflict_count;
     canvas_order(&canvas);

@@ -20,7 +20,9 @@ static bool job_runs(struct node *node, enum job_kind kind)
     case JOB_LEAVE:
         return state == PLACE_LEAVING;
     case JOB_WEIGH:
-        return state == PLACE_WEIGHING;
+        return state == PLACE_WEIGHING && node_resize_own(node).replicas == 0;
+    case JOB_REPLICAS:
+        return node_resize_own(node).replicas > 0;
     case JOB_INHERIT:
         return node->new_owner_of != 0 && node->new_owner_of != node->self &&
                node_new_owner_gains(node);
@@ -52,7 +54,10 @@ static void job_count(struct node *node, enum place_state state, struct result_j
         place_owners(node->place, p, &owners);
         rank = place_owners_find(&owners, node->self);
         is_base = rank >= 0 && owners.peers[rank].is_base;
-        if (rank < 0 || (state == PLACE_LEAVING && !is_base) || (state == PLACE_GONE && is_base))
+        if (rank < 0 || (state == PLACE_LEAVING && !is_base))
+            continue;
+        if (state == PLACE_GONE &&
+            (node_resize_covers(node, p) ? !owners.peers[rank].is_target : is_base))
             continue;
         job->parts_total++;
         job->parts_done += node_move_is_whole(node, p, state);
@@ -90,11 +95,9 @@ static uint64_t job_counter(const struct node *node, enum job_kind kind)
 
 static void job_measure(struct node *node, struct result_job *job)
 {
-    static const enum place_state states[] = {[JOB_JOIN] = PLACE_JOINING,
-                                              [JOB_LEAVE] = PLACE_LEAVING,
-                                              [JOB_WEIGH] = PLACE_GONE,
-                                              [JOB_INHERIT] = PLACE_GONE,
-                                              [JOB_REFILL] = PLACE_ACTIVE};
+    static const enum place_state states[] = {
+        [JOB_JOIN] = PLACE_JOINING, [JOB_LEAVE] = PLACE_LEAVING, [JOB_WEIGH] = PLACE_GONE,
+        [JOB_INHERIT] = PLACE_GONE, [JOB_REFILL] = PLACE_ACTIVE, [JOB_REPLICAS] = PLACE_GONE};
     uint32_t begun = 0;
 
     job->done = job_counter(node, job->kind) - node->jobs->clocks[job->kind].from;
@@ -127,7 +130,8 @@ void node_jobs_watch(struct node *node)
 
 static enum job_state job_state_of(const struct node *node, enum job_kind kind)
 {
-    bool is_move = kind == JOB_JOIN || kind == JOB_LEAVE || kind == JOB_WEIGH;
+    bool is_move =
+        kind == JOB_JOIN || kind == JOB_LEAVE || kind == JOB_WEIGH || kind == JOB_REPLICAS;
 
     if (kind != JOB_LEAVE && node_moves_are_paused(node))
         return JOB_PAUSED;
@@ -150,7 +154,9 @@ static bool job_look(struct node *node, struct result_job *job)
     return true;
 }
 
-static void jobs_write(struct node *node, struct message_jobs *told, struct writer *out)
+/* Reports this peer's jobs. A change that is cancelled is reported one last time. */
+static void jobs_write(struct node *node, bool cancels_resize, struct message_jobs *told,
+                       struct writer *out)
 {
     if (!node->place || node->phase != NODE_OPEN)
         return;
@@ -160,6 +166,10 @@ static void jobs_write(struct node *node, struct message_jobs *told, struct writ
 
         if (!job_look(node, &job))
             continue;
+        if (kind == JOB_REPLICAS && cancels_resize) {
+            node_resize_cancel(node);
+            job.state = JOB_CANCELLED;
+        }
         write_u8(out, (uint8_t)kind);
         write_u8(out, (uint8_t)job.state);
         write_u64(out, kind == JOB_INHERIT ? node->new_owner_of : node->self);
@@ -170,7 +180,8 @@ static void jobs_write(struct node *node, struct message_jobs *told, struct writ
         write_u32(out, job.parts_total);
         write_u32(out, job.since_s);
         write_u8(out, 0);
-        told->about = job.about;
+        if (kind == JOB_DELETE)
+            told->about = job.about;
     }
     told->jobs = writer_done(out);
 }
@@ -207,10 +218,11 @@ void node_jobs_begin(struct node *node, struct node_task *task)
 
     node_task_go(task, STEP_LIST);
     order.jobs.ends = task->op.jobs.cancels_deletion;
+    order.jobs.cancels_resize = task->op.jobs.cancels_resize;
     order.jobs.order = (uint8_t)task->op.jobs.order;
     if (told == node->self)
         node_jobs_told(node, &order.jobs);
-    jobs_write(node, &own.jobs, &out);
+    jobs_write(node, told == node->self && order.jobs.cancels_resize, &own.jobs, &out);
     jobs_add(task, node->self, &own.jobs);
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
@@ -257,19 +269,58 @@ static void jobs_read(struct node *node, struct reader *all, struct result_job *
     }
 }
 
+/* Adds the progress of all peers that copy for a change of a replication factor to its job. */
+static void jobs_total(struct result_job *job, const struct result_job *jobs, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (jobs[i].kind != JOB_INHERIT || !label_equal(&jobs[i].of, &job->name))
+            continue;
+        job->done += jobs[i].done;
+        job->total += jobs[i].total;
+        job->rate += jobs[i].rate;
+        job->parts_done += jobs[i].parts_done;
+        job->parts_total += jobs[i].parts_total;
+    }
+}
+
+/* Adds the changes of a replication factor that wait because their coordinator is down. */
+static void jobs_add_stalled(struct node *node, struct result_job *jobs, uint32_t *count)
+{
+    for (uint32_t i = 0; node->place && i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+        struct label name = node_peer_name(node, id8);
+        bool is_missing = record->resize.replicas > 0;
+
+        for (uint32_t k = 0; is_missing && k < *count; k++)
+            is_missing = jobs[k].kind != JOB_REPLICAS || !id_equal(&jobs[k].id, &record->id);
+        if (is_missing)
+            jobs[(*count)++] = (struct result_job){.kind = JOB_REPLICAS,
+                                                   .state = JOB_WAITING,
+                                                   .id = record->id,
+                                                   .name = name,
+                                                   .of = name};
+    }
+}
+
 /* Shows what came; who did not answer is counted. */
 void node_jobs_finish(struct node *node, struct node_task *task)
 {
     struct node_outcome outcome = {.status = STATUS_OK};
     struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
     struct slice all = effects_copy(node->fx, blob_slice(task->object));
-    struct result_job *jobs =
-        effects_alloc(node->fx, (all.size / JOB_SIZE + 1) * sizeof(struct result_job));
+    size_t most = all.size / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0);
+    struct result_job *jobs = effects_alloc(node->fx, most * sizeof(*jobs));
     struct reader in = reader_over(all);
 
     ensure(task->op.kind == OP_JOBS);
     while (reader_left(&in) > 0)
         jobs_read(node, &in, jobs, &result->jobs.count);
+    if (!task->op.jobs.cancels_resize) /* a change cannot be cancelled without its coordinator */
+        jobs_add_stalled(node, jobs, &result->jobs.count);
+    for (uint32_t i = 0; i < result->jobs.count; i++)
+        if (jobs[i].kind == JOB_REPLICAS)
+            jobs_total(&jobs[i], jobs, result->jobs.count);
     result->jobs.items = jobs;
     result->silent_count = task->jobs.open + task->jobs.silent;
     node_task_end(node, task);
@@ -285,7 +336,7 @@ void node_jobs_message(struct node *node, uint64_t peer, const struct frame *fra
 
     if (!message->jobs.is_reply) {
         node_jobs_told(node, &message->jobs);
-        jobs_write(node, &reply.jobs, &out);
+        jobs_write(node, message->jobs.cancels_resize, &reply.jobs, &out);
         node_send_reply(node, peer, frame->request, &reply);
         return;
     }

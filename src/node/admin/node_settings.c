@@ -8,6 +8,7 @@
  *
  *   keys? --none--> settings written, sent to all --> keys? --everybody has heard--> told */
 #include "node_admin_impl.h"
+#include "move/node_move.h"
 #include "quota/node_quota.h"
 
 #define SPACE_DEFAULT "_default"
@@ -18,6 +19,8 @@
 static void space_show(struct node *node, const struct space_record *record,
                        struct result_space *shown)
 {
+    uint8_t planned;
+
     shown->name = effects_copy(node->fx, slice_of(record->name, record->name_size));
     shown->own = record->settings;
     if (shown->own.set & SPACE_STRONG) {
@@ -25,6 +28,8 @@ static void space_show(struct node *node, const struct space_record *record,
         shown->own.conflict = CONFLICT_STRONG;
     }
     node_space_settings(node, shown->name, &shown->full);
+    planned = place_replicas_planned(node->place, node_class(node, shown->name));
+    shown->replicas_next = planned == shown->full.replicas ? 0 : planned;
     shown->used = node_quota_used(node, shown->name);
 }
 
@@ -63,10 +68,8 @@ static void space_get(struct node *node, struct slice name, struct result *resul
 }
 
 /* Tells why settings cannot be, however empty the namespace is. PRECONDITION: it has some, and they
- * were for one that has none. UNSUPPORTED: replicas that are
- * fixed by the founding for the cluster as a whole, or for all where there are no numbers for
- * classes; or everything is to be strong. FOREIGN: a peer of an older version would not know what
- * is strong. */
+ * were for one that has none. UNSUPPORTED: everything is to be strong. FOREIGN: a peer of an older
+ * version would not know what is strong. */
 static enum status space_check(const struct node *node, const struct op *op)
 {
     bool is_default = slice_equal(op->ns, slice_text(SPACE_DEFAULT));
@@ -74,10 +77,6 @@ static enum status space_check(const struct node *node, const struct op *op)
 
     if (op->condition & CONDITION_ABSENT && space_is_there(place_spaces_find(node->spaces, op->ns)))
         return STATUS_PRECONDITION;
-    if (op->space.settings.set & SPACE_REPLICAS &&
-        op->space.settings.replicas != node->founding.replicas &&
-        (is_default || !place_has_classes(node->place)))
-        return STATUS_UNSUPPORTED;
     if (is_strong && is_default)
         return STATUS_UNSUPPORTED;
     if (is_strong && slice_equal(op->ns, slice_text(CONSUL_KV_NS)) &&
@@ -86,14 +85,60 @@ static enum status space_check(const struct node *node, const struct op *op)
     return is_strong && !node_all_have(node, FEATURE_STRONG) ? STATUS_FOREIGN : STATUS_OK;
 }
 
+/* Makes _default set `replicas`, so that listings and backups show a changed default. */
+static void space_mark_default(struct node *node)
+{
+    const struct space_record *known = place_spaces_find(node->spaces, slice_text(SPACE_DEFAULT));
+    struct space_settings settings = known ? known->settings : (struct space_settings){0};
+
+    if (settings.set & SPACE_REPLICAS)
+        return;
+    settings.set |= SPACE_REPLICAS;
+    settings.replicas = node->founding.replicas; /* names class 0 */
+    (void)(node_space_write(node, slice_text(SPACE_DEFAULT), &settings, false) == STATUS_OK);
+}
+
+/* Stores the settings, and starts a change of the replication factor if one is needed. CONFLICT:
+ * the namespace would have to be empty. */
+static enum status space_store(struct node *node, const struct op *op, bool is_empty)
+{
+    struct node_group_plan plan;
+    enum status status = space_check(node, op);
+
+    if (status == STATUS_OK)
+        status = node_group_plan(node, op, is_empty, &plan);
+    if (status != STATUS_OK)
+        return status;
+    if (!is_empty && node_space_moves(node, op->ns, &plan.settings, false))
+        return STATUS_CONFLICT;
+    status = node_space_write(node, op->ns, &plan.settings, false);
+    if (status == STATUS_OK && plan.resize.replicas > 0) {
+        node_trace(node, TRACE_RESIZE_QUEUED, place_replicas(node->place, plan.resize.class),
+                   plan.resize.replicas, 0);
+        node_place_resize(node, plan.resize);
+        if (plan.resize.class == 0)
+            space_mark_default(node);
+    }
+    return status;
+}
+
+/* Returns whether the effect of a PUT depends on whether the namespace is empty. */
+static bool space_needs_listing(struct node *node, const struct op *op)
+{
+    struct node_group_plan plan;
+
+    return node_group_plan(node, op, true, &plan) != STATUS_OK ||
+           node_space_moves(node, op->ns, &plan.settings, false);
+}
+
 static void space_put(struct node *node, const struct op *op, struct result *result)
 {
     result->is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
-    result->status = space_check(node, op);
-    if (result->status == STATUS_OK)
-        result->status = node_space_write(node, op->ns, &op->space.settings, false);
+    result->status = space_store(node, op, false);
     if (result->status == STATUS_OK)
         space_get(node, op->ns, result);
+    else if (result->status == STATUS_MISMATCH)
+        node_group_others(node, op->ns, result);
 }
 
 void node_space_query(struct node *node, const struct op *op, struct result *result)
@@ -114,11 +159,11 @@ static bool space_is_ordered(const struct op *op)
            op->space.settings.conflict == CONFLICT_STRONG;
 }
 
-bool node_space_asks_all(const struct node *node, const struct op *op)
+bool node_space_asks_all(struct node *node, const struct op *op)
 {
     return op->kind == OP_SPACE_PUT && node->phase == NODE_OPEN && node->is_founded &&
            space_check(node, op) == STATUS_OK &&
-           (space_is_ordered(op) || node_space_moves(node, op->ns, &op->space.settings, false));
+           (space_is_ordered(op) || space_needs_listing(node, op));
 }
 
 /* The end of a change that had to look first. */
@@ -126,18 +171,22 @@ static void space_end(struct node *node, struct node_task *task, enum status sta
 {
     struct node_outcome outcome = {.status = status};
 
-    if (task->op.kind == OP_SPACE_PUT && status == STATUS_OK && !task->is_cancelled) {
+    if (task->op.kind == OP_SPACE_PUT && (status == STATUS_OK || status == STATUS_MISMATCH) &&
+        !task->is_cancelled) {
         struct result *result = node_reply_client(node, &task->op, task->ticket, &outcome);
 
         result->is_created = task->coord.is_created;
-        space_get(node, task->op.ns, result);
+        if (status == STATUS_OK)
+            space_get(node, task->op.ns, result);
+        else
+            node_group_others(node, task->op.ns, result);
         node_task_end(node, task);
         return;
     }
     node_finish(node, task, &outcome);
 }
 
-static void space_write(struct node *node, struct node_task *task)
+static void space_write(struct node *node, struct node_task *task, bool is_empty)
 {
     const struct op *op = &task->op;
     const struct space_settings none = {0};
@@ -145,13 +194,12 @@ static void space_write(struct node *node, struct node_task *task)
 
     ensure(op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE);
     if (op->kind == OP_SPACE_DELETE) {
-        space_end(node, task, node_space_write(node, op->ns, &none, true));
+        space_end(node, task,
+                  is_empty ? node_space_write(node, op->ns, &none, true) : STATUS_CONFLICT);
         return;
     }
     task->coord.is_created = !space_is_there(place_spaces_find(node->spaces, op->ns));
-    status = space_check(node, op);
-    if (status == STATUS_OK)
-        status = node_space_write(node, op->ns, &op->space.settings, false);
+    status = space_store(node, op, is_empty);
     if (status != STATUS_OK || !space_is_ordered(op)) {
         space_end(node, task, status);
         return;
@@ -168,9 +216,8 @@ void node_space_change(struct node *node, struct node_task *task)
         return;
     }
     if (slice_equal(task->op.ns, slice_text(SPACE_DEFAULT)) ||
-        (task->op.kind == OP_SPACE_PUT &&
-         !node_space_moves(node, task->op.ns, &task->op.space.settings, false)))
-        space_write(node, task);
+        (task->op.kind == OP_SPACE_PUT && !space_needs_listing(node, &task->op)))
+        space_write(node, task, task->op.kind == OP_SPACE_DELETE);
     else
         node_list_begin(node, task);
 }
@@ -181,10 +228,8 @@ void node_space_listed(struct node *node, struct node_task *task, const struct q
 
     if (node_list_repeats(node, task, status))
         return;
-    if (status == STATUS_OK && done->item_count > 0 && !task->list.is_set)
-        status = STATUS_CONFLICT;
     if (status != STATUS_OK || task->list.is_set || task->is_cancelled)
         space_end(node, task, status);
     else
-        space_write(node, task);
+        space_write(node, task, done->item_count == 0);
 }

@@ -6,12 +6,59 @@
 #include "node_admin_impl.h"
 #include "repair/node_repair.h"
 
+/* The rows of one class that this peer holds, and those in partitions of which it is a replica. */
+struct spaces_share {
+    uint64_t held, owned;
+};
+
+static void spaces_shares(struct node *node, struct spaces_share shares[PREFIX_CLASSES])
+{
+    for (uint32_t p = 0;
+         node_is_counted(node) && node->place && p < place_partition_count(node->place); p++) {
+        struct spaces_share *share = &shares[place_partition_class(node->place, p)];
+        struct place_owners owners;
+        uint32_t rows;
+        int rank;
+
+        (void)sync_fingerprint(node->sync, p, &rows);
+        if (rows == 0)
+            continue;
+        place_owners(node->place, p, &owners);
+        rank = place_owners_find(&owners, node->self);
+        share->held += rows;
+        share->owned += rank >= 0 && owners.peers[rank].is_base ? rows : 0;
+    }
+}
+
+static uint64_t spaces_scale(uint64_t count, struct spaces_share share)
+{
+    return share.held == 0 ? count
+                           : count / share.held * share.owned +
+                                 (count % share.held * share.owned + share.held / 2) / share.held;
+}
+
+/* Future and former replicas hold extra copies. Their share is estimated and left out. */
 struct slice node_spaces_tell(struct node *node)
 {
+    struct writer all = effects_writer(node->fx, SIZES_FACTS_MAX);
     struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX + 1);
+    struct spaces_share shares[PREFIX_CLASSES] = {{0}};
+    bool is_estimate = !node_sizes_are_whole(node);
+    struct result_space row;
+    struct reader in;
 
-    write_u8(&out, !node_sizes_are_whole(node));
-    node_sizes_write(node, &out);
+    spaces_shares(node, shares);
+    for (unsigned i = 0; i < PREFIX_CLASSES; i++)
+        is_estimate |= shares[i].owned != shares[i].held;
+    write_u8(&out, is_estimate);
+    node_sizes_write(node, &all);
+    in = reader_over(writer_done(&all));
+    while (reader_left(&in) > 0 && node_sizes_read(&in, &row.name, &row.keys, &row.bytes)) {
+        write_u8(&out, (uint8_t)row.name.size);
+        write_slice(&out, row.name);
+        write_u64(&out, spaces_scale(row.keys, shares[node_class(node, row.name)]));
+        write_u64(&out, spaces_scale(row.bytes, shares[node_class(node, row.name)]));
+    }
     return writer_done(&out);
 }
 

@@ -23,9 +23,10 @@ static bool weight_has_others(const struct node *node)
     return false;
 }
 
-/* OK: the peer has this weight or is on its way to it. CONFLICT: it is joining or leaving, or
- * nobody would be left who stores anything. PRECONDITION: most of the others are out of sight, and
- * nothing would move before they are back. NOT_READY. */
+/* OK: the peer has this weight or is on its way to it. CONFLICT: it is joining or leaving or
+ * coordinates a change of a replication factor, or nobody would be left who stores anything.
+ * PRECONDITION: most of the others are out of sight, and nothing would move before they are back.
+ * NOT_READY. */
 static enum status weight_set(struct node *node, uint16_t weight)
 {
     const struct place_record *record = node->place ? place_find(node->place, node->self) : NULL;
@@ -33,7 +34,7 @@ static enum status weight_set(struct node *node, uint16_t weight)
     if (!record || node->phase != NODE_OPEN)
         return STATUS_NOT_READY;
     if (node->is_leaving || (record->state != PLACE_ACTIVE && record->state != PLACE_WEIGHING) ||
-        (weight == 0 && !weight_has_others(node)))
+        record->resize.replicas > 0 || (weight == 0 && !weight_has_others(node)))
         return STATUS_CONFLICT;
     if (weight == (record->state == PLACE_WEIGHING ? record->weight_next : record->weight))
         return STATUS_OK;

@@ -56,7 +56,7 @@ void node_nslock_listed(struct node *node, const struct node_task *child,
 /* One peer's or one subtree's part of a listing (node_page.c). */
 struct node_page {
     enum status status;
-    struct slice items;
+    struct slice items, epochs;
     bool is_last, has_passed;
 };
 

@@ -30,6 +30,8 @@ static void list_ask_all(struct node *node, struct node_task *task,
     bool *reachable = effects_alloc(node->fx, count + 1);
     struct place_owners owners;
     struct place_cell next;
+    bool is_resizing = place_resizing(node->place).replicas > 0;
+    uint8_t size, extra;
 
     for (uint32_t i = 0; i < count; i++) {
         const struct place_record *record = place_at(node->place, i);
@@ -48,16 +50,20 @@ static void list_ask_all(struct node *node, struct node_task *task,
     place_owners(node->place,
                  place_partition(node->place, place_prefix(node->place, node->self, class)),
                  &owners);
-    /* While a peer moves, a key has at most one owner more. A step of the cell changes all. */
+    size = is_resizing && owners.target_count < owners.base_count ? owners.target_count
+                                                                  : owners.base_count;
+    /* While a peer moves, a key has at most one owner more. A change of the replication factor adds
+     * several, and a step of the cell changes all. */
+    extra = is_resizing ? (uint8_t)(owners.count - size) : place_is_moving(node->place);
     if (!place_cell_next(node->place, &next))
-        request->copies_min = (uint8_t)(quorum_required(task->op.consistency, owners.base_count) +
-                                        place_is_moving(node->place));
+        request->copies_min = (uint8_t)(quorum_required(task->op.consistency, size) + extra);
     if (task->op.lock)
-        request->settled_min = quorum_required(CONSISTENCY_QUORUM, owners.base_count);
+        request->settled_min =
+            (uint8_t)(quorum_required(CONSISTENCY_QUORUM, size) + (is_resizing ? extra : 0));
+    request->has_epochs = !task->op.lock && node_all_have(node, FEATURE_REPLICAS);
     request->peers = peers;
     request->is_reachable = reachable;
-    request->may_miss =
-        (uint16_t)(owners.base_count - quorum_required(task->op.consistency, owners.base_count));
+    request->may_miss = (uint16_t)(size - quorum_required(task->op.consistency, size));
     task->list.layout = place_layout(node->place);
     request->covers = list_covers;
     if (request->peer_count - up_count > request->may_miss &&

@@ -29,7 +29,8 @@ void node_page_answer(struct node *node, uint64_t peer, uint64_t request,
                                        .status = page->status,
                                        .items = page->items,
                                        .is_last = page->is_last,
-                                       .has_passed = page->has_passed};
+                                       .has_passed = page->has_passed,
+                                       .epochs = page->epochs};
 
         quorum_rows(node->quorum, node->now, request, &answer);
         return;
@@ -40,7 +41,8 @@ void node_page_answer(struct node *node, uint64_t peer, uint64_t request,
                                     .is_last = page->is_last,
                                     .layout = node->place ? place_layout(node->place) : 0,
                                     .items = page->items,
-                                    .has_passed = page->has_passed}};
+                                    .has_passed = page->has_passed,
+                                    .epochs = page->epochs}};
 
     node_send_reply(node, peer, request, &rows);
 }
@@ -54,6 +56,7 @@ static void list_answer(struct node *node, uint64_t peer, uint64_t request, enum
         page.items = slice_of(read->rows.data, read->rows.size);
         page.is_last = read->is_last;
         page.has_passed = read->has_passed;
+        page.epochs = slice_of(read->epochs.data, read->epochs.size);
     }
     node_page_answer(node, peer, request, &page);
 }
@@ -95,6 +98,31 @@ static void list_range(struct node *node, const struct message_list *list,
                                   .gone_ms = list->gone_ms};
 }
 
+/* Returns the GC epoch for the named key at `read->key_from`, or 0 if this peer is not its owner.
+ */
+static uint32_t page_epoch(struct node *node, const struct node_read *read)
+{
+    struct slice ns = slice_of(read->until->data, read->until->size - 1); /* without the class */
+    struct reader in = reader_over(blob_slice(read->row_key));
+    uint64_t prefix;
+
+    in.at = read->key_from;
+    prefix = node_key_prefix(node, ns, read_slice(&in, read_u16(&in)));
+    return page_owns(node, prefix) ? node_gc_number(node, prefix) : 0;
+}
+
+/* Records the GC epoch for the named key that was just read. A GC round may have run meanwhile, so
+ * a row gets the epoch from before the read, and its absence the one from after. */
+static bool page_note_epoch(struct node *node, struct node_read *read, bool is_found)
+{
+    uint8_t entry[LIST_EPOCH_SIZE];
+    struct writer out = writer_over(entry, sizeof(entry));
+
+    write_u8(&out, !is_found);
+    write_u32(&out, is_found ? read->gc : page_epoch(node, read));
+    return buffer_append(&read->epochs, entry, sizeof(entry));
+}
+
 /* Reads the index row of the next key that is asked for by name. False: there is none. */
 static bool list_next(struct node *node, struct node_read *read)
 {
@@ -103,7 +131,7 @@ static bool list_next(struct node *node, struct node_read *read)
     struct reader in = reader_over(blob_slice(read->row_key));
     struct writer out = effects_writer(node->fx, STORE_KEY_SIZE_MAX + 1);
 
-    in.at = read->key_at;
+    in.at = read->key_from = read->key_at;
     if (reader_left(&in) == 0)
         return false;
     write_slice(&out, blob_slice(read->until));
@@ -114,6 +142,7 @@ static bool list_next(struct node *node, struct node_read *read)
     range.until = writer_done(&out);
     if (in.is_bad || out.is_full)
         return false;
+    read->gc = page_epoch(node, read);
     node_read_page(node, read, &range);
     return true;
 }
@@ -147,6 +176,7 @@ static void list_scan(struct node *node, uint64_t peer, uint64_t request,
     read->until = blob_keep(until);
     read->row_key = blob_keep(list->keys);
     buffer_init(&read->rows, 2 * PAGE_BYTES_MAX);
+    buffer_init(&read->epochs, PAGE_BYTES_MAX);
 }
 
 void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame,
@@ -222,6 +252,7 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
 {
     enum status status = event->loaded.status;
     const struct store_row *last = NULL;
+    uint32_t count = read->count;
     bool is_full = false;
 
     for (uint32_t i = 0; i < event->loaded.count && !is_full; i++) {
@@ -231,6 +262,8 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
     /* A page that is not the last needs a key to continue after. Named keys must all be read. */
     is_full |=
         status == STATUS_OK && node->now >= read->ends && read->count > 0 && read->key_at == 0;
+    if (read->key_at > 0 && !is_full && !page_note_epoch(node, read, read->count > count))
+        status = STATUS_MEMORY;
     is_full |= read->rows.size >= PAGE_BYTES_MAX;
     if ((status == STATUS_OK || status == STATUS_END) && !is_full && list_next(node, read))
         return;

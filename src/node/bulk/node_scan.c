@@ -301,6 +301,7 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
     read->request = request;
     if (scan->from.size >= 8)
         read->partition = (uint16_t)place_partition(node->place, bytes_load_u64(scan->from.data));
+    read->gc = sync_number(node->sync, read->partition);
     if (scan->ns.size)
         read->row_key = blob_keep(scan->ns);
     return STATUS_OK;
@@ -360,11 +361,13 @@ void node_scan_loaded(struct node *node, struct node_read *read, const struct ev
     answer.is_last = answer.status == STATUS_END;
     if (answer.is_last)
         answer.status = STATUS_OK;
+    if (read->gc != sync_number(node->sync, read->partition))
+        answer.status = STATUS_LAYOUT; /* the rows may be from before or after a GC round */
     if (answer.status == STATUS_OK)
         answer.status = scan_pack(node, event, blob_slice(read->row_key), &out);
     if (answer.status == STATUS_OK) {
         answer.items = writer_done(&out);
-        answer.gc = sync_number(node->sync, read->partition);
+        answer.gc = read->gc;
         if (!answer.is_last && event->loaded.count > 0)
             answer.reach = event->loaded.rows[event->loaded.count - 1].key;
     }

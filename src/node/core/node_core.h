@@ -227,6 +227,12 @@ bool node_all_said(struct node *node, enum node_said what, uint64_t number,
                    const struct message *ask, instant *ask_at);
 /* Tells whether nothing may pass between us and a peer: by a test, or since it was expelled. */
 bool node_is_blocked(const struct node *node, uint64_t id8);
+/* Returns whether a peer with these features cannot read the placement list, because a replication
+ * factor was changed. node_peer_is_too_old returns the same for a known member. */
+bool node_is_too_old(const struct node *node, uint32_t features);
+bool node_peer_is_too_old(const struct node *node, uint64_t id8);
+/* Records for the status and the log that such a peer was refused. */
+void node_peer_refuse(struct node *node, uint64_t id8, struct label name);
 /* The way to a peer broke, or never stood: ends what waits for its answers. */
 void node_peer_lost(struct node *node, uint64_t id8, bool was_ready);
 /* The name of a member; of a stranger its id. */

@@ -3,7 +3,8 @@
 #include "node_core_impl.h"
 #include "field.h"
 
-#define ASK_US INSTANT_S(1) /* between two questions to the same peers */
+#define TOO_OLD_US INSTANT_S(45) /* longer than the time between two attempts to join */
+#define ASK_US INSTANT_S(1)      /* between two questions to the same peers */
 
 static struct node_peer *peer_find(struct node *node, uint64_t id8)
 {
@@ -67,7 +68,27 @@ bool node_peer_is_reachable(struct node *node, uint64_t id8)
     const struct swim_view *view = swim_find(node->swim, id8);
 
     return view && (view->rank == RANK_ALIVE || view->rank == RANK_SUSPECT) &&
-           !node_is_blocked(node, id8);
+           !node_is_blocked(node, id8) && !node_is_too_old(node, view->record->features);
+}
+
+bool node_is_too_old(const struct node *node, uint32_t features)
+{
+    return !(features & FEATURE_REPLICAS) && node->place && place_factors(node->place) != 0;
+}
+
+bool node_peer_is_too_old(const struct node *node, uint64_t id8)
+{
+    const struct swim_view *view = node_is_too_old(node, 0) ? swim_find(node->swim, id8) : NULL;
+
+    return view && node_is_too_old(node, view->record->features);
+}
+
+void node_peer_refuse(struct node *node, uint64_t id8, struct label name)
+{
+    if (node->now >= node->too_old_until || !label_equal(&name, &node->too_old))
+        node_trace(node, TRACE_TOO_OLD, id8, 0, 0);
+    node->too_old = name;
+    node->too_old_until = node->now + TOO_OLD_US;
 }
 
 bool node_has_majority(struct node *node, bool (*counts)(struct node *node, uint64_t id8))

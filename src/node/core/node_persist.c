@@ -36,16 +36,26 @@ static void persist_number(struct node *node, struct store_row *row, const char 
     node_persist_row(node, row, slice_text(name), slice_of(number, sizeof(number)));
 }
 
+/* Every batch with placement records marks the store if older versions would misread them. Returns
+ * the number of rows. */
+static uint32_t persist_resized(struct node *node, struct store_row *row)
+{
+    if (!node->place || place_factors(node->place) == 0)
+        return 0;
+    persist_number(node, row, STORE_RESIZED_KEY, 1);
+    return 1;
+}
+
 void node_persist_place(struct node *node, const struct place_record *record)
 {
-    struct store_row *row = effects_alloc(node->fx, sizeof(*row));
+    struct store_row *row = effects_alloc(node->fx, 2 * sizeof(*row));
     uint8_t room[PLACE_RECORD_SIZE_MAX];
     struct writer out = writer_over(room, sizeof(room));
 
     if (node->phase == NODE_READING || wire_place_encode(record, &out) != STATUS_OK)
         return;
     persist_named(node, row, NODE_SYS_PLACE, &record->id, writer_done(&out));
-    node_write_rows(node, row, 1);
+    node_write_rows(node, row, 1 + persist_resized(node, row + 1));
 }
 
 void node_persist_cell(struct node *node)
@@ -94,6 +104,7 @@ static uint32_t persist_lists(struct node *node, struct store_row *rows)
         if (wire_place_encode(place, &out) == STATUS_OK)
             persist_named(node, &rows[count++], NODE_SYS_PLACE, &place->id, writer_done(&out));
     }
+    count += persist_resized(node, rows + count);
     count += persist_spaces(node, rows + count);
     return count + node_tokens_persist(node, rows + count);
 }
@@ -141,7 +152,7 @@ void node_persist(struct node *node)
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))
         return;
-    rows = effects_alloc(node->fx, (lists + 7) * sizeof(*rows));
+    rows = effects_alloc(node->fx, (lists + 8) * sizeof(*rows));
     if (is_clock_due) {
         node->hlc_limit_ms = crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS;
         persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));
@@ -159,7 +170,7 @@ void node_persist(struct node *node)
                        (uint64_t)(clock->is_known ? clock->ahead_ms : clock->kept_ms));
         count += persist_lists(node, rows + count);
     }
-    ensure(count <= lists + 7);
+    ensure(count <= lists + 8);
     node->is_dirty = false;
     write = node->is_read_only ? NULL : node_write_start(node, rows, count);
     if (write)

@@ -72,6 +72,7 @@ void node_read_end(struct node *node, struct node_read *read)
     blob_drop(&read->row_key);
     blob_drop(&read->until);
     buffer_close(&read->rows);
+    buffer_close(&read->epochs);
     read->ticket = 0;
     pool_give(&node->reads, read);
 }

@@ -19,6 +19,9 @@ void node_space_settings(const struct node *node, struct slice ns, struct space_
                                         .sloppy = SLOPPY_NO};
     if (node->spaces)
         place_spaces_apply(node->spaces, ns, settings);
+    if (node->place) /* the stored number only names the class */
+        settings->replicas =
+            place_replicas(node->place, place_class(node->place, settings->replicas));
 }
 
 static bool space_is_plain(const struct node *node)

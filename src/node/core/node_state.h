@@ -93,15 +93,16 @@ struct node_read {
     struct list tasks;    /* READ_ROW */
     uint64_t peer, request; /* who asked, his request. LEAF: request: sync token; GC: round */
     uint16_t partition;
-    uint32_t gc;                      /* READ_LEAF: the partition's GC epoch when the read began */
-    struct buffer rows;               /* READ_LIST: packed so far; */
-    uint32_t limit, count;            /* as many as are wanted; are in it */
+    uint32_t gc;           /* READ_LEAF, READ_ROWS, READ_LIST: the GC epoch when the read began */
+    struct buffer rows;    /* READ_LIST: packed so far; */
+    uint32_t limit, count; /* as many as are wanted; are in it */
     uint64_t layout, gone_ms;         /* READ_LIST: of the question */
     bool is_last, is_bad, has_passed; /* nothing follows; a row is damaged; some were passed */
-    bool is_stale;      /* READ_ROW: what it brings is older than what was committed since */
-    struct blob *until; /* READ_LIST: where the range ends; how index rows of `row_key` begin */
-    size_t key_at;      /* READ_LIST: the next in `row_key` */
-    instant ends;       /* READ_LIST: when the page stops growing */
+    bool is_stale;        /* READ_ROW: what it brings is older than what was committed since */
+    struct blob *until;   /* READ_LIST: where the range ends; how index rows of `row_key` begin */
+    struct buffer epochs; /* READ_LIST: see ROWS */
+    size_t key_from, key_at; /* READ_LIST: the current and the next in `row_key` */
+    instant ends;            /* READ_LIST: when the page stops growing */
 };
 
 /* What the engine itself refused (node_damage.c). */
@@ -171,7 +172,9 @@ struct node {
     uint32_t seeds_silent, seeds_new, seeds_self; /* how those of this round answered */
     bool is_resolving, is_new_smallest;
     unsigned join_round;
-    instant split_until; /* until then, the status warns of a second cluster with the same key */
+    struct label too_old;  /* the last peer that was refused because of its version */
+    instant too_old_until; /* until then, the status warns of it */
+    instant split_until;   /* until then, the status warns of a second cluster with the same key */
     uint64_t blocked[NODE_BLOCKED_MAX];
     uint32_t blocked_count;
     /* rooms */
@@ -205,10 +208,11 @@ struct node {
     bool is_draining, is_leaving, is_leave_done; /* draining: others coordinate for clients */
     struct list facts; /* queued outputs, handled when the room that made them has returned */
     struct node_damage damage;
-    uint64_t marks_layout; /* the layout they were last trimmed to */
-    bool is_move_new;      /* the layout changed, what follows waits for its owners */
-    instant placed_at;     /* when we went JOINING or LEAVING */
-    uint64_t new_owner_of; /* the peer by whose move we own more, perhaps; 0: none */
+    uint64_t marks_layout;  /* the layout they were last trimmed to */
+    uint64_t marks_factors; /* place_factors when the marks were last reset */
+    bool is_move_new;       /* the layout changed, what follows waits for its owners */
+    instant placed_at;      /* when we went JOINING or LEAVING */
+    uint64_t new_owner_of;  /* the peer by whose move we own more, perhaps; 0: none */
     uint64_t keys, bytes, siblings;
     /* how far we may go by our rows: node_trust.c */
     struct map quarantined; /* in quarantine: row key -> node_quarantined */

@@ -48,7 +48,8 @@ void node_gc_due_by(struct node *node, uint32_t partition, uint64_t due)
 
 uint64_t node_gc_note(struct node *node, uint32_t partition, const struct crdt_object *object)
 {
-    uint64_t due = crdt_object_is_wide(object, node->founding.replicas) ? 1 : settle_expiry(object);
+    uint64_t due =
+        crdt_object_is_wide(object, place_replicas(node->place, 0)) ? 1 : settle_expiry(object);
 
     node_gc_due_by(node, partition, due);
     return due;
@@ -82,7 +83,8 @@ void node_gc_marks_own(struct node *node, struct gc_round *round, struct gc_item
     unsigned count;
 
     ensure(round->item_count < GC_ITEMS_MAX && round->peer == node->self);
-    if (!crdt_object_is_wide(&node->object_a, node->founding.replicas) || !settle_begin(round))
+    if (!crdt_object_is_wide(&node->object_a, place_replicas(node->place, 0)) ||
+        !settle_begin(round))
         return;
     count = crdt_object_marks(&node->object_a, marks, SETTLE_ROW_MAX);
     for (unsigned i = 0; i < count && round->mark_count < GC_MARKS_MAX; i++) {

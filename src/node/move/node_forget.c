@@ -101,7 +101,7 @@ static enum forget_wait forget_check(struct node *node, uint64_t subject)
     if (node->now < node->started + forget_every(node) ||
         (forget->acked && !is_same && node->now < forget->acked_at + forget_every(node)))
         return FORGET_PACE;
-    if (forget_hosts(node, subject) < node->founding.replicas)
+    if (forget_hosts(node, subject) < place_replicas(node->place, 0))
         return FORGET_HOSTS;
     return FORGET_ACKS;
 }
@@ -126,7 +126,7 @@ static bool forget_is_covered(struct node *node, uint64_t subject)
 {
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         struct place_owners owners;
-        unsigned full, sound = 0;
+        unsigned full, sound = 0, future = 0;
         bool is_concerned = false;
 
         place_owners(node->place, p, &owners);
@@ -137,6 +137,11 @@ static bool forget_is_covered(struct node *node, uint64_t subject)
                      node_forget_agrees(node, owners.peers[i].id8, FORGET_MAY);
         }
         if (is_concerned && sound < full - full / 2)
+            return false;
+        /* Unreachable peers may have finished a change of the factor, and form a quorum of it. */
+        for (uint8_t i = 0; i < owners.count; i++)
+            future += owners.peers[i].is_target && forget_may(node, owners.peers[i].id8);
+        if (2 * future < owners.target_count && node_resize_covers(node, p))
             return false;
     }
     return true;

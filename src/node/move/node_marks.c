@@ -13,6 +13,7 @@ void node_marks_reset(struct node *node)
     memset(node->pulled, 0, size);
     memset(node->given, 0, size);
     node->marks_layout = place_layout(node->place);
+    node->marks_factors = place_factors(node->place);
 }
 
 /* Tells whether a peer is an owner of the kind that counts. */

@@ -46,6 +46,8 @@ bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state 
     full = owners.base_count + owners.gone_count;
     enough = full - full / 2u; /* N - W + 1, of the whole set: what was acknowledged is there */
     pulled = node_marks_count(&node->pulled[partition]);
+    if (state == PLACE_GONE && node_resize_covers(node, partition))
+        return node_resize_has_copied(node, partition);
     if (state == PLACE_GONE && is_base)
         return true; /* only what we take over */
     if (state == PLACE_GONE && full == 0 && !place_is_ours(node->place, partition))

@@ -142,6 +142,8 @@ void node_place_received(struct node *node, struct slice bytes);
 void node_place_set(struct node *node, enum place_state state);
 /* Gives us another weight. */
 void node_place_weigh(struct node *node, uint16_t weight);
+/* Puts a change of a replication factor at the end of the queue. All zero withdraws ours. */
+void node_place_resize(struct node *node, struct place_resize resize);
 /* Host or zone were changed in the settings before this start: our place moves as that of a peer
  * does which is given another weight. Looked at each second, since all peers have to be able to
  * read it, and other moves of ours come first. */
@@ -155,6 +157,19 @@ void node_cell_follow(struct node *node);
 
 /* Tells what a change of peers would move, and changes nothing. */
 void node_preview(struct node *node, const struct op *op, struct result *result);
+
+/* --- node_resize.c */
+
+/* Returns whether this peer may start a change of a replication factor. UNSUPPORTED: the cluster
+ * has split into cells. FOREIGN: a peer is too old. BUSY: this peer is moving, or the class is
+ * already changing. PERMISSION: too many peers are down. */
+enum status node_resize_check(struct node *node, struct place_resize resize);
+/* Returns the change that this peer coordinates, or all zero. */
+struct place_resize node_resize_own(const struct node *node);
+/* Cancels that change, if there is one. */
+void node_resize_cancel(struct node *node);
+/* Returns whether the current move changes the replication factor of this partition. */
+bool node_resize_covers(const struct node *node, uint32_t partition);
 
 /* --- node_rounds.c */
 

@@ -50,6 +50,15 @@ void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is
 void node_owed_begin(struct node *node);
 void node_owed_write(struct node *node);
 
+/* node_resize.c */
+/* Withdraws this peer's change of a replication factor, or queues it again, if it cannot continue.
+ */
+void node_resize_tick(struct node *node);
+/* Returns whether this peer, if it is a future replica, has every acknowledged write. */
+bool node_resize_has_copied(struct node *node, uint32_t partition);
+/* Returns whether all live future replicas of each partition, and a majority, have said so. */
+bool node_resize_is_confirmed(struct node *node);
+
 /* node_sequence.c */
 void node_sequence_recovered(struct node *node);
 

@@ -54,8 +54,9 @@ bool node_new_owner_gains(struct node *node)
         if (!new_owner_concerns(node, p))
             continue;
         place_owners(node->place, p, &owners);
-        for (uint8_t i = owners.base_count; i < owners.count; i++)
-            if (owners.peers[i].id8 == node->self)
+        for (uint8_t i = 0; i < owners.count; i++)
+            if (owners.peers[i].id8 == node->self && owners.peers[i].is_target &&
+                (!owners.peers[i].is_base || node_resize_covers(node, p)))
                 return true;
     }
     return false;
@@ -125,6 +126,10 @@ bool node_new_owner_all_done(struct node *node)
     uint64_t subject = place_current(node->place);
     bool is_parting = node_step_parts(node);
 
+    if (place_resizing(node->place).replicas > 0) {
+        node_forget_ask(node, FORGET_DONE, subject);
+        return node_resize_is_confirmed(node);
+    }
     if (new_owner_state(node, subject) != PLACE_GONE && !is_parting &&
         new_owner_others_said(node, false))
         return true;
@@ -136,17 +141,23 @@ void node_new_owner_tick(struct node *node)
 {
     uint64_t subject = node->new_owner_of;
 
+    node_resize_tick(node);
     if (!subject)
         return;
     if (new_owner_state(node, subject) == PLACE_GONE && node->forget->wait == FORGET_NOBODY) {
         node->forget->wait = FORGET_NEW_OWNERS;
         node->forget->waiting = subject;
     }
-    if (!new_owner_asks(node, subject) || !node_new_owner_all_done(node) ||
-        !node_new_owner_is_done(node, subject))
+    if (subject != place_current(node->place) || !new_owner_asks(node, subject) ||
+        !node_new_owner_all_done(node) || !node_new_owner_is_done(node, subject))
         return;
     if (subject == node->self) {
-        node_trace(node, TRACE_WEIGHED, place_find(node->place, subject)->weight_next, 0, 0);
+        const struct place_record *own = place_find(node->place, subject);
+
+        if (own->resize.replicas > 0)
+            node_trace(node, TRACE_RESIZED, own->resize.replicas, 0, 0);
+        else
+            node_trace(node, TRACE_WEIGHED, own->weight_next, 0, 0);
         node_place_set(node, PLACE_ACTIVE);
         return;
     }

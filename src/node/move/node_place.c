@@ -11,7 +11,8 @@ static void place_changed(struct node *node, const struct place_record *record, 
     uint64_t layout = place_layout(node->place), id8 = id_prefix(&record->id);
     struct node_peer *peer = id8 == node->self ? NULL : node_peer(node, id8);
 
-    if (!peer) /* our own part in the layout begins anew */
+    /* Our own part in the layout begins anew, or a change of a replication factor does. */
+    if (!peer || place_factors(node->place) != node->marks_factors)
         node_marks_reset(node);
     node_lists_digest(node);
     node_persist_place(node, record);
@@ -94,6 +95,7 @@ static uint64_t place_cell_of(const struct node *node, const struct place_record
 static void place_settled(struct place_record *record)
 {
     record->weight_next = 0;
+    record->resize = (struct place_resize){0};
     record->has_labels_next = false;
     record->host_next = record->zone_next = (struct label){0};
 }
@@ -120,6 +122,9 @@ static struct place_record place_own(struct node *node, enum place_state state)
         record.host = record.host_next;
         record.zone = record.zone_next;
     }
+    record.factors = place_factors(node->place);
+    if (state == PLACE_ACTIVE && record.is_begun && record.resize.replicas > 0)
+        record.factors = place_factors_next(record.factors, record.resize);
     if (state != PLACE_WEIGHING)
         place_settled(&record);
     record.is_begun = record.is_begun && record.state == state; /* another weight: no other turn */
@@ -179,6 +184,24 @@ void node_place_begin(struct node *node)
 
     ensure(place_may_begin(record.state));
     record.is_begun = true;
+    if (record.resize.replicas > 0) /* copies made for a cancelled change do not count for this */
+        record.factors = place_factors_next(record.factors, (struct place_resize){0});
+    place_put(node, &record);
+}
+
+void node_place_resize(struct node *node, struct place_resize resize)
+{
+    struct place_record record = place_own(node, PLACE_WEIGHING);
+
+    place_settled(&record);
+    record.is_begun = false;
+    record.resize = resize;
+    if (record.factors == 0) /* older versions cannot read this record: from now on, refuse them */
+        record.factors = place_factors_next(0, (struct place_resize){0});
+    if (resize.replicas > 0)
+        record.weight_next = record.weight;
+    else
+        record.state = PLACE_ACTIVE;
     place_put(node, &record);
 }
 
@@ -252,6 +275,11 @@ void node_place_other(struct node *node, uint64_t id8, enum place_state state)
 
     if (!known->is_begun && known->state != PLACE_GONE)
         record.cell = node->cells.own;
+    record.factors = place_factors(node->place);
+    /* Its change of a replication factor is cancelled. The peer may have finished the change
+     * without our knowledge, so the version must exceed the one that it would have written. */
+    for (unsigned i = 0; i < 2 && known->is_begun && known->resize.replicas > 0; i++)
+        record.factors = place_factors_next(record.factors, (struct place_resize){0});
     record.state = (uint8_t)state;
     record.is_begun = false;
     place_settled(&record);

@@ -45,9 +45,14 @@ static struct place *preview_list(struct node *node, const struct preview_change
 {
     struct place_config config = node_place_config(node);
     struct place *place = place_new(&config);
-    uint64_t version = 0;
+    uint64_t version = 0, factors = 0;
     uint8_t used = place_spaces_classes(node->spaces, node->place, &version);
 
+    for (unsigned class = 0; class < PREFIX_CLASSES; class ++) {
+        struct place_resize resize = {(uint8_t) class, place_replicas_planned(node->place, class)};
+
+        factors = place_factors_next(factors, resize);
+    }
     if (place)
         place_classes(place, used, version);
     for (uint32_t i = 0; place && i < place_count(node->place); i++) {
@@ -65,6 +70,8 @@ static struct place *preview_list(struct node *node, const struct preview_change
         record.state = PLACE_ACTIVE;
         record.is_begun = false;
         record.weight_next = 0;
+        record.factors = factors;
+        record.resize = (struct place_resize){0};
         record.has_labels_next = false;
         for (unsigned k = 0; k < count; k++)
             if (changes[k].id8 == id_prefix(&record.id))

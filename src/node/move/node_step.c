@@ -112,9 +112,9 @@ static bool step_next(struct node *node, struct place_cell *next)
         return true;
     }
     next->depth++;
-    return max > 0 && are_there && count[0] + count[1] >= max && count[0] >= max / 4 &&
-           count[1] >= max / 4 && place_cell_fits(node->place, next) && step_has_hosts(node, 0) &&
-           step_has_hosts(node, 1);
+    return max > 0 && place_factors(node->place) == 0 && are_there && count[0] + count[1] >= max &&
+           count[0] >= max / 4 && count[1] >= max / 4 && place_cell_fits(node->place, next) &&
+           step_has_hosts(node, 0) && step_has_hosts(node, 1);
 }
 
 /* --- seeing to it */
@@ -157,16 +157,16 @@ bool node_step_parts(const struct node *node)
     return place_cell_next(node->place, &next) && next.view > place_cell(node->place)->view;
 }
 
-/* Tells whether we must stay for now, to end a step or because we are the last of our cell, which
- * merges with another then; we leave afterwards. */
+/* Tells whether we must stay for now, to end a step or a change of a replication factor, or because
+ * we are the last of our cell, which merges with another then; we leave afterwards. */
 bool node_step_keeps(struct node *node)
 {
     const struct place_record *own = node->place ? place_find(node->place, node->self) : NULL;
     bool is_last = own && (own->state == PLACE_ACTIVE || own->state == PLACE_WEIGHING) &&
                    node_cell_depth(node) > 0 && !node_move_has_new_owners(node);
 
-    node->cells.is_leave_due =
-        is_last || (own && own->is_begun && place_is_step(node->place, node->self));
+    node->cells.is_leave_due = is_last || (own && own->resize.replicas > 0) ||
+                               (own && own->is_begun && place_is_step(node->place, node->self));
     return node->cells.is_leave_due;
 }
 

@@ -40,6 +40,9 @@ void node_turn_tick(struct node *node)
 {
     if (place_next(node->place, node->self) != node->self || node->handoffs->drop_open > 0)
         return;
+    if ((place_is_step(node->place, node->self) && place_factors(node->place) != 0) ||
+        (node_resize_own(node).replicas > 0 && place_cell(node->place)->epoch > 0))
+        return; /* cells and changed replication factors exclude each other; it will be withdrawn */
     node_forget_ask(node, FORGET_DONE, node->self);
     if (turn_is_agreed(node))
         node_place_begin(node);

@@ -117,6 +117,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         answer.items = message->scanned.items;
         answer.is_last = message->scanned.is_last;
         answer.reach = message->scanned.reach;
+        answer.gc = message->scanned.gc;
         layout = message->scanned.layout;
         quorum_scanned(node->quorum, node->now, frame->request, &answer);
     } else {
@@ -124,6 +125,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         answer.items = message->rows.items;
         answer.is_last = message->rows.is_last;
         answer.has_passed = message->rows.has_passed;
+        answer.epochs = message->rows.epochs;
         layout = message->rows.layout;
         quorum_rows(node->quorum, node->now, frame->request, &answer);
     }

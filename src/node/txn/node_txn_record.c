@@ -59,6 +59,25 @@ uint8_t node_txn_replicas(const struct node *node, struct slice request)
                : 0;
 }
 
+/* Returns the class for the record of a request: the one with the most replicas. Idempotency keys
+ * cannot use this function, because a retry must find them after a change of replicas too. */
+static uint8_t record_class(const struct node *node, struct slice request)
+{
+    struct reader in = reader_over(request);
+    struct txn_part part;
+    unsigned best = 0;
+
+    if (place_factors(node->place) == 0)
+        return node_txn_replicas(node, request);
+    while (txn_part_take(&in, &part)) {
+        unsigned class = node_class(node, part.ns);
+
+        if (place_replicas(node->place, class) > place_replicas(node->place, best))
+            best = class;
+    }
+    return (uint8_t)best;
+}
+
 struct txn_owners node_txn_owners(struct node *node, struct slice ns, struct slice key)
 {
     uint64_t prefix = node_key_prefix(node, ns, key);
@@ -94,7 +113,7 @@ static struct dot name_next(struct node *node, const struct node_txn *txn, uint8
  * failure would then leave the transaction's keys locked until it returns. */
 void node_txn_name(struct node *node, struct node_txn *txn, bool will_commit)
 {
-    uint8_t replicas = node_txn_replicas(node, blob_slice(txn->request));
+    uint8_t replicas = record_class(node, blob_slice(txn->request));
     struct dot name = txn->name = name_next(node, txn, replicas);
     uint32_t peers = will_commit ? place_count(node->place) : 0;
 

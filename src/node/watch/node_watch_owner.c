@@ -28,14 +28,15 @@ static uint64_t owner_hash_members(const struct node *node, uint64_t hash)
 uint64_t node_watch_layout(struct node *node)
 {
     struct node_watches *watches = node->watches;
-    uint64_t placed = place_layout(node->place), members;
+    uint64_t placed = place_layout(node->place), members, shape;
 
     if (placed == watches->placed)
         return watches->layout;
     watches->placed = placed;
-    watches->layout = owner_hash_members(node, node->classes + node_cell_depth(node));
-    members = owner_hash_members(node, node_cell_depth(node));
-    /* A namespace changes its replicas or becomes strong only while it is empty, so no key moves
+    shape = node_cell_depth(node) + ((place_factors(node->place) & UINT32_MAX) << 8);
+    watches->layout = owner_hash_members(node, node->classes + shape);
+    members = owner_hash_members(node, shape);
+    /* A namespace changes its class or becomes strong only while it is empty, so no key moves
      * and no watcher misses anything. */
     if (members != watches->members) {
         watches->own_turn = ++watches->turn;

@@ -268,6 +268,26 @@ TEST(place_records_of_another_life_have_one_spelling)
     assert_int_equal(record_place_of(bytes, out.size, &got), STATUS_BAD);
 }
 
+TEST(place_records_carry_replication_factors)
+{
+    struct place_record sent = record_place(), got;
+    uint8_t bytes[PLACE_RECORD_SIZE_MAX];
+    struct writer out = writer_over(bytes, sizeof bytes);
+
+    sent.factors = 0x100000005;
+    sent.resize = (struct place_resize){.class = 7, .replicas = 2};
+    sent.state = PLACE_ACTIVE;
+    assert_int_equal(wire_place_encode(&sent, &out), STATUS_BAD);
+    sent.state = PLACE_WEIGHING;
+    assert_int_equal(wire_place_encode(&sent, &out), STATUS_OK);
+    assert_memory_equal(bytes, "gos-place-7", 11);
+    assert_int_equal(record_place_of(bytes, out.size, &got), STATUS_OK);
+    assert_place_equal(&got, &sent);
+    assert_true(got.factors == sent.factors && got.resize.class == 7 && got.resize.replicas == 2);
+    bytes[11 + 32 + 1 + 1 + 8 + 4 + 8] = 8; /* no such class */
+    assert_int_equal(record_place_of(bytes, out.size, &got), STATUS_BAD);
+}
+
 static enum status record_space_of(const struct space_record *sent)
 {
     uint8_t bytes[NAMESPACE_RECORD_SIZE_MAX];

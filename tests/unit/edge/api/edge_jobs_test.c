@@ -44,7 +44,7 @@ TEST(test_refusals)
     client_open(&client, NULL);
     assert_true(put_weight("{\"weight\":0}"));
     client_reply(&client, &result);
-    assert_has(client_take(&client), "joining or leaving");
+    assert_has(client_take(&client), "joining, leaving");
     assert_true(put_weight("{\"weight\":0}"));
     result.status = STATUS_OK;
     client_reply(&client, &result);

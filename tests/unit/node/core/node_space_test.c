@@ -226,10 +226,6 @@ TEST(test_what_cannot_be_done_is_refused)
     char name[16];
 
     assert_int_equal(
-        space_set(net, 0, "_default", (struct space_settings){.set = SPACE_REPLICAS, .replicas = 5})
-            ->status,
-        STATUS_UNSUPPORTED); /* fixed by the founding */
-    assert_int_equal(
         space_set(net, 0, "n", (struct space_settings){.set = SPACE_REPLICAS, .replicas = 3})
             ->status,
         STATUS_OK);

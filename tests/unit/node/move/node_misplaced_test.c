@@ -51,11 +51,9 @@ TEST(test_as_many_peers_hold_a_key)
         assert_int_equal(holders(net, row_of(net, "k", room)), replicas);
         for (unsigned i = 0; i < 5; i++)
             assert_string_equal(net_value(net, i, "k")->bodies[0], "v");
-        assert_int_equal(set_replicas(net, 1, "n", replicas % 5 + 1), STATUS_CONFLICT);
         assert_int_equal(set_replicas(net, 1, "n", replicas), STATUS_OK); /* said again */
         gc_delete(net, 3, "k");
     }
-    assert_int_equal(set_replicas(net, 0, "_default", 5), STATUS_UNSUPPORTED);
     assert_int_equal(set_replicas(net, 0, "_default", 3), STATUS_OK);
     net_delete(net);
 }

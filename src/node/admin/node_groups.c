@@ -1,0 +1,127 @@
+/* node_groups.c: decides how a namespace gets the replication factor that a client asks for.
+ *
+ * The namespaces of one class share their partitions, and so their replication factor. An empty
+ * namespace moves to another class. A namespace with keys stays, and the factor of its class
+ * changes (move/node_resize.c).
+ *
+ * The `replicas` of a stored record names the class, by the factor that the class had originally.
+ * The class whose number is the cluster's original factor thus has no name, and is never used. */
+#include "node_admin_impl.h"
+#include "move/node_move.h"
+#include "repair/node_repair.h"
+
+#define NO_CLASS PREFIX_CLASSES
+#define OTHERS_MAX 128u /* more names than a message can hold */
+
+/* Returns whether a namespace other than `name` has chosen the replicas of this class. */
+static bool group_has_others(const struct node *node, unsigned class, struct slice name)
+{
+    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *record = place_spaces_at(node->spaces, i);
+        struct slice other = slice_of(record->name, record->name_size);
+
+        if (record->settings.set & SPACE_REPLICAS &&
+            place_class(node->place, record->settings.replicas) == class &&
+            !slice_equal(other, name) && !slice_equal(other, slice_text("_default")))
+            return true;
+    }
+    return false;
+}
+
+static bool group_is_settled_at(const struct node *node, unsigned class, uint8_t replicas)
+{
+    return place_replicas(node->place, class) == replicas &&
+           place_replicas_planned(node->place, class) == replicas;
+}
+
+/* Returns an unused class, or NO_CLASS. Its factor applies until the change has begun, so the best
+ * class has the smallest factor that is at least `replicas`. */
+static unsigned group_unused(const struct node *node, uint8_t replicas)
+{
+    unsigned best = NO_CLASS, best_distance = UINT32_MAX;
+
+    for (unsigned class = 1; class < PREFIX_CLASSES; class ++) {
+        uint8_t has = place_replicas(node->place, class);
+        unsigned distance = has >= replicas ? (unsigned)(has - replicas) : 2u * REPLICAS_MAX - has;
+
+        if (class != node->founding.replicas && distance < best_distance &&
+            group_is_settled_at(node, class, has) && !group_has_others(node, class, SLICE_NONE)) {
+            best = class;
+            best_distance = distance;
+        }
+    }
+    return best;
+}
+
+/* Returns the class for a namespace that is empty, or NO_CLASS. In a cluster that never changed a
+ * factor, some class always has the right one, so no change starts. */
+static unsigned group_for_empty(const struct node *node, uint8_t replicas, unsigned alone_in)
+{
+    if (!place_has_classes(node->place))
+        return NO_CLASS;
+    for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
+        if (class != node->founding.replicas && group_is_settled_at(node, class, replicas))
+            return class;
+    return alone_in != NO_CLASS ? alone_in : group_unused(node, replicas);
+}
+
+static unsigned group_class(const struct node *node, struct slice ns)
+{
+    return slice_equal(ns, slice_text("_default")) ? 0 : node_class(node, ns);
+}
+
+enum status node_group_plan(struct node *node, const struct op *op, bool is_empty,
+                            struct node_group_plan *plan)
+{
+    uint8_t replicas = op->space.settings.replicas;
+    unsigned class = group_class(node, op->ns);
+    bool is_alone;
+    enum status status;
+
+    *plan = (struct node_group_plan){.settings = op->space.settings};
+    if (!(op->space.settings.set & SPACE_REPLICAS))
+        return STATUS_OK;
+    is_empty &= !slice_equal(op->ns, slice_text("_default"));
+    is_alone = class > 0 && !group_has_others(node, class, op->ns);
+    if (is_empty && place_replicas_planned(node->place, class) != replicas)
+        class = group_for_empty(node, replicas, is_alone ? class : NO_CLASS);
+    if (class == NO_CLASS)
+        return STATUS_UNSUPPORTED;
+    plan->settings.replicas = class ? (uint8_t) class : node->founding.replicas;
+    if (place_replicas_planned(node->place, class) == replicas)
+        return STATUS_OK;
+    plan->resize = (struct place_resize){.class = (uint8_t) class, .replicas = replicas};
+    status = node_resize_check(node, plan->resize);
+    return status != STATUS_OK || is_empty || is_alone || op->space.is_forced ? status
+                                                                              : STATUS_MISMATCH;
+}
+
+void node_group_others(struct node *node, struct slice ns, struct result *result)
+{
+    struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX);
+    uint32_t records = place_spaces_count(node->spaces), count = 0;
+    struct result_space *rows = effects_alloc(node->fx, OTHERS_MAX * sizeof(*rows));
+    unsigned class = group_class(node, ns);
+    struct reader sizes;
+
+    if (class == 0)
+        rows[count++] = (struct result_space){.name = slice_text("_default")};
+    node_sizes_write(node, &out);
+    sizes = reader_over(writer_done(&out));
+    for (uint32_t i = 0; count < OTHERS_MAX && (i < records || reader_left(&sizes) > 0); i++) {
+        const struct space_record *record = i < records ? place_spaces_at(node->spaces, i) : NULL;
+        struct result_space row = {0};
+
+        if (record && !record->is_deleted)
+            row.name = effects_copy(node->fx, slice_of(record->name, record->name_size));
+        if (!record && !node_sizes_read(&sizes, &row.name, &row.keys, &row.bytes))
+            break;
+        if (!record && (record = place_spaces_find(node->spaces, row.name)) && !record->is_deleted)
+            continue;
+        if (row.name.size > 0 && row.name.data[0] != '_' && !slice_equal(row.name, ns) &&
+            node_class(node, row.name) == class)
+            rows[count++] = row;
+    }
+    result->spaces.items = rows;
+    result->spaces.count = count;
+}

@@ -1,0 +1,275 @@
+/* node_resize_test.c: changes of the replication factor of namespaces that hold keys. */
+#include "gc_net.h"
+
+#define KEYS 24u
+
+static enum status resize_ask(struct net *net, unsigned index, const char *ns, uint8_t replicas,
+                              bool is_forced)
+{
+    struct op op = {.kind = OP_SPACE_PUT,
+                    .ns = slice_text(ns),
+                    .space = {.is_forced = is_forced,
+                              .settings = {.set = SPACE_REPLICAS, .replicas = replicas}}};
+
+    return net_do(net, index, &op)->status;
+}
+
+static unsigned resize_shown(struct net *net, unsigned index, const char *ns)
+{
+    struct space_settings settings;
+
+    node_space_settings(net->peers[index].node, slice_text(ns), &settings);
+    return settings.replicas;
+}
+
+static void resize_expect_keys(struct net *net, unsigned index)
+{
+    char key[16];
+
+    for (unsigned i = 0; i < KEYS; i++) {
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        assert_int_equal(net_value(net, index, key)->status, STATUS_OK);
+    }
+}
+
+static uint64_t resize_copies(struct net *net)
+{
+    uint64_t copies = 0;
+
+    for (unsigned i = 0; i < net->count; i++)
+        copies += net->peers[i].node ? net->peers[i].node->keys : 0;
+    return copies;
+}
+
+static const struct net_reply *resize_jobs(struct net *net, const char *peer, bool cancels)
+{
+    return net_do(net, 0,
+                  &(struct op){.kind = OP_JOBS,
+                               .jobs = {.peer = slice_text(peer), .cancels_resize = cancels}});
+}
+
+static const struct result_job *resize_job(const struct net_reply *reply)
+{
+    for (uint32_t i = 0; i < reply->job_count; i++)
+        if (reply->jobs[i].kind == JOB_REPLICAS)
+            return &reply->jobs[i];
+    return NULL;
+}
+
+static void resize_forget(struct net *net, unsigned subject)
+{
+    const struct node_id *id = &net->peers[subject].identity.id;
+    struct op op = {.kind = OP_FORGET, .forget.id = slice_of(id->bytes, sizeof(id->bytes))};
+
+    net_kill(net, subject);
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+}
+
+/* Starts a change of the default at peer 1 that cannot finish while peer 0 does not copy. */
+static struct net *resize_stalled(void)
+{
+    struct net *net = net_formed(5, 3);
+
+    net_fill(net, 5, KEYS);
+    net->peers[0].node->are_moves_paused = true;
+    assert_int_equal(resize_ask(net, 1, "_default", 4, true), STATUS_OK);
+    net_run(net, 3000);
+    assert_int_equal(place_resizing(net->peers[2].node->place).replicas, 4);
+    return net;
+}
+
+TEST(test_the_default_changes_and_survives_a_restart)
+{
+    static const uint8_t steps[] = {5, 1, 3};
+    struct net *net = net_formed(5, 3);
+
+    net_fill(net, 5, KEYS);
+    for (unsigned i = 0; i < sizeof(steps); i++) {
+        assert_int_equal(resize_ask(net, i, "_default", steps[i], true), STATUS_OK);
+        net_run(net, 20000);
+        assert_int_equal(resize_copies(net), KEYS * steps[i]);
+        net_kill(net, 4);
+        net_boot(net, 4); /* its configuration still says 3 */
+        net_run(net, 3000);
+        assert_int_equal(resize_shown(net, 4, "n"), steps[i]);
+        resize_expect_keys(net, 4);
+    }
+    net_delete(net);
+}
+
+TEST(test_other_namespaces_change_only_on_request)
+{
+    struct net *net = net_formed(5, 3);
+    struct op put = net_op(OP_PUT, "k", "v");
+    const struct net_reply *reply = &net->reply;
+
+    net_fill(net, 5, KEYS);
+    assert_int_equal(resize_ask(net, 0, "fixed", 3, false), STATUS_OK);
+    assert_int_equal(resize_ask(net, 0, "alone", 4, false), STATUS_OK);
+    assert_int_equal(resize_ask(net, 0, "n", 5, false), STATUS_MISMATCH);
+    assert_int_equal(reply->space_count, 2);
+    assert_string_equal(reply->spaces[0].name, "_default");
+    assert_string_equal(reply->spaces[1].name, "fixed");
+    assert_int_equal(resize_ask(net, 0, "_default", 2, false), STATUS_MISMATCH);
+    assert_string_equal(reply->spaces[2].name, "n");
+    assert_int_equal(place_factors(net->peers[0].node->place), 0); /* a downgrade is possible */
+    put.ns = slice_text("alone");
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    assert_int_equal(resize_ask(net, 0, "alone", 3, false), STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(resize_ask(net, 0, "n", 2, true), STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(resize_shown(net, 3, "fixed"), 2);
+    assert_int_equal(resize_shown(net, 3, "alone"), 3);
+    /* A new namespace gets what it asks for, although the classes have other factors by now. */
+    for (uint8_t replicas = 1; replicas <= REPLICAS_MAX; replicas++) {
+        assert_int_equal(resize_ask(net, 1, "new", replicas, false), STATUS_OK);
+        net_run(net, 5000);
+        assert_int_equal(resize_shown(net, 2, "new"), replicas);
+        assert_int_equal(resize_shown(net, 2, "alone"), 3);
+    }
+    resize_expect_keys(net, 2);
+    net_delete(net);
+}
+
+static bool resize_found(void *is_found, const struct store_row *row)
+{
+    return *(bool *)is_found = row != NULL;
+}
+
+static bool resize_is_marked(struct net *net, unsigned index)
+{
+    struct store_range range = {.family = STORE_SYS,
+                                .from = slice_text(STORE_RESIZED_KEY),
+                                .until = slice_text(STORE_RESIZED_KEY "~"),
+                                .rows_max = 1,
+                                .bytes_max = 1024};
+    struct store store = store_memory_ports(net->peers[index].memory);
+    bool is_found = false;
+
+    (void)store.scan(store.context, &range, resize_found, &is_found);
+    return is_found;
+}
+
+TEST(test_an_older_version_is_refused_after_a_change)
+{
+    struct net *net = net_formed(4, 3);
+    struct node *node = net->peers[0].node;
+    struct self_record *older =
+        (struct self_record *)(uintptr_t)swim_find(node->swim, gc_id(net, 3))->record;
+
+    assert_false(resize_is_marked(net, 2));
+    assert_int_equal(resize_ask(net, 0, "_default", 4, true), STATUS_OK);
+    net_run(net, 20);
+    assert_true(resize_is_marked(net, 0) && resize_is_marked(net, 2));
+    net_run(net, 5000);
+    older->features &= ~FEATURE_REPLICAS;
+    net_run(net, 5000);
+    assert_false(node_peer_is_reachable(node, gc_id(net, 3)));
+    assert_int_equal(net->traces[TRACE_TOO_OLD], 1);
+    assert_true(label_equal(&net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old,
+                            &older->name));
+    older->features |= FEATURE_REPLICAS;
+    assert_int_equal(net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.too_old.size, 0);
+    net_delete(net);
+}
+
+TEST(test_keys_are_counted_once_while_extra_copies_exist)
+{
+    struct net *net = net_formed(3, 3);
+    struct op list = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
+    unsigned estimates = 0;
+
+    net_fill(net, 3, KEYS);
+    assert_int_equal(resize_ask(net, 0, "_default", 1, true), STATUS_OK);
+    for (unsigned i = 0; i < 1000; i++) {
+        const struct net_reply *reply = net_do(net, 1, &list);
+
+        assert_string_equal(reply->spaces[1].name, "n");
+        if (resize_shown(net, 0, "n") == 1 && reply->is_counting && estimates++ > 1)
+            assert_in_range(reply->spaces[1].keys, KEYS - 2, KEYS + 2);
+        net_run(net, 3);
+    }
+    assert_true(estimates > 2);
+    net_delete(net);
+}
+
+TEST(test_a_change_stays_listed_while_its_coordinator_is_down)
+{
+    struct net *net = resize_stalled();
+
+    net_kill(net, 1);
+    assert_int_equal(resize_job(resize_jobs(net, "", false))->state, JOB_WAITING);
+    net_delete(net);
+}
+
+TEST(test_a_change_that_is_not_safe_is_refused)
+{
+    struct net *net = net_formed(5, 3);
+    struct self_record *older = (struct self_record *)(uintptr_t)swim_find(net->peers[0].node->swim,
+                                                                           net->peers[1].node->self)
+                                    ->record;
+
+    older->features &= ~FEATURE_REPLICAS;
+    assert_int_equal(resize_ask(net, 0, "_default", 5, true), STATUS_FOREIGN);
+    older->features |= FEATURE_REPLICAS;
+    net_kill(net, 4);
+    net_run(net, 20000);
+    assert_int_equal(resize_ask(net, 0, "_default", 2, true), STATUS_PERMISSION);
+    assert_int_equal(place_factors(net->peers[0].node->place), 0);
+    assert_int_equal(resize_ask(net, 0, "_default", 5, true), STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(resize_shown(net, 2, "n"), 5);
+    net_delete(net);
+}
+
+TEST(test_a_running_change_is_a_job_that_can_be_cancelled)
+{
+    struct net *net = resize_stalled();
+    const struct result_job *job = resize_job(resize_jobs(net, "", false));
+    char name[NAME_SIZE_MAX + 1] = "";
+
+    assert_true(job && job->parts_done > 0 && job->parts_done < job->parts_total);
+    assert_int_equal(job->parts_total, 4 * node_partitions(net->peers[0].node));
+    memcpy(name, job->name.text, job->name.size);
+    assert_int_equal(resize_ask(net, 2, "_default", 4, true), STATUS_OK);
+    assert_int_equal(resize_ask(net, 2, "_default", 3, true), STATUS_BUSY);
+    assert_int_equal(resize_job(resize_jobs(net, name, true))->state, JOB_CANCELLED);
+    net->peers[0].node->are_moves_paused = false;
+    net_run(net, 20000);
+    assert_null(resize_job(resize_jobs(net, "", false)));
+    assert_int_equal(resize_shown(net, 2, "n"), 3);
+    assert_int_equal(resize_copies(net), KEYS * 3);
+    net_delete(net);
+}
+
+/* Forgetting the coordinator cancels its change. Forgetting another peer only delays it. */
+TEST(test_a_peer_is_forgotten_during_a_change)
+{
+    for (unsigned subject = 1; subject <= 2; subject++) {
+        struct net *net = resize_stalled();
+
+        resize_forget(net, subject);
+        net->peers[0].node->are_moves_paused = false;
+        net_run(net, 30000);
+        assert_int_equal(net_place(net, 3, subject), PLACE_OUT);
+        assert_int_equal(resize_shown(net, 3, "n"), subject == 1 ? 3 : 4);
+        assert_int_equal(resize_copies(net), KEYS * resize_shown(net, 3, "n"));
+        resize_expect_keys(net, 3);
+        net_delete(net);
+    }
+}
+
+TEST(test_the_coordinator_leaves_after_its_change)
+{
+    struct net *net = resize_stalled();
+
+    assert_int_equal(net_do(net, 1, &(struct op){.kind = OP_LEAVE})->status, STATUS_OK);
+    net->peers[0].node->are_moves_paused = false;
+    net_run(net, 30000);
+    assert_int_equal(net_place(net, 3, 1), PLACE_OUT);
+    assert_int_equal(resize_shown(net, 3, "n"), 4);
+    resize_expect_keys(net, 3);
+    net_delete(net);
+}
