@@ -2,10 +2,10 @@
  * them again (docs/internals/namespace-lock.md#lazy-flushes).
  *
  *   the walk lists a key --no client wants it--> delete it
- *   a member wants a key --the first time------> delete it --> announce that it is clean
+ *   a member wants a key --ahead of the walk---> delete it --> announce that it is clean
  *
- * A member starts a request only when all its keys are clean, and the holder never deletes a key
- * that it has announced. So no client sees an old value, and no new value is deleted. */
+ * A member starts a request only when all its keys are clean, and the holder deletes each key only
+ * once. So no client sees an old value, and no new value is deleted. */
 #include <stdlib.h>
 
 #include "node_nslock.h"
@@ -109,6 +109,21 @@ static bool flush_is_walked(const struct nslock_flush *flush)
     return flush->names.size == 0 && flush->listed.keys.size == 0;
 }
 
+/* Returns whether the walk has passed a key, which is then deleted or in `deleting`. */
+static bool flush_has_passed(const struct nslock_flush *flush, struct slice ns, struct slice key)
+{
+    struct reader in = reader_over(slice_of(flush->listed.keys.data, flush->listed.keys.size));
+    struct nslock_scope later = {.names = flush->names};
+    struct slice next_ns, next_key;
+
+    in.at = flush->listed.at;
+    if (flush_take(&in, &next_ns, &next_key) && slice_equal(ns, next_ns))
+        return slice_compare(key, next_key) < 0;
+    if (flush->after.size > 0 && slice_equal(ns, node_nslock_next_name(&later.names)))
+        return slice_compare(key, slice_of(flush->after.data, flush->after.size)) <= 0;
+    return !node_nslock_has_key(&later, ns, key);
+}
+
 /* Queues an announcement. If there is no space for it, the member will repeat its request. */
 static void flush_announce(struct nslock_flush *flush, struct slice digest)
 {
@@ -126,7 +141,7 @@ void node_flush_wanted(struct node *node, struct nslock_holder *holder, struct s
         struct slice digest = node_flush_digest(node, ns, key, &hash);
         bool is_deleting = map_get(&flush->deleting, digest);
 
-        if (!is_deleting && (flush_is_walked(flush) || map_get(&flush->wanted, digest))) {
+        if (!is_deleting && (flush_has_passed(flush, ns, key) || map_get(&flush->wanted, digest))) {
             flush_announce(flush, digest);
         } else if (flush->urgent.keys.size < FLUSH_BYTES_MAX / 2 &&
                    map_put(&flush->wanted, digest, flush) == STATUS_OK && !is_deleting &&

@@ -99,6 +99,8 @@ static bool scope_has_op(const struct nslock_scope *scope, const struct op *op)
 
     if (op->kind == OP_NSLOCK)
         return scope_overlaps(scope, &(struct nslock_scope){op->nslock.names, op->nslock.prefix});
+    if (op->kind == OP_SCAN)
+        return op->ns.size == 0 || scope_has_name(scope->names, op->ns);
     if (op->kind == OP_LIST || op->kind == OP_ERASE)
         return scope_overlaps(scope, &(struct nslock_scope){op->ns, op_key_prefix(op)});
     if (!op_is_update(op, UPDATE_TXN) || !op->kv.is_multi_row)

@@ -55,6 +55,37 @@ TEST(test_F15_clients_use_a_namespace_during_its_flush)
     net_delete(net);
 }
 
+/* The holder receives the request for the key only after the leases have expired. */
+TEST(test_F15_a_paused_holder_deletes_no_key_twice)
+{
+    struct net *net = strong_net(3);
+    struct op erase = flush_prepare(net), put = strong_op(OP_PUT, "new");
+
+    (void)net_ask(net, 0, &erase);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1999"), STATUS_MISSING);
+    net_run(net, 30);
+    assert_false(flush_holder(net)->is_flushed);
+    net->peers[0].sleeps_until = net->now + INSTANT_S(8);
+    put.key = slice_text("k0000");
+    put.condition = CONDITION_ABSENT;
+    put.timeout_ms = 7000;
+    assert_int_equal(net_do(net, 1, &put)->status, STATUS_OK);
+    net_run(net, 15000);
+    assert_int_equal(flush_do(net, 2, OP_GET, "k0000"), STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_backup_waits_for_the_lock)
+{
+    struct net *net = strong_net(3);
+    struct op scan = {.kind = OP_SCAN, .timeout_ms = 500};
+
+    assert_int_equal(net_do(net, 1, &scan)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 0, &FLUSH_LOCK)->status, STATUS_OK);
+    assert_true(net_do(net, 1, &scan)->is_nslock);
+    net_delete(net);
+}
+
 TEST(test_a_delayed_request_ends_at_its_timeout)
 {
     struct net *net = strong_net(3);
