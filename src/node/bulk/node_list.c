@@ -5,6 +5,7 @@
 #include "watch/node_watch.h"
 
 #define AGAIN_US INSTANT_MS(100)
+#define CORRECTED_MS 1000        /* a correction of the clock by this much repeats a listing */
 #define TAKEN_US INSTANT_MS(250) /* so long a transaction is waited for, */
 #define TAKEN_OLD_MS 5000u       /* unless it is so old: its peer has died */
 
@@ -110,6 +111,7 @@ void node_list_begin(struct node *node, struct node_task *task)
     enum status status;
 
     node_task_go(task, STEP_LIST);
+    task->list.ahead_ms = node->clocks.ahead_ms;
     list_awaits(node, task, &request);
     task->list.is_wide = node_span_is_wide(node, task);
     if (task->list.is_wide)
@@ -160,8 +162,12 @@ static void list_group(struct node *node, struct node_task *task, const struct q
 
 bool node_list_repeats(struct node *node, struct node_task *task, enum status status)
 {
+    int64_t corrected_ms = node->clocks.ahead_ms - task->list.ahead_ms;
+
     ensure(task->step == STEP_LIST);
-    if (status == STATUS_LAYOUT || status == STATUS_CONFLICT)
+    if (status == STATUS_OK && (corrected_ms >= CORRECTED_MS || corrected_ms <= -CORRECTED_MS))
+        node_task_pause(node, task); /* a wrong clock has decided which values have expired */
+    else if (status == STATUS_LAYOUT || status == STATUS_CONFLICT)
         node_task_pause(node, task); /* tables are compared meanwhile, or a transaction ends */
     else if (task->list.is_wide && status != STATUS_OK)
         node_task_pause_for(node, task, AGAIN_US); /* with other contacts */

@@ -220,6 +220,18 @@ bool node_clock_is_known(struct node *node)
     return node->clocks.is_known;
 }
 
+bool node_clock_is_unconfirmed(const struct node *node)
+{
+    const struct node_clock *clock = &node->clocks;
+
+    if (clock->is_known)
+        return false;
+    for (uint32_t i = 0; i < clock->count; i++)
+        if (clock_apart(clock->heard[i].began, clock->own) < NEAR_MS)
+            return false;
+    return !clock_is_enough(node, clock->count + 1);
+}
+
 void node_clock_reached(struct node *node)
 {
     if (node->clocks.is_known || !clock_gave_up(node))

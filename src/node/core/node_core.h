@@ -69,6 +69,9 @@ void node_clock_heard(struct node *node, const struct swim_from *sender,
 bool node_clock_is_known(struct node *node);
 /* Another peer can be asked now. */
 void node_clock_reached(struct node *node);
+/* Returns whether too few peers have reported their time since the start, and none of them agrees
+ * with this peer's clock. */
+bool node_clock_is_unconfirmed(const struct node *node);
 /* Tells whether a task has to wait until it is known what time it is. */
 bool node_clock_holds(struct node *node, struct node_task *task);
 /* The clock that is farthest from that of most, for people. */

@@ -224,11 +224,12 @@ struct node_task {
                     bool is_changed; /* the step is made: who has acknowledged it? */
                 } keys;              /* OP_KEYS */
                 struct {
-                    uint64_t began;  /* a stamp */
-                    uint64_t layout; /* under which the peers were asked */
-                    bool is_wide;    /* of several cells */
-                    bool is_set;     /* settings are written: who has not heard of them? */
-                } list;              /* OP_LIST, and what looks for a namespace's keys */
+                    uint64_t began;   /* a stamp */
+                    uint64_t layout;  /* under which the peers were asked */
+                    int64_t ahead_ms; /* the correction of this peer's clock at that time */
+                    bool is_wide;     /* of several cells */
+                    bool is_set;      /* settings are written: who has not heard of them? */
+                } list;               /* OP_LIST, and what looks for a namespace's keys */
             };
         };
         struct {                   /* TASK_MERGE, TASK_GIVE, TASK_ROW: a row on its way */

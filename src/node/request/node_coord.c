@@ -5,11 +5,23 @@
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
 
+/* A wrong clock would make the value expire at once, and the write may be applied even if it fails.
+ * A write that needs no other peer goes ahead, unless the clock was wrong before the restart. */
+static bool coord_may_misdate(const struct node *node, const struct node_task *task)
+{
+    return task->op.kv.ttl_ms > 0 && !task->coord.is_written && node_clock_is_unconfirmed(node) &&
+           (node->clocks.kept_ms != 0 || !node_local_is_enough(node, &task->op));
+}
+
 void node_coord_begin(struct node *node, struct node_task *task)
 {
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
         return;
     node_space_complete(node, &task->op);
+    if (coord_may_misdate(node, task)) {
+        node_task_fail(node, task, STATUS_UNREACHABLE);
+        return;
+    }
     if (task->op.kv.once.stamp > 0) {
         node->above->propose(node, task);
         return;

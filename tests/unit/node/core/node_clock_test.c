@@ -187,6 +187,45 @@ TEST(test_a_start_alone_forgets_nothing)
     net_delete(net);
 }
 
+TEST(test_an_unconfirmed_clock_dates_no_write)
+{
+    struct net *net = net_formed(3, 3);
+    struct op put = net_op(OP_PUT, "k", "v");
+
+    put.kv.ttl_ms = 60000;
+    put.consistency = CONSISTENCY_ONE;
+    net->wall_ahead_ms[2] = HOUR_MS;
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    net_boot(net, 0);
+    net_run(net, 3000);
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK); /* its clock was right before */
+    net_kill(net, 0);
+    net_boot(net, 2);
+    net_run(net, 3000);
+    assert_int_equal(net_do(net, 2, &put)->outcome, OUTCOME_NOT_STORED);
+    net_boot(net, 1);
+    net_run(net, 5000);
+    assert_int_equal(net_do(net, 2, &put)->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_a_listing_is_repeated_when_the_clock_is_corrected)
+{
+    struct net *net = net_formed(3, 3);
+
+    assert_int_equal(put_for(net, 0, "k", 1000)->status, STATUS_OK);
+    net_run(net, 5000);
+    net->peers[2].node->clocks.ahead_ms = (int64_t)HOUR_MS;
+    (void)net_ask(net, 2, &(struct op){.kind = OP_LIST, .ns = slice_text("n")});
+    net->peers[2].node->clocks.ahead_ms = 0;
+    net_run(net, 500);
+    assert_int_equal(net->reply.status, STATUS_OK);
+    assert_int_equal(net->reply.items, 0);
+    net_delete(net);
+}
+
 /* An answer that was long under way, or is about somebody else, says nothing. */
 TEST(test_late_answers_say_nothing)
 {
