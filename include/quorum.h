@@ -249,11 +249,12 @@ struct quorum_answer {
     struct slice items;  /* rows, OK: n x (key length u16 | key | length u32 | head) */
     bool is_last;        /* rows: nothing follows the last */
     bool has_passed;     /* rows: some were left out, in which nothing lives */
-    struct slice epochs; /* rows, if keys were named: n x (has no row u8 | GC epoch u32) */
+    struct slice epochs; /* rows, scanned: GC epochs, as in the message */
     struct slice reach;  /* scanned, not the last: rows were read up to this one */
 };
 
-#define LIST_EPOCH_SIZE 5u /* bytes of an entry in `epochs` */
+#define LIST_EPOCH_SIZE 5u  /* bytes of an entry in `epochs` of ROWS */
+#define SCAN_EPOCH_SIZE 16u /* the same of SCANNED */
 
 /* quorum_get_answer: OK with an object, NOT_MODIFIED when it equals the local copy, MISSING; any
  * other status is not counted. */

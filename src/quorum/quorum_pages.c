@@ -36,7 +36,6 @@ enum status quorum_page_keep(struct quorum *quorum, struct quorum_page *page,
     quorum->list_bytes += page->bytes->size;
     page->is_last = answer->is_last;
     page->has_passed = answer->has_passed;
-    page->gc = answer->gc;
     page->rows_size = items;
     page->last = SLICE_NONE;
     if (last.size > 0)

@@ -45,8 +45,8 @@ struct quorum_page {
     bool has_passed;     /* LIST: rows in which nothing lives were left out */
     struct blob *bytes;  /* rows, checked; NULL until it came */
     uint32_t row_count;  /* SCAN */
-    uint32_t gc;         /* the peer's GC epoch; LIST: for the key that is being merged */
-    struct blob *epochs; /* LIST: as in the answer about keys in doubt */
+    uint32_t gc;         /* the peer's GC epoch for the key that is being merged */
+    struct blob *epochs; /* as in the answer; LIST: the one about keys in doubt */
     size_t rows_size;    /* bytes of them; a SCAN's last key may stand behind */
     struct slice last;   /* rows were read up to this key, into bytes; empty: no rows */
     /* While pages are merged: what is left, and the row at the front. */

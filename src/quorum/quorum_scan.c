@@ -128,23 +128,42 @@ static void scan_finish(struct quorum *quorum, struct quorum_op *op, enum status
     quorum_op_free(quorum, op);
 }
 
+/* Gives a page its peer's GC epoch for the row `key`. A GC round may have run during the read, so a
+ * row gets the epoch from before, and its absence the one from after. `at` is the current entry. */
+static void scan_page_epoch(struct quorum_page *page, size_t *at, struct slice key)
+{
+    struct slice epochs = blob_slice(page->epochs);
+    struct reader in = reader_over(epochs);
+
+    while (*at + 2 * SCAN_EPOCH_SIZE <= epochs.size &&
+           slice_compare(slice_of(epochs.data + *at + SCAN_EPOCH_SIZE, 8), key) <= 0)
+        *at += SCAN_EPOCH_SIZE;
+    (void)read_slice(&in, *at + (page->has_row && slice_equal(page->key, key) ? 8 : 12));
+    page->gc = read_u32(&in);
+}
+
 /* Returns a page that may hold a deleted value, or NULL. */
 static struct quorum_page *scan_outdated(struct quorum *quorum, struct quorum_op *op)
 {
     struct quorum_page *pages = op->scanning->pages, *outdated = NULL;
     struct slice bound = SLICE_NONE, key;
     bool is_bounded = quorum_pages_bound(pages, op->part_count, &bound);
-    uint32_t oldest = UINT32_MAX, newest = 0;
+    size_t at[SET_MAX] = {0};
 
-    for (unsigned i = 0; i < op->part_count; i++) {
-        oldest = pages[i].bytes && pages[i].gc < oldest ? pages[i].gc : oldest;
-        newest = pages[i].bytes && pages[i].gc > newest ? pages[i].gc : newest;
-    }
+    for (unsigned i = 0; i < op->part_count; i++)
+        if (pages[i].bytes && !pages[i].epochs)
+            return NULL; /* an older version reports none */
     quorum_pages_rewind(pages, op->part_count, SLICE_NONE);
-    while (oldest < newest && !outdated && quorum_pages_first(pages, op->part_count, &key) &&
+    while (!outdated && quorum_pages_first(pages, op->part_count, &key) &&
            (!is_bounded || slice_compare(key, bound) <= 0)) {
-        outdated = quorum_pages_outdated(quorum, pages, op->part_count, key);
-        (void)quorum_pages_merge(quorum, pages, op->part_count, key);
+        if (scan_is_apart(pages, op->part_count, key)) {
+            for (unsigned i = 0; i < op->part_count; i++)
+                scan_page_epoch(&pages[i], &at[i], key);
+            outdated = quorum_pages_outdated(quorum, pages, op->part_count, key);
+        }
+        for (unsigned i = 0; i < op->part_count; i++)
+            if (pages[i].has_row && slice_equal(pages[i].key, key))
+                quorum_page_next(&pages[i]);
     }
     return outdated;
 }
@@ -153,7 +172,7 @@ static void scan_judge(struct quorum *quorum, instant now, struct quorum_op *op)
 {
     struct quorum_page *page;
 
-    while ((page = scan_outdated(quorum, op))) {
+    while (quorum_op_suffices(op, 1u << PART_ANSWERED) && (page = scan_outdated(quorum, op))) {
         struct quorum_part *part = &op->parts[page - op->scanning->pages];
 
         quorum_pages_drop(quorum, page, 1);
@@ -247,6 +266,11 @@ void quorum_scanned(struct quorum *quorum, instant now, uint64_t id,
     if (status == STATUS_OK)
         status =
             quorum_page_keep(quorum, page, answer, answer->is_last ? SLICE_NONE : answer->reach);
+    if (status == STATUS_OK && answer->epochs.size > 0 &&
+        !(page->epochs = blob_copy(answer->epochs))) {
+        quorum_pages_drop(quorum, page, 1);
+        status = STATUS_MEMORY;
+    }
     quorum_part_end(part, now, status);
     scan_judge(quorum, now, op);
 }

@@ -301,13 +301,14 @@ static void space_refuse(struct edge_answer *answer, const struct result *result
         edge_fault_hint(&fault, "wait for the job or cancel it; `GET /v1/jobs` shows its progress",
                         NULL);
     } else if (result->status == STATUS_PERMISSION) {
-        edge_fault_set(
-            &fault, PROBLEM_CONFLICT,
-            "too many peers are down: some keys could have no quorum with that number of replicas",
-            NULL);
-        edge_fault_hint(
-            &fault, "start those peers, or run `gossamer forget` for peers that are gone for good",
-            NULL);
+        edge_fault_set(&fault, PROBLEM_CONFLICT,
+                       "too many peers are down or have a full disk: some keys could have no "
+                       "quorum with that number of replicas",
+                       NULL);
+        edge_fault_hint(&fault,
+                        "start those peers or free their disks, or run `gossamer forget` for peers "
+                        "that are gone for good",
+                        NULL);
     } else if (result->status == STATUS_FOREIGN) {
         edge_fault_set(&fault, PROBLEM_CONFLICT,
                        "a peer with an older version does not support this setting", NULL);

@@ -83,7 +83,11 @@ enum status node_group_plan(struct node *node, const struct op *op, bool is_empt
         return STATUS_OK;
     is_empty &= !slice_equal(op->ns, slice_text("_default"));
     is_alone = class > 0 && !group_has_others(node, class, op->ns);
-    if (is_empty && place_replicas_planned(node->place, class) != replicas)
+    /* A namespace that sets `replicas` for the first time does not join a change, which could be
+     * cancelled. */
+    if (is_empty && (place_spaces_replicas(node->spaces, op->ns)
+                         ? place_replicas_planned(node->place, class) != replicas
+                         : !group_is_settled_at(node, class, replicas)))
         class = group_for_empty(node, replicas, is_alone ? class : NO_CLASS);
     if (class == NO_CLASS)
         return STATUS_UNSUPPORTED;

@@ -149,6 +149,10 @@ static bool job_look(struct node *node, struct result_job *job)
         return false;
     job_measure(node, job);
     job->state = job_state_of(node, job->kind);
+    if (node->is_full && job->kind != JOB_LEAVE && job->kind != JOB_HAND_OFF) {
+        job->state = job->state == JOB_RUNNING ? JOB_WAITING : job->state;
+        job->done = job->total = 0; /* what it fetches is not stored */
+    }
     job->rate = took >= 1000 ? job->done * 1000u / (took / 1000u) : 0;
     job->since_s = (uint32_t)(took / 1000000u);
     return true;

@@ -270,7 +270,8 @@ static void scan_answer(struct node *node, uint64_t peer, uint64_t request,
                                           .layout = node->place ? place_layout(node->place) : 0,
                                           .reach = answer->reach,
                                           .items = answer->items,
-                                          .gc = answer->gc}};
+                                          .gc = answer->gc,
+                                          .epochs = answer->epochs}};
 
     if (peer != node->self) {
         node_send_reply(node, peer, request, &scanned);
@@ -278,6 +279,53 @@ static void scan_answer(struct node *node, uint64_t peer, uint64_t request,
     }
     node_restore_epoch(node, request, answer->gc);
     quorum_scanned(node->quorum, node->now, request, answer);
+}
+
+/* Records the GC epochs of the partitions up to `until` before their rows are read. */
+static void scan_note_epochs(struct node *node, struct node_read *read, struct slice until)
+{
+    uint8_t bounds[16];
+    bool has_next = true;
+
+    buffer_init(&read->epochs, place_partition_max(node->place) * sizeof(uint32_t));
+    for (uint32_t p = read->partition; has_next && p < place_partition_count(node->place); p++) {
+        uint32_t epoch = sync_number(node->sync, p);
+
+        has_next = buffer_append(&read->epochs, &epoch, sizeof(epoch)) &&
+                   store_key_partition(node->founding.partition_bits, p, bounds) &&
+                   (until.size == 0 || slice_compare(slice_of(bounds + 8, 8), until) < 0);
+    }
+}
+
+/* Returns the field `epochs` of SCANNED for the partitions up to `reach`; empty: all of them. */
+static struct slice scan_epochs(struct node *node, const struct node_read *read, struct slice reach)
+{
+    size_t count = read->epochs.size / sizeof(uint32_t);
+    struct writer out;
+    uint64_t previous = 0;
+
+    if (reach.size >= 8) {
+        size_t reached =
+            place_partition(node->place, bytes_load_u64(reach.data)) + 1u - read->partition;
+
+        count = reached < count ? reached : count;
+    }
+    out = effects_writer(node->fx, count * SCAN_EPOCH_SIZE + 1);
+    for (uint32_t i = 0; i < count; i++) {
+        uint32_t partition = read->partition + i, before;
+        uint8_t bounds[16];
+        uint64_t both;
+
+        memcpy(&before, read->epochs.data + i * sizeof(before), sizeof(before));
+        both = (uint64_t)before << 32 | sync_number(node->sync, partition);
+        if (i > 0 && both == previous)
+            continue;
+        (void)store_key_partition(node->founding.partition_bits, partition, bounds);
+        write_bytes(&out, bounds, 8);
+        write_u64(&out, both);
+        previous = both;
+    }
+    return writer_done(&out);
 }
 
 static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
@@ -301,7 +349,7 @@ static enum status scan_read(struct node *node, uint64_t peer, uint64_t request,
     read->request = request;
     if (scan->from.size >= 8)
         read->partition = (uint16_t)place_partition(node->place, bytes_load_u64(scan->from.data));
-    read->gc = sync_number(node->sync, read->partition);
+    scan_note_epochs(node, read, scan->until);
     if (scan->ns.size)
         read->row_key = blob_keep(scan->ns);
     return STATUS_OK;
@@ -361,15 +409,14 @@ void node_scan_loaded(struct node *node, struct node_read *read, const struct ev
     answer.is_last = answer.status == STATUS_END;
     if (answer.is_last)
         answer.status = STATUS_OK;
-    if (read->gc != sync_number(node->sync, read->partition))
-        answer.status = STATUS_LAYOUT; /* the rows may be from before or after a GC round */
     if (answer.status == STATUS_OK)
         answer.status = scan_pack(node, event, blob_slice(read->row_key), &out);
     if (answer.status == STATUS_OK) {
         answer.items = writer_done(&out);
-        answer.gc = read->gc;
+        answer.gc = sync_number(node->sync, read->partition);
         if (!answer.is_last && event->loaded.count > 0)
             answer.reach = event->loaded.rows[event->loaded.count - 1].key;
+        answer.epochs = scan_epochs(node, read, answer.reach);
     }
     scan_answer(node, read->peer, read->request, &answer);
     node_read_end(node, read);

@@ -17,8 +17,16 @@ static bool resize_is_up(struct node *node, uint64_t id8)
     return id8 == node->self || node_peer_is_reachable(node, id8);
 }
 
-/* Returns whether every partition would have a quorum with this factor, even if
- * all peers that are down were among its replicas. */
+/* A peer with a full disk cannot copy its share, so as a future replica it counts as down. */
+static bool resize_can_copy(struct node *node, uint64_t id8)
+{
+    if (id8 == node->self)
+        return !node->is_full;
+    return resize_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
+}
+
+/* Returns whether every partition would have a quorum with this factor, even if all peers that
+ * cannot copy were among its replicas. */
 static bool resize_has_quorums(struct node *node, unsigned replicas)
 {
     unsigned peers = 0, down = 0;
@@ -29,7 +37,7 @@ static bool resize_has_quorums(struct node *node, unsigned replicas)
         if (!place_is_in_base(record->state) || record->weight == 0)
             continue;
         peers++;
-        down += !resize_is_up(node, id_prefix(&record->id));
+        down += !resize_can_copy(node, id_prefix(&record->id));
     }
     return 2 * down < (replicas < peers ? replicas : peers);
 }
@@ -124,7 +132,7 @@ bool node_resize_is_confirmed(struct node *node)
                 continue;
             if (node_forget_agrees(node, owners.peers[i].id8, FORGET_DONE))
                 confirmed++;
-            else if (resize_is_up(node, owners.peers[i].id8))
+            else if (resize_can_copy(node, owners.peers[i].id8))
                 return false;
         }
         if (owners.count > 0 && 2 * confirmed <= owners.target_count)

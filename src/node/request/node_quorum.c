@@ -117,7 +117,7 @@ void node_quorum_answered(struct node *node, uint64_t peer, const struct frame *
         answer.items = message->scanned.items;
         answer.is_last = message->scanned.is_last;
         answer.reach = message->scanned.reach;
-        answer.gc = message->scanned.gc;
+        answer.epochs = message->scanned.epochs;
         layout = message->scanned.layout;
         quorum_scanned(node->quorum, node->now, frame->request, &answer);
     } else {

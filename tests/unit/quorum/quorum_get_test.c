@@ -366,3 +366,23 @@ TEST_ANEW(test_a_blank_promise_from_an_old_gc_epoch_does_not_count)
     quorum_get_answer(bench.quorum, 1, 1, &blank);
     assert_int_not_equal(bench.status, STATUS_OK);
 }
+
+/* The value may have been deleted, and outdated replicas would accept it as a new version. */
+TEST_ANEW(test_a_blank_promise_from_a_newer_gc_epoch_does_not_count)
+{
+    struct quorum_request request = bench_request(1, 3, owners);
+    struct state held = state_make(NULL, 7, 10);
+    struct quorum_answer blank = {.status = STATUS_OK, .from = owners[1].id8, .gc = 6};
+
+    request.is_ordered = true;
+    request.object = bytes(&held);
+    request.ballot = 4096;
+    request.gc = 5;
+    bench.status = STATUS_BUSY; /* no result yet */
+    assert_int_equal(quorum_get(bench.quorum, 0, &request), STATUS_OK);
+    quorum_get_answer(bench.quorum, 1, 1, &blank);
+    assert_int_not_equal(bench.status, STATUS_OK);
+    quorum_get_answer(bench.quorum, 1, 1,
+                      &(struct quorum_answer){.status = STATUS_CLOSED, .from = owners[2].id8});
+    assert_int_not_equal(bench.status, STATUS_OK);
+}

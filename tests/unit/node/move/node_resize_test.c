@@ -195,6 +195,69 @@ TEST(test_keys_are_counted_once_while_extra_copies_exist)
     net_delete(net);
 }
 
+TEST(test_a_write_that_only_a_former_replica_has_survives)
+{
+    struct net *net = net_formed(5, 5);
+    char key[16];
+
+    for (unsigned i = 0; i < 5; i++) {
+        gc_on(net, i);
+        net->cut[i][4] = net->cut[4][i] = i != 4;
+    }
+    net_run(net, 20000);
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct op put;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        put = net_op(OP_PUT, key, "v");
+        put.consistency = CONSISTENCY_ONE;
+        assert_int_equal(net_do(net, 4, &put)->status, STATUS_OK);
+    }
+    assert_int_equal(resize_ask(net, 0, "_default", 3, true), STATUS_OK);
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 4 * KEYS; i++) {
+        (void)snprintf(key, sizeof(key), "gone%u", i);
+        assert_int_equal(net_put(net, 0, key, "v")->status, STATUS_OK);
+        gc_delete(net, 0, key);
+    }
+    net_run(net, 20000);
+    memset(net->cut, 0, sizeof(net->cut));
+    net_run(net, 60000);
+    resize_expect_keys(net, 0);
+    assert_int_equal(resize_copies(net), 3 * KEYS); /* the tombstones are gone too */
+    net_delete(net);
+}
+
+TEST(test_a_change_waits_for_a_remaining_replica_that_lacks_writes)
+{
+    struct net *net = net_formed(5, 5);
+
+    net->peers[4].is_held = true;
+    net_fill(net, 1, KEYS);
+    assert_int_equal(resize_ask(net, 1, "_default", 1, true), STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(resize_shown(net, 2, "n"), 5);
+    net->peers[4].is_held = false;
+    net_run(net, 20000);
+    assert_int_equal(resize_shown(net, 2, "n"), 1);
+    resize_expect_keys(net, 4);
+    net_delete(net);
+}
+
+TEST(test_a_peer_with_a_full_disk_counts_as_down)
+{
+    struct net *net = net_formed(5, 3);
+
+    net_fill(net, 5, KEYS);
+    net->peers[4].is_full = true;
+    net_run(net, 15000);
+    assert_int_equal(resize_ask(net, 0, "_default", 1, true), STATUS_PERMISSION);
+    assert_int_equal(resize_ask(net, 0, "_default", 5, true), STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(resize_shown(net, 2, "n"), 5);
+    net_delete(net);
+}
+
 TEST(test_a_change_stays_listed_while_its_coordinator_is_down)
 {
     struct net *net = resize_stalled();
@@ -235,10 +298,12 @@ TEST(test_a_running_change_is_a_job_that_can_be_cancelled)
     memcpy(name, job->name.text, job->name.size);
     assert_int_equal(resize_ask(net, 2, "_default", 4, true), STATUS_OK);
     assert_int_equal(resize_ask(net, 2, "_default", 3, true), STATUS_BUSY);
+    assert_int_equal(resize_ask(net, 2, "new", 4, false), STATUS_OK);
     assert_int_equal(resize_job(resize_jobs(net, name, true))->state, JOB_CANCELLED);
     net->peers[0].node->are_moves_paused = false;
     net_run(net, 20000);
     assert_null(resize_job(resize_jobs(net, "", false)));
+    assert_int_equal(resize_shown(net, 2, "new"), 4);
     assert_int_equal(resize_shown(net, 2, "n"), 3);
     assert_int_equal(resize_copies(net), KEYS * 3);
     net_delete(net);
