@@ -5,24 +5,28 @@
 
     SIZES="1 5"                      GB of values per server; each system grows through all of them
     SYSTEMS="eventual strong etcd redis"    also old-eventual and old-strong, which run $OLD
-    OLD=                             the gossamerd of another version; adds old-eventual
+    OLD=                             the gossamerd of another version, up to 1 GB; adds old-eventual
     MIXES="A B C"                    50 %, 5 % and no updates; W: only updates
     KEYS="uniform zipf"
     PARTS="latency restart join"     what else to measure; the last two apply to Gossamer
     MEMORY=                          storage.memory of each peer, not passed to $OLD; with several
                                      values, the peers restart with each and repeat the last mixes
     SERVERS=3 VALUE=1000 CONNECTIONS=64 ROUNDS=3 SECONDS=5 LATENCY_SECONDS=30
-    BENCH_DIR=run                    where the data goes: a real disk with 5 times the largest size
+    BENCH_DIR=run                    where the data goes: a real disk, about 60 GB by default
+    KEEP=                            1: leave the data there, and continue with what a run has left
 
-Servers run on core 0 and the load generator on core 1. Values are incompressible. Rates are per
-second of CPU time of all servers, and include the compactions that continue after the load. "PUT"
-is the last quarter of loading; the mixes are medians of the rounds. The p99 latency is measured in
-an open loop at 70 % of the rate that the closed loop reached. etcd is used through its JSON gateway
-and up to 1 GB, redis-server (appendfsync always, WAIT 1) while it fits into half of the memory.
+Servers run on core 0 and the load generator on core 1. The systems take turns in each round. Values
+are incompressible. Rates are per second of CPU time of all servers, and include the compactions
+that continue after the load. "PUT" is the last quarter of loading, or a tenth more if the data was
+kept; the mixes are medians of the rounds. The p99 latency is measured in an open loop at 70 % of
+the rate that the closed loop reached. etcd is used through its JSON gateway and up to 1 GB,
+redis-server (appendfsync always, WAIT 1) while it fits into half of the memory.
 """
+import itertools
 import json
 import os
 import shutil
+import signal
 import socket
 import statistics
 import subprocess
@@ -31,7 +35,7 @@ import tempfile
 import time
 import urllib.request
 from collections.abc import Callable
-from contextlib import closing
+from contextlib import ExitStack, closing
 from pathlib import Path
 from typing import Any
 
@@ -49,7 +53,10 @@ SERVERS, VALUE = int(os.environ.get("SERVERS", "3")), int(os.environ.get("VALUE"
 CONNECTIONS, ROUNDS = int(os.environ.get("CONNECTIONS", "64")), int(os.environ.get("ROUNDS", "3"))
 SECONDS = int(os.environ.get("SECONDS", "5"))
 LATENCY_SECONDS = int(os.environ.get("LATENCY_SECONDS", "30"))
+KEEP = os.environ.get("KEEP") == "1"
 UPDATES = {"A": 50, "B": 5, "C": 0, "W": 100}
+PORTS = 2 * SERVERS + 2  # of one system, with those of a peer that joins
+FILL_CONNECTIONS = 256  # for the part of the loading whose rate is not measured
 KEY_SIZE, MB, GB = 14, 10**6, 10**9
 Row = dict[str, Any]
 
@@ -81,9 +88,14 @@ class System:
     size_max = float("inf")  # GB per server
     options: tuple[str, ...] = ()  # of the load generator
 
-    def __init__(self, name: str, work: str) -> None:
+    def __init__(self, name: str, work: str, taken: list[str]) -> None:
         self.name, self.work, self.keys, self.rounds = name, work, 0, 0
-        self.free: list[str] = cluster.free_ports(BUILD, 2 * SERVERS + 2)
+        self.notes: list[str] = []
+        self.free: list[str] = [port for port in cluster.free_ports(BUILD, PORTS + len(taken))
+                                if port not in taken][:PORTS]
+        self.state = Path(work, "state.json")
+        if self.state.exists():
+            self.free, self.keys, self.rounds = json.loads(self.state.read_text())
         self.ports = self.free[:SERVERS]  # for clients
         self.processes: list[subprocess.Popen[bytes]] = []
 
@@ -102,12 +114,17 @@ class System:
         for number in range(SERVERS):
             self.processes.append(self.start(number))
             time.sleep(0.2)
-        until(self.name, self.is_ready)
+        until(self.name, self.is_ready, 300)
 
     def close(self) -> None:
         for process in self.processes:
-            process.kill()
+            process.send_signal(signal.SIGTERM if KEEP else signal.SIGKILL)
+        for process in self.processes:
             process.wait()
+        if KEEP:
+            self.state.write_text(json.dumps([self.free, self.keys, self.rounds]))
+        else:
+            shutil.rmtree(self.work)
 
     def proc(self, file: str, field: str) -> list[int]:
         """One number from /proc/PID/FILE for each server."""
@@ -119,6 +136,13 @@ class System:
         stats = [Path(f"/proc/{process.pid}/stat").read_text() for process in self.processes]
         ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[11:15])
         return ticks / os.sysconf("SC_CLK_TCK")
+
+    def note(self, size: float, fact: str) -> None:
+        self.notes.append(f"- {self.name}, {size:g} GB: {fact}")
+
+    def written(self) -> float:
+        """Bytes per server."""
+        return statistics.mean(self.proc("io", "write_bytes"))
 
     def disk(self) -> float:
         """Bytes per server, of the first SERVERS."""
@@ -160,11 +184,12 @@ class System:
 
 
 class Gossamer(System):
-    def __init__(self, name: str, work: str) -> None:
-        super().__init__(name, work)
-        self.budgets = [] if name.startswith("old-") else list(MEMORY)
-        self.program = OLD if name.startswith("old-") else f"{BUILD}/gossamerd"
-        subprocess.run([self.program, "keygen", f"{work}/key"], check=True, capture_output=True)
+    program, budgets = f"{BUILD}/gossamerd", MEMORY
+
+    def __init__(self, name: str, work: str, taken: list[str]) -> None:
+        super().__init__(name, work, taken)
+        if not self.state.exists():
+            subprocess.run([self.program, "keygen", f"{work}/key"], check=True, capture_output=True)
 
     def command(self, number: int) -> list[str]:
         mesh = self.free[SERVERS + 1:]
@@ -193,7 +218,7 @@ class Gossamer(System):
         return sum(int(line.split()[1]) for line in lines if line.startswith(f"{name} "))
 
     def use_next_budget(self) -> None:
-        self.budgets.pop(0)
+        self.budgets = self.budgets[1:]
         for number, process in enumerate(self.processes):
             process.terminate()
             process.wait()
@@ -238,6 +263,10 @@ class Gossamer(System):
                 f"{self.cpu() - joined:.0f} more CPU seconds")
 
 
+class OldGossamer(Gossamer):
+    size_max, program, budgets = 1.0, OLD, []
+
+
 class Etcd(System):
     size_max, options = 1.0, ("--etcd",)
 
@@ -258,8 +287,8 @@ class Redis(System):
     size_max = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGESIZE") / 2 / SERVERS / GB
     options = ("--query", "redis", *(["--wait"] if SERVERS > 1 else []))
 
-    def __init__(self, name: str, work: str) -> None:
-        super().__init__(name, work)
+    def __init__(self, name: str, work: str, taken: list[str]) -> None:
+        super().__init__(name, work, taken)
         self.ports = self.ports[:1]
 
     def command(self, number: int) -> list[str]:
@@ -273,78 +302,97 @@ class Redis(System):
             return link.recv(65536).count(b"state=online") == SERVERS - 1
 
 
-def report(system: System, size: float, load: str, rows: list[Row], paced: Row | None) -> None:
+def report(system: System, load: str, rows: list[Row], paced: Row | None) -> None:
     failed = sum(row["failed"] for row in [*rows, *([paced] if paced else [])])
-    print(f"| {system.name} | {size:g} | {load} | "
+    print(f"| {system.name} | {load} | "
           f"{statistics.median(row['ops_per_cpu_s'] for row in rows):,.0f} | "
           f"{statistics.median(row['ops_s'] for row in rows):,.0f} | "
           + (f"{paced['p99_us'] / 1000:.1f}" if paced else "") + f" | {failed} |", flush=True)
 
 
-def run_mixes(system: System, size: float, label: str = "") -> None:
-    for mix in MIXES:
-        for keys in KEYS:
-            options = ["--verb", "mix", "--puts", str(UPDATES[mix]), *["--zipf"] * (keys == "zipf")]
-            rows = [system.load(*options, "--seconds", SECONDS) for _ in range(ROUNDS)]
+def run_mixes(systems: list[System], size: float, label: str = "") -> None:
+    for mix, keys in itertools.product(MIXES, KEYS):
+        options = ["--verb", "mix", "--puts", str(UPDATES[mix]), *["--zipf"] * (keys == "zipf")]
+        rounds: dict[System, list[Row]] = {system: [] for system in systems}
+        for system in systems * ROUNDS:
+            rounds[system].append(system.load(*options, "--seconds", SECONDS))
+        for system, rows in rounds.items():
             rate = int(0.7 * statistics.median(row["ops_s"] for row in rows))
             paced = (system.load(*options, "--seconds", LATENCY_SECONDS, "--rate", rate)
                      if "latency" in PARTS else None)
-            report(system, size, f"{mix}, {keys}{label}", rows, paced)
+            report(system, f"{size:g} | {mix}, {keys}{label}", rows, paced)
 
 
-def measure(system: System, size: float) -> list[str]:
-    """Prints the table rows for one size, and returns what else was measured."""
-    keys, had = int(size * GB / VALUE), system.keys
-    written = -statistics.mean(system.proc("io", "write_bytes"))
-    failed = system.fill(keys * 3 // 4)["failed"]
-    last = system.fill(keys)
-    last["failed"] += failed
-    written += statistics.mean(system.proc("io", "write_bytes"))
-    facts = [f"{written / (system.keys - had) / (VALUE + KEY_SIZE):.2f} bytes written per byte "
-             f"loaded, {system.disk() / GB:.2f} GB on disk"]
-    rate = int(0.7 * last["ops_s"])
-    paced = (system.fill(keys + rate * LATENCY_SECONDS, "--rate", rate)
-             if "latency" in PARTS else None)
-    report(system, size, "PUT", [last], paced)
-    run_mixes(system, size)
-    facts.append(system.resources())
-    if not isinstance(system, Gossamer):
-        return facts
-    while size == SIZES[-1] and len(system.budgets) > 1:
-        system.use_next_budget()
-        run_mixes(system, size, f", {system.budgets[0]}")
-        facts.append(system.resources())
-    if "restart" in PARTS:
-        facts.append(system.restart())
-    if "join" in PARTS and size == SIZES[-1]:
-        facts.append(system.join())
-    return facts
+def run_loading(systems: list[System], size: float) -> None:
+    keys = int(size * GB / VALUE)
+    before = {system: (system.keys, system.written()) for system in systems}
+    rounds = {system: [system.fill(keys * 3 // 4, "--connections", FILL_CONNECTIONS)]
+              for system in systems}
+    steps = {system: max(keys - system.keys, keys // 10) // ROUNDS for system in systems}
+    for system in systems * ROUNDS:
+        rounds[system].append(system.fill(system.keys + steps[system]))
+    for system, rows in rounds.items():
+        had, written = before[system]
+        # A median would leave out the rounds with the large compactions.
+        total = {name: statistics.harmonic_mean(row[name] for row in rows[1:])
+                 for name in ("ops_per_cpu_s", "ops_s")}
+        total["failed"] = sum(row["failed"] for row in rows)
+        loaded = (system.keys - had) * (VALUE + KEY_SIZE)
+        system.note(size, f"{(system.written() - written) / loaded:.2f} bytes written per byte "
+                          f"loaded, {system.disk() / GB:.2f} GB on disk")
+        rate = int(0.7 * total["ops_s"])
+        paced = (system.fill(system.keys + rate * LATENCY_SECONDS, "--rate", rate)
+                 if "latency" in PARTS else None)
+        report(system, f"{size:g} | PUT", [total], paced)
+
+
+def measure(systems: list[System], size: float) -> None:
+    run_loading(systems, size)
+    run_mixes(systems, size)
+    for system in systems:
+        system.note(size, system.resources())
+        if not isinstance(system, Gossamer):
+            continue
+        if "restart" in PARTS:
+            system.note(size, system.restart())
+        while size == SIZES[-1] and len(system.budgets) > 1:
+            system.use_next_budget()
+            run_mixes([system], size, f", {system.budgets[0]}")
+            system.note(size, system.resources())
+        if "join" in PARTS and size == SIZES[-1]:
+            system.note(size, system.join())
 
 
 def main() -> None:
-    kinds: dict[str, type[System]] = {"etcd": Etcd, "redis": Redis}
-    kinds |= {age + mode: Gossamer for mode in ("eventual", "strong")
-              for age in (["", "old-"] if OLD else [""])}
+    kinds: dict[str, type[System]] = {"eventual": Gossamer, "strong": Gossamer, "etcd": Etcd,
+                                      "redis": Redis}
+    if OLD:
+        kinds |= {"old-eventual": OldGossamer, "old-strong": OldGossamer}
     for name in SYSTEMS:
         if name not in kinds:
             sys.exit(f"size: unknown system {name}; choose from {', '.join(kinds)}")
     directory = os.environ.get("BENCH_DIR", "run")
     os.makedirs(directory, exist_ok=True)
-    if shutil.disk_usage(directory).free < 1.5 * SERVERS * SIZES[-1] * GB:
-        sys.exit(f"size: not enough free space in {directory}")
-    notes = []
+    needed = 1.5 * SERVERS * GB * sum(min(SIZES[-1], kinds[name].size_max) for name in SYSTEMS)
+    if shutil.disk_usage(directory).free < needed:
+        sys.exit(f"size: {directory} needs {needed / GB:.0f} GB of free space")
     print("| system | GB | load | per CPU second | per second | p99 at 70 %, ms | failed |\n"
           "|---|--:|---|--:|--:|--:|--:|", flush=True)
-    try:
+    systems: list[System] = []
+    with ExitStack() as stack:
+        stack.callback(lambda: print("", *(note for system in systems for note in system.notes),
+                                     sep="\n"))
         for name in SYSTEMS:
-            sizes = [size for size in SIZES if size <= kinds[name].size_max]
-            with (tempfile.TemporaryDirectory(prefix="size.", dir=directory) as work,
-                  closing(kinds[name](name, work)) as system):
-                system.open()
-                for size in sizes:
-                    notes += [f"- {name}, {size:g} GB: {fact}" for fact in measure(system, size)]
-    finally:
-        print("", *notes, sep="\n")
+            work = (f"{directory}/size.{name}" if KEEP
+                    else tempfile.mkdtemp(prefix="size.", dir=directory))
+            os.makedirs(work, exist_ok=True)
+            taken = [port for system in systems for port in system.free]
+            systems.append(stack.enter_context(closing(kinds[name](name, work, taken))))
+            systems[-1].open()
+            systems[-1].rest()
+        for size in SIZES:
+            measure([system for system in systems if size <= system.size_max], size)
 
 
-main()
+if __name__ == "__main__":
+    main()
