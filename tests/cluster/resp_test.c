@@ -81,6 +81,7 @@ static const struct step {
     {"HLEN h", ":1\r\n"},
     {"HMSET h m 1", "+OK\r\n"},
     {"HSETNX h m 2", ":0\r\n"},
+    {"HSETNX s m 2", "-WRONGTYPE "},
     {"HEXISTS h m", ":1\r\n"},
     {"HMGET h m nothing", "*2\r\n$1\r\n1\r\n$-1\r\n"},
     {"HKEYS h", "*2\r\n$1\r\ng\r\n$1\r\nm\r\n"},

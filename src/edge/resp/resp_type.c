@@ -274,11 +274,14 @@ RESP_RENDER(resp_field_is)
     return verdict;
 }
 
-/* HSETNX: its number is looked for first, the text is written where none is. */
+/* HSETNX reads the field as a counter, and then writes it as text if it is absent. A refused write
+ * may also mean that the key has another type. */
 RESP_BUILD(resp_field_make)
 {
     enum value_type child = call->slot->resp.step == 0 ? FIELD_NUMBER : FIELD_TEXT;
 
+    if (call->slot->resp.step == FIELD_STEP_KEY)
+        return resp_field_get(call);
     if (child == FIELD_TEXT) {
         call->op->kind = OP_UPDATE;
         call->op->kv.update = (enum update_kind)FIELD_TEXT;
@@ -290,11 +293,13 @@ RESP_BUILD(resp_field_make)
 
 RESP_RENDER(resp_field_made)
 {
-    if (result->status == STATUS_MISSING && call->slot->resp.step == 0)
+    if (call->slot->resp.step == FIELD_STEP_KEY)
+        return resp_field_is(call, result); /* 0, or WRONGTYPE */
+    if (result->status == (call->slot->resp.step == 0 ? STATUS_MISSING : STATUS_PRECONDITION))
         return RESP_OP;
-    if (result->status != STATUS_OK && result->status != STATUS_PRECONDITION)
+    if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    resp_put_number(call->out, call->slot->resp.step > 0 && result->status == STATUS_OK);
+    resp_put_number(call->out, call->slot->resp.step > 0);
     return RESP_DONE;
 }
 
