@@ -100,6 +100,8 @@ struct nslock_holder *node_nslock_find(struct node *node, uint64_t id);
 void node_nslock_poll(struct node *node, struct nslock_holder *holder);
 /* Returns whether all members have answered the latest poll. */
 bool node_nslock_is_polled(const struct nslock_holder *holder);
+/* Returns whether this peer has sent no poll for so long that the other leases have expired. */
+bool node_nslock_has_stalled(const struct node *node, const struct nslock_holder *holder);
 /* Handles a peer's reply to a poll. */
 void node_nslock_replied(struct node *node, uint64_t from, const struct message_nslocked *reply);
 /* Sends the digests of clean keys to all members. */

@@ -350,9 +350,15 @@ static enum status holder_flush(struct node *node, struct nslock_holder *holder)
     return STATUS_OK;
 }
 
+bool node_nslock_has_stalled(const struct node *node, const struct nslock_holder *holder)
+{
+    return holder->peer_count > 1 && node->now >= holder->polled_at + NSLOCK_LEASE_US;
+}
+
 /* Returns whether the holder can no longer rely on its members. */
 static bool holder_is_lost(struct node *node, struct nslock_holder *holder)
 {
+    holder->is_lost |= node_nslock_has_stalled(node, holder);
     for (struct nslock_peer *peer = holder->peers; peer < holder_end(holder); peer++)
         holder->is_lost |=
             peer->is_member && peer->asked_at != 0 && node->now >= peer->asked_at + SILENCE_US;
@@ -404,11 +410,30 @@ static enum status holder_advance(struct node *node, struct nslock_holder *holde
     return node_nslock_is_polled(holder) ? STATUS_OK : STATUS_INCOMPLETE;
 }
 
+/* Makes the deletions under a lost lock time out, because other clients may be writing again. */
+static void holder_expire_requests(struct node *node, const struct nslock_holder *holder)
+{
+    for (uint32_t i = 0; i < node->tasks.capacity; i++) {
+        struct node_task *task = pool_at(&node->tasks, i);
+
+        if (task->id == 0 || task->kind != TASK_CLIENT || task->op.lock != holder->id ||
+            !node_op_is_write(&task->op))
+            continue;
+        task->deadline = node->now;
+        if (task->step == STEP_PAUSE)
+            node_task_fail(node, task, STATUS_DEADLINE);
+        else
+            heap_set(&node->timers, &task->timer.in_timers, node->now);
+    }
+}
+
 void node_nslock_step(struct node *node, struct nslock_holder *holder)
 {
     enum status status = holder_advance(node, holder);
 
     if (status != STATUS_INCOMPLETE) {
+        if (holder->is_lost)
+            holder_expire_requests(node, holder);
         holder_release(node, holder);
         holder_reply(node, holder, status);
         node_nslock_free(holder);

@@ -241,11 +241,12 @@ bool node_nslock_intercepts(struct node *node, const struct op *op, ticket asker
     if (op->lock != 0) {
         struct nslock_holder *holder = node_nslock_find(node, op->lock);
 
-        if (holder)
+        if (holder && !node_nslock_has_stalled(node, holder)) {
             holder->used_at = node->now;
-        else
-            lease_refuse(node, op, asker, STATUS_UNREACHABLE);
-        return !holder;
+            return false;
+        }
+        lease_refuse(node, op, asker, STATUS_UNREACHABLE);
+        return true;
     }
     if (!node->nslocks || !lease_delays(node, op, NSLOCK_PAUSE))
         return false;

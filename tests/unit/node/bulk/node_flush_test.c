@@ -75,6 +75,30 @@ TEST(test_F15_a_paused_holder_deletes_no_key_twice)
     net_delete(net);
 }
 
+TEST(test_F15_a_paused_holder_stops_deleting)
+{
+    struct net *net = strong_net(3);
+    struct op erase = flush_prepare(net);
+    char key[16];
+
+    (void)net_ask(net, 0, &erase);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k1999"), STATUS_MISSING);
+    net_run(net, 20);
+    net->peers[0].sleeps_until = net->now + INSTANT_S(40);
+    net_run(net, 10000);
+    for (unsigned i = 0; i < FLUSH_KEYS; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        assert_int_equal(flush_do(net, 1, OP_PUT, key), STATUS_OK);
+    }
+    assert_true(net->now < net->peers[0].sleeps_until);
+    net_run(net, 40000);
+    for (unsigned i = 0; i < FLUSH_KEYS; i++) {
+        snprintf(key, sizeof key, "k%04u", i);
+        assert_int_equal(flush_do(net, 1, OP_GET, key), STATUS_OK);
+    }
+    net_delete(net);
+}
+
 TEST(test_a_backup_waits_for_the_lock)
 {
     struct net *net = strong_net(3);
