@@ -160,7 +160,7 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 
         json_decref(jobs);
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no such job is running", NULL);
-        if (result->silent_count > 0)
+        if (slice_has_prefix(wanted, slice_text("replicas-")))
             edge_fault_hint(&fault,
                             "a job on a peer that is down cannot be changed: start that peer, or "
                             "remove it with `gossamer forget`",
