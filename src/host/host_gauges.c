@@ -6,6 +6,7 @@
 #include "core/host_room.h"
 #include "host_loop.h"
 #include "os/host_files.h"
+#include "os/host_memory.h"
 
 #define USAGE_INTERVAL_US INSTANT_S(5)
 
@@ -59,6 +60,9 @@ void host_usage(struct host *host)
         usage.disk_free = host->metrics.values[METRIC_DISK_FREE];
         usage.disk_size = host->metrics.values[METRIC_DISK_SIZE];
         node_set_usage(host->node, &usage);
+        if (host_memory_wants_trim(usage.memory, host->metrics.values[METRIC_STORE_MEMORY],
+                                   host->metrics.values[METRIC_STORE_MEMORY_BUDGET]))
+            host_memory_trim(host->now);
     }
     host->usage_at = host->now;
     host->usage_cpu_us = cpu_us;

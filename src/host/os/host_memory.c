@@ -25,6 +25,7 @@
 
 #define TRIM_US INSTANT_S(10) /* between looks at free memory */
 #define MUCH_SIZE (32 << 20)  /* bytes of free memory that are worth the work */
+#define BUDGET_MARGIN 16u     /* trimming begins this part below the budget */
 
 void host_memory_start(void)
 {
@@ -54,6 +55,13 @@ static int host_memory_drop(struct dl_phdr_info *object, size_t size, void *cont
 void host_memory_started(void)
 {
     (void)dl_iterate_phdr(host_memory_drop, NULL);
+}
+
+/* A trim walks all free blocks, which stops the loop for 0.3 s beside a cache of 1.4 GiB. If most
+ * of the memory is the store's, it will soon reuse those blocks, and only the budget matters. */
+bool host_memory_wants_trim(uint64_t resident, uint64_t store, uint64_t budget)
+{
+    return store < resident / 2 || resident > budget - budget / BUDGET_MARGIN;
 }
 
 /* What is freed between pieces still in use stays resident otherwise. */

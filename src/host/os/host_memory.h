@@ -9,6 +9,9 @@ void host_memory_start(void);
 /* host_memory_started lets go of the code that only the start needed, of the program and of its
  * libraries. Whatever is used again comes back from the page cache. */
 void host_memory_started(void);
+/* host_memory_wants_trim returns whether host_memory_trim is worth its cost, given the bytes that
+ * are resident, that the store uses, and that storage.memory allows. */
+bool host_memory_wants_trim(uint64_t resident, uint64_t store, uint64_t budget);
 /* host_memory_trim gives free memory back to the system when there is much of it; every ten
  * seconds, however often it is called. For the loop's thread. */
 void host_memory_trim(instant now);

@@ -27,6 +27,14 @@ TEST(test_drops_code)
     host_memory_started(); /* it has just run again */
 }
 
+TEST(test_a_large_cache_is_trimmed_only_near_the_budget)
+{
+    assert_false(host_memory_wants_trim(1800, 1500, 2048));
+    assert_true(host_memory_wants_trim(1950, 1500, 2048));
+    assert_true(host_memory_wants_trim(400, 20, 2048)); /* after a burst of requests */
+    assert_true(host_memory_wants_trim(400, 0, 0));     /* the memory engine */
+}
+
 /* Writes a file below `root`, and creates its directories. */
 static void write_file(const char *root, const char *name, const char *text)
 {
