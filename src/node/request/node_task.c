@@ -181,7 +181,8 @@ static bool finish_woke(struct node *node, struct node_task *task,
 bool node_request_repeats(struct node *node, struct node_task *task,
                           const struct node_outcome *outcome)
 {
-    if (finish_woke(node, task, outcome) || node_retry(node, task, outcome))
+    /* A namespace lock does not outlast a pause of this peer, so neither do its requests. */
+    if ((task->op.lock == 0 && finish_woke(node, task, outcome)) || node_retry(node, task, outcome))
         return true;
     /* The read began when no other peer could be asked for the time, and now one can. */
     return outcome->status == STATUS_OK && (task->op.kind == OP_GET || task->op.kind == OP_LIST) &&

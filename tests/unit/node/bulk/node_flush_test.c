@@ -99,6 +99,26 @@ TEST(test_F15_a_paused_holder_stops_deleting)
     net_delete(net);
 }
 
+/* Other requests of Redis clients start again when their peer resumes. */
+TEST(test_F15_a_deletion_under_the_lock_ends_with_a_pause)
+{
+    struct net *net = strong_net(3);
+    struct op drop = strong_op(OP_DELETE, NULL);
+
+    assert_int_equal(flush_do(net, 0, OP_PUT, "k"), STATUS_OK);
+    drop.lock = net_do(net, 0, &FLUSH_LOCK)->lock;
+    drop.is_brief = true;
+    net->is_silent = net->cut[0][1] = net->cut[1][0] = net->cut[0][2] = net->cut[2][0] = true;
+    (void)net_ask(net, 0, &drop);
+    net->peers[0].sleeps_until = net->now + INSTANT_S(6);
+    net_run(net, 5000);
+    assert_int_equal(flush_do(net, 1, OP_PUT, "k"), STATUS_OK);
+    memset(net->cut, 0, sizeof(net->cut));
+    net_run(net, 10000);
+    assert_int_equal(flush_do(net, 1, OP_GET, "k"), STATUS_OK);
+    net_delete(net);
+}
+
 TEST(test_a_backup_waits_for_the_lock)
 {
     struct net *net = strong_net(3);
