@@ -20,7 +20,7 @@
 #include "chunk/node_chunk.h"
 #include "txn/node_txn.h"
 
-/* --- node_strong_proposer.c */
+/* --- node_strong_round.c */
 
 /* Queues a read or a change for the next Paxos round on its key. */
 void node_strong_propose(struct node *node, struct node_task *task);
@@ -29,6 +29,10 @@ void node_strong_propose(struct node *node, struct node_task *task);
 void node_strong_prepare_record(struct node *node, struct slice ns, struct slice key);
 /* Continues a round after a pause. */
 void node_strong_resume(struct node *node, struct node_task *round);
+void node_strong_close(struct node *node);
+
+/* --- node_strong_proposer.c */
+
 /* These continue a round after its local row has been read, or written. */
 void node_proposer_loaded(struct node *node, struct node_task *round, enum status status,
                           struct slice row);
@@ -36,7 +40,6 @@ void node_proposer_stored(struct node *node, struct node_task *round, enum statu
 /* Continues a round whose quorum read or write has finished. */
 void node_strong_quorum_done(struct node *node, struct node_task *round,
                              const struct quorum_output *done);
-void node_strong_close(struct node *node);
 
 /* --- node_strong_local.c */
 

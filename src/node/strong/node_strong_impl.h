@@ -8,12 +8,26 @@
 #include "request/node_request.h"
 
 #define ANSWERS_MAX (VALUE_SIZE_MAX - 32u) /* bytes; with their header they must fit in a value */
+#define ATTEMPT_US INSTANT_S(2)            /* timeout of one attempt of a round */
 #define TRIES_MAX 3u /* retries of a round before changes that were never sent fail */
 
-/* --- node_strong_proposer.c */
+/* --- node_strong_round.c */
 
 /* Queues a task for a round on its key, whose ballot will be above `floor`. */
 void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor);
+/* Starts an attempt if any task is waiting. */
+void node_round_start(struct node *node, struct node_task *round);
+/* Backs off after a failed attempt. */
+void node_round_retry(struct node *node, struct node_task *round, enum status status);
+/* No task is ready. Ends the round, or pauses it if tasks wait for a lock or a change. Starts
+ * recovery if the lock seems abandoned. */
+void node_round_idle(struct node *node, struct node_task *round);
+/* Moves the waiting tasks that match `filter` to the empty list `taken`. False: there are none. */
+typedef bool round_filter(struct node *node, const struct node_task *task);
+bool node_round_take(struct node *node, struct node_task *round, round_filter *filter,
+                     struct list *taken);
+/* Returns forwarded changes that another owner should propose by now. False: there are none. */
+bool node_round_hand_back(struct node *node, struct node_task *round);
 
 /* --- node_strong_acceptor.c */
 

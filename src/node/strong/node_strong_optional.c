@@ -18,34 +18,32 @@ void node_strong_note_waiter(struct node *node, const struct node_task *round)
         (struct strong_contended){row, node->now + CONTENDED_US};
 }
 
-static bool optional_is_declined(struct node *node, const struct node_task *task, size_t row_size)
+static bool optional_is_lock(struct node *node, const struct node_task *task)
+{
+    (void)node;
+    return node_task_runs(task) && node_participant_is_optional(task);
+}
+
+static bool optional_is_declined(struct node *node, const struct node_task *task)
 {
     const struct strong_contended *slot;
     uint64_t row;
 
-    if (!node_participant_is_optional(task))
+    if (!optional_is_lock(node, task))
         return false;
     row = node_strong_row_id(node, task);
     slot = &node->strong->contended[row % CONTENDED_SLOTS];
-    return row_size > OPTIONAL_ROW_MAX || node->is_full ||
-           !node_quota_has_space(node, task->op.ns, QUOTA_MARGIN) ||
+    return node->is_full || !node_quota_has_space(node, task->op.ns, QUOTA_MARGIN) ||
            (slot->row == row && node->now < slot->until);
 }
 
 bool node_strong_decline(struct node *node, struct node_task *round, size_t row_size)
 {
+    round_filter *filter = row_size > OPTIONAL_ROW_MAX ? optional_is_lock : optional_is_declined;
     struct list *link, declined;
 
     list_init(&declined);
-    list_for_each_safe (&round->round.waiting, waiting) {
-        struct node_task *task = list_entry(waiting, struct node_task, in_load);
-
-        if (node_task_runs(task) && optional_is_declined(node, task, row_size)) {
-            list_remove(waiting);
-            list_push_back(&declined, waiting);
-        }
-    }
-    if (list_is_empty(&declined))
+    if (!node_round_take(node, round, filter, &declined))
         return false;
     while ((link = list_pop_front(&declined)))
         node_task_fail(node, list_entry(link, struct node_task, in_load), STATUS_CONFLICT);

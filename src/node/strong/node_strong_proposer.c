@@ -1,4 +1,4 @@
-/* node_strong_proposer.c: the proposer of CASPaxos. The functions follow the path of a request.
+/* node_strong_proposer.c: the proposer of CASPaxos. It runs one attempt of a Paxos round.
  *
  *   LOAD the local row --this peer's last version is chosen: skip the prepare phase--.
  *    |                                                                               v
@@ -9,148 +9,21 @@
  * the same version. A large value may add FETCH_CHUNKS before the changes are applied, and
  * STORE_CHUNKS and CHUNKS_STORED before ACCEPT.
  *
- * Each key has at most one round at this peer. Requests that arrive meanwhile wait, and form the
- * batch of the next version. The phases use the quorums and messages of ordinary reads and writes.
+ * The phases use the quorums and messages of ordinary reads and writes. node_strong_round.c
+ * queues the requests, and starts and retries the attempts.
  *
  * Only rounds write the rows of strong keys. Even a repair is a round, because copying a version
  * that one acceptor holds would make it look chosen. */
-#include <stdlib.h>
-
 #include "node_strong_impl.h"
 
-#define ATTEMPT_US INSTANT_S(2)   /* timeout of one attempt */
-#define PAUSE_MAX 6u              /* doublings of the backoff */
-#define BLOCKED_US INSTANT_MS(50) /* how often a locked key is checked */
-#define PARKED_US INSTANT_MS(500) /* the same if tasks only wait for a change */
-#define LOCAL_POLLS_MAX 8u        /* checks of a lock in the local row, before a quorum is asked */
+#define LOCAL_POLLS_MAX 8u /* checks of a lock in the local row, before a quorum is asked */
 
-static void round_start(struct node *node, struct node_task *round);
-static void round_load(struct node *node, struct node_task *round);
 static void round_prepare(struct node *node, struct node_task *round, const struct hash16 *before);
 static void round_query(struct node *node, struct node_task *round, enum round_phase phase);
 static void round_apply(struct node *node, struct node_task *round, const struct hash16 *before);
 static void round_chunks_ready(struct node *node, struct node_task *round);
 static node_task_done round_chunk_done;
 static void round_accept(struct node *node, struct node_task *round, const struct hash16 *before);
-static void round_retry(struct node *node, struct node_task *round, enum status status);
-static void round_end(struct node *node, struct node_task *round);
-static void round_idle(struct node *node, struct node_task *round);
-
-/* --- a request joins a round */
-
-/* Creates the round for a task's key, which has none. NULL: overloaded. */
-static struct node_task *round_new(struct node *node, const struct node_task *task)
-{
-    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-    struct op op = {
-        .kind = OP_PUT, .consistency = CONSISTENCY_QUORUM, .ns = task->op.ns, .key = task->op.key};
-    struct node_task *round = node_task_for(node, TASK_ROUND, &op);
-
-    if (!round)
-        return NULL;
-    list_init(&round->round.waiting);
-    list_init(&round->round.batch);
-    list_init(&round->round.blocked);
-    list_init(&round->round.parked);
-    round->hash_prefix = task->hash_prefix;
-    if (map_put(&node->strong->rounds, strong_key(task, buffer), round) == STATUS_OK)
-        return round;
-    node_task_end(node, round);
-    return NULL;
-}
-
-void node_strong_enqueue(struct node *node, struct node_task *task, uint64_t floor)
-{
-    struct node_strong *strong = node_strong_state(node);
-    struct node_task *round = strong ? node_strong_round(node, task) : NULL;
-    bool is_new = !round, has_memory = strong && (task->memory || node_task_keep(task, &task->op));
-
-    if (has_memory && is_new)
-        round = round_new(node, task);
-    if (!has_memory || !round) {
-        if (node_task_runs(task))
-            node_task_fail(node, task, STATUS_OVERLOAD);
-        else
-            node_replica_stored(node, task, STATUS_OVERLOAD);
-        return;
-    }
-    if (floor > round->round.ballot_floor)
-        round->round.ballot_floor = floor;
-    round->round.polls = 0;
-    node_task_go(task, STEP_ROUND);
-    list_push_back(&round->round.waiting, &task->in_load);
-    if (is_new || round->round.phase == ROUND_BLOCKED)
-        round_start(node, round);
-}
-
-void node_strong_propose(struct node *node, struct node_task *task)
-{
-    node_strong_enqueue(node, task, 0);
-}
-
-void node_strong_prepare_record(struct node *node, struct slice ns, struct slice key)
-{
-    struct node_task record = {.op = {.ns = ns, .key = key}}, *round;
-
-    node_task_hash(node, &record);
-    if (node_strong_state(node) && !node_strong_round(node, &record) &&
-        (round = round_new(node, &record)))
-        round_load(node, round);
-}
-
-/* Starts an attempt if any task is waiting. */
-static void round_start(struct node *node, struct node_task *round)
-{
-    struct place_owners owners;
-    struct list *link;
-
-    ensure(list_is_empty(&round->round.batch));
-    if (list_is_empty(&round->round.waiting)) {
-        round_idle(node, round);
-        return;
-    }
-    place_owners(node->place, place_partition(node->place, round->hash_prefix), &owners);
-    if (place_owners_find(&owners, node->self) < 0) {
-        struct list left;
-
-        node_strong_unblock(round);
-        node_strong_unpark(round, true);
-        list_take_all(&left, &round->round.waiting);
-        round_end(node, round);
-        while ((link = list_pop_front(&left))) {
-            struct node_task *task = list_entry(link, struct node_task, in_load);
-
-            if (node_task_runs(task))
-                node_task_begin(node, task); /* this peer no longer owns the key */
-            else
-                node_replica_stored(node, task, STATUS_LAYOUT);
-        }
-        return;
-    }
-    round_load(node, round);
-}
-
-/* An attempt begins by loading the local row. */
-static void round_load(struct node *node, struct node_task *round)
-{
-    heap_remove(&node->timers, &round->timer.in_timers);
-    node_task_number(node, round); /* so that late replies to the last attempt are ignored */
-    round->started = node->now;
-    round->deadline = node->now + ATTEMPT_US;
-    round->round.phase = ROUND_LOAD;
-    round->round.is_unpromised = round->round.is_read_only = false;
-    node_task_go(round, STEP_START);
-    node_task_load(node, round);
-}
-
-void node_strong_resume(struct node *node, struct node_task *round)
-{
-    if (round->round.phase == ROUND_BLOCKED && !list_is_empty(&round->round.blocked))
-        round->round.polls++;
-    node_strong_unblock(round);
-    node_strong_unpark(round, true);
-    round_start(node, round);
-}
 
 /* --- the local row decides the next phase */
 
@@ -189,33 +62,6 @@ static bool round_take_promises(struct node *node, struct node_task *round)
     round->object = node_object_blob(blank);
     round->round.ballot_floor = round->round.ballot;
     round->round.phase = ROUND_PREPARED;
-    return true;
-}
-
-/* Returns forwarded changes that another owner should propose by now. False: there are none. */
-static bool round_hand_back(struct node *node, struct node_task *round)
-{
-    struct list *link, back;
-
-    list_init(&back);
-    list_for_each_safe (&round->round.waiting, waiting) {
-        struct node_task *task = list_entry(waiting, struct node_task, in_load);
-
-        if (node_task_runs(task) && node_forward_returns(node, task)) {
-            list_remove(waiting);
-            list_push_back(&back, waiting);
-        }
-    }
-    if (list_is_empty(&back))
-        return false;
-    while ((link = list_pop_front(&back))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
-        if (task->kind == TASK_OP)
-            node_task_fail(node, task, STATUS_NOT_OWNER); /* its entry peer sends it again */
-        else
-            node_task_begin(node, task);
-    }
     return true;
 }
 
@@ -259,15 +105,15 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
 
     if (status == STATUS_OK && is_found && round_stays_blocked(node, round)) {
         list_take_all(&round->round.blocked, &round->round.waiting);
-        round_idle(node, round);
+        node_round_idle(node, round);
         return;
     }
     round->round.polls = 0;
     if ((status != STATUS_OK && status != STATUS_MISSING && status != STATUS_CORRUPT) ||
         node_gc_is_purging(node, round->hash_prefix)) {
-        round_retry(node, round, STATUS_LAYOUT);
+        node_round_retry(node, round, STATUS_LAYOUT);
     } else if (round->round.phase == ROUND_LOAD && node_strong_decline(node, round, row.size)) {
-        round_start(node, round); /* for the remaining tasks */
+        node_round_start(node, round); /* for the remaining tasks */
     } else if (round->round.phase == ROUND_LOAD && is_found &&
                crdt_order_promised(&node->object_a) ==
                    crdt_order_ballot(crdt_order_version(&node->object_a)) &&
@@ -286,18 +132,18 @@ void node_proposer_loaded(struct node *node, struct node_task *round, enum statu
         blob_drop(&round->object);
         round->object = blob_keep(row);
         round_apply(node, round, &before);
-    } else if (round->round.phase == ROUND_LOAD && round_hand_back(node, round)) {
-        round_start(node, round); /* for the remaining tasks */
+    } else if (round->round.phase == ROUND_LOAD && node_round_hand_back(node, round)) {
+        node_round_start(node, round); /* for the remaining tasks */
     } else if (round->round.phase == ROUND_LOAD) {
         round_prepare(node, round, &before);
     } else if (node_strong_promised(node, round) > round->round.ballot) {
-        round_retry(node, round, STATUS_CONFLICT);
+        node_round_retry(node, round, STATUS_CONFLICT);
     } else if (round->gc < node_gc_number(node, round->hash_prefix)) {
-        round_retry(node, round, STATUS_LAYOUT); /* the version may predate a GC round */
+        node_round_retry(node, round, STATUS_LAYOUT); /* the version may predate a GC round */
     } else if (round->round.phase == ROUND_CHUNKS_STORED &&
                (round_batch_size(round) < round->round.batch_size ||
                 node_chunks_are_old(node, round))) {
-        round_retry(node, round, STATUS_LAYOUT); /* a task has failed, or the chunks are old */
+        node_round_retry(node, round, STATUS_LAYOUT); /* a task has failed, or the chunks are old */
     } else if (round->round.phase == ROUND_CHUNKS_STORED) {
         if (crdt_object_decode(blob_slice(round->object), &node->object_b) != STATUS_OK)
             ensure_unreachable(); /* node_strong_apply */
@@ -340,7 +186,7 @@ static void round_prepare(struct node *node, struct node_task *round, const stru
     enum status status = node_write_object(node, round, blob_slice(round->object), ours, before);
 
     if (status != STATUS_OK)
-        round_retry(node, round, status);
+        node_round_retry(node, round, status);
 }
 
 static void round_request(struct node *node, struct node_task *round,
@@ -369,7 +215,7 @@ static void round_query(struct node *node, struct node_task *round, enum round_p
     node_task_go(round, STEP_READ);
     status = quorum_get(node->quorum, node->now, &request);
     if (status != STATUS_OK)
-        round_retry(node, round, status);
+        node_round_retry(node, round, status);
 }
 
 /* --- apply and accept */
@@ -386,7 +232,7 @@ static void round_apply(struct node *node, struct node_task *round, const struct
         return;
     }
     if (is_new && round->round.is_read_only) {
-        round_retry(node, round, STATUS_NO_SPACE); /* it has no ballot */
+        node_round_retry(node, round, STATUS_NO_SPACE); /* it has no ballot */
         return;
     }
     round->round.phase = is_new ? ROUND_STORE_CHUNKS : ROUND_FETCH_CHUNKS;
@@ -399,7 +245,7 @@ static void round_apply(struct node *node, struct node_task *round, const struct
     else if (progress == CHUNKS_NONE && is_new)
         round_accept(node, round, before);
     else if (progress == CHUNKS_NONE)
-        round_start(node, round);
+        node_round_start(node, round);
 }
 
 /* Continues after the round's chunks have been fetched or stored, or one of them has failed. */
@@ -413,9 +259,9 @@ static void round_chunks_ready(struct node *node, struct node_task *round)
         status = STATUS_CORRUPT;
     }
     if (status != STATUS_OK) {
-        round_retry(node, round, status);
+        node_round_retry(node, round, status);
     } else if (round->round.phase == ROUND_FETCH_CHUNKS) {
-        round_start(node, round);
+        node_round_start(node, round);
     } else {
         round->round.phase = ROUND_CHUNKS_STORED;
         round->deadline = node->now + ATTEMPT_US;
@@ -445,7 +291,7 @@ static void round_accept(struct node *node, struct node_task *round, const struc
     status = request.layout != round->round.layout ? STATUS_LAYOUT
                                                    : quorum_put(node->quorum, node->now, &request);
     if (status != STATUS_OK) {
-        round_retry(node, round, status);
+        node_round_retry(node, round, status);
         return;
     }
     list_for_each (&round->round.batch, link)
@@ -469,7 +315,7 @@ void node_proposer_stored(struct node *node, struct node_task *round, enum statu
         blob_drop(&round->object);
         round_query(node, round, ROUND_PREPARE);
     } else {
-        round_retry(node, round, status);
+        node_round_retry(node, round, status);
     }
 }
 
@@ -513,15 +359,15 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
     if (done->status != STATUS_OK || node->now >= round->deadline) {
         if (chosen->row == row)
             chosen->row = 0;
-        round_retry(node, round, done->status == STATUS_OK ? STATUS_DEADLINE : done->status);
+        node_round_retry(node, round, done->status == STATUS_OK ? STATUS_DEADLINE : done->status);
     } else if (round->round.phase == ROUND_CONFIRM && !round_is_confirmed(node, round, done)) {
         chosen->row = 0;
-        round_retry(node, round, STATUS_CONFLICT);
+        node_round_retry(node, round, STATUS_CONFLICT);
     } else if (round->round.phase == ROUND_PREPARE && round_is_tied(node, round, done->object)) {
-        round_retry(node, round, STATUS_CONFLICT);
+        node_round_retry(node, round, STATUS_CONFLICT);
     } else if (round->round.phase == ROUND_PREPARE && round_is_early(node, round, done)) {
         *chosen = (struct strong_chosen){row, round->round.ballot, round->round.layout};
-        round_start(node, round);
+        node_round_start(node, round);
     } else if (round->round.phase == ROUND_PREPARE) {
         round->gc = done->gc;
         blob_drop(&round->object);
@@ -538,127 +384,6 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
         round->round.tries = 0;
         round->round.is_full = false;
         node_strong_reply(node, round, done);
-        round_start(node, round);
+        node_round_start(node, round);
     }
-}
-
-/* --- retrying and finishing */
-
-/* An attempt has failed, and some acceptors may have its version. After TRIES_MAX retries, changes
- * that were never sent fail. The others are retried until they time out; their names keep them from
- * being applied twice. */
-static void round_retry(struct node *node, struct node_task *round, enum status status)
-{
-    uint64_t pause = INSTANT_MS(1)
-                     << (round->round.tries < PAUSE_MAX ? round->round.tries : PAUSE_MAX);
-    struct list *link, failed;
-
-    list_init(&failed);
-    while ((link = round->round.batch.prev) != &round->round.batch) {
-        list_remove(link);
-        list_push_front(&round->round.waiting, link);
-    }
-    round->round.tries++;
-    if (status == STATUS_UNREACHABLE && round->round.is_unpromised)
-        status = STATUS_NO_SPACE;
-    round->round.is_full = status == STATUS_NO_SPACE;
-    node_chunks_finish(node, round,
-                       round->round.phase == ROUND_ACCEPT ? CHUNKS_UNKNOWN : CHUNKS_NOT_SENT);
-    if (status == STATUS_CONFLICT)
-        pause += instant_min(node_strong_contended(node, round), ATTEMPT_US);
-    list_for_each_safe (&round->round.waiting, waiting) {
-        struct node_task *task = list_entry(waiting, struct node_task, in_load);
-
-        if (round->round.tries > TRIES_MAX && status != STATUS_CONFLICT &&
-            status != STATUS_LAYOUT && !(node_task_runs(task) && task->coord.is_sent)) {
-            list_remove(waiting);
-            list_push_back(&failed, waiting);
-        }
-    }
-    if (list_is_empty(&round->round.waiting))
-        round->round.tries = 0; /* tasks that come later get attempts of their own */
-    round->deadline = node->now + pause + ATTEMPT_US;
-    node_task_pause_for(node, round, prng_below(&node->prng, pause) + 1);
-    while ((link = list_pop_front(&failed))) {
-        struct node_task *task = list_entry(link, struct node_task, in_load);
-
-        if (node_task_runs(task))
-            node_task_fail(node, task, status);
-        else
-            node_strong_copy_failed(node, task, status);
-    }
-}
-
-static void round_end(struct node *node, struct node_task *round)
-{
-    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
-
-    ensure(list_is_empty(&round->round.waiting) && list_is_empty(&round->round.batch) &&
-           list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked));
-    node_notify_round(node, round, KEY_EVENT_LOST);
-    (void)map_remove(&node->strong->rounds, strong_key(round, buffer));
-    node_chunks_free(round);
-    node_task_end(node, round);
-}
-
-/* Returns how long the round may sleep before a parked task times out. */
-static uint64_t round_park_time(const struct node *node, const struct node_task *round)
-{
-    uint64_t pause = PARKED_US;
-
-    list_for_each (&round->round.parked, link) {
-        instant until = list_entry(link, struct node_task, in_load)->coord.parked_until;
-
-        pause = until > node->now + pause ? pause : until > node->now ? until - node->now : 1;
-    }
-    return pause;
-}
-
-/* No task is ready. Ends the round, or pauses it if tasks wait for a lock or a change. Starts
- * recovery if the lock seems abandoned. */
-static void round_idle(struct node *node, struct node_task *round)
-{
-    struct slice ns = effects_copy(node->fx, round->op.ns);
-    struct slice key = effects_copy(node->fx, round->op.key);
-    struct dot holder = round->round.lock_holder;
-    bool is_unused = list_is_empty(&round->round.blocked) && list_is_empty(&round->round.parked);
-    bool is_stuck =
-        holder.stamp != 0 &&
-        node_txn_is_stuck(node, &holder, is_unused ? 0 : node->now - round->round.blocked_since);
-
-    if (is_unused) {
-        round_end(node, round);
-    } else if (list_is_empty(&round->round.blocked)) {
-        uint64_t pause = round_park_time(node, round);
-
-        round->round.phase = ROUND_BLOCKED;
-        round->deadline = node->now + pause + ATTEMPT_US;
-        node_task_pause_for(node, round, pause);
-        return;
-    } else {
-        round->round.phase = ROUND_BLOCKED;
-        round->round.blocked_since = is_stuck ? node->now : round->round.blocked_since;
-        round->deadline = node->now + BLOCKED_US + ATTEMPT_US;
-        node_task_pause_for(node, round, BLOCKED_US);
-    }
-    if (is_stuck)
-        node_txn_recover(node, &holder, ns, key);
-}
-
-void node_strong_close(struct node *node)
-{
-    const struct map_entry *at = NULL;
-    void *round;
-
-    while (node->strong && (at = map_next(&node->strong->rounds, at, NULL, &round)))
-        node_chunks_free(round);
-    if (node->strong)
-        map_close(&node->strong->rounds);
-    node_chunks_close(node);
-    node->value_type->free_cache(node->value_cache);
-    node->value_cache = NULL;
-    free(node->strong);
-    free(node->absent);
-    node->strong = NULL;
-    node->absent = NULL;
 }

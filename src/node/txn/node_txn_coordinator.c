@@ -15,20 +15,9 @@
 
 #include "node_txn_impl.h"
 
-#define IN_FLIGHT_MAX 64u   /* messages of one transaction */
-#define IN_FLIGHT_IDLE 512u /* if few tasks are in use; they share a disk commit */
-#define IN_FLIGHT_READS 16u /* of an optional transaction; the answers may be large */
-#define READ_PASSES_MAX 5u  /* then a read-only transaction takes locks */
-
-/* The message that each phase sends. */
-static const enum txn_step STEPS[] = {
-    [PHASE_READ] = TXN_READ,     [PHASE_LOCK] = TXN_TRY_LOCK, [PHASE_BACK_OFF] = TXN_UNLOCK,
-    [PHASE_COMMIT] = TXN_COMMIT, [PHASE_APPLY] = TXN_APPLY,   [PHASE_UNLOCK] = TXN_UNLOCK,
-    [PHASE_RECOVER] = TXN_ABORT, [PHASE_WAIT] = TXN_WAIT};
+#define READ_PASSES_MAX 5u /* then a read-only transaction takes locks */
 
 static void txn_run(struct node *node, struct node_txn *txn);
-static bool txn_can_send(const struct node *node, const struct node_txn *txn);
-static void txn_send_next(struct node *node, struct node_txn *txn);
 static bool txn_next_phase(struct node *node, struct node_txn *txn);
 static bool txn_set_reply(struct node *node, struct node_txn *txn);
 static void txn_finish_client(struct node *node, struct node_txn *txn, enum status status,
@@ -133,8 +122,8 @@ static void txn_run(struct node *node, struct node_txn *txn)
         return;
     txn->is_running = true;
     do
-        while (txn_can_send(node, txn))
-            txn_send_next(node, txn);
+        while (node_txn_can_send(node, txn))
+            node_txn_send_next(node, txn);
     while (txn->in_flight == 0 && txn_next_phase(node, txn));
     txn->is_running = false;
     if (txn->in_flight > 0 || txn->phase == PHASE_RERUN)
@@ -146,89 +135,6 @@ static void txn_run(struct node *node, struct node_txn *txn)
         node_txn_dequeue(node, txn);
     }
     txn_start_ready(node);
-}
-
-/* --- sending the messages of a phase */
-
-/* Returns whether another message should be sent now. */
-static bool txn_can_send(const struct node *node, const struct node_txn *txn)
-{
-    bool is_idle = !txn->is_delete && pool_used(&node->tasks) < node->tasks.capacity / 8;
-    uint32_t most = is_idle ? IN_FLIGHT_IDLE : IN_FLIGHT_MAX;
-    bool is_record = txn->phase == PHASE_COMMIT || txn->phase == PHASE_RECOVER;
-
-    if (txn->is_optional && txn->phase == PHASE_READ)
-        most = IN_FLIGHT_READS;
-    if (txn->phase == PHASE_RERUN || txn->phase == PHASE_QUEUED ||
-        (txn->phase == PHASE_READ && txn->status != STATUS_OK))
-        return false;
-    return txn->next < (is_record ? 1 : txn->count) && txn->in_flight < most &&
-           !(txn->phase == PHASE_LOCK && (txn->has_conflict || txn->status != STATUS_OK));
-}
-
-/* Returns whether a key needs no message in this phase. */
-static bool txn_skips(const struct node_txn *txn, const struct txn_key *key)
-{
-    bool is_unlocking = txn->phase == PHASE_UNLOCK ||
-                        (txn->phase == PHASE_BACK_OFF && key != &txn->keys[txn->busy]);
-
-    return (is_unlocking && !key->is_requested) || (txn->phase == PHASE_LOCK && key->is_locked);
-}
-
-/* Marks a request for a lock: TXN_LOCK as part of a large deletion, TXN_TRY_LOCK as optional. The
- * mark is an `other` branch that no client can send and that changes nothing. */
-static void txn_mark(struct node *node, struct txn_message *message, enum txn_step step)
-{
-    struct writer out = effects_writer(node->fx, EDIT_STEP_SIZE);
-
-    edit_put(&out, &(struct edit_step){.kind = EDIT_ROLLBACK});
-    message->step = step;
-    message->other = writer_done(&out);
-}
-
-/* Adds the steps of a key to a message that locks it or applies the change. */
-static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn_key *key,
-                             struct txn_message *message)
-{
-    message->then = key->part.then;
-    message->other = key->part.other;
-    key->is_requested = true;
-    if ((txn->is_delete || txn->is_optional) && txn->phase != PHASE_APPLY)
-        txn_mark(node, message, txn->is_delete ? TXN_LOCK : TXN_TRY_LOCK);
-    if (txn->purpose != FOR_SCRIPTS || txn->phase == PHASE_APPLY)
-        return;
-    message->then = node_copy_lock_steps(node, txn, (uint32_t)(key - txn->keys));
-    if (message->then.size == 0)
-        txn->status = STATUS_OVERLOAD; /* no memory for the steps */
-}
-
-static void txn_send_next(struct node *node, struct node_txn *txn)
-{
-    struct txn_key *key = &txn->keys[txn->next++];
-    struct txn_message message = {.step = STEPS[txn->phase],
-                                  .name = txn->name,
-                                  .wall_ms = txn->wall_ms,
-                                  .is_then = txn->is_then,
-                                  .type = key->part.type};
-
-    if (txn_skips(txn, key))
-        return;
-    if (txn->phase == PHASE_BACK_OFF && key == &txn->keys[txn->busy])
-        message.step = TXN_LOCK;
-    if (txn->phase == PHASE_READ || txn->phase == PHASE_WAIT)
-        message.then = key->part.then;
-    if (message.step == TXN_TRY_LOCK || message.step == TXN_LOCK || message.step == TXN_APPLY)
-        txn_put_branches(node, txn, key, &message);
-    if (txn->phase == PHASE_WAIT && txn->client)
-        message.wall_ms = txn->client->op.wait_ms;
-    if (txn->phase == PHASE_WAIT && txn->client)
-        message.is_then = txn->client->op.kv.txn.will_take;
-    if (txn->phase == PHASE_COMMIT)
-        message.then = node_txn_record_value(node, txn);
-    if (txn->status == STATUS_OK || txn->phase >= PHASE_COMMIT)
-        if (!node_txn_send(node, txn, (uint32_t)(key - txn->keys), &message) &&
-            txn->phase != PHASE_UNLOCK && txn->status == STATUS_OK)
-            txn->status = STATUS_OVERLOAD;
 }
 
 /* --- receiving the responses */

@@ -173,6 +173,12 @@ node_task_done node_txn_responded;
 /* Continues a transaction with the given phase. */
 void node_txn_enter(struct node *node, struct node_txn *txn, enum txn_phase phase);
 
+/* --- node_txn_send.c */
+
+/* Returns whether another message of the current phase should be sent now. */
+bool node_txn_can_send(const struct node *node, const struct node_txn *txn);
+void node_txn_send_next(struct node *node, struct node_txn *txn);
+
 /* --- node_txn_state.c */
 
 /* Allocates the module's state at its first use. NULL: out of memory. */
