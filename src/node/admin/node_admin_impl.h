@@ -72,18 +72,18 @@ void node_spaces_show(struct node *node, const struct node_task *task, struct re
  */
 uint64_t node_spaces_once(const struct node *node, uint64_t sum, uint32_t replicas);
 
-/* node_groups.c */
-struct node_group_plan {
+/* node_factor.c */
+struct node_factor_plan {
     struct space_settings settings; /* to be stored: `replicas` names the class */
     struct place_resize resize;     /* to be started; all zero: nothing */
 };
 /* Plans an OP_SPACE_PUT. MISMATCH: it would affect other namespaces. UNSUPPORTED: no class is
  * left for the namespace. Otherwise the result is that of node_resize_check. */
-enum status node_group_plan(struct node *node, const struct op *op, bool is_empty,
-                            struct node_group_plan *plan);
+enum status node_factor_plan(struct node *node, const struct op *op, bool is_empty,
+                             struct node_factor_plan *plan);
 /* Names the other namespaces whose replicas change with those of `ns`. If they include all that do
  * not set `replicas`, the first name is _default, and only those that this peer knows of follow. */
-void node_group_others(struct node *node, struct slice ns, struct result *result);
+void node_factor_others(struct node *node, struct slice ns, struct result *result);
 
 /* node_view.c */
 uint64_t node_own_incarnation(const struct node *node);

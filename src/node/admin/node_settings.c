@@ -102,11 +102,11 @@ static void space_mark_default(struct node *node)
  * the namespace would have to be empty. */
 static enum status space_store(struct node *node, const struct op *op, bool is_empty)
 {
-    struct node_group_plan plan;
+    struct node_factor_plan plan;
     enum status status = space_check(node, op);
 
     if (status == STATUS_OK)
-        status = node_group_plan(node, op, is_empty, &plan);
+        status = node_factor_plan(node, op, is_empty, &plan);
     if (status != STATUS_OK)
         return status;
     if (!is_empty && node_space_moves(node, op->ns, &plan.settings, false))
@@ -125,9 +125,9 @@ static enum status space_store(struct node *node, const struct op *op, bool is_e
 /* Returns whether the effect of a PUT depends on whether the namespace is empty. */
 static bool space_needs_listing(struct node *node, const struct op *op)
 {
-    struct node_group_plan plan;
+    struct node_factor_plan plan;
 
-    return node_group_plan(node, op, true, &plan) != STATUS_OK ||
+    return node_factor_plan(node, op, true, &plan) != STATUS_OK ||
            node_space_moves(node, op->ns, &plan.settings, false);
 }
 
@@ -138,7 +138,7 @@ static void space_put(struct node *node, const struct op *op, struct result *res
     if (result->status == STATUS_OK)
         space_get(node, op->ns, result);
     else if (result->status == STATUS_MISMATCH)
-        node_group_others(node, op->ns, result);
+        node_factor_others(node, op->ns, result);
 }
 
 void node_space_query(struct node *node, const struct op *op, struct result *result)
@@ -179,7 +179,7 @@ static void space_end(struct node *node, struct node_task *task, enum status sta
         if (status == STATUS_OK)
             space_get(node, task->op.ns, result);
         else
-            node_group_others(node, task->op.ns, result);
+            node_factor_others(node, task->op.ns, result);
         node_task_end(node, task);
         return;
     }

@@ -1,4 +1,4 @@
-/* node_groups.c: decides how a namespace gets the replication factor that a client asks for.
+/* node_factor.c: decides how a namespace gets the replication factor that a client asks for.
  *
  * The namespaces of one class share their partitions, and so their replication factor. An empty
  * namespace moves to another class. A namespace with keys stays, and the factor of its class
@@ -14,7 +14,7 @@
 #define OTHERS_MAX 128u /* more names than a message can hold */
 
 /* Returns whether a namespace other than `name` has chosen the replicas of this class. */
-static bool group_has_others(const struct node *node, unsigned class, struct slice name)
+static bool factor_has_others(const struct node *node, unsigned class, struct slice name)
 {
     for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
@@ -28,7 +28,7 @@ static bool group_has_others(const struct node *node, unsigned class, struct sli
     return false;
 }
 
-static bool group_is_settled_at(const struct node *node, unsigned class, uint8_t replicas)
+static bool factor_is_settled_at(const struct node *node, unsigned class, uint8_t replicas)
 {
     return place_replicas(node->place, class) == replicas &&
            place_replicas_planned(node->place, class) == replicas;
@@ -36,7 +36,7 @@ static bool group_is_settled_at(const struct node *node, unsigned class, uint8_t
 
 /* Returns an unused class, or NO_CLASS. Its factor applies until the change has begun, so the best
  * class has the smallest factor that is at least `replicas`. */
-static unsigned group_unused(const struct node *node, uint8_t replicas)
+static unsigned factor_unused(const struct node *node, uint8_t replicas)
 {
     unsigned best = NO_CLASS, best_distance = UINT32_MAX;
 
@@ -45,7 +45,7 @@ static unsigned group_unused(const struct node *node, uint8_t replicas)
         unsigned distance = has >= replicas ? (unsigned)(has - replicas) : 2u * REPLICAS_MAX - has;
 
         if (class != node->founding.replicas && distance < best_distance &&
-            group_is_settled_at(node, class, has) && !group_has_others(node, class, SLICE_NONE)) {
+            factor_is_settled_at(node, class, has) && !factor_has_others(node, class, SLICE_NONE)) {
             best = class;
             best_distance = distance;
         }
@@ -55,40 +55,40 @@ static unsigned group_unused(const struct node *node, uint8_t replicas)
 
 /* Returns the class for a namespace that is empty, or NO_CLASS. In a cluster that never changed a
  * factor, some class always has the right one, so no change starts. */
-static unsigned group_for_empty(const struct node *node, uint8_t replicas, unsigned alone_in)
+static unsigned factor_for_empty(const struct node *node, uint8_t replicas, unsigned alone_in)
 {
     if (!place_has_classes(node->place))
         return NO_CLASS;
     for (unsigned class = 0; class < PREFIX_CLASSES; class ++)
-        if (class != node->founding.replicas && group_is_settled_at(node, class, replicas))
+        if (class != node->founding.replicas && factor_is_settled_at(node, class, replicas))
             return class;
-    return alone_in != NO_CLASS ? alone_in : group_unused(node, replicas);
+    return alone_in != NO_CLASS ? alone_in : factor_unused(node, replicas);
 }
 
-static unsigned group_class(const struct node *node, struct slice ns)
+static unsigned factor_class(const struct node *node, struct slice ns)
 {
     return slice_equal(ns, slice_text("_default")) ? 0 : node_class(node, ns);
 }
 
-enum status node_group_plan(struct node *node, const struct op *op, bool is_empty,
-                            struct node_group_plan *plan)
+enum status node_factor_plan(struct node *node, const struct op *op, bool is_empty,
+                             struct node_factor_plan *plan)
 {
     uint8_t replicas = op->space.settings.replicas;
-    unsigned class = group_class(node, op->ns);
+    unsigned class = factor_class(node, op->ns);
     bool is_alone;
     enum status status;
 
-    *plan = (struct node_group_plan){.settings = op->space.settings};
+    *plan = (struct node_factor_plan){.settings = op->space.settings};
     if (!(op->space.settings.set & SPACE_REPLICAS))
         return STATUS_OK;
     is_empty &= !slice_equal(op->ns, slice_text("_default"));
-    is_alone = class > 0 && !group_has_others(node, class, op->ns);
+    is_alone = class > 0 && !factor_has_others(node, class, op->ns);
     /* A namespace that sets `replicas` for the first time does not join a change, which could be
      * cancelled. */
     if (is_empty && (place_spaces_replicas(node->spaces, op->ns)
                          ? place_replicas_planned(node->place, class) != replicas
-                         : !group_is_settled_at(node, class, replicas)))
-        class = group_for_empty(node, replicas, is_alone ? class : NO_CLASS);
+                         : !factor_is_settled_at(node, class, replicas)))
+        class = factor_for_empty(node, replicas, is_alone ? class : NO_CLASS);
     if (class == NO_CLASS)
         return STATUS_UNSUPPORTED;
     plan->settings.replicas = class ? (uint8_t) class : node->founding.replicas;
@@ -100,12 +100,12 @@ enum status node_group_plan(struct node *node, const struct op *op, bool is_empt
                                                                               : STATUS_MISMATCH;
 }
 
-void node_group_others(struct node *node, struct slice ns, struct result *result)
+void node_factor_others(struct node *node, struct slice ns, struct result *result)
 {
     struct writer out = effects_writer(node->fx, SIZES_FACTS_MAX);
     uint32_t records = place_spaces_count(node->spaces), count = 0;
     struct result_space *rows = effects_alloc(node->fx, OTHERS_MAX * sizeof(*rows));
-    unsigned class = group_class(node, ns);
+    unsigned class = factor_class(node, ns);
     struct reader sizes;
 
     if (class == 0)
