@@ -136,11 +136,30 @@ static json_t *job_json(const struct result_job *job)
     return object;
 }
 
+/* Refuses an order for the job `replicas-PEER`, because that peer did not reply. */
+static void jobs_refuse_stalled(struct edge_answer *answer, const struct result *result)
+{
+    char id[JOB_ID_SIZE];
+    const char *dash = strchr(edge_text_copy(id, sizeof(id), answer->slot->filter), '-');
+    const char *peer = dash ? dash + 1 : id;
+    struct edge_fault fault;
+
+    edge_fault_set(&fault, PROBLEM_CONFLICT, "the job cannot be changed, because its coordinator ",
+                   peer, " is down or does not reply", NULL);
+    edge_fault_hint(&fault, "start ", peer, " and retry, or remove it with `gossamer forget ", peer,
+                    "`, which cancels the job", NULL);
+    edge_answer_fault(answer, &fault, result);
+}
+
 void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 {
     struct slice wanted = answer->slot->filter;
     json_t *body, *jobs;
 
+    if (result->status == STATUS_UNREACHABLE) {
+        jobs_refuse_stalled(answer, result);
+        return;
+    }
     if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
         return;
@@ -160,11 +179,6 @@ void edge_jobs_reply(struct edge_answer *answer, const struct result *result)
 
         json_decref(jobs);
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "no such job is running", NULL);
-        if (slice_has_prefix(wanted, slice_text("replicas-")))
-            edge_fault_hint(&fault,
-                            "a job on a peer that is down cannot be changed: start that peer, or "
-                            "remove it with `gossamer forget`",
-                            NULL);
         edge_answer_fault(answer, &fault, result);
         return;
     }

@@ -158,36 +158,53 @@ static bool job_look(struct node *node, struct result_job *job)
     return true;
 }
 
-/* Reports this peer's jobs. A change that is cancelled is reported one last time. */
-static void jobs_write(struct node *node, bool cancels_resize, struct message_jobs *told,
-                       struct writer *out)
+static void job_write(const struct node *node, const struct result_job *job, struct writer *out)
 {
+    write_u8(out, (uint8_t)job->kind);
+    write_u8(out, (uint8_t)job->state);
+    write_u64(out, job->kind == JOB_INHERIT ? node->new_owner_of : node->self);
+    write_u64(out, job->done);
+    write_u64(out, job->total);
+    write_u64(out, job->rate);
+    write_u32(out, job->parts_done);
+    write_u32(out, job->parts_total);
+    write_u32(out, job->since_s);
+    write_u8(out, 0);
+}
+
+/* Cancels this peer's change of a replication factor, and reports that job one last time. */
+static void jobs_cancel_resize(struct node *node, struct writer *out)
+{
+    struct result_job job = {.kind = JOB_REPLICAS};
+
+    node_jobs_watch(node);
+    if (!job_look(node, &job))
+        return;
+    node_resize_cancel(node);
+    job.state = JOB_CANCELLED;
+    job_write(node, &job, out);
+}
+
+/* Carries out the orders in `request`, and reports this peer's jobs in `reply`. */
+static void jobs_serve(struct node *node, const struct message_jobs *request,
+                       struct message_jobs *reply, struct writer *out)
+{
+    node_jobs_told(node, request);
     if (!node->place || node->phase != NODE_OPEN)
         return;
+    if (request->cancels_resize)
+        jobs_cancel_resize(node, out);
     node_jobs_watch(node);
     for (unsigned kind = 0; kind < JOB_KINDS; kind++) {
         struct result_job job = {.kind = (enum job_kind)kind};
 
         if (!job_look(node, &job))
             continue;
-        if (kind == JOB_REPLICAS && cancels_resize) {
-            node_resize_cancel(node);
-            job.state = JOB_CANCELLED;
-        }
-        write_u8(out, (uint8_t)kind);
-        write_u8(out, (uint8_t)job.state);
-        write_u64(out, kind == JOB_INHERIT ? node->new_owner_of : node->self);
-        write_u64(out, job.done);
-        write_u64(out, job.total);
-        write_u64(out, job.rate);
-        write_u32(out, job.parts_done);
-        write_u32(out, job.parts_total);
-        write_u32(out, job.since_s);
-        write_u8(out, 0);
+        job_write(node, &job, out);
         if (kind == JOB_DELETE)
-            told->about = job.about;
+            reply->about = job.about;
     }
-    told->jobs = writer_done(out);
+    reply->jobs = writer_done(out);
 }
 
 /* --- everybody's. The task's object is what came: per peer id8 | size u16 | jobs | size u8 |
@@ -224,9 +241,7 @@ void node_jobs_begin(struct node *node, struct node_task *task)
     order.jobs.ends = task->op.jobs.cancels_deletion;
     order.jobs.cancels_resize = task->op.jobs.cancels_resize;
     order.jobs.order = (uint8_t)task->op.jobs.order;
-    if (told == node->self)
-        node_jobs_told(node, &order.jobs);
-    jobs_write(node, told == node->self && order.jobs.cancels_resize, &own.jobs, &out);
+    jobs_serve(node, told == node->self ? &order.jobs : &ask.jobs, &own.jobs, &out);
     jobs_add(task, node->self, &own.jobs);
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         uint64_t id8 = id_prefix(&swim_at(node->swim, i)->id);
@@ -316,12 +331,16 @@ void node_jobs_finish(struct node *node, struct node_task *task)
     size_t most = all.size / JOB_SIZE + 1 + (node->place ? place_count(node->place) : 0);
     struct result_job *jobs = effects_alloc(node->fx, most * sizeof(*jobs));
     struct reader in = reader_over(all);
+    uint32_t reported;
 
     ensure(task->op.kind == OP_JOBS);
     while (reader_left(&in) > 0)
         jobs_read(node, &in, jobs, &result->jobs.count);
-    if (!task->op.jobs.cancels_resize) /* a change cannot be cancelled without its coordinator */
-        jobs_add_stalled(node, jobs, &result->jobs.count);
+    reported = result->jobs.count;
+    jobs_add_stalled(node, jobs, &result->jobs.count);
+    for (uint32_t i = reported; task->op.jobs.peer.size > 0 && i < result->jobs.count; i++)
+        if (id_prefix(&jobs[i].id) == node_peer_named(node, task->op.jobs.peer))
+            result->status = STATUS_UNREACHABLE; /* only the coordinator can cancel or pause it */
     for (uint32_t i = 0; i < result->jobs.count; i++)
         if (jobs[i].kind == JOB_REPLICAS)
             jobs_total(&jobs[i], jobs, result->jobs.count);
@@ -339,8 +358,7 @@ void node_jobs_message(struct node *node, uint64_t peer, const struct frame *fra
     struct message reply = {.kind = MESSAGE_JOBS, .jobs = {.is_reply = 1}};
 
     if (!message->jobs.is_reply) {
-        node_jobs_told(node, &message->jobs);
-        jobs_write(node, message->jobs.cancels_resize, &reply.jobs, &out);
+        jobs_serve(node, &message->jobs, &reply.jobs, &out);
         node_send_reply(node, peer, frame->request, &reply);
         return;
     }

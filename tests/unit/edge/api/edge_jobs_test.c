@@ -162,3 +162,17 @@ TEST(test_a_deletion)
     assert_has(reply, "\"prefix\":\"app/img/\"");
     client_close(&client);
 }
+
+TEST(test_cancelling_a_change_whose_coordinator_is_down)
+{
+    const char *reply;
+
+    client_open(&client, NULL);
+    assert_true(client_ask(&client, "DELETE /v1/jobs/replicas-p4", ""));
+    client_reply(&client, &(struct result){.status = STATUS_UNREACHABLE});
+    reply = client_take(&client);
+    assert_has(reply, "HTTP/1.1 409 ");
+    assert_has(reply, "coordinator p4 ");
+    assert_has(reply, "gossamer forget p4");
+    client_close(&client);
+}
