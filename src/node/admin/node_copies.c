@@ -27,7 +27,7 @@ static bool copies_is_up(struct node *node, uint64_t id8)
 static void copies_look(struct node *node, uint32_t partition)
 {
     struct node_copies *copies = node->copies;
-    unsigned live = 0, wanted, level;
+    unsigned live = 0, behind = 0, wanted, level;
     struct place_owners owners;
     uint64_t first = 0;
 
@@ -41,7 +41,10 @@ static void copies_look(struct node *node, uint32_t partition)
         copies->copies++;
         if (node_available_lacks(node, id8, partition))
             continue;
-        first = live++ == 0 ? id8 : first;
+        if (live == 0 || (live == behind && !node_available_misses(node, id8)))
+            first = id8; /* a peer with a full disk may not know all keys */
+        behind += node_available_misses(node, id8);
+        live++;
     }
     if (wanted == 0)
         return; /* nobody may own yet */
@@ -50,15 +53,18 @@ static void copies_look(struct node *node, uint32_t partition)
     copies->live += live > 0;
     if (first != node->self)
         return;
-    level = live == wanted ? COPIES_FULL : live > 1 ? COPIES_FEWER : COPIES_SINGLE;
+    level = live > 1 ? COPIES_FEWER : COPIES_SINGLE;
+    if (live == wanted && (behind == 0 || wanted == 1))
+        level = COPIES_FULL;
     copies->levels[partition / 4] |= (uint8_t)(level << partition % 4 * 2);
     copies->spoken++;
 }
 
-/* Takes some milliseconds, after a change of the layout or of who is there. */
+/* Takes some milliseconds, after a change of the layout or of the state of a peer. */
 void node_copies_follow(struct node *node)
 {
-    uint64_t basis = node_view_basis(node, node_peer_is_reachable) + node_available_recovery(node);
+    uint64_t basis = node_view_basis(node, node_peer_is_reachable) + node_available_recovery(node) +
+                     node_available_missing(node);
 
     if (node->copies->basis == basis)
         return;

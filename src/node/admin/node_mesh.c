@@ -124,7 +124,7 @@ void node_mesh_message(struct node *node, uint64_t peer, const struct frame *fra
     if (mesh->about == MESH_KEYS) {
         node_copies_message(node, peer, mesh);
     } else if (mesh->about == MESH_LACKING) {
-        node_available_reported(node, peer, mesh->facts);
+        node_available_reported(node, peer, mesh);
     } else if (!mesh->is_reply && mesh->about >= MESH_SIZES && mesh->about <= MESH_CHANNELS &&
                node->phase == NODE_OPEN && node->place) {
         reply.mesh.facts = mesh_own(node, mesh);

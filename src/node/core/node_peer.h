@@ -63,6 +63,7 @@ struct node_peer {
     instant synced_at;       /* end of the last one that came to its end, 0: none */
     uint64_t sum, sum_basis; /* over the rows we share, and what it was made of */
     instant trail_at;        /* rows are to be compared since: node_trail.c; 0: they were */
+    instant misses_until;    /* expiry of its report that its full disk has refused writes */
     uint32_t differed;       /* partitions that differed in it, before they were pulled */
     uint8_t zone_tries;      /* failed rounds with it that other zones still wait for */
     uint64_t boot_counter;

@@ -59,6 +59,33 @@ static void available_find_lagging(struct node *node, struct node_availability *
     }
 }
 
+bool node_available_misses(struct node *node, uint64_t id8)
+{
+    const struct node_peer *known = id8 == node->self ? NULL : node_peer(node, id8);
+
+    if (id8 != node->self || !node_full_is(node))
+        return known && known->misses_until > node->now;
+    list_for_each (&node->peer_list, link) { /* a refused write sets trail_at: node_full.c */
+        const struct node_peer *peer = list_entry(link, struct node_peer, in_peers);
+
+        if (peer->trail_at != 0 && node_peer_is_reachable(node, peer->id8))
+            return true;
+    }
+    return false;
+}
+
+uint64_t node_available_missing(struct node *node)
+{
+    uint64_t digest = 0;
+
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
+
+        digest += node_available_misses(node, id8) ? 7 * id8 : 0;
+    }
+    return digest;
+}
+
 void node_available_tick(struct node *node)
 {
     struct node_availability *state = node->availability;
@@ -67,14 +94,15 @@ void node_available_tick(struct node *node)
     uint64_t digest;
 
     available_find_lagging(node, state);
-    digest = available_own_digest(node);
+    report.mesh.count = node_available_misses(node, node->self);
+    digest = available_own_digest(node) + report.mesh.count;
     if (digest == state->reported && (digest == 0 || node->now - state->reported_at < REPORT_US))
         return;
     state->reported = digest;
     state->reported_at = node->now;
     for (size_t i = 0; i < sizeof(partitions); i++)
         partitions[i] = state->lagging[i] | (node->is_lacking ? node->lacks[i] : 0);
-    if (digest != 0)
+    if (available_own_digest(node) != 0)
         report.mesh.facts = slice_of(partitions, available_map_size(node));
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
@@ -86,10 +114,14 @@ void node_available_tick(struct node *node)
     }
 }
 
-void node_available_reported(struct node *node, uint64_t peer, struct slice partitions)
+void node_available_reported(struct node *node, uint64_t peer, const struct message_mesh *report)
 {
     struct node_lacking *all = node->availability->lacking, *slot = all;
+    struct node_peer *known = node_peer(node, peer);
+    struct slice partitions = report->facts;
 
+    if (known)
+        known->misses_until = report->count ? node->now + EXPIRES_US : 0;
     for (unsigned i = 0; i < LACKING_MAX && slot->peer != peer; i++)
         if (all[i].peer == peer || all[i].until < slot->until)
             slot = &all[i];
@@ -266,7 +298,7 @@ static void available_count(struct node *node, struct node_availability *state)
         state->any.unwritable += any.unwritable;
         state->counts.unavailable += any.unreadable | any.unwritable;
         state->ownerless += tally.sets[0].reading == 0 && owners.base_count + owners.gone_count > 0;
-        node_view_count(node, &owners, &state->counts);
+        node_view_count(node, p, &owners, &state->counts);
     }
 }
 
@@ -278,7 +310,8 @@ static uint32_t available_update(struct node *node)
     uint64_t basis =
         node_view_basis(node, node_peer_is_reachable) + 3 * node_view_basis(node, available_is_up) +
         5 * node_view_basis(node, available_has_space) + available_has_space(node, node->self) +
-        node_available_recovery(node) + (node->spaces ? place_spaces_digest(node->spaces) : 0);
+        node_available_recovery(node) + node_available_missing(node) +
+        (node->spaces ? place_spaces_digest(node->spaces) : 0);
     uint32_t recovering = node->is_lacking || state->lagging_digest != 0;
 
     for (unsigned i = 0; i < LACKING_MAX; i++)
@@ -349,7 +382,7 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
     }
 }
 
-void node_view_count(struct node *node, const struct place_owners *owners,
+void node_view_count(struct node *node, uint32_t partition, const struct place_owners *owners,
                      struct node_counts *counts)
 {
     uint8_t up = 0;
@@ -357,7 +390,9 @@ void node_view_count(struct node *node, const struct place_owners *owners,
     for (uint8_t i = 0; i < owners->count; i++) {
         uint64_t id8 = owners->peers[i].id8;
 
-        if (owners->peers[i].is_base && (id8 == node->self || node_peer_is_reachable(node, id8)))
+        if (owners->peers[i].is_base && (id8 == node->self || node_peer_is_reachable(node, id8)) &&
+            !node_available_lacks(node, id8, partition) &&
+            (owners->base_count == 1 || !node_available_misses(node, id8)))
             up++;
     }
     counts->under += up < owners->base_count;

@@ -16,9 +16,14 @@ void node_available_tick(struct node *node);
 /* Returns in how many partitions of a namespace reads or writes with its default consistency fail.
  * An empty name stands for the namespaces without settings. */
 uint32_t node_available_failing(struct node *node, struct slice ns);
-/* Counts a partition with these owners if it is under-replicated or moving. */
-void node_view_count(struct node *node, const struct place_owners *owners,
+/* Counts a partition with these owners if it is moving or under-replicated: one of its replicas is
+ * down, is recovering, or misses writes because its disk is full. */
+void node_view_count(struct node *node, uint32_t partition, const struct place_owners *owners,
                      struct node_counts *counts);
+/* Returns a hash of the peers for which node_available_misses is true; 0 if there are none. */
+uint64_t node_available_missing(struct node *node);
+/* Returns whether a peer's full disk has refused writes that anti-entropy has not made up for. */
+bool node_available_misses(struct node *node, uint64_t id8);
 /* Returns whether a peer is known to be recovering a partition. */
 bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition);
 /* Returns a hash of who is recovering which partitions: the same at every peer, 0 if none is. */
@@ -27,8 +32,9 @@ uint64_t node_available_recovery(const struct node *node);
 bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition);
 /* Adds the counts of unavailable, under-replicated and moving partitions. */
 void node_available_show(struct node *node, struct result_cluster *cluster);
-/* A peer has sent the bitmap of the partitions that it is recovering; empty: none. */
-void node_available_reported(struct node *node, uint64_t peer, struct slice partitions);
+/* A peer has sent the bitmap of the partitions that it is recovering; empty: none. A `count` of 1
+ * means that it misses writes. */
+void node_available_reported(struct node *node, uint64_t peer, const struct message_mesh *report);
 
 /* --- node_condition.c */
 

@@ -112,3 +112,23 @@ TEST(test_old_counts_of_other_peers_are_not_reported_as_exact)
     assert_int_equal(copies(net, 2).full, 200);
     net_delete(net);
 }
+
+TEST(test_copies_that_a_full_disk_has_refused_do_not_count)
+{
+    struct net *net = net_formed(3, 3);
+
+    net->peers[2].commit = STATUS_NO_SPACE;
+    net_fill(net, 2, 40);
+    net_run(net, 15000);
+    assert_int_equal(net->peers[2].node->keys, 0);
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(copies(net, i).fewer, 40);
+        assert_int_equal(net->reply.cluster.partitions_under, node_partitions(net->peers[0].node));
+    }
+    net->peers[2].commit = STATUS_OK;
+    net->peers[2].is_full = true; /* repairs fit into the reserve again */
+    net_run(net, 30000);
+    assert_int_equal(copies(net, 0).full, 40);
+    assert_int_equal(net->reply.cluster.partitions_under, 0);
+    net_delete(net);
+}
