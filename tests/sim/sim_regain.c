@@ -1,7 +1,8 @@
 /* sim_regain.c: the profile `regain`: a peer is down while it loses partitions and regains them.
  * With even seeds the replication factor goes from 5 to 3 and back. With odd seeds another peer
  * joins and leaves. In between, all keys are deleted and GC has time to run. Some keys
- * are then written and deleted once more.
+ * are then written and deleted once more. GC would wait for the peer, so with most seeds the others
+ * lose their record of that wait, as if an older release had made the move.
  *
  *   D19  when the peer returns, no quorum read, listing or scan shows one of its deleted values */
 #include <stdio.h>
@@ -87,6 +88,27 @@ static void regain_move(struct sim *sim, bool is_back)
     sim_run(sim, sim->now + INSTANT_S(20));
 }
 
+/* Restarts each peer without the row of node_owed.c. */
+static void regain_stop_waiting(struct sim *sim)
+{
+    const struct store_row row = {
+        .family = STORE_SYS, .is_delete = true, .key = slice_text("owed")};
+
+    for (uint32_t i = 0; i < sim->node_count; i++) {
+        struct sim_node *peer = &sim->nodes[i];
+        struct store disk;
+
+        if (!peer->node)
+            continue;
+        sim_crash(sim, peer, false);
+        disk = store_memory_ports(peer->disk.synced);
+        if (disk.apply(disk.context, &row, 1) != STATUS_OK)
+            ensure_unreachable();
+        sim_boot(sim, peer);
+        sim_run(sim, sim->now + INSTANT_S(5));
+    }
+}
+
 static void regain_probe(struct sim *sim, struct prng *rng)
 {
     uint32_t index =
@@ -116,6 +138,8 @@ static void regain_run(struct sim *sim)
     sim_crash(sim, &sim->nodes[REGAIN_ABSENT], false);
     sim_run(sim, sim->now + INSTANT_S(10));
     regain_move(sim, false);
+    if (sim->seed / 32 % 4 != 1)
+        regain_stop_waiting(sim);
     regain_write(sim, OP_DELETE, REGAIN_KEYS);
     sim_run(sim, sim->now + INSTANT_S(20));
     regain_move(sim, true);

@@ -64,7 +64,7 @@ struct node_above {
     void (*leases_mark)(struct node *node, uint8_t *partitions);
     uint64_t (*rows_told)(struct node *node, uint64_t peer); /* for a PING: node_rounds.c */
     /* Before a GC round: no rows are still to arrive, and all peers use the latest classes. */
-    bool (*is_owed_nothing)(struct node *node);
+    bool (*is_owed_nothing)(struct node *node, uint32_t partition);
     bool (*are_classes_settled)(struct node *node);
     /* Returns whether enough owners report that our leftover rows predate a GC drop. */
     bool (*is_left_old)(struct node *node, uint64_t peer, uint32_t partition);

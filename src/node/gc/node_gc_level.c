@@ -117,10 +117,8 @@ static bool level_is_same(struct node *node, uint32_t partition, const struct ha
 
 /* Returns whether this peer may drop all its old rows. The base set has a quorum of the rows of a
  * joining owner, and of a former one (node_left.c). A base owner may hold the only reachable copy
- * of a value or of a tombstone, so it waits until all owners are up. If it does not count in
- * quorums anyway, it waits only for the N - W + 1 owners that it must pull from. Otherwise it would
- * finish its recovery with an outdated epoch, and the others would reject every write that it
- * coordinates. */
+ * of a value or of a tombstone. So it waits until all owners are up, or N - W + 1 others, from
+ * which it can copy every acknowledged write again. */
 static bool level_may_purge(struct node *node, uint32_t partition)
 {
     unsigned up = 0, replicas;
@@ -135,7 +133,7 @@ static bool level_may_purge(struct node *node, uint32_t partition)
         up += owners.peers[i].is_base && view && view->rank == RANK_ALIVE;
     }
     replicas = owners.base_count + owners.gone_count;
-    if (node_lacks(node, partition) && up > replicas - replicas / 2) /* `up` includes this peer */
+    if (up > replicas - replicas / 2) /* `up` includes this peer */
         return !node->is_read_only;
     return up == owners.base_count && !node->is_read_only;
 }

@@ -15,8 +15,8 @@
 
 /* --- who may run one */
 
-/* The owners of a partition, first us or not; 0 while it moves, one of them is away, or lacks a
- * write. */
+/* The owners of a partition, first us or not; 0 while it moves, one of them is down or lacks a
+ * write, or another peer may still have rows to hand off. */
 unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[REPLICAS_MAX],
                         uint64_t *absent)
 {
@@ -38,14 +38,30 @@ unsigned node_gc_owners(struct node *node, uint32_t partition, uint64_t owners[R
             *absent = owners[i];
     }
     return is_ours && *absent == 0 && !node_lacks(node, partition) &&
-                   !node_hints_hold(node, partition)
+                   !node_hints_hold(node, partition) &&
+                   node->above->is_owed_nothing(node, partition)
                ? found.count
                : 0;
+}
+
+/* Returns a peer of the placement list that is down, or 0. */
+static uint64_t gc_any_down(struct node *node)
+{
+    for (uint32_t i = 0; i < place_count(node->place); i++) {
+        const struct place_record *record = place_at(node->place, i);
+        uint64_t id8 = id_prefix(&record->id);
+
+        if (record->state != PLACE_OUT && record->state != PLACE_GONE && id8 != node->self &&
+            !node_peer_is_reachable(node, id8))
+            return id8;
+    }
+    return 0;
 }
 
 uint64_t node_tombstones(struct node *node, uint64_t *absent)
 {
     uint64_t count = 0;
+    bool is_owed = false;
 
     *absent = 0;
     for (uint32_t p = 0; node->gc && p < place_partition_count(node->place); p++) {
@@ -57,7 +73,10 @@ uint64_t node_tombstones(struct node *node, uint64_t *absent)
         (void)node_gc_owners(node, p, owners, &away);
         count += dead;
         *absent = away ? away : *absent;
+        is_owed |= !node->above->is_owed_nothing(node, p);
     }
+    if (is_owed && *absent == 0)
+        *absent = gc_any_down(node);
     return count;
 }
 
@@ -184,8 +203,7 @@ void node_gc_tick(struct node *node)
     }
     /* A minority moves partitions among itself while it is cut off; it must not collect as well. */
     if (node->config.gc_interval_ms && node_gc_is_able(node) &&
-        node_has_majority(node, node_peer_is_reachable) && node->above->are_classes_settled(node) &&
-        node->above->is_owed_nothing(node))
+        node_has_majority(node, node_peer_is_reachable) && node->above->are_classes_settled(node))
         for (unsigned i = gc_is_pressed(node) ? GC_OWN_MAX : 1u; i > 0 && gc_next(node); i--)
             continue;
     if (node->config.gc_interval_ms)

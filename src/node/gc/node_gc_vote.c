@@ -64,8 +64,6 @@ static enum status vote_admits(struct node *node, uint64_t peer, const struct me
 
     if (!node_gc_is_able(node))
         return node->is_recovering ? STATUS_RECOVERING : STATUS_NOT_READY;
-    if (!node->above->is_owed_nothing(node))
-        return STATUS_NOT_READY;
     if (ask->layout != place_layout(node->place))
         return STATUS_LAYOUT;
     if (node_lacks(node, ask->partition))

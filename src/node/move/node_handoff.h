@@ -57,10 +57,13 @@ struct node_take {
     bool is_done[HANDOFF_OFFERS_MAX];
 };
 
-/* After a disk was lost: others may have what is missing here (node_owed.c). */
+/* The partitions whose garbage collection waits for the rows of other peers (node_owed.c). */
 struct node_owed {
-    uint64_t round; /* the question to them; 0: none is open */
-    instant ask_at; /* not before */
+    uint8_t partitions[(1u << PARTITION_BITS_MAX) / 8];
+    bool is_waiting; /* some bit is set */
+    bool is_asking;  /* some peer has not replied to `round` */
+    uint64_t round;  /* identifies the request to the peers */
+    instant ask_at;  /* it is not repeated earlier */
 };
 
 /* This peer's commit sequence (node_sequence.c). */

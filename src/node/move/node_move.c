@@ -27,7 +27,9 @@ static void move_begin(struct node *node)
 {
     node->is_move_new = false;
     node_gc_anew(node);
+    node_owed_moved(node);
     node_new_owner_begin(node);
+    node_resize_verify(node);
     if (node_move_is_needed(node) || (place_is_moving(node->place) && node_new_owner_gains(node)))
         node_rounds_restart(node);
 }

@@ -111,9 +111,10 @@ unsigned node_marks_count(const struct node_marks *marks);
 
 /* The row of `sys`, read at a start. */
 void node_owed_row(struct node *node, struct slice body);
-/* Tells whether nobody has anything left that may be missing here; else asks those that have not
- * said so. */
-bool node_owed_is_settled(struct node *node);
+/* Returns whether garbage collection of a partition need not wait for any peer's handoff. */
+bool node_owed_is_settled(struct node *node, uint32_t partition);
+/* Called each second: queries the peers that have not confirmed their handoff. */
+void node_owed_tick(struct node *node);
 /* A peer asks what may be missing there, or says that it has nothing of ours. */
 void node_owed_message(struct node *node, uint64_t peer, const struct message *message);
 

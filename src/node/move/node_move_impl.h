@@ -48,12 +48,17 @@ void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is
 
 /* node_owed.c */
 void node_owed_begin(struct node *node);
+/* The layout has changed. */
+void node_owed_moved(struct node *node);
 void node_owed_write(struct node *node);
 
 /* node_resize.c */
 /* Withdraws this peer's change of a replication factor, or queues it again, if it cannot continue.
  */
 void node_resize_tick(struct node *node);
+/* If the current move lowers a replication factor, starts to read the rows that stay on this peer,
+ * so that damage is found while the other copies exist. */
+void node_resize_verify(struct node *node);
 /* Returns whether this peer, if it is a future replica, has every acknowledged write. */
 bool node_resize_has_copied(struct node *node, uint32_t partition);
 /* Returns whether all live future replicas of each partition, and a majority, have said so. */

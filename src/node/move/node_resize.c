@@ -11,6 +11,7 @@
  * Unlike in other moves, the replicas that stay must copy too: a write that 3 of 5 replicas have
  * acknowledged may be missing from the one that remains. */
 #include "node_move_impl.h"
+#include "repair/node_repair.h"
 
 static bool resize_is_up(struct node *node, uint64_t id8)
 {
@@ -98,6 +99,30 @@ bool node_resize_covers(const struct node *node, uint32_t partition)
     return resize.replicas > 0 && resize.class == place_partition_class(node->place, partition);
 }
 
+static bool resize_shrinks(const struct place_owners *owners)
+{
+    return owners->target_count < owners->base_count;
+}
+
+void node_resize_verify(struct node *node)
+{
+    struct place_resize resize = place_resizing(node->place);
+    uint32_t first = place_class_first(node->place, resize.class);
+    uint32_t count = resize.replicas > 0 ? place_class_count(node->place, resize.class) : 0;
+
+    for (uint32_t p = first; p < first + count; p++) {
+        struct place_owners owners;
+        uint32_t rows;
+        int rank;
+
+        place_owners(node->place, p, &owners);
+        rank = place_owners_find(&owners, node->self);
+        (void)sync_fingerprint(node->sync, p, &rows);
+        if (rows > 0 && rank >= 0 && owners.peers[rank].is_target && resize_shrinks(&owners))
+            node_recount_want(node, p);
+    }
+}
+
 bool node_resize_has_copied(struct node *node, uint32_t partition)
 {
     struct place_owners owners;
@@ -108,6 +133,9 @@ bool node_resize_has_copied(struct node *node, uint32_t partition)
     rank = place_owners_find(&owners, node->self);
     if (rank < 0 || !owners.peers[rank].is_target)
         return true;
+    if (resize_shrinks(&owners) &&
+        (node_recount_is_due(node, partition) || node_partition_is_quarantined(node, partition)))
+        return false;
     sources += owners.peers[rank].is_base;
     for (uint8_t i = 0; i < owners.base_count; i++)
         up += resize_is_up(node, owners.peers[i].id8);

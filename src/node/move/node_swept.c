@@ -10,10 +10,7 @@
  *     |--- SWEPT_ASK version ------------------------->|  knows the same changes, misplaces none
  *     |<-- SWEPT version ------------------------------|  else it is silent and asked again
  *
- * The version stands for all changes of replicas ever heard of, so it never comes back.
- *
- * The same holds after a change of a replication factor. A former replica may have the only copy of
- * a write with consistency=one, and would discard it as outdated after a GC round. */
+ * The version stands for all changes of replicas ever heard of, so it never comes back. */
 #include "node_move_impl.h"
 
 void node_classes_changed(struct node *node)
@@ -34,36 +31,20 @@ void node_classes_changed(struct node *node)
     node_lack_follow(node); /* promises we lost may have mattered */
 }
 
-static uint64_t swept_version(const struct node *node)
-{
-    return node->classes + (node->place ? place_factors(node->place) : 0);
-}
-
-/* A peer that is joining has nothing to hand off, and one that is leaving does so before it goes.
- */
-static bool swept_is_clean(struct node *node)
-{
-    unsigned state = node_place_state(node);
-
-    return node_misplaced_is_clean(node) &&
-           ((state != PLACE_ACTIVE && state != PLACE_WEIGHING) || place_factors(node->place) == 0 ||
-            node_handoff_is_clean(node));
-}
-
 bool node_classes_are_settled(struct node *node)
 {
-    const uint64_t version = swept_version(node);
+    const uint64_t version = node->classes;
     struct message ask = {.kind = MESSAGE_SWEPT_ASK, .swept_ask = {.version = version}};
 
     if (version == 0)
         return true;
     return node_all_said(node, SAID_SWEPT, version, &ask, &node->misplaced->ask_at) &&
-           swept_is_clean(node);
+           node_misplaced_is_clean(node);
 }
 
 void node_classes_message(struct node *node, uint64_t peer, const struct message *message)
 {
-    struct message swept = {.kind = MESSAGE_SWEPT, .swept = {.version = swept_version(node)}};
+    struct message swept = {.kind = MESSAGE_SWEPT, .swept = {.version = node->classes}};
     struct node_peer *known = node_peer(node, peer);
 
     if (message->kind == MESSAGE_SWEPT) {
@@ -71,7 +52,7 @@ void node_classes_message(struct node *node, uint64_t peer, const struct message
             known->said[SAID_SWEPT] = message->swept.version;
     } else if (message->swept_ask.version != swept.swept.version) {
         node_table_soon(node, peer);
-    } else if (node->phase == NODE_OPEN && swept_is_clean(node)) {
+    } else if (node->phase == NODE_OPEN && node_misplaced_is_clean(node)) {
         (void)node_send_plain(node, peer, &swept);
     }
 }

@@ -23,7 +23,6 @@ static void recount_wait(struct node *node, uint64_t delay)
     heap_set(&node->timers, &node->recount->timer.in_timers, node->now + delay);
 }
 
-/* Has the rows of a partition read, and counted, again. */
 void node_recount_want(struct node *node, uint32_t partition)
 {
     ensure(partition < place_partition_max(node->place));
@@ -32,6 +31,14 @@ void node_recount_want(struct node *node, uint32_t partition)
         node->recount->next = partition;
     if (!node->recount->is_running)
         recount_wait(node, 0);
+}
+
+bool node_recount_is_due(const struct node *node, uint32_t partition)
+{
+    const struct node_recount *recount = node->recount;
+
+    return recount->wanted[partition / 8] >> partition % 8 & 1 ||
+           (recount->is_running && recount->partition == partition);
 }
 
 /* A row of a partition is damaged: it is counted again, and what we wrote to it is lost. */

@@ -10,7 +10,6 @@ void node_conflicts_reset(struct node_conflicts *conflicts);
 
 /* node_recount.c */
 void node_recount(struct node *node, uint32_t partition);
-void node_recount_want(struct node *node, uint32_t partition);
 
 /* node_recount_page.c */
 void node_recount_unnote(struct node_recount *recount);

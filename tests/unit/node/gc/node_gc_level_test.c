@@ -424,3 +424,35 @@ TEST(test_a_recovering_owner_adopts_the_epoch_while_one_of_five_is_down)
     assert_int_equal(net_put(net, 2, "k0", "new")->status, STATUS_OK);
     net_delete(net);
 }
+
+/* Peers 0, 1 and 3 are current and form a quorum of five. */
+TEST(test_Q7_a_lagging_owner_catches_up_while_one_of_five_is_down)
+{
+    struct net *net = net_formed(5, 5);
+    struct op shrink = {
+        .kind = OP_SPACE_PUT,
+        .ns = slice_text("_default"),
+        .space = {.is_forced = true, .settings = {.set = SPACE_REPLICAS, .replicas = 3}}};
+    struct op list = {.kind = OP_LIST, .ns = slice_text("n")};
+
+    assert_int_equal(net_put(net, 0, "kept", "v")->status, STATUS_OK);
+    net_kill(net, 4);
+    net_run(net, 20000);
+    hand_old(net, 2, 0); /* the others have dropped this row */
+    for (unsigned i = 0; i < 4; i++) {
+        struct node *node = net->peers[i].node;
+        struct sync_ballot ballot = {.number = 500, .confirmed = 500, .stamp = node->clock.last};
+
+        for (uint32_t p = 0; p < 8 && i != 2; p++)
+            sync_ballot_set(node->sync, p, &ballot);
+    }
+    assert_int_equal(net_do(net, 0, &shrink)->status, STATUS_OK);
+    net_run(net, 20000);
+    assert_int_equal(place_replicas(net->peers[0].node->place, 0), 3);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
+        assert_int_equal(net_do(net, i, &list)->status, STATUS_OK);
+        assert_int_equal(net->reply.items, 1);
+    }
+    net_delete(net);
+}

@@ -1,11 +1,11 @@
-/* node_owed_test.c: a peer that lost its disk gives no vote for a collection before every other has
- * told that it keeps nothing that may be missing. */
+/* node_owed_test.c: after a move or the loss of a disk, garbage collection waits until all peers
+ * have handed off their rows. */
 #include "gc_net.h"
 
 static void gc_on_all(struct net *net)
 {
     for (unsigned i = 0; i < net->count; i++)
-        if (net->peers[i].node)
+        if (net->peers[i].node && net->peers[i].node->gc)
             gc_on(net, i);
 }
 
@@ -51,7 +51,7 @@ TEST(test_D1_no_word_while_a_peer_was_not_heard)
     net_boot(net, other);
     net_run(net, 20000);
     assert_int_equal(left(net), 0);
-    assert_int_equal(net->peers[owner].node->owed->round, 0);
+    assert_false(net->peers[owner].node->owed->is_waiting);
     net_delete(net);
 }
 
@@ -77,5 +77,117 @@ TEST(test_who_has_rows_of_ours_left_is_silent)
         if (i == 0)
             sync_change(node->sync, partition, &row, &none);
     }
+    net_delete(net);
+}
+
+#define KEYS 24u
+
+static void weigh(struct net *net, uint16_t weight)
+{
+    struct op op = {.kind = OP_WEIGHT, .weight = {.peer = slice_text("peer-3"), .value = weight}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+}
+
+/* Writes and deletes enough keys to put tombstones into every partition. */
+static void delete_others(struct net *net)
+{
+    char key[16];
+
+    for (unsigned i = 0; i < 4 * KEYS; i++) {
+        (void)snprintf(key, sizeof(key), "gone%u", i);
+        assert_int_equal(net_put(net, 0, key, "v")->status, STATUS_OK);
+        gc_delete(net, 0, key);
+    }
+    net_run(net, 20000);
+}
+
+/* Five peers, of which peer 3 owns almost nothing. Peer 4 is cut off. Peer 5 has not joined yet. */
+static struct net *one_cut_off(void)
+{
+    static const char *const seeds[] = {"", "0", "0", "0", "0", "0"};
+    struct net *net = net_new(6, 3, seeds);
+
+    for (unsigned i = 0; i < 5; i++)
+        net_opened(net, i);
+    net_run(net, 30000);
+    gc_on_all(net);
+    weigh(net, 1);
+    net_run(net, 20000);
+    for (unsigned i = 0; i < 6; i++)
+        net->cut[i][4] = net->cut[4][i] = i != 4;
+    net_run(net, 20000);
+    return net;
+}
+
+/* Peer 4 accepts writes for its partitions. Returns a bit for each key that it acknowledged. */
+static uint32_t write_alone(struct net *net)
+{
+    uint32_t acknowledged = 0;
+    char key[16];
+
+    for (unsigned i = 0; i < KEYS; i++) {
+        struct op put;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        put = net_op(OP_PUT, key, "v");
+        put.consistency = CONSISTENCY_ONE;
+        acknowledged |= (uint32_t)(net_do(net, 4, &put)->status == STATUS_OK) << i;
+    }
+    return acknowledged;
+}
+
+static void expect_handed_off(struct net *net, uint32_t acknowledged)
+{
+    unsigned moved = 0;
+    char key[16];
+
+    memset(net->cut, 0, sizeof(net->cut));
+    net_run(net, 60000);
+    for (unsigned i = 0; i < KEYS; i++) {
+        if (!(acknowledged >> i & 1))
+            continue;
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        moved += !place_owns(net->peers[0].node->place, gc_partition(net, key), gc_id(net, 4));
+        assert_int_equal(net_value(net, 0, key)->status, STATUS_OK);
+    }
+    assert_true(moved > 0);
+    assert_int_equal(left(net), 0);
+}
+
+TEST(test_D1_a_write_of_an_unreachable_peer_survives_a_change_of_weight)
+{
+    struct net *net = one_cut_off();
+    uint32_t acknowledged = write_alone(net);
+
+    weigh(net, 16384);
+    net_run(net, 20000);
+    assert_int_equal(net_place(net, 0, 3), PLACE_ACTIVE);
+    for (unsigned i = 0; i < 4; i++) { /* the wait outlasts a restart */
+        net_kill(net, i);
+        net_boot(net, i);
+        net_run(net, 5000);
+    }
+    gc_on_all(net);
+    delete_others(net);
+    expect_handed_off(net, acknowledged);
+    net_delete(net);
+}
+
+TEST(test_D1_a_write_of_an_unreachable_peer_survives_a_join)
+{
+    struct net *net = one_cut_off();
+    uint32_t acknowledged = write_alone(net);
+    uint64_t absent;
+
+    net->peers[5].node->config.weight = 16384;
+    net->peers[5].node->config.gc_interval_ms = 20;
+    net_opened(net, 5);
+    net_run(net, 30000);
+    assert_int_equal(net_place(net, 0, 5), PLACE_ACTIVE);
+    delete_others(net);
+    assert_true(node_tombstones(net->peers[5].node, &absent) > 0);
+    assert_int_equal(absent, gc_id(net, 4));
+    expect_handed_off(net, acknowledged);
     net_delete(net);
 }

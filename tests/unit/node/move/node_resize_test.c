@@ -244,6 +244,35 @@ TEST(test_a_change_waits_for_a_remaining_replica_that_lacks_writes)
     net_delete(net);
 }
 
+TEST(test_a_damaged_copy_is_repaired_before_the_others_are_deleted)
+{
+    struct net *net = net_formed(3, 3);
+    struct store memory = store_memory_ports(net->peers[1].memory);
+    char key[16];
+
+    net_fill(net, 3, KEYS);
+    net_run(net, 2000);
+    for (unsigned i = 0; i < KEYS; i++) {
+        uint8_t room[STORE_KEY_SIZE_MAX];
+        struct store_row row = {.family = STORE_OBJ, .value = slice_text("no record at all")};
+        struct hash16 hash;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        hash = hash_key(net->peers[1].node->founding.hash_seed, slice_text("n"), slice_text(key));
+        row.key = store_key_obj(place_prefix(net->peers[1].node->place, hash_key_prefix(&hash), 0),
+                                slice_text("n"), slice_text(key), room);
+        assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
+    }
+    assert_int_equal(resize_ask(net, 0, "_default", 1, true), STATUS_OK);
+    net_run(net, 20000);
+    assert_int_equal(resize_shown(net, 0, "n"), 1);
+    net_kill(net, 1); /* empties its cache */
+    net_boot(net, 1);
+    net_run(net, 3000);
+    resize_expect_keys(net, 0);
+    net_delete(net);
+}
+
 TEST(test_a_peer_with_a_full_disk_counts_as_down)
 {
     struct net *net = net_formed(5, 3);
@@ -264,6 +293,8 @@ TEST(test_a_change_stays_listed_while_its_coordinator_is_down)
 
     net_kill(net, 1);
     assert_int_equal(resize_job(resize_jobs(net, "", false))->state, JOB_WAITING);
+    assert_int_equal(resize_jobs(net, "peer-1", true)->status, STATUS_UNREACHABLE);
+    assert_int_equal(resize_jobs(net, "peer-2", true)->status, STATUS_OK); /* it has no such job */
     net_delete(net);
 }
 
