@@ -6,7 +6,8 @@
 #include "chunk/node_chunk.h"
 #include "request/node_request.h"
 
-#define TXN_RECORD_FIXED 9u /* bytes of a record before the request: then u8 | wall ms u64 */
+#define BACKGROUND_US INSTANT_S(5) /* timeout of messages without a client */
+#define TXN_RECORD_FIXED 9u        /* bytes of a record before the request: then u8 | wall ms u64 */
 
 /* The order matters: code compares phases with PHASE_BACK_OFF and PHASE_COMMIT. */
 enum txn_phase {
@@ -200,9 +201,6 @@ void node_txn_renew(struct node *node, struct node_task *task);
 /* The time of a client has run out. Returns true if it gets more: it uses the Redis protocol, which
  * has no timeouts, and either this peer has just stalled or the outcome `is_pending`. */
 bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending);
-/* Sends a message to a key, or to the record. False: no task is free. */
-bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
-                   const struct txn_message *message);
 /* Returns the contents of a commit record, from which any peer can apply the transaction. */
 struct slice node_txn_record_value(struct node *node, const struct node_txn *txn);
 /* Returns the answers of all keys, in the order of the request. Empty: some are lost. */

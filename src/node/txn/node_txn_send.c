@@ -1,5 +1,6 @@
 /* node_txn_send.c: the messages that a coordinator sends in each phase of a transaction
- * (node_txn_coordinator.c), and how many of them may be in flight. */
+ * (node_txn_coordinator.c), and how many of them may be in flight. Each message is an ordinary
+ * update of one key, in a task of its own. */
 #include "node_txn_impl.h"
 
 #define IN_FLIGHT_MAX 64u   /* messages of one transaction */
@@ -63,6 +64,38 @@ static void txn_put_branches(struct node *node, struct node_txn *txn, struct txn
         txn->status = STATUS_OVERLOAD; /* no memory for the steps */
 }
 
+/* Sends a message to a key, or to the record. False: no task is free. */
+static bool txn_send(struct node *node, struct node_txn *txn, uint32_t position,
+                     const struct txn_message *message)
+{
+    bool is_record = message->step == TXN_COMMIT || message->step == TXN_ABORT;
+    char name[TXN_RECORD_NAME];
+    struct txn_part part = is_record ? node_txn_record(&txn->name, name) : txn->keys[position].part;
+    bool is_for_client = txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF);
+    struct node_task *child;
+    struct writer out =
+        effects_writer(node->fx, TXN_MESSAGE_SIZE + message->then.size + message->other.size);
+    struct op op = {.kind = OP_UPDATE,
+                    .kv.update = UPDATE_TXN,
+                    .kv.returns_value = true,
+                    .is_brief = true,
+                    .ns = part.ns,
+                    .key = part.key};
+
+    txn_message_put(&out, message);
+    op.kv.body = writer_done(&out);
+    child = node_own_task(node, &op,
+                          is_for_client ? txn->client->deadline
+                                        : node->now + BACKGROUND_US + node_txn_slack(node));
+    if (!child)
+        return false;
+    node_task_child(child, node_txn_responded, txn->number, position);
+    child->may_retry = true;
+    txn->in_flight++;
+    node_task_begin(node, child);
+    return true;
+}
+
 void node_txn_send_next(struct node *node, struct node_txn *txn)
 {
     struct txn_key *key = &txn->keys[txn->next++];
@@ -87,7 +120,7 @@ void node_txn_send_next(struct node *node, struct node_txn *txn)
     if (txn->phase == PHASE_COMMIT)
         message.then = node_txn_record_value(node, txn);
     if (txn->status == STATUS_OK || txn->phase >= PHASE_COMMIT)
-        if (!node_txn_send(node, txn, (uint32_t)(key - txn->keys), &message) &&
+        if (!txn_send(node, txn, (uint32_t)(key - txn->keys), &message) &&
             txn->phase != PHASE_UNLOCK && txn->status == STATUS_OK)
             txn->status = STATUS_OVERLOAD;
 }

@@ -1,12 +1,11 @@
-/* node_txn_state.c: the transactions that this peer coordinates: their memory, their timeouts and
- * their messages. Each message is an ordinary update of one key, in a task of its own. */
+/* node_txn_state.c: the transactions that this peer coordinates: their memory, their timeouts,
+ * their records and their replies. */
 #include <stdlib.h>
 
 #include "node_txn_impl.h"
 
 #define TXNS_FOR_CLIENTS (TXNS_MAX - 256u) /* the rest is for recovery */
 #define HOT_KEY_US INSTANT_S(1)            /* a contended key is locked first for this long */
-#define BACKGROUND_US INSTANT_S(5)         /* timeout of messages without a client */
 #define KEY_US INSTANT_MS(1)               /* added to a client's timeout for each key */
 #define TXN_RTTS 12u      /* round trips of a transaction that meets another one, with a margin */
 #define CONTENDERS_MAX 8u /* peers whose transactions one is expected to wait for */
@@ -177,38 +176,7 @@ bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
     return true;
 }
 
-/* --- messages */
-
-bool node_txn_send(struct node *node, struct node_txn *txn, uint32_t position,
-                   const struct txn_message *message)
-{
-    bool is_record = message->step == TXN_COMMIT || message->step == TXN_ABORT;
-    char name[TXN_RECORD_NAME];
-    struct txn_part part = is_record ? node_txn_record(&txn->name, name) : txn->keys[position].part;
-    bool is_for_client = txn->client && (txn->phase == PHASE_LOCK || txn->phase == PHASE_BACK_OFF);
-    struct node_task *child;
-    struct writer out =
-        effects_writer(node->fx, TXN_MESSAGE_SIZE + message->then.size + message->other.size);
-    struct op op = {.kind = OP_UPDATE,
-                    .kv.update = UPDATE_TXN,
-                    .kv.returns_value = true,
-                    .is_brief = true,
-                    .ns = part.ns,
-                    .key = part.key};
-
-    txn_message_put(&out, message);
-    op.kv.body = writer_done(&out);
-    child = node_own_task(node, &op,
-                          is_for_client ? txn->client->deadline
-                                        : node->now + BACKGROUND_US + node_txn_slack(node));
-    if (!child)
-        return false;
-    node_task_child(child, node_txn_responded, txn->number, position);
-    child->may_retry = true;
-    txn->in_flight++;
-    node_task_begin(node, child);
-    return true;
-}
+/* --- records and replies */
 
 struct slice node_txn_record_value(struct node *node, const struct node_txn *txn)
 {
