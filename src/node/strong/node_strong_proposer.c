@@ -304,6 +304,9 @@ static void round_accept(struct node *node, struct node_task *round, const struc
 
 void node_proposer_stored(struct node *node, struct node_task *round, enum status status)
 {
+    /* A refused promise may still be stored with the next write of its row. It does not count. */
+    if (round->round.phase == ROUND_PROMISE && status == STATUS_UNKNOWN_OUTCOME && node->is_full)
+        status = STATUS_NO_SPACE;
     if (round->round.phase == ROUND_ACCEPT) {
         if (status == STATUS_OK && !node_strong_may_vote(node, round))
             status = STATUS_RECOVERING;

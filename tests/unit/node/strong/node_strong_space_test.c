@@ -115,3 +115,28 @@ TEST(test_a_list_is_read_when_nothing_can_be_written)
         net_delete(net);
     }
 }
+
+/* The promise of another proposer is often queued behind this peer's own. The store then reports
+ * the first as unknown instead of refused, which must not reach a client. */
+TEST(test_competing_reads_on_full_disks_never_report_a_storage_failure)
+{
+    struct net *net = strong_net(3);
+    struct op get = strong_op(OP_GET, NULL);
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "a")->status, STATUS_OK);
+    net_kill(net, 2);
+    assert_int_equal(strong_do(net, 0, OP_PUT, "b")->status, STATUS_OK);
+    net_kill(net, 1);
+    net_boot(net, 2);
+    net->peers[2].commit = STATUS_NO_SPACE;
+    net->peers[2].sync_ms = 3;
+    net_run(net, 20000);
+    for (unsigned ms = 0; ms < 5000; ms++) {
+        if (ms % 17 < 2)
+            (void)net_ask(net, 2 * (ms % 17), &get);
+        net_run(net, 1);
+        assert_int_not_equal(net->peers[0].status, STATUS_UNKNOWN_OUTCOME);
+        assert_int_not_equal(net->peers[2].status, STATUS_UNKNOWN_OUTCOME);
+    }
+    net_delete(net);
+}
