@@ -16,6 +16,7 @@
 #include "node_move_impl.h"
 
 #define FORGET_EVERY_US INSTANT_S(900)
+#define FORGET_VOTE_US INSTANT_S(2) /* after which a vote is void: the peer may have returned */
 
 static uint64_t forget_every(const struct node *node)
 {
@@ -162,8 +163,12 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
         asked->subject = subject;
         asked->layout = layout;
         asked->round++;
+        asked->began = node->now;
         if (kind == FORGET_MAY)
             node_trace(node, TRACE_FORGET_ASKED, subject, forget_dead_us(node, subject) / 1000, 0);
+    } else if (kind == FORGET_MAY && node->now > asked->began + FORGET_VOTE_US) {
+        asked->round++;
+        asked->began = node->now;
     }
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         uint64_t id8 = id_prefix(&place_at(node->place, i)->id);

@@ -87,6 +87,7 @@ enum { FORGET_MAY, FORGET_DONE }; /* FORGET_ASK.kind */
 struct node_forget_ask {
     uint64_t subject, layout;
     uint32_t round; /* its number, 0: none was asked */
+    instant began;  /* of the round */
 };
 
 /* The forgetting of dead peers. Times are of our own clock. */
