@@ -59,8 +59,9 @@ enum crdt_kind {
 
 #define CRDT_EXPIRES_MAX ((UINT64_C(1) << 48) - 1) /* wall ms: it is stored in 6 bytes */
 
-/* One write that is not discarded. A tombstone has neither metadata nor body. A value whose expiry
- * has passed *is* a tombstone under the same dot: see crdt_object_expire. */
+/* One write that is not discarded. A tombstone has no metadata, and no body unless it has deleted a
+ * counter. A value whose expiry has passed *is* a tombstone under the same dot: see
+ * crdt_object_expire. */
 struct crdt_value {
     uint64_t actor; /* with `stamp` the dot of the write */
     uint64_t stamp;
@@ -255,9 +256,10 @@ enum status crdt_object_newest(struct crdt_object *object) MUST_USE;
 struct crdt_update {
     enum crdt_kind type;
     struct slice arg;
-    const uint8_t *seed; /* HLL: HASH_SEED_SIZE bytes, the cluster's hash seed; borrowed */
-    uint64_t wall_ms;    /* what has expired by then is gone */
-    uint64_t expires;    /* END: wall ms, 0: never */
+    const uint8_t *seed;  /* HLL: HASH_SEED_SIZE bytes, the cluster's hash seed; borrowed */
+    uint64_t wall_ms;     /* what has expired by then is gone */
+    uint64_t expires;     /* END: wall ms, 0: never */
+    struct slice removal; /* TOMBSTONE: from crdt_counter_removal, or empty */
 };
 
 #define CRDT_UPDATE_ROOM 4104 /* bytes a new body may take beside `arg`: dense registers */
@@ -281,7 +283,23 @@ unsigned crdt_object_types(const struct crdt_object *object);
  * head: such sizes). */
 bool crdt_value_is_sound(const struct crdt_value *value, bool is_head);
 
-/* --- counters (crdt_counter.c). Each actor keeps its own totals: two varints inc, dec. */
+/* --- counters (crdt_counter.c). Each actor keeps its own running total. */
+
+#define CRDT_REMOVAL_ENTRY_MAX 36u /* bytes of a removal, for each actor of the object */
+/* The expiry of a tombstone with a removal. It is encoded as a register that has expired long ago,
+ * which older releases also read as a tombstone. */
+#define CRDT_REMOVAL_EXPIRES 1u
+
+/* crdt_counter_removal writes the body of the tombstone for a delete with `context` (NULL: of
+ * everything). It is empty if the object holds no counter. False: the context covers only some of
+ * the totals, and deleting those would leave a value that the counter never had. */
+bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_context *context,
+                          struct writer *body);
+/* crdt_value_is_removal returns whether a value is a tombstone with such a body. */
+static inline bool crdt_value_is_removal(const struct crdt_value *value)
+{
+    return value->kind == CRDT_TOMBSTONE && value->body_size > 0;
+}
 
 /* crdt_counter_value sums the totals of all live counter values. OK; OVERFLOW: beyond 64 bits. */
 enum status crdt_counter_value(const struct crdt_object *object, int64_t *value) MUST_USE;
@@ -333,8 +351,8 @@ unsigned crdt_object_marks(const struct crdt_object *object, struct crdt_mark *m
  * is here (then `stamp` becomes that of this copy), or exactly these totals. */
 bool crdt_mark_holds(const struct crdt_object *object, struct crdt_mark *mark);
 /* crdt_object_settle takes marked entries without values out, if they go no further than their
- * stamps; with `dot`, a new one of the caller's, it also adds marked totals to its actor's. The
- * result points into `room`, CRDT_COUNTER_ROOM bytes. Returns whether anything changed. */
+ * stamps; with `dot`, a new one of the caller's, it also replaces the marked totals by their sum.
+ * The result points into `room`, CRDT_COUNTER_ROOM bytes. Returns whether anything changed. */
 bool crdt_object_settle(struct crdt_object *object, const struct crdt_mark *marks, unsigned count,
                         const struct dot *dot, uint8_t *room);
 

@@ -91,6 +91,7 @@ struct self_record {
 #define FEATURE_GC_STAMP 512u /* votes to drop no row that is newer than the GC round proposes */
 #define FEATURE_COUNTS FEATURE_TXN_REPLICAS /* counts subscribers for scripts; same release */
 #define FEATURE_NOTIFY 8192u                /* answers NOTIFY_ASK */
+#define FEATURE_REMOVALS FEATURE_NOTIFY     /* reads the tombstones of counters; same release */
 #define FEATURE_NSLOCK 4096u                /* answers NSLOCK */
 #define FEATURE_REPLICAS 16384u             /* changes replication factors online: gos-place-7 */
 #define SELF_LEFT 1u                        /* the subject left: the only source of RANK_LEFT */

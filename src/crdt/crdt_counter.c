@@ -1,14 +1,27 @@
-/* crdt_counter.c: a counter is the sum of what every actor has counted (the PN-counter of Shapiro
- * et al. 2011): totals of increments and of decrements, because a single sum could not tell two
- * concurrent changes from none. Body: inc, dec, each as a varint of 7 bits a byte, lowest first.
+/* crdt_counter.c: a counter is the sum of one running total per actor (the PN-counter of Shapiro et
+ * al. 2011), with observed-reset deletion (docs/internals/types.md#counters).
  *
- * An actor's totals are replaced by nobody but itself, and it never forgets them while it lives: a
- * row is committed here before any other owner sees it (node_coord.c). Two totals of one actor that
- * do not replace each other can only have been begun apart, so all live totals are added. */
+ *   total     What one actor has counted. Only that actor replaces it. The body is two varints, and
+ *             the amount is their difference.
+ *   series    The successive totals of an actor, until it learns that its total was deleted. The
+ *             smaller varint identifies the series, unless it is below SERIES_MIN.
+ *   removal   The body of a counter's tombstone: the totals that the delete has observed.
+ *
+ * An increment that is concurrent with a delete continues a deleted series, so its total includes
+ * the deleted amount. A read subtracts that amount again. */
 #include "crdt_room.h"
 #include "ensure.h"
 
+#define SERIES_MIN (UINT64_C(1) << 40)
+#define SERIES_FOLDED (UINT64_C(1) << 41) /* marks a sum of the totals of former actors */
+
 typedef __int128 counter_wide; /* holds the sum of 255 totals of 64 bits */
+
+struct counter_total {
+    struct dot dot;
+    uint64_t series; /* 0: none */
+    counter_wide amount;
+};
 
 uint64_t crdt_varint_read(struct reader *in)
 {
@@ -34,31 +47,161 @@ void crdt_varint_write(struct writer *out, uint64_t number)
     write_u8(out, (uint8_t)number);
 }
 
-static bool counter_read(struct slice body, uint64_t *inc, uint64_t *dec)
-{
-    struct reader in = reader_over(body);
+/* --- totals */
 
-    *inc = crdt_varint_read(&in);
-    *dec = crdt_varint_read(&in);
-    return reader_is_done(&in);
+static struct counter_total total_read(struct reader *in, struct dot dot)
+{
+    uint64_t inc = crdt_varint_read(in), dec = crdt_varint_read(in), least = inc < dec ? inc : dec;
+
+    return (struct counter_total){dot, least >= SERIES_MIN ? least : 0,
+                                  (counter_wide)inc - (counter_wide)dec};
+}
+
+static struct counter_total total_of(const struct crdt_value *value)
+{
+    struct reader in = reader_over(value->body);
+
+    return total_read(&in, (struct dot){value->actor, value->stamp});
+}
+
+static enum status total_write(struct writer *out, uint64_t series, counter_wide amount)
+{
+    if (series + (amount < 0 ? -amount : amount) > UINT64_MAX)
+        return STATUS_OVERFLOW;
+    crdt_varint_write(out, (uint64_t)(series + (amount > 0 ? amount : 0)));
+    crdt_varint_write(out, (uint64_t)(series + (amount < 0 ? -amount : 0)));
+    return STATUS_OK;
+}
+
+/* Derives the id of a series from a dot. `flag` is SERIES_MIN or SERIES_FOLDED. */
+static uint64_t total_series(uint64_t flag, struct dot dot)
+{
+    return flag | crdt_etag(dot.actor, dot.stamp) % SERIES_MIN;
 }
 
 bool crdt_counter_is_sound(struct slice body)
 {
-    uint64_t inc, dec;
+    struct reader in = reader_over(body);
 
-    return counter_read(body, &inc, &dec);
+    (void)total_read(&in, (struct dot){0});
+    return reader_is_done(&in);
 }
+
+/* --- removals: n x (actor u64 | stamp u64 | the body of the total) */
+
+/* An iterator over the deleted totals in all removals of an object. */
+struct removal_walk {
+    const struct crdt_object *object;
+    unsigned next;
+    struct reader in;
+};
+
+static bool removal_next(struct removal_walk *walk, struct counter_total *deleted)
+{
+    struct dot dot;
+
+    while (walk->in.is_bad || reader_left(&walk->in) == 0) {
+        const struct crdt_value *value = walk->object->values + walk->next;
+
+        if (walk->next++ == walk->object->value_count)
+            return false;
+        walk->in = reader_over(crdt_value_is_removal(value) ? value->body : SLICE_NONE);
+    }
+    dot.actor = read_u64(&walk->in);
+    dot.stamp = read_u64(&walk->in);
+    *deleted = total_read(&walk->in, dot);
+    return true;
+}
+
+/* Returns the part of a total that has been deleted. */
+static counter_wide removal_amount(const struct crdt_object *object,
+                                   const struct counter_total *total)
+{
+    struct removal_walk walk = {.object = object};
+    struct counter_total deleted, newest = {0};
+
+    while (total->series != 0 && removal_next(&walk, &deleted))
+        if (deleted.series == total->series && deleted.dot.stamp < total->dot.stamp &&
+            deleted.dot.stamp > newest.dot.stamp)
+            newest = deleted;
+    return newest.amount;
+}
+
+bool crdt_counter_is_reduced(const struct crdt_object *object, const struct crdt_value *value)
+{
+    struct counter_total total = total_of(value);
+
+    return removal_amount(object, &total) != 0;
+}
+
+bool crdt_counter_is_deleted(const struct crdt_object *object, const struct crdt_value *value)
+{
+    struct removal_walk walk = {.object = object};
+    struct counter_total deleted;
+    uint64_t series = total_of(value).series;
+
+    while (series & SERIES_FOLDED && removal_next(&walk, &deleted))
+        if (total_series(SERIES_FOLDED, deleted.dot) == series)
+            return true;
+    return false;
+}
+
+/* Returns the newest total of an actor that a delete removes now, or has removed before. */
+static struct counter_total removal_newest(const struct crdt_object *object,
+                                           const struct crdt_entry *entry, bool removes_totals)
+{
+    const struct crdt_value *values = object->values + entry->value_first;
+    struct removal_walk walk = {.object = object};
+    struct counter_total deleted, newest = {0};
+
+    for (unsigned i = entry->value_count; removes_totals && i-- > 0;)
+        if (values[i].kind == CRDT_COUNTER)
+            return total_of(&values[i]);
+    while (removal_next(&walk, &deleted))
+        if (deleted.dot.actor == entry->actor && deleted.dot.stamp > newest.dot.stamp)
+            newest = deleted;
+    return newest;
+}
+
+bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_context *context,
+                          struct writer *body)
+{
+    unsigned totals = 0, covered = 0;
+
+    for (unsigned i = 0; i < object->value_count; i++) {
+        const struct crdt_value *value = &object->values[i];
+
+        totals += value->kind == CRDT_COUNTER;
+        covered += value->kind == CRDT_COUNTER && crdt_context_covers(context, value);
+    }
+    if (covered > 0 && covered < totals)
+        return false;
+    /* An actor that was pruned from the version vector has no total that could still arrive. */
+    for (unsigned i = 0; i < object->entry_count; i++) {
+        struct counter_total total = removal_newest(object, &object->entries[i], covered > 0);
+
+        if (total.dot.stamp == 0 || total.dot.actor == CRDT_SHOWN_ACTOR)
+            continue;
+        write_u64(body, total.dot.actor);
+        write_u64(body, total.dot.stamp);
+        if (total_write(body, total.series, total.amount) != STATUS_OK)
+            ensure_unreachable(); /* it was read from two such numbers */
+    }
+    return true;
+}
+
+/* --- the counter */
 
 static counter_wide counter_sum(const struct crdt_object *object)
 {
     counter_wide sum = 0;
-    uint64_t inc, dec;
 
     for (unsigned i = 0; i < object->value_count; i++)
-        if (object->values[i].kind == CRDT_COUNTER &&
-            counter_read(object->values[i].body, &inc, &dec))
-            sum += (counter_wide)inc - (counter_wide)dec;
+        if (object->values[i].kind == CRDT_COUNTER) {
+            struct counter_total total = total_of(&object->values[i]);
+
+            sum += total.amount - removal_amount(object, &total);
+        }
     return sum;
 }
 
@@ -78,46 +221,31 @@ enum status crdt_counter_value(const struct crdt_object *object, int64_t *value)
 enum status crdt_counter_join(const struct crdt_object *object, const struct crdt_context *which,
                               struct writer *body)
 {
-    uint64_t inc = 0, dec = 0, more_inc, more_dec;
+    counter_wide sum = 0;
 
-    for (unsigned i = 0, at = 0; i < object->value_count && at < which->dot_count; i++) {
-        const struct crdt_value *value = &object->values[i];
-
-        if (value->actor != which->dots[at].actor || value->stamp != which->dots[at].stamp)
-            continue;
-        at++;
-        if (!counter_read(value->body, &more_inc, &more_dec) ||
-            __builtin_add_overflow(inc, more_inc, &inc) ||
-            __builtin_add_overflow(dec, more_dec, &dec))
-            return STATUS_OVERFLOW;
-    }
-    crdt_varint_write(body, inc);
-    crdt_varint_write(body, dec);
-    return STATUS_OK;
+    for (unsigned i = 0; i < object->value_count; i++)
+        if (crdt_context_covers(which, &object->values[i]))
+            sum += total_of(&object->values[i]).amount;
+    return total_write(body, total_series(SERIES_FOLDED, which->dots[0]), sum);
 }
 
-enum status crdt_counter_add(const struct crdt_object *object, uint64_t actor, int64_t delta,
+enum status crdt_counter_add(const struct crdt_object *object, struct dot dot, int64_t delta,
                              struct writer *body)
 {
-    counter_wide before = counter_sum(object), after = before + delta;
-    unsigned __int128 inc = delta > 0 ? (uint64_t)delta : 0;
-    unsigned __int128 dec = delta < 0 ? (uint64_t) - (counter_wide)delta : 0;
+    counter_wide before = counter_sum(object), after = before + delta, amount = delta, deleted = 0;
+    /* Nothing is concurrent with the delete of a strong key. */
+    uint64_t series = dot.actor == CRDT_SHOWN_ACTOR ? 0 : total_series(SERIES_MIN, dot);
 
-    /* What two sides of a partition made too large may come back. */
+    /* A sum that became too large during a partition may be reduced. */
     if (!counter_fits(after) && (after > before) == (after > 0))
         return STATUS_OVERFLOW;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        uint64_t old_inc, old_dec;
+    for (unsigned i = 0; i < object->value_count; i++)
+        if (object->values[i].actor == dot.actor && object->values[i].kind == CRDT_COUNTER) {
+            struct counter_total own = total_of(&object->values[i]);
 
-        if (object->values[i].actor != actor || object->values[i].kind != CRDT_COUNTER ||
-            !counter_read(object->values[i].body, &old_inc, &old_dec))
-            continue;
-        inc += old_inc;
-        dec += old_dec;
-    }
-    if (inc > UINT64_MAX || dec > UINT64_MAX)
-        return STATUS_OVERFLOW;
-    crdt_varint_write(body, (uint64_t)inc);
-    crdt_varint_write(body, (uint64_t)dec);
-    return STATUS_OK;
+            amount += own.amount - deleted; /* of several series, only the last continues */
+            deleted = removal_amount(object, &own);
+            series = own.series;
+        }
+    return total_write(body, series, amount);
 }

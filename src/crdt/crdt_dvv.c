@@ -195,6 +195,26 @@ static enum status dvv_join(const struct crdt_object *a, const struct crdt_objec
     return status;
 }
 
+/* Discards the sums that pruning has made of totals which were deleted at the same time. */
+static void dvv_drop_deleted(struct crdt_object *object)
+{
+    for (unsigned i = object->value_count; !object->is_head && i-- > 0;) {
+        struct crdt_value *value = &object->values[i];
+
+        if (value->kind != CRDT_COUNTER || !crdt_counter_is_deleted(object, value))
+            continue;
+        for (unsigned k = 0; k < object->entry_count; k++) {
+            struct crdt_entry *entry = &object->entries[k];
+
+            if (entry->actor == value->actor)
+                entry->value_count--;
+            else if (entry->actor > value->actor)
+                entry->value_first--;
+        }
+        memmove(value, value + 1, (--object->value_count - i) * sizeof(*value));
+    }
+}
+
 enum status crdt_object_merge(struct crdt_object *into, const struct crdt_object *other)
 {
     CRDT_SCRATCH struct crdt_object out;
@@ -204,9 +224,11 @@ enum status crdt_object_merge(struct crdt_object *into, const struct crdt_object
     if (other->entry_count == 0)
         return STATUS_OK;
     status = dvv_join(into, other, &out);
-    if (status == STATUS_OK)
-        crdt_object_copy(into, &out);
-    return status;
+    if (status != STATUS_OK)
+        return status;
+    dvv_drop_deleted(&out);
+    crdt_object_copy(into, &out);
+    return STATUS_OK;
 }
 
 bool crdt_object_succeeds(const struct crdt_object *next, const struct crdt_object *object)
@@ -290,7 +312,7 @@ enum status crdt_object_newest(struct crdt_object *object)
     }
     others.vector_count = others.dot_count = 0;
     for (uint16_t i = 0; i < object->value_count; i++)
-        if (i != newest)
+        if (i != newest && !crdt_value_is_removal(&object->values[i]))
             others.dots[others.dot_count++] =
                 (struct dot){object->values[i].actor, object->values[i].stamp};
     return dvv_discard(object, &others);

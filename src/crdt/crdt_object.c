@@ -190,7 +190,9 @@ static void meta_write(struct writer *out, struct slice meta)
 
 static void kind_write(struct writer *out, const struct crdt_value *value)
 {
-    write_u8(out, (uint8_t)((unsigned)value->kind | (value->expires > 0 ? KIND_EXPIRES : 0)));
+    enum crdt_kind kind = crdt_value_is_removal(value) ? CRDT_REGISTER : value->kind;
+
+    write_u8(out, (uint8_t)((unsigned)kind | (value->expires > 0 ? KIND_EXPIRES : 0)));
     if (value->expires == 0)
         return;
     ensure(value->expires <= CRDT_EXPIRES_MAX);
@@ -314,8 +316,14 @@ static bool kind_read(struct reader *in, struct crdt_value *value)
     return value->expires > 0;
 }
 
-static bool value_is_valid(const struct crdt_value *value)
+/* Checks a value that was just read, and recognizes a removal by its encoding. */
+static bool value_finish(struct crdt_value *value, bool is_head)
 {
+    if (crdt_value_is_removal(value) || !crdt_value_is_sound(value, is_head))
+        return false;
+    if (value->kind == CRDT_REGISTER && value->expires == CRDT_REMOVAL_EXPIRES &&
+        value->body_size > 0 && value->meta.size == 0)
+        value->kind = CRDT_TOMBSTONE;
     return value->stamp > 0 && value->stamp <= CRDT_STAMP_MAX && value->body_size <= VALUE_SIZE_MAX;
 }
 
@@ -352,8 +360,7 @@ static bool one_read(struct reader *in, struct crdt_object *object, unsigned sha
     }
     *entry = (struct crdt_entry){.actor = value->actor, .seen = value->stamp, .value_count = 1};
     object->entry_count = object->value_count = 1;
-    return value_is_valid(value) && crdt_value_is_sound(value, object->is_head) &&
-           value->actor != 0 && one_shape(object) == shape;
+    return value_finish(value, object->is_head) && value->actor != 0 && one_shape(object) == shape;
 }
 
 static bool value_read(struct reader *in, struct crdt_object *object, struct crdt_value *value)
@@ -363,7 +370,7 @@ static bool value_read(struct reader *in, struct crdt_object *object, struct crd
         return false;
     value->body_size = read_u32(in);
     value->body = read_slice(in, object->is_head ? 0 : value->body_size);
-    return !in->is_bad && value_is_valid(value) && crdt_value_is_sound(value, object->is_head);
+    return !in->is_bad && value_finish(value, object->is_head);
 }
 
 static bool values_read(struct reader *in, struct crdt_object *object, struct crdt_entry *entry)

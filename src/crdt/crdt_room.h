@@ -21,6 +21,9 @@ uint64_t crdt_entry_top(const struct crdt_object *object, const struct crdt_entr
 /* crdt_entry_is_canonical tells whether an entry is one that merge would leave as it is. */
 bool crdt_entry_is_canonical(const struct crdt_object *object, const struct crdt_entry *entry);
 
+/* crdt_context_covers returns whether a context covers a value's dot; NULL covers everything. */
+bool crdt_context_covers(const struct crdt_context *context, const struct crdt_value *value);
+
 /* crdt_object_pass is crdt_object_expire for who will write: ends that are to come stay. */
 uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms);
 
@@ -36,11 +39,17 @@ uint64_t crdt_varint_read(struct reader *in);
 void crdt_varint_write(struct writer *out, uint64_t number);
 /* crdt_counter_is_sound tells whether bytes are two canonical varints. */
 bool crdt_counter_is_sound(struct slice body);
-/* crdt_counter_add writes the new totals of `actor`: its own live ones and `delta`. OK; OVERFLOW:
- * the sum over all actors, or a total, would leave 64 bits. */
-enum status crdt_counter_add(const struct crdt_object *object, uint64_t actor, int64_t delta,
+/* crdt_counter_add writes the total for the new `dot`: its actor's live totals plus `delta`. OK;
+ * OVERFLOW: the sum over all actors, or a total, would leave 64 bits. */
+enum status crdt_counter_add(const struct crdt_object *object, struct dot dot, int64_t delta,
                              struct writer *body);
-/* crdt_counter_join writes the sum of the totals under the dots of `which`. OK; OVERFLOW. */
+/* crdt_counter_is_reduced returns whether a concurrent delete has removed a part of a total. */
+bool crdt_counter_is_reduced(const struct crdt_object *object, const struct crdt_value *value);
+/* crdt_counter_is_deleted returns whether a total was made by crdt_counter_join, and a concurrent
+ * delete has removed the totals that it replaced. */
+bool crdt_counter_is_deleted(const struct crdt_object *object, const struct crdt_value *value);
+/* crdt_counter_join writes the sum of the totals under the dots of `which`. Every replica must hold
+ * these totals, and none may be reduced. OK; OVERFLOW. */
 enum status crdt_counter_join(const struct crdt_object *object, const struct crdt_context *which,
                               struct writer *body);
 

@@ -1,11 +1,11 @@
 /* crdt_settle.c: what of a row is over. An entry without values only remembers that its actor's
- * writes are discarded; the totals of a counter's actor that ended can be another actor's. Both
+ * writes are discarded; the totals of a counter's former actors can be added up. Both
  * leave the row once every owner has said that it agrees (node_gc_settle.c,
  * docs/internals/versions.md#pruning):
  *
  *   trim   nobody holds a value of the actor       -> the entry goes
- *   fold   everybody holds one value, the same     -> its totals are added to another actor's,
- * under a new dot that discards it; what is left of the entry is trimmed in a later round
+ *   fold   everybody holds one value, the same     -> such totals are replaced by their sum, under
+ *                                                     a new actor; a later round trims the entries
  *
  * One copy must not do either alone: a value that came late would live again, and totals that two
  * copies fold count twice. */
@@ -18,7 +18,8 @@ static const struct crdt_value *settle_total(const struct crdt_object *object,
     const struct crdt_value *value = &object->values[entry->value_first];
 
     return entry->value_count == 1 && entry->gone_count == 0 && value->kind == CRDT_COUNTER &&
-                   value->stamp == entry->seen && crdt_value_expires(object, value) == 0
+                   value->stamp == entry->seen && crdt_value_expires(object, value) == 0 &&
+                   !crdt_counter_is_reduced(object, value)
                ? value
                : NULL;
 }
@@ -101,33 +102,28 @@ static bool settle_trim(struct crdt_object *object, const struct crdt_mark *mark
     return true;
 }
 
-/* Adds the totals of marked actors to those of the dot's actor. False: there is nothing to add, or
- * the sum has no room. */
+/* Replaces the marked totals by their sum. The sum gets an actor of its own, so that a concurrent
+ * delete can remove it as a whole. False: there is nothing to add up, or the sum is too large. */
 static bool settle_fold(struct crdt_object *object, const struct crdt_mark *marks, unsigned count,
                         const struct dot *dot, uint8_t *room)
 {
     CRDT_SCRATCH struct crdt_context folded;
     struct writer body = writer_over(room, CRDT_COUNTER_ROOM);
     struct crdt_value value = {.kind = CRDT_COUNTER};
-    bool is_any = false;
+    uint64_t actor = 1 + crdt_etag(dot->actor, dot->stamp) % (CRDT_SHOWN_ACTOR / 2);
 
     folded.vector_count = folded.dot_count = 0;
-    for (unsigned i = 0; i < object->value_count; i++) {
-        const struct crdt_value *old = &object->values[i];
-        const struct crdt_mark *mark = settle_mark(marks, count, old->actor);
-        bool is_marked = mark && mark->is_fold && mark->stamp == old->stamp;
+    for (unsigned i = 0; i < object->entry_count; i++) {
+        const struct crdt_value *old = settle_total(object, &object->entries[i]);
+        const struct crdt_mark *mark = old ? settle_mark(marks, count, old->actor) : NULL;
 
-        if (old->kind != CRDT_COUNTER || (!is_marked && old->actor != dot->actor))
-            continue;
-        if (crdt_value_expires(object, old) > 0)
-            return false; /* what has a time goes with its own */
-        folded.dots[folded.dot_count++] = (struct dot){old->actor, old->stamp};
-        is_any |= is_marked;
+        if (mark && mark->is_fold && mark->stamp == old->stamp)
+            folded.dots[folded.dot_count++] = (struct dot){old->actor, old->stamp};
     }
-    if (!is_any || crdt_counter_join(object, &folded, &body) != STATUS_OK)
+    if (folded.dot_count < 2 || crdt_counter_join(object, &folded, &body) != STATUS_OK)
         return false;
     value.body = writer_done(&body);
-    return crdt_object_write(object, &folded, dot->actor, dot->stamp, &value) == STATUS_OK;
+    return crdt_object_write(object, &folded, actor, dot->stamp, &value) == STATUS_OK;
 }
 
 bool crdt_object_settle(struct crdt_object *object, const struct crdt_mark *marks, unsigned count,

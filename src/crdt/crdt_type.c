@@ -34,6 +34,7 @@ bool crdt_value_is_sound(const struct crdt_value *value, bool is_head)
     case CRDT_REDIS:
         return true;
     case CRDT_TOMBSTONE:
+        return value->body_size == 0 || value->expires == CRDT_REMOVAL_EXPIRES;
     case CRDT_SET:
     case CRDT_MAP:
     case CRDT_END:
@@ -92,8 +93,7 @@ bool crdt_update_is_sound(enum crdt_kind type, struct slice arg)
     return false;
 }
 
-/* Tells whether a context covers the dot of a value; NULL covers everything. */
-static bool type_is_covered(const struct crdt_context *context, const struct crdt_value *value)
+bool crdt_context_covers(const struct crdt_context *context, const struct crdt_value *value)
 {
     if (!context)
         return true;
@@ -123,7 +123,7 @@ static unsigned type_observed(const struct crdt_object *object, const struct crd
     for (unsigned i = 0; i < object->value_count; i++) {
         const struct crdt_value *value = &object->values[i];
 
-        if (value->kind == CRDT_END || !type_is_covered(context, value))
+        if (value->kind == CRDT_END || !crdt_context_covers(context, value))
             continue;
         type_take(observed, value);
         live += value->kind != CRDT_TOMBSTONE;
@@ -131,7 +131,8 @@ static unsigned type_observed(const struct crdt_object *object, const struct crd
     return live;
 }
 
-/* A counter replaces what this actor said before and what is only a tombstone, nothing else. */
+/* An increment replaces this actor's earlier values and plain tombstones. Removals stay, because a
+ * total that was concurrent with one may still arrive. */
 static void type_own(const struct crdt_object *object, uint64_t actor,
                      struct crdt_context *observed)
 {
@@ -139,15 +140,16 @@ static void type_own(const struct crdt_object *object, uint64_t actor,
     for (unsigned i = 0; i < object->value_count; i++) {
         const struct crdt_value *value = &object->values[i];
 
+        if (crdt_value_is_removal(value))
+            continue;
         if ((value->actor == actor && value->kind != CRDT_END) || value->kind == CRDT_TOMBSTONE)
             type_take(observed, value);
     }
 }
 
-/* An end takes the place of others. */
+/* Adds all expiry markers to what a write replaces. */
 static void type_ends(const struct crdt_object *object, struct crdt_context *observed)
 {
-    observed->vector_count = observed->dot_count = 0;
     for (unsigned i = 0; i < object->value_count; i++)
         if (object->values[i].kind == CRDT_END)
             type_take(observed, &object->values[i]);
@@ -176,7 +178,7 @@ static uint64_t type_expires(const struct crdt_object *object, enum crdt_kind ty
 /* A write in the making. */
 struct type_plan {
     const struct crdt_context *context; /* the client's, NULL: none */
-    uint64_t actor;
+    struct dot dot;
     struct crdt_context *observed; /* what is replaced: `kept`; NULL: all there is */
     struct writer body;            /* where it is not the argument */
     struct crdt_context kept;
@@ -188,10 +190,13 @@ static void type_live(const struct crdt_object *object, struct type_plan *plan,
                       struct crdt_value *value)
 {
     if (crdt_object_types(object) == 0) {
-        plan->observed = NULL;
+        if (value->kind == CRDT_COUNTER)
+            type_ends(object, plan->observed);
+        else
+            plan->observed = NULL;
         return;
     }
-    value->expires = type_expires(object, value->kind, plan->actor);
+    value->expires = type_expires(object, value->kind, plan->dot.actor);
     if (!plan->observed) {
         plan->observed = &plan->kept;
         (void)type_observed(object, NULL, plan->observed);
@@ -219,9 +224,8 @@ static enum status type_plan(const struct crdt_object *object, const struct crdt
 
     switch (update->type) {
     case CRDT_COUNTER:
-        type_own(object, plan->actor, plan->observed);
-        return crdt_counter_add(object, plan->actor, (int64_t)bytes_load_u64(update->arg.data),
-                                body);
+        type_own(object, plan->dot.actor, plan->observed);
+        return crdt_counter_add(object, plan->dot, (int64_t)bytes_load_u64(update->arg.data), body);
     case CRDT_HLL:
         type_hll(object, update, body);
         plan->observed = NULL;
@@ -239,6 +243,7 @@ static enum status type_plan(const struct crdt_object *object, const struct crdt
     case CRDT_TOMBSTONE:
         return type_observed(object, context, plan->observed) > 0 ? STATUS_OK : STATUS_MISSING;
     case CRDT_END:
+        plan->observed->vector_count = plan->observed->dot_count = 0;
         type_ends(object, plan->observed);
         return crdt_object_types(object) ? STATUS_OK : STATUS_MISSING;
     case CRDT_TABLE:
@@ -279,7 +284,7 @@ enum status crdt_object_update(struct crdt_object *object, const struct crdt_con
 
     ensure(crdt_update_is_sound(update->type, update->arg));
     plan.context = context;
-    plan.actor = dot->actor;
+    plan.dot = *dot;
     plan.observed = &plan.kept;
     plan.body = writer_over(room, CRDT_UPDATE_ROOM);
     if (is_mortal) {
@@ -297,6 +302,9 @@ enum status crdt_object_update(struct crdt_object *object, const struct crdt_con
         value.body = writer_done(&plan.body);
     if (update->type == CRDT_END)
         value.expires = update->expires;
+    else if (update->removal.size > 0)
+        value = (struct crdt_value){
+            .kind = CRDT_TOMBSTONE, .expires = CRDT_REMOVAL_EXPIRES, .body = update->removal};
     else if (is_mortal && update->type != CRDT_TOMBSTONE)
         type_live(seen, &plan, &value);
     return crdt_object_write(object, plan.observed, dot->actor, dot->stamp, &value);

@@ -102,6 +102,10 @@ void node_value_show(const struct crdt_value *value, struct result_value *shown)
                                    .size = value->body_size,
                                    .meta = value->meta,
                                    .body = value->body};
+    if (crdt_value_is_removal(value)) {
+        shown->expires_ms = shown->size = 0;
+        shown->body = SLICE_NONE;
+    }
 }
 
 /* Lists what a client may see, winner first, and the context that covers exactly that. */

@@ -3,8 +3,8 @@
  * as well, by marks:
  *
  *   no value of actor A is here     the entry of A goes, from every owner
- *   A holds these totals here, and   who asked adds them to its own under a new dot, which discards
- *   we never write under A again     A's; that spreads like any write
+ *   A holds these totals here, and   the peer that asked replaces all such totals by their sum;
+ *   we never write under A again     that spreads like any write
  *
  * The vote means what it means for a dead row: from then on copies of an earlier number are
  * refused, so no value of A can come back, and nobody who still wrote under A could have its totals

@@ -110,8 +110,9 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         if (crdt_context_stamp_max(context) > above)
             above = crdt_context_stamp_max(context);
     }
-    if (!context && (op->condition & CONDITION_MATCH) && !(op->condition & CONDITION_EXCLUSIVE)) {
-        /* If-Match names one value: that one is replaced, its siblings stay. */
+    if (!context && (op->condition & CONDITION_MATCH) && !(op->condition & CONDITION_EXCLUSIVE) &&
+        seen->values[at].kind != CRDT_COUNTER) {
+        /* If-Match names one value, so its siblings stay. A counter's totals are not siblings. */
         context = &node->context;
         crdt_context_of_shown(seen, at, context);
     }
@@ -124,6 +125,12 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         value.expires = task->coord.expires = node_expiry(node, op);
         if (!task->coord.is_created)
             node_created_keep(node, &seen->values[at], &value);
+    } else {
+        enum status status = node_update_removal(node, op, object, context, &value.body);
+
+        if (status != STATUS_OK)
+            return status;
+        value.expires = value.body.size > 0 ? CRDT_REMOVAL_EXPIRES : 0;
     }
     task->coord.dot = node_actor_dot(node, task, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);

@@ -190,6 +190,22 @@ static enum status update_end(struct node *node, struct node_task *task, struct 
                               effects_alloc(node->fx, CRDT_UPDATE_ROOM));
 }
 
+/* Makes the body of a delete's tombstone. Older peers would report a tombstone with a body as an
+ * expiry, so it stays empty while there are any. OK; if the context covers only a part of a
+ * counter, PRECONDITION, or MISSING for a field of a map, which then stays. */
+enum status node_update_removal(struct node *node, const struct op *op,
+                                const struct crdt_object *object,
+                                const struct crdt_context *context, struct slice *removal)
+{
+    struct writer out = effects_writer(node->fx, object->entry_count * CRDT_REMOVAL_ENTRY_MAX + 1);
+
+    if (!crdt_counter_removal(object, context, &out))
+        return op->kind == OP_DELETE ? STATUS_PRECONDITION : STATUS_MISSING;
+    *removal =
+        out.size > 0 && node_all_have(node, FEATURE_REMOVALS) ? writer_done(&out) : SLICE_NONE;
+    return STATUS_OK;
+}
+
 /* Returns whether a HyperLogLog that exists already accounts for all elements of an update. */
 static bool update_is_counted(struct node *node, const struct node_task *task,
                               const struct crdt_object *object)
@@ -228,6 +244,8 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
     }
     if (task->coord.path_size || op->kind == OP_DELETE)
         update.arg = SLICE_NONE;
+    if (status == STATUS_OK && update.type == CRDT_TOMBSTONE)
+        status = node_update_removal(node, op, object, context, &update.removal);
     if (status != STATUS_OK)
         return status;
     task->coord.is_unchanged = update.type == CRDT_HLL && update_is_counted(node, task, object);

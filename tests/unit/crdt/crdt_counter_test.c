@@ -44,9 +44,7 @@ TEST(test_each_actor_keeps_one_value)
     assert_int_equal(value_of(&object), 35);
     assert_int_equal(object.entry_count, 2);
     assert_int_equal(object.value_count, 2);
-    assert_int_equal(object.values[0].body_size, 2); /* 50, 0 */
-    assert_memory_equal(object.values[0].body.data, "\x32\0", 2);
-    assert_memory_equal(object.values[1].body.data, "\0\x0f", 2);
+    assert_int_equal(object.values[0].body_size, 12);
 }
 
 TEST(test_concurrent_changes_add_up)
@@ -84,24 +82,28 @@ TEST(test_totals_begun_apart_are_added)
     assert_int_equal(value_of(&same), 3);
 }
 
-TEST(test_a_delete_takes_what_it_saw)
+/* Older releases must find an expired register where the tombstone is. */
+TEST(test_a_removal_is_encoded_as_an_expired_value)
 {
-    struct crdt_object a, b;
+    struct crdt_object object;
+    uint8_t body[CRDT_REMOVAL_ENTRY_MAX], row[128];
+    struct writer removal = writer_over(body, sizeof(body)), out = writer_over(row, sizeof(row));
+    struct crdt_update change = {.type = CRDT_TOMBSTONE};
+    uint8_t *kind;
 
-    crdt_object_clear(&a);
-    assert_int_equal(add(&a, 1, 10), STATUS_OK);
-    assert_int_equal(add(&a, 2, 10), STATUS_OK);
-    crdt_object_copy(&b, &a);
-    assert_int_equal(update(&a, NULL, 1, CRDT_TOMBSTONE, SLICE_NONE), STATUS_OK);
-    assert_int_equal(crdt_object_types(&a), 0);
-    assert_int_equal(add(&b, 2, 1), STATUS_OK);
-    assert_int_equal(crdt_object_merge(&a, &b), STATUS_OK);
-    assert_int_equal(
-        value_of(&a),
-        11); /* docs/internals/types.md#removals: it comes back with that peer's counts */
-    assert_int_equal(add(&a, 2, 1), STATUS_OK);
-    assert_int_equal(a.value_count, 1); /* the tombstone is not needed beside a value */
-    assert_int_equal(value_of(&a), 12);
+    crdt_object_clear(&object);
+    assert_int_equal(add(&object, 1, 10), STATUS_OK);
+    assert_true(crdt_counter_removal(&object, NULL, &removal));
+    change.removal = writer_done(&removal);
+    assert_int_equal(crdt_object_update(&object, NULL, &(struct dot){1, 2}, &change, rooms[63]),
+                     STATUS_OK);
+    assert_int_equal(crdt_object_encode(&object, &out), STATUS_OK);
+    kind = row + out.size - removal.size - 8;
+    assert_memory_equal(kind, "\x87\0\0\0\0\0\1\0", 8);
+    assert_int_equal(crdt_object_decode(writer_done(&out), &object), STATUS_OK);
+    assert_true(crdt_object_is_dead(&object, 0));
+    *kind = 0x80 | CRDT_TOMBSTONE;
+    assert_int_equal(crdt_object_decode(writer_done(&out), &object), STATUS_BAD);
 }
 
 TEST(test_the_edges_of_64_bits)
@@ -130,13 +132,11 @@ TEST(test_the_edges_of_64_bits)
     assert_int_equal(add(&a, 1, INT64_MIN), STATUS_OK);
     assert_int_equal(value_of(&a), INT64_MIN);
     assert_int_equal(add(&a, 1, -1), STATUS_OVERFLOW);
-    /* Totals beyond 64 bits are refused even where the sum is small. */
+    /* A total beyond 64 bits is refused even where the sum is small. */
     crdt_object_clear(&a);
-    for (int i = 0; i < 2; i++) {
-        assert_int_equal(add(&a, 1, INT64_MAX), STATUS_OK);
-        assert_int_equal(add(&a, 1, -INT64_MAX), STATUS_OK);
-    }
-    assert_int_equal(add(&a, 1, 2), STATUS_OVERFLOW);
+    assert_int_equal(add(&a, 1, INT64_MAX), STATUS_OK);
+    assert_int_equal(add(&a, 2, -INT64_MAX), STATUS_OK);
+    assert_int_equal(add(&a, 1, INT64_MAX), STATUS_OVERFLOW);
     assert_int_equal(add(&a, 2, 2), STATUS_OK); /* another owner may */
 }
 

@@ -73,7 +73,7 @@ TEST(test_totals_move_to_another_actor)
     assert_int_equal(crdt_counter_value(&object, &value), STATUS_OK);
     assert_int_equal(value, 4 * 100 - 5 * 7);
     count = crdt_object_marks(&object, marks, 32);
-    assert_int_equal(count, CRDT_TOTALS_MAX - 1); /* what is left of them, to be trimmed */
+    assert_int_equal(count, CRDT_TOTALS_MAX); /* what is left of them, to be trimmed */
     assert_true(crdt_object_settle(&object, marks, count, NULL, room));
     assert_int_equal(object.entry_count, 2);
 }

@@ -1,0 +1,84 @@
+/* node_counter_test.c: deleting a counter that other peers increment. */
+#include "net.h"
+
+static const struct slice COUNTERS[] = {{(const uint8_t *)"c", 1},
+                                        {(const uint8_t *)"m\0\4c\0\5", 6}};
+
+static void add(struct net *net, unsigned peer, struct slice name, uint64_t delta)
+{
+    struct op op = net_op(OP_UPDATE, "", NULL);
+    uint8_t arg[8];
+
+    bytes_store_u64(arg, delta);
+    op.key = name;
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(arg, sizeof(arg));
+    op.consistency = CONSISTENCY_ONE;
+    assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+    net_run(net, 50);
+}
+
+static const struct net_reply *get(struct net *net, struct slice name)
+{
+    struct op op = net_op(OP_GET, "", NULL);
+
+    op.key = name;
+    op.kv.has_siblings = true;
+    op.consistency = CONSISTENCY_ALL;
+    return net_do(net, 0, &op);
+}
+
+static struct net *counted_to_111(struct slice name)
+{
+    struct net *net = net_formed(3, 3);
+
+    add(net, 0, name, 1);
+    add(net, 1, name, 10);
+    add(net, 2, name, 100);
+    return net;
+}
+
+static void isolate_last(struct net *net, bool is_cut)
+{
+    for (unsigned i = 0; i < 2; i++)
+        net->cut[2][i] = net->cut[i][2] = is_cut;
+    net_run(net, 20000);
+}
+
+TEST(test_only_the_concurrent_increment_survives_a_delete)
+{
+    for (unsigned i = 0; i < 2; i++) {
+        struct net *net = counted_to_111(COUNTERS[i]);
+        struct op delete = net_op(OP_DELETE, i == 0 ? "c" : "m", NULL);
+
+        isolate_last(net, true);
+        add(net, 2, COUNTERS[i], 1000);
+        for (unsigned peer = 0; peer < 2; peer++)
+            assert_int_equal(net_do(net, peer, &delete)->status, STATUS_OK);
+        add(net, 0, COUNTERS[i], 20000);
+        isolate_last(net, false);
+        assert_int_equal(get(net, COUNTERS[i])->number, 21000);
+        add(net, 2, COUNTERS[i], 1);
+        assert_int_equal(get(net, COUNTERS[i])->number, 21001);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_delete_with_an_old_context_leaves_the_whole_counter)
+{
+    struct net *net = counted_to_111(COUNTERS[0]);
+    const struct net_reply read = *get(net, COUNTERS[0]);
+    struct op delete = net_op(OP_DELETE, "c", NULL);
+
+    add(net, 1, COUNTERS[0], 1000);
+    delete.kv.context = slice_of(read.context, read.context_size);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_PRECONDITION);
+    assert_int_equal(get(net, COUNTERS[0])->number, 1111);
+    delete.condition = CONDITION_MATCH;
+    delete.etags[delete.etag_count++] = net->reply.etag;
+    delete.kv.context = SLICE_NONE;
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(get(net, COUNTERS[0])->status, STATUS_MISSING);
+    assert_int_equal(net->reply.expires_ms, 0);
+    net_delete(net);
+}
