@@ -157,6 +157,10 @@ RESP_RENDER(resp_subscribed)
         pubsub_put_one(call, NULL, total);
     if (result->status == STATUS_OK)
         return RESP_DONE;
+    if (result->status == STATUS_NO_ORDER)
+        return resp_fault(
+            call, PROBLEM_BAD_REQUEST,
+            "keyspace notifications are not available in a cluster that is divided into cells");
     if (result->channels.count == 0)
         return resp_refused(call, result);
     EDGE_PUT(call->out, "-OVERLOADED this peer has reached its subscription limit\r\n");

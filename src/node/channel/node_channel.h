@@ -32,6 +32,7 @@ struct node_channels {
     instant confirm_until;  /* when the wait for its confirmation ends; 0: there is no wait */
     struct list delayed;    /* requests that wait for that confirmation */
     uint32_t delayed_count; /* of them */
+    struct map recent;      /* digest of a strong key -> its last events (node_notify_order.c) */
     struct list receivers;  /* other peers that want this peer's events */
     bool is_ticking;        /* keyspace events have subscribers, and the timer is set */
     struct node_timer timer;

@@ -4,6 +4,8 @@
 
 #include "node_channel.h"
 
+#define NOTIFY_RECENT_MAX (1u << 20) /* keys whose last events are remembered */
+
 /* node_listen_tell tells the clients of this peer that listen, and returns how many times. */
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice channel,
                           struct slice body);
@@ -41,5 +43,11 @@ void node_notify_request(struct node *node, struct slice wanted, unsigned classe
 void node_notify_renew(struct node *node);
 /* node_notify_close frees the requests of this peer and of the others. */
 void node_notify_close(struct node *node);
+
+/* node_notify_is_in_order records the events of a change. False: subscribers have already received
+ * different events of a later revision of that key, or too many keys are changing. */
+bool node_notify_is_in_order(struct node *node, const struct message_notify *notify);
+/* node_notify_forget_order forgets the keys whose last events arrived before `before`. */
+void node_notify_forget_order(struct node *node, instant before);
 
 #endif

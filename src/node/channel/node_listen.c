@@ -50,6 +50,7 @@ void node_channels_open(struct node *node, const uint8_t seed[HASH_SEED_SIZE])
         map_init(&channels->names[kind], LISTEN_BYTES_MAX / MAP_ENTRY, seed);
     map_init(&channels->by_client, LISTENERS_MAX, seed);
     map_init(&channels->by_ticket, LISTENERS_MAX, seed);
+    map_init(&channels->recent, NOTIFY_RECENT_MAX, seed);
     list_init(&channels->delayed);
     list_init(&channels->receivers);
     channels->timer.kind = TIMER_NOTIFY;
@@ -324,7 +325,9 @@ static void listen_serve(struct node *node, const struct op *op, ticket asker, b
         result->is_more = listener != NULL;
     }
     if (op->subscribe.is_subscribe && (!listener || !is_watched))
-        result->status = STATUS_OVERLOAD;
+        result->status = listener && op->subscribe.databases.size > 0 && node_cell_depth(node) > 0
+                             ? STATUS_NO_ORDER
+                             : STATUS_OVERLOAD;
     else if (op->subscribe.names.size > 0)
         result->status = listen_each(node, listener, op, result);
     else if (listener)

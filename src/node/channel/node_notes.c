@@ -5,8 +5,9 @@
  *
  * Keyspace events come from the peers that commit the changes (node_notify.c). A watch of the
  * namespace (watch/node_watch.c) is the source of everything else: of tracking, of expiry in
- * eventual namespaces, and of all events if some peers cannot send theirs. Nothing runs without a
- * subscriber. After a gap, subscribers are disconnected: Redis has no other way to report one. */
+ * eventual namespaces, and of all events while some peers run an older release. Nothing runs
+ * without a subscriber. After a gap, subscribers are disconnected: Redis has no other way to report
+ * one. */
 #include "keyname.h"
 #include "node_channel_impl.h"
 #include "redis.h"
@@ -41,12 +42,15 @@ static unsigned notes_classes(const struct node_channels *channels)
     return channels->notify & NOTES_CHANNELS ? channels->notify & ~NOTES_CHANNELS : 0;
 }
 
-/* Starts or stops the watch of a namespace as needed. False: there is no free watch. */
+/* Starts or stops the watch of a namespace as needed. False: there is no free watch, or the cluster
+ * is divided into cells, whose peers cannot all be asked for their events. */
 static bool notes_watch(struct node *node, struct node_note *note)
 {
     struct op op = {.kind = OP_WATCH, .ns = notes_ns(note)};
     unsigned classes = notes_classes(node->channels);
 
+    if (classes != 0 && !note->is_keys && node_cell_depth(node) > 0)
+        return false;
     if (node->channels->has_streams)
         classes &= node_space_is_strong(node, op.ns, SLICE_NONE) ? 0 : NOTIFY_EXPIRED;
     if (classes == 0 && !note->is_keys) {

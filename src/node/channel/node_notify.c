@@ -59,15 +59,27 @@ static void notify_send_one(struct node *node, struct node_peer *peer, struct me
                           &(struct message){.kind = MESSAGE_NOTIFY, .notify = notify});
 }
 
-static void notify_send(struct node *node, const struct op *op, struct slice events)
+/* Passes the events of a change to the subscribers at this peer. */
+static void notify_deliver(struct node *node, const struct message_notify *notify)
 {
-    struct message_notify notify = {.ns = op->ns, .key = store_name_key(op->key), .events = events};
+    static const uint8_t lost = KEY_EVENT_LOST;
+    bool is_in_order = notify->revision == 0 || node_notify_is_in_order(node, notify);
+
+    node_notes_publish(node, notify->ns, notify->key,
+                       is_in_order ? notify->events : slice_of(&lost, 1));
+}
+
+static void notify_send(struct node *node, const struct op *op, struct slice events,
+                        uint64_t revision)
+{
+    struct message_notify notify = {
+        .ns = op->ns, .key = store_name_key(op->key), .events = events, .revision = revision};
     unsigned classes = 0;
 
     for (size_t i = 0; i < events.size; i++)
         classes |= events.data[i] == KEY_EVENT_LOST ? ~0u : node_event_class(events.data[i]);
-    if (node->channels->wanted)
-        node_notes_publish(node, notify.ns, notify.key, events);
+    if (node->channels->classes & classes && notify_lists(node->channels->wanted, op->ns))
+        notify_deliver(node, &notify);
     list_for_each (&node->channels->receivers, at) {
         struct node_peer *peer = list_entry(at, struct node_peer, notify.in_receivers);
 
@@ -76,9 +88,9 @@ static void notify_send(struct node *node, const struct op *op, struct slice eve
     }
 }
 
-static void notify_send_event(struct node *node, const struct op *op, enum key_event event)
+static void notify_send_lost(struct node *node, const struct op *op)
 {
-    notify_send(node, op, slice_of(&(uint8_t){(uint8_t)event}, 1));
+    notify_send(node, op, slice_of(&(uint8_t){KEY_EVENT_LOST}, 1), 0);
 }
 
 /* Returns the event of an update of a set or map. `path` is that of the element. */
@@ -131,7 +143,7 @@ void node_notify_keep(struct node *node, struct node_task *task, struct slice ev
 {
     blob_drop(&task->events);
     if (events.size > 0 && !(task->events = blob_copy(events)))
-        notify_send_event(node, &task->op, KEY_EVENT_LOST);
+        notify_send_lost(node, &task->op);
 }
 
 void node_notify_applied(struct node *node, struct node_task *task, bool is_changed)
@@ -182,22 +194,22 @@ void node_notify_finished(struct node *node, struct node_task *task,
         bool is_ours = is_ok && outcome->revision == task->events_revision;
 
         if (is_ours && task->events)
-            notify_send(node, &task->op, blob_slice(task->events));
+            notify_send(node, &task->op, blob_slice(task->events), outcome->revision);
         else if (task->coord.is_sent && (is_ours || task->events || !is_ok))
-            notify_send_event(node, &task->op,
-                              KEY_EVENT_LOST); /* an attempt may have been chosen */
+            notify_send_lost(node, &task->op); /* an attempt may have been chosen */
     } else if (node_notify_classes(node, task->op.ns) && notify_is_eventual(task)) {
         if (is_ok && notify_has_effect(&task->op, outcome))
-            notify_send(node, &task->op, notify_events(&task->op, buffer));
+            notify_send(node, &task->op, notify_events(&task->op, buffer), 0);
         else if (outcome->outcome == OUTCOME_UNKNOWN || outcome->outcome == OUTCOME_PARTIAL)
-            notify_send_event(node, &task->op, KEY_EVENT_LOST);
+            notify_send_lost(node, &task->op);
     }
 }
 
 void node_notify_round(struct node *node, struct node_task *round, enum key_event event)
 {
     if (round->events_revision != 0)
-        notify_send_event(node, &round->op, event);
+        notify_send(node, &round->op, slice_of(&(uint8_t){(uint8_t)event}, 1),
+                    round->events_revision);
     round->events_revision = 0;
 }
 
@@ -234,7 +246,7 @@ bool node_notify_is_possible(struct node *node)
     for (uint32_t i = 0; i < swim_count(node->swim); i++)
         if (!(swim_at(node->swim, i)->record->features & FEATURE_NOTIFY) && notify_member(node, i))
             return false;
-    return node_cell_depth(node) == 0;
+    return true;
 }
 
 static void notify_ask_all(struct node *node)
@@ -294,6 +306,8 @@ void node_notify_request(struct node *node, struct slice wanted, unsigned classe
     if (!channels->wanted)
         list_for_each (&node->peer_list, at)
             list_entry(at, struct node_peer, in_peers)->notify.received = 0;
+    if (wanted.size == 0)
+        node_notify_forget_order(node, INSTANT_NEVER);
     blob_drop(&channels->wanted);
     if (wanted.size > 0 && !(channels->wanted = blob_copy(wanted)))
         node_notes_lost(node);
@@ -316,6 +330,8 @@ void node_notify_renew(struct node *node)
         peer->received = 0;
         node_notes_lost(node);
     }
+    if (node->now > NOTIFY_LEASE_US)
+        node_notify_forget_order(node, node->now - NOTIFY_LEASE_US);
     notify_ask_all(node);
     notify_confirm(node);
 }
@@ -333,7 +349,7 @@ static void notify_received(struct node *node, struct node_peer *peer,
     if (notify->events.size == 0)
         notify_confirm(node);
     else if (store_name_is_sound(notify->key))
-        node_notes_publish(node, notify->ns, notify->key, notify->events);
+        notify_deliver(node, notify);
 }
 
 void node_notify_message(struct node *node, uint64_t id8, const struct message *message)
@@ -350,6 +366,7 @@ void node_notify_close(struct node *node)
 {
     struct node_channels *channels = node->channels;
 
+    node_notify_forget_order(node, INSTANT_NEVER);
     blob_drop(&channels->wanted);
     while (channels->receivers.next && !list_is_empty(&channels->receivers))
         notify_forget(list_entry(channels->receivers.next, struct node_peer, notify.in_receivers));

@@ -1,4 +1,5 @@
 /* node_notes_test.c: changes of keys are told as Redis tells them, at the peers that want it. */
+#include "cell_net.h"
 #include "channel/node_channel.h"
 #include "channel_net.h"
 #include "edit.h"
@@ -405,4 +406,49 @@ TEST(test_an_expiry_is_reported_once)
         }
         net_delete(net);
     }
+}
+
+/* Delivers an event of the key "k" from the second peer to the first. */
+static void arrive(struct net *net, uint64_t revision, enum key_event event)
+{
+    struct node *node = net->peers[0].node;
+    const struct node_peer *from = node_peer(node, net->peers[1].node->self);
+    const uint8_t events[] = {(uint8_t)event};
+    struct message message = {.kind = MESSAGE_NOTIFY,
+                              .notify = {.number = from->notify.confirmed,
+                                         .sequence = from->notify.received + 1,
+                                         .ns = slice_text("n"),
+                                         .key = slice_text("k"),
+                                         .events = slice_of(events, 1),
+                                         .revision = revision}};
+
+    node->fx = &net->fx;
+    node_notify_message(node, from->id8, &message);
+    net_step(net, &net->peers[0], &(struct event){.kind = EVENT_CANCEL});
+}
+
+TEST(test_events_of_a_key_that_overtake_each_other_disconnect_unless_they_are_equal)
+{
+    struct net *net = net_formed(2, 2);
+    ticket listener = listen(net, 0, 1, "__keyspace@0__:*", ALL);
+
+    net_run(net, 3000);
+    arrive(net, 20, KEY_EVENT_DEL);
+    arrive(net, 40, KEY_EVENT_SET);
+    arrive(net, 30, KEY_EVENT_SET);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), 0);
+    arrive(net, 10, KEY_EVENT_SET);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "set"), 2);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), 1);
+    net_delete(net);
+}
+
+TEST(test_a_cluster_with_cells_refuses_keyspace_events)
+{
+    struct net *net = cell_net_parted();
+
+    (void)listen(net, 0, 1, "__key*", ALL);
+    assert_int_equal(net->reply.status, STATUS_NO_ORDER);
+    net_delete(net);
+    net_cell_max = 0;
 }
