@@ -21,7 +21,8 @@
 
 #define MAPPED_SIZE                                                                                \
     (4 << 20) /* bytes; larger blocks are mapped one by one, and given back at once */
-#define SPARE_SIZE (8 << 20) /* bytes of free memory that are kept for what comes next */
+#define SPARE_SIZE (8 << 20)    /* bytes of free memory that are kept for what comes next */
+#define GROWTH_SIZE (128 << 10) /* or a growing cache costs a system call for every page */
 
 #define TRIM_US INSTANT_S(10) /* between looks at free memory */
 #define MUCH_SIZE (32 << 20)  /* bytes of free memory that are worth the work */
@@ -33,6 +34,9 @@ void host_memory_start(void)
     (void)mallopt(M_TOP_PAD, 0);
     (void)mallopt(M_MMAP_THRESHOLD, MAPPED_SIZE);
     (void)mallopt(M_TRIM_THRESHOLD, SPARE_SIZE);
+    /* Any thread may add an entry to the store's cache and evict that of another thread. With an
+     * arena per thread, the freed memory would stay in an arena that no longer needs it. */
+    (void)mallopt(M_ARENA_MAX, 1);
 }
 
 static int host_memory_drop(struct dl_phdr_info *object, size_t size, void *context)
@@ -55,6 +59,7 @@ static int host_memory_drop(struct dl_phdr_info *object, size_t size, void *cont
 void host_memory_started(void)
 {
     (void)dl_iterate_phdr(host_memory_drop, NULL);
+    (void)mallopt(M_TOP_PAD, GROWTH_SIZE); /* the tables exist by now */
 }
 
 /* A trim walks all free blocks, which stops the loop for 0.3 s beside a cache of 1.4 GiB. If most
