@@ -1,7 +1,9 @@
 #include "host_rocks_options.h"
 
+#include <pthread.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 
 #include "bytes.h"
 #include "ensure.h"
@@ -10,6 +12,9 @@
 #define INFO_LOG_FATAL 4
 #define READ_TIER_CACHE 1
 #define LEVELS 7
+#define FLUSH_THREADS 1
+#define COMPACTION_THREADS 2
+#define BACKGROUND_NICE 7 /* a fifth of the CPU share of a normal thread */
 
 /* The log is kept this short even while the reclaim thread, which normally trims it, is busy. */
 #define WAL_MEMTABLES 3u
@@ -150,7 +155,7 @@ static void host_rocks_set_common(struct host_rocks_settings *settings, rocksdb_
     rocksdb_options_set_max_open_files(options, host_files_of_store());
     rocksdb_options_set_max_file_opening_threads(options, 2);
     rocksdb_options_set_table_cache_numshardbits(options, 2);
-    rocksdb_options_set_max_background_jobs(options, 3); /* one flush, two compactions */
+    rocksdb_options_set_max_background_jobs(options, FLUSH_THREADS + COMPACTION_THREADS);
     rocksdb_options_set_allow_concurrent_memtable_write(options, 0); /* there is one writer */
     rocksdb_options_set_skip_stats_update_on_db_open(options, 1);
     host_rocks_set_compression(options, is_compressed);
@@ -183,6 +188,29 @@ static rocksdb_cache_t *rocks_cache_new(uint64_t size)
     return cache;
 }
 
+/* On Linux, each thread has its own nice value and passes it on to the threads that it creates. */
+static void *rocks_pools_start(void *unused)
+{
+    rocksdb_env_t *env = rocksdb_create_default_env();
+
+    (void)setpriority(PRIO_PROCESS, 0, getpriority(PRIO_PROCESS, 0) + BACKGROUND_NICE);
+    rocksdb_env_set_high_priority_background_threads(env, FLUSH_THREADS);
+    rocksdb_env_set_low_priority_background_threads(env, COMPACTION_THREADS);
+    rocksdb_env_destroy(env);
+    return unused;
+}
+
+/* Starts the process's threads for flushes and compactions at a low priority, so that they do not
+ * take half of a busy core from requests. RocksDB's own setting for that uses SCHED_IDLE, which
+ * would starve them. If this fails, RocksDB starts the threads at the normal priority. */
+static void rocks_pools_prepare(void)
+{
+    pthread_t thread;
+
+    if (pthread_create(&thread, NULL, rocks_pools_start, NULL) == 0)
+        pthread_join(thread, NULL);
+}
+
 enum status host_rocks_settings_init(struct host_rocks_settings *settings,
                                      struct host_rocks_budget budget, bool is_compressed)
 {
@@ -199,6 +227,7 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings,
         .order = rocksdb_comparator_create(NULL, host_rocks_order_close, host_rocks_compare,
                                            host_rocks_order_name),
     };
+    rocks_pools_prepare();
     host_rocks_set_common(settings, settings->plain, is_compressed);
     host_rocks_set_common(settings, settings->objects, is_compressed);
     host_rocks_set_blobs(settings, settings->objects);

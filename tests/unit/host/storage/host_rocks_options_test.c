@@ -1,3 +1,5 @@
+#include <dirent.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -36,6 +38,24 @@ TEST(test_the_settings_that_are_not_optional)
     assert_int_equal(rocksdb_readoptions_get_verify_checksums(settings.read_cached), 1);
     assert_int_equal(rocksdb_readoptions_get_read_tier(settings.read_cached), 1);
     assert_int_equal(rocksdb_readoptions_get_read_tier(settings.read_blocking), 0);
+    host_rocks_settings_close(&settings);
+}
+
+TEST(test_flushes_and_compactions_have_a_lower_priority)
+{
+    int own = getpriority(PRIO_PROCESS, 0), wanted = own + 7 < 19 ? own + 7 : 19, lowered = 0;
+    struct host_rocks_settings settings;
+    struct dirent *thread;
+    DIR *threads;
+
+    assert_int_equal(host_rocks_settings_init(&settings, budget, true), STATUS_OK);
+    threads = opendir("/proc/self/task");
+    assert_non_null(threads);
+    while ((thread = readdir(threads)))
+        lowered += getpriority(PRIO_PROCESS, (id_t)atoi(thread->d_name)) == wanted;
+    closedir(threads);
+    assert_true(lowered >= 3);
+    assert_int_equal(getpriority(PRIO_PROCESS, 0), own);
     host_rocks_settings_close(&settings);
 }
 
