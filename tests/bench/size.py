@@ -57,6 +57,7 @@ KEEP = os.environ.get("KEEP") == "1"
 UPDATES = {"A": 50, "B": 5, "C": 0, "W": 100}
 PORTS = 2 * SERVERS + 2  # of one system, with those of a peer that joins
 FILL_CONNECTIONS = 256  # for the part of the loading whose rate is not measured
+READ_BACK = 20000  # keys that are sampled after the loading
 KEY_SIZE, MB, GB = 14, 10**6, 10**9
 Row = dict[str, Any]
 
@@ -344,6 +345,8 @@ def run_loading(systems: list[System], size: float) -> None:
         paced = (system.fill(system.keys + rate * LATENCY_SECONDS, "--rate", rate)
                  if "latency" in PARTS else None)
         report(system, f"{size:g} | PUT", [total], paced)
+        sample = system.load("--verb", "get", "--count", READ_BACK)
+        system.note(size, f"{sample['failed']} of {sample['ops']:,} random keys did not read back")
 
 
 def measure(systems: list[System], size: float) -> None:
