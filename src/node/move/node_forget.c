@@ -170,6 +170,7 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
         asked->round++;
         asked->began = node->now;
     }
+    ask.forget_ask.round = asked->round;
     for (uint32_t i = 0; i < place_count(node->place); i++) {
         uint64_t id8 = id_prefix(&place_at(node->place, i)->id);
 
@@ -190,9 +191,11 @@ static void forget_promise(struct node *node, uint64_t subject)
 
 void node_forget_asked(struct node *node, uint64_t peer, const struct message_forget_ask *ask)
 {
-    struct message yes = {
-        .kind = MESSAGE_FORGET_ACK,
-        .forget_ack = {.kind = ask->kind, .subject = ask->subject, .layout = ask->layout}};
+    struct message yes = {.kind = MESSAGE_FORGET_ACK,
+                          .forget_ack = {.kind = ask->kind,
+                                         .subject = ask->subject,
+                                         .layout = ask->layout,
+                                         .round = ask->round}};
 
     if (!node->place || node->phase != NODE_OPEN)
         return;
@@ -215,7 +218,8 @@ void node_forget_acked(struct node *node, uint64_t peer, const struct message_fo
     struct node_peer *known = node_peer(node, peer);
 
     if (!node->place || !known || ack->subject != asked->subject || ack->layout != asked->layout ||
-        asked->layout != place_layout(node->place))
+        asked->layout != place_layout(node->place) ||
+        (ack->round != 0 && ack->round != asked->round))
         return;
     known->forget_round[ack->kind] = asked->round;
     heap_set(&node->timers, &node->forget_timer.in_timers, node->now);
