@@ -65,7 +65,8 @@ enum crdt_kind {
 struct crdt_value {
     uint64_t actor; /* with `stamp` the dot of the write */
     uint64_t stamp;
-    uint64_t changed; /* set by crdt_order_open: timestamp of the last change; not stored */
+    uint64_t
+        changed; /* not stored; set by crdt_order_open, and for a pending removal that is due */
     uint64_t expires; /* wall ms at which it turns into a tombstone, 0: never; part of the value */
     enum crdt_kind kind;
     uint32_t body_size; /* bytes; told in a head too, where `body` is empty */
@@ -226,7 +227,8 @@ enum status crdt_object_merge(struct crdt_object *into, const struct crdt_object
 bool crdt_object_succeeds(const struct crdt_object *next, const struct crdt_object *object);
 /* crdt_object_write discards what `context` names (NULL, a blind write: every value there is) and
  * adds `value` under the dot (`actor`, `stamp`). `actor` is the writer's own, not 0; of `value`
- * only kind, expires, meta and body are read. `stamp` comes from crdt_clock_next above
+ * only kind, expires, meta and body are read. A counter's removal is replaced by a later tombstone
+ * and by nothing else, whatever the context says. `stamp` comes from crdt_clock_next above
  * crdt_object_stamp_max and crdt_context_stamp_max. OK; SIBLING_LIMIT: it would add one more to
  * SIBLINGS_MAX values, or discard a newer value beside an old one for the 256th time; CONTEXT:
  * `stamp` is not above the object and the context, or above CRDT_STAMP_MAX; TOO_LARGE: bounds as
@@ -285,21 +287,36 @@ bool crdt_value_is_sound(const struct crdt_value *value, bool is_head);
 
 /* --- counters (crdt_counter.c). Each actor keeps its own running total. */
 
-#define CRDT_REMOVAL_ENTRY_MAX 36u /* bytes of a removal, for each actor of the object */
+#define CRDT_REMOVAL_SIZE(object)                                                                  \
+    (36u * ((object)->entry_count + (object)->value_count + 1u)) /* bytes, at most */
 /* The expiry of a tombstone with a removal. It is encoded as a register that has expired long ago,
  * which older releases also read as a tombstone. */
 #define CRDT_REMOVAL_EXPIRES 1u
 
 /* crdt_counter_removal writes the body of the tombstone for a delete with `context` (NULL: of
- * everything). It is empty if the object holds no counter. False: the context covers only some of
- * the totals, and deleting those would leave a value that the counter never had. */
+ * everything). It lists the totals that are deleted or have expired, now or earlier. False: there
+ * is a counter, and the context covers only a part of it. */
 bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_context *context,
-                          struct writer *body);
+                          uint64_t wall_ms, struct writer *body);
+/* crdt_counter_pending writes the body of a tombstone that takes effect when the counter expires.
+ * It is empty if there is no counter. */
+void crdt_counter_pending(const struct crdt_object *object, struct writer *body);
+/* crdt_counter_has_expired returns whether totals have expired that the next write would forget. */
+bool crdt_counter_has_expired(const struct crdt_object *object, uint64_t wall_ms);
+/* crdt_value_of_removal returns the tombstone with such a body, which may be empty. */
+static inline struct crdt_value crdt_value_of_removal(struct slice body)
+{
+    return (struct crdt_value){
+        .kind = CRDT_TOMBSTONE, .expires = body.size > 0 ? CRDT_REMOVAL_EXPIRES : 0, .body = body};
+}
 /* crdt_value_is_removal returns whether a value is a tombstone with such a body. */
 static inline bool crdt_value_is_removal(const struct crdt_value *value)
 {
     return value->kind == CRDT_TOMBSTONE && value->body_size > 0;
 }
+
+/* crdt_object_has_removal returns whether any value is such a tombstone. */
+bool crdt_object_has_removal(const struct crdt_object *object);
 
 /* crdt_counter_value sums the totals of all live counter values. OK; OVERFLOW: beyond 64 bits. */
 enum status crdt_counter_value(const struct crdt_object *object, int64_t *value) MUST_USE;

@@ -6,6 +6,7 @@
  *   series    The successive totals of an actor, until it learns that its total was deleted. The
  *             smaller varint identifies the series, unless it is below SERIES_MIN.
  *   removal   The body of a counter's tombstone: the totals that the delete has observed.
+ *   pending   A removal that is written with a TTL, and takes effect when the counter expires.
  *
  * An increment that is concurrent with a delete continues a deleted series, so its total includes
  * the deleted amount. A read subtracts that amount again. */
@@ -87,11 +88,45 @@ bool crdt_counter_is_sound(struct slice body)
     return reader_is_done(&in);
 }
 
-/* --- removals: n x (actor u64 | stamp u64 | the body of the total) */
+/* --- removals: n x (actor u64 | stamp u64 | the body of the total). A pending one
+ * begins with an entry of zeros. */
+
+static void removal_write(struct writer *body, const struct counter_total *total)
+{
+    if (total->dot.actor == CRDT_SHOWN_ACTOR)
+        return;
+    write_u64(body, total->dot.actor);
+    write_u64(body, total->dot.stamp);
+    if (total_write(body, total->series, total->amount) != STATUS_OK)
+        ensure_unreachable(); /* it was read from two such numbers */
+}
+
+bool crdt_object_has_removal(const struct crdt_object *object)
+{
+    for (unsigned i = 0; i < object->value_count; i++)
+        if (crdt_value_is_removal(&object->values[i]))
+            return true;
+    return false;
+}
+
+bool crdt_removal_is_pending(const struct crdt_value *value)
+{
+    return value->kind == CRDT_TOMBSTONE && value->body.size >= 8 &&
+           bytes_load_u64(value->body.data) == 0;
+}
+
+bool crdt_removal_is_due(const struct crdt_object *object, const struct crdt_value *value,
+                         uint64_t wall_ms)
+{
+    return crdt_removal_is_pending(value) &&
+           !crdt_value_is_live(
+               object, &(struct crdt_value){.kind = CRDT_COUNTER, .stamp = value->stamp}, wall_ms);
+}
 
 /* An iterator over the deleted totals in all removals of an object. */
 struct removal_walk {
     const struct crdt_object *object;
+    bool has_pending; /* includes pending removals that are not marked as due */
     unsigned next;
     struct reader in;
 };
@@ -105,7 +140,9 @@ static bool removal_next(struct removal_walk *walk, struct counter_total *delete
 
         if (walk->next++ == walk->object->value_count)
             return false;
-        walk->in = reader_over(crdt_value_is_removal(value) ? value->body : SLICE_NONE);
+        if (crdt_value_is_removal(value) &&
+            (walk->has_pending || value->changed || !crdt_removal_is_pending(value)))
+            walk->in = reader_over(value->body);
     }
     dot.actor = read_u64(&walk->in);
     dot.stamp = read_u64(&walk->in);
@@ -146,48 +183,76 @@ bool crdt_counter_is_deleted(const struct crdt_object *object, const struct crdt
     return false;
 }
 
-/* Returns the newest total of an actor that a delete removes now, or has removed before. */
-static struct counter_total removal_newest(const struct crdt_object *object,
-                                           const struct crdt_entry *entry, bool removes_totals)
+/* Returns the newest total of an actor that some removal lists. */
+static struct counter_total removal_newest(struct removal_walk walk, uint64_t actor)
 {
-    const struct crdt_value *values = object->values + entry->value_first;
-    struct removal_walk walk = {.object = object};
     struct counter_total deleted, newest = {0};
 
-    for (unsigned i = entry->value_count; removes_totals && i-- > 0;)
-        if (values[i].kind == CRDT_COUNTER)
-            return total_of(&values[i]);
     while (removal_next(&walk, &deleted))
-        if (deleted.dot.actor == entry->actor && deleted.dot.stamp > newest.dot.stamp)
+        if (deleted.dot.actor == actor && deleted.dot.stamp > newest.dot.stamp)
             newest = deleted;
     return newest;
 }
 
 bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_context *context,
-                          struct writer *body)
+                          uint64_t wall_ms, struct writer *body)
 {
-    unsigned totals = 0, covered = 0;
+    struct removal_walk walk = {.object = object};
+    bool has_totals = false, keeps_totals = false, misses_removal = false;
 
     for (unsigned i = 0; i < object->value_count; i++) {
         const struct crdt_value *value = &object->values[i];
+        bool is_covered = crdt_context_covers(context, value);
 
-        totals += value->kind == CRDT_COUNTER;
-        covered += value->kind == CRDT_COUNTER && crdt_context_covers(context, value);
+        has_totals |= value->kind == CRDT_COUNTER;
+        keeps_totals |= value->kind == CRDT_COUNTER && !is_covered;
+        misses_removal |= crdt_value_is_removal(value) && !is_covered;
+        walk.has_pending |= crdt_removal_is_due(object, value, wall_ms);
     }
-    if (covered > 0 && covered < totals)
-        return false;
+    walk.has_pending |= !keeps_totals;
     /* An actor that was pruned from the version vector has no total that could still arrive. */
     for (unsigned i = 0; i < object->entry_count; i++) {
-        struct counter_total total = removal_newest(object, &object->entries[i], covered > 0);
+        const struct crdt_entry *entry = &object->entries[i];
+        struct counter_total total = removal_newest(walk, entry->actor);
 
-        if (total.dot.stamp == 0 || total.dot.actor == CRDT_SHOWN_ACTOR)
-            continue;
-        write_u64(body, total.dot.actor);
-        write_u64(body, total.dot.stamp);
-        if (total_write(body, total.series, total.amount) != STATUS_OK)
-            ensure_unreachable(); /* it was read from two such numbers */
+        for (unsigned k = 0; k < entry->value_count; k++) {
+            const struct crdt_value *value = &object->values[entry->value_first + k];
+
+            if (value->kind == CRDT_COUNTER &&
+                (!keeps_totals || !crdt_value_is_live(object, value, wall_ms)))
+                total = total_of(value);
+        }
+        if (total.dot.stamp != 0)
+            removal_write(body, &total);
     }
-    return true;
+    return !keeps_totals && !(has_totals && misses_removal);
+}
+
+void crdt_counter_pending(const struct crdt_object *object, struct writer *body)
+{
+    for (unsigned i = 0; i < object->value_count; i++) {
+        const struct crdt_value *value = &object->values[i];
+        struct counter_total total;
+
+        if (value->kind != CRDT_COUNTER || value->actor == CRDT_SHOWN_ACTOR)
+            continue;
+        if (body->size == 0)
+            removal_write(body, &(struct counter_total){0});
+        total = total_of(value);
+        removal_write(body, &total);
+    }
+}
+
+bool crdt_counter_has_expired(const struct crdt_object *object, uint64_t wall_ms)
+{
+    for (unsigned i = 0; i < object->value_count; i++) {
+        const struct crdt_value *value = &object->values[i];
+
+        if (value->kind == CRDT_COUNTER ? !crdt_value_is_live(object, value, wall_ms)
+                                        : crdt_removal_is_due(object, value, wall_ms))
+            return true;
+    }
+    return false;
 }
 
 /* --- the counter */

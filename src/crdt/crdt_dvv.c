@@ -195,23 +195,31 @@ static enum status dvv_join(const struct crdt_object *a, const struct crdt_objec
     return status;
 }
 
+/* Points the entries at their values again, after some were taken out or put back. */
+static void dvv_index(struct crdt_object *object)
+{
+    uint16_t at = 0;
+
+    for (unsigned i = 0; i < object->entry_count; i++) {
+        struct crdt_entry *entry = &object->entries[i];
+
+        entry->value_first = at;
+        while (at < object->value_count && object->values[at].actor == entry->actor)
+            at++;
+        entry->value_count = (uint16_t)(at - entry->value_first);
+    }
+}
+
 /* Discards the sums that pruning has made of totals which were deleted at the same time. */
 static void dvv_drop_deleted(struct crdt_object *object)
 {
-    for (unsigned i = object->value_count; !object->is_head && i-- > 0;) {
+    for (unsigned i = object->value_count; i-- > 0;) {
         struct crdt_value *value = &object->values[i];
 
-        if (value->kind != CRDT_COUNTER || !crdt_counter_is_deleted(object, value))
-            continue;
-        for (unsigned k = 0; k < object->entry_count; k++) {
-            struct crdt_entry *entry = &object->entries[k];
-
-            if (entry->actor == value->actor)
-                entry->value_count--;
-            else if (entry->actor > value->actor)
-                entry->value_first--;
+        if (value->kind == CRDT_COUNTER && crdt_counter_is_deleted(object, value)) {
+            memmove(value, value + 1, (--object->value_count - i) * sizeof(*value));
+            dvv_index(object);
         }
-        memmove(value, value + 1, (--object->value_count - i) * sizeof(*value));
     }
 }
 
@@ -386,11 +394,37 @@ static void dvv_replace(struct crdt_object *object, const struct crdt_value *val
     object->gone_count = 0;
 }
 
+/* Corrects what a write has discarded from `before`. A concurrent total may still arrive, so a
+ * removal stays until a tombstone takes over its list. A pending one replaces only pending ones. */
+static void dvv_keep_removals(struct crdt_object *after, const struct crdt_object *before,
+                              const struct crdt_value *written)
+{
+    CRDT_SCRATCH struct crdt_value kept[OBJECT_VALUES_MAX];
+    uint16_t count = 0, at = 0;
+
+    for (unsigned i = 0; i < before->value_count; i++) {
+        const struct crdt_value *value = &before->values[i];
+        bool stays = at < after->value_count && after->values[at].actor == value->actor &&
+                     after->values[at].stamp == value->stamp;
+
+        at = (uint16_t)(at + stays);
+        if (crdt_value_is_removal(value))
+            stays = written->kind != CRDT_TOMBSTONE ||
+                    (crdt_removal_is_pending(written) && !crdt_removal_is_pending(value));
+        if (stays)
+            kept[count++] = *value;
+    }
+    memcpy(after->values, kept, count * sizeof(kept[0]));
+    after->value_count = count;
+    dvv_index(after);
+}
+
 enum status crdt_object_write(struct crdt_object *object, const struct crdt_context *context,
                               uint64_t actor, uint64_t stamp, const struct crdt_value *value)
 {
     CRDT_SCRATCH struct crdt_object after;
     struct crdt_value own = *value;
+    bool has_removals;
     enum status status = STATUS_OK;
 
     ensure(actor != 0 && !object->is_head);
@@ -404,8 +438,10 @@ enum status crdt_object_write(struct crdt_object *object, const struct crdt_cont
     own.stamp = stamp;
     own.body_size = (uint32_t)value->body.size;
     ensure(crdt_value_is_sound(&own, false));
-    if (!context && (object->entry_count == 0 ||
-                     (object->entry_count == 1 && object->entries[0].actor == actor))) {
+    has_removals = actor != CRDT_SHOWN_ACTOR && crdt_object_has_removal(object);
+    if (!context && !has_removals &&
+        (object->entry_count == 0 ||
+         (object->entry_count == 1 && object->entries[0].actor == actor))) {
         dvv_replace(object, &own);
         return STATUS_OK;
     }
@@ -414,13 +450,15 @@ enum status crdt_object_write(struct crdt_object *object, const struct crdt_cont
         status = dvv_discard(&after, context);
     else
         dvv_discard_all(&after);
+    if (has_removals)
+        dvv_keep_removals(&after, object, &own);
     if (status == STATUS_OK)
         status = dvv_append(&after, &own);
     if (status != STATUS_OK)
         return status;
     /* Totals of counters are no siblings: there is one per actor, and entries are bounded. */
     if (after.value_count > SIBLINGS_MAX && after.value_count > object->value_count &&
-        value->kind != CRDT_COUNTER && value->kind != CRDT_END)
+        value->kind != CRDT_COUNTER && value->kind != CRDT_END && !crdt_value_is_removal(&own))
         return STATUS_SIBLING_LIMIT;
     crdt_object_copy(object, &after);
     return STATUS_OK;

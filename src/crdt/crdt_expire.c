@@ -137,6 +137,8 @@ uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms)
     for (unsigned i = 0; i < object->value_count; i++) {
         struct crdt_value *value = &object->values[i];
 
+        if (crdt_removal_is_due(object, value, wall_ms))
+            value->changed = value->stamp;
         if (!expire_is_value(value))
             continue;
         value->expires = crdt_value_expires(object, value);

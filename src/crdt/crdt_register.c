@@ -42,6 +42,8 @@ bool crdt_object_winner(const struct crdt_object *object, uint16_t *index)
 static bool register_is_shown(const struct crdt_object *object, const struct crdt_value *value,
                               const uint16_t *order, uint16_t count)
 {
+    if (crdt_value_is_removal(value))
+        return count > 0; /* it outlives later writes, and is no sibling of them */
     if (object->is_head && value->kind != CRDT_TOMBSTONE)
         return false;
     for (unsigned i = 0; i < count; i++)

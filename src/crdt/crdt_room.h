@@ -43,6 +43,11 @@ bool crdt_counter_is_sound(struct slice body);
  * OVERFLOW: the sum over all actors, or a total, would leave 64 bits. */
 enum status crdt_counter_add(const struct crdt_object *object, struct dot dot, int64_t delta,
                              struct writer *body);
+/* crdt_removal_is_pending returns whether a value was made by crdt_counter_pending, and
+ * crdt_removal_is_due whether such a value is in effect at `wall_ms`. */
+bool crdt_removal_is_pending(const struct crdt_value *value);
+bool crdt_removal_is_due(const struct crdt_object *object, const struct crdt_value *value,
+                         uint64_t wall_ms);
 /* crdt_counter_is_reduced returns whether a concurrent delete has removed a part of a total. */
 bool crdt_counter_is_reduced(const struct crdt_object *object, const struct crdt_value *value);
 /* crdt_counter_is_deleted returns whether a total was made by crdt_counter_join, and a concurrent

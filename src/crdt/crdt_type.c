@@ -131,8 +131,7 @@ static unsigned type_observed(const struct crdt_object *object, const struct crd
     return live;
 }
 
-/* An increment replaces this actor's earlier values and plain tombstones. Removals stay, because a
- * total that was concurrent with one may still arrive. */
+/* A counter replaces what this actor said before and what is only a tombstone, nothing else. */
 static void type_own(const struct crdt_object *object, uint64_t actor,
                      struct crdt_context *observed)
 {
@@ -140,16 +139,15 @@ static void type_own(const struct crdt_object *object, uint64_t actor,
     for (unsigned i = 0; i < object->value_count; i++) {
         const struct crdt_value *value = &object->values[i];
 
-        if (crdt_value_is_removal(value))
-            continue;
         if ((value->actor == actor && value->kind != CRDT_END) || value->kind == CRDT_TOMBSTONE)
             type_take(observed, value);
     }
 }
 
-/* Adds all expiry markers to what a write replaces. */
+/* An end takes the place of others. */
 static void type_ends(const struct crdt_object *object, struct crdt_context *observed)
 {
+    observed->vector_count = observed->dot_count = 0;
     for (unsigned i = 0; i < object->value_count; i++)
         if (object->values[i].kind == CRDT_END)
             type_take(observed, &object->values[i]);
@@ -190,10 +188,7 @@ static void type_live(const struct crdt_object *object, struct type_plan *plan,
                       struct crdt_value *value)
 {
     if (crdt_object_types(object) == 0) {
-        if (value->kind == CRDT_COUNTER)
-            type_ends(object, plan->observed);
-        else
-            plan->observed = NULL;
+        plan->observed = NULL;
         return;
     }
     value->expires = type_expires(object, value->kind, plan->dot.actor);
@@ -243,7 +238,6 @@ static enum status type_plan(const struct crdt_object *object, const struct crdt
     case CRDT_TOMBSTONE:
         return type_observed(object, context, plan->observed) > 0 ? STATUS_OK : STATUS_MISSING;
     case CRDT_END:
-        plan->observed->vector_count = plan->observed->dot_count = 0;
         type_ends(object, plan->observed);
         return crdt_object_types(object) ? STATUS_OK : STATUS_MISSING;
     case CRDT_TABLE:
@@ -303,8 +297,7 @@ enum status crdt_object_update(struct crdt_object *object, const struct crdt_con
     if (update->type == CRDT_END)
         value.expires = update->expires;
     else if (update->removal.size > 0)
-        value = (struct crdt_value){
-            .kind = CRDT_TOMBSTONE, .expires = CRDT_REMOVAL_EXPIRES, .body = update->removal};
+        value = crdt_value_of_removal(update->removal);
     else if (is_mortal && update->type != CRDT_TOMBSTONE)
         type_live(seen, &plan, &value);
     return crdt_object_write(object, plan.observed, dot->actor, dot->stamp, &value);

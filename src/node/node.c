@@ -36,6 +36,7 @@ static void node_second(struct node *node)
     node_jobs_watch(node);
     node_pace_tick(node);
     node_available_tick(node);
+    node_roots_tick(node);
     node_erase_next(node);
 }
 

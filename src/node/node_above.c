@@ -1,5 +1,6 @@
 /* node_above.c: the receivers of the upward calls that core/node_above.h lists. */
 #include "node_room.h"
+#include "bulk/node_bulk.h"
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
@@ -19,6 +20,7 @@ const struct node_above node_above = {.propose = node_strong_propose,
                                       .row_corrupt = node_task_found_corrupt,
                                       .row_queued = node_row_queued,
                                       .row_stored = node_row_stored,
+                                      .root_deleted = node_roots_note,
                                       .row_counted = node_leases_seen,
                                       .key_changed = node_notes_tell,
                                       .spaces_changed = node_spaces_changed,

@@ -346,6 +346,7 @@ void node_delete(struct node *node)
     node_hot_close(node->hot);
     node_sizes_reset(node, false);
     node_erase_forget(node);
+    node_roots_close(node);
     node_nslocks_close(node);
     node_gc_delete(node);
     node_hints_delete(node);

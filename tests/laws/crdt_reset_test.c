@@ -68,7 +68,7 @@ static void change(unsigned at, bool is_delete)
 
     if (is_delete ? !crdt_object_types(load(copy, &object)) : h.count == INCREMENTS)
         return;
-    assert_true(crdt_counter_removal(load(copy, &object), NULL, &out));
+    assert_true(crdt_counter_removal(load(copy, &object), NULL, 1000, &out));
     if (is_delete) {
         update.removal = writer_done(&out);
         copy->deleted = copy->known;

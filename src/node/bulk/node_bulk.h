@@ -42,6 +42,16 @@ void node_group_expired(struct node *node, struct node_task *parent);
  * continues as a group that deletes the elements first. */
 bool node_group_intercepts(struct node *node, struct node_task *task, enum status status);
 
+/* --- node_roots.c */
+
+/* Queues a check of a collection whose root is deleted. */
+void node_roots_note(struct node *node, struct slice ns, struct slice key);
+/* Called each second: starts the checks that were queued before the previous call. */
+void node_roots_tick(struct node *node);
+/* Writes the root of a collection again. `type` is CRDT_SET or CRDT_MAP. */
+void node_roots_restore(struct node *node, struct slice ns, struct slice key, uint8_t type);
+void node_roots_close(struct node *node);
+
 /* --- node_list.c */
 
 /* Queries all peers for a page of keys. */

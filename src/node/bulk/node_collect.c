@@ -190,16 +190,20 @@ bool node_collect_show(struct node *node, struct node_group *group)
     struct writer out;
     struct result *result;
     struct op op = parent->op;
+    uint8_t lost_type = 0;
 
     if (group->stage != GROUP_PAGE || outcome.status != STATUS_OK)
         return false;
+    if (group->row_count > 0 && op.consistency != CONSISTENCY_ONE &&
+        collect_types(node, group) == 0)
+        lost_type = group->rows.data[6]; /* the first byte of the first path */
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
     op.ns = effects_copy(node->fx, op.ns);
     op.key = effects_copy(node->fx, op.key);
     op.session = effects_copy(node->fx, op.session);
     op.kind = OP_GET;
     op.kv = (struct op_kv){.has_siblings = true};
-    if (!parent->is_cancelled) {
+    if (!parent->is_cancelled && !parent->done) {
         result = node_reply_client(node, &op, parent->ticket, &outcome);
         node_pace_done(node, &op, parent->started, STATUS_OK);
         result->took_ms = (uint32_t)((node->now - parent->started) / 1000u);
@@ -219,6 +223,11 @@ bool node_collect_show(struct node *node, struct node_group *group)
         }
     }
     node_group_end(node, parent);
-    node_task_end(node, parent);
+    if (parent->done)
+        node_finish(node, parent, &outcome);
+    else
+        node_task_end(node, parent);
+    if (lost_type)
+        node_roots_restore(node, op.ns, op.key, lost_type);
     return true;
 }

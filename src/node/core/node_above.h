@@ -41,6 +41,8 @@ struct node_above {
                        const struct crdt_object *object);
     void (*row_stored)(struct node *node, struct node_write *write, struct slice row_key,
                        enum status status);
+    /* The root of a set or map is being deleted at this replica. */
+    void (*root_deleted)(struct node *node, struct slice ns, struct slice key);
     /* A row was read after the store was opened. */
     void (*row_counted)(struct node *node, struct slice row_key, const struct crdt_object *object);
     /* A key of an internal watch has changed. */

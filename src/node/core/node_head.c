@@ -65,7 +65,7 @@ static bool head_is_enough(struct node *node, const struct node_task *task)
 
     if (task->kind == TASK_CLIENT || task->kind == TASK_OP)
         return task->op.kind == OP_PUT && task->op.kv.context.size == 0 && !task->object &&
-               node_task_merges(task);
+               node_task_merges(task) && !crdt_object_has_removal(ours);
     if (task->kind == TASK_PUT)
         return crdt_object_decode(task->op.kv.body, theirs) == STATUS_OK &&
                crdt_object_succeeds(theirs, ours);

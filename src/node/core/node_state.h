@@ -249,6 +249,7 @@ struct node {
     struct node_services *services;
     struct node_erase *erase;
     struct node_erase_queue *erase_queue;
+    struct node_roots *roots;     /* owned; NULL until a set or map is deleted */
     struct node_nslocks *nslocks; /* owned; NULL until a namespace is locked */
     struct node_availability *availability;
     struct node_copies *copies;

@@ -189,6 +189,8 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
     write_note(node, write, task, row_key, object);
     effects_hold_blob(node->fx, blob_take(write->row_key));
     write_rows(write, task, row_key, object, out);
+    if (task->old.is_root && crdt_object_types(object) == 0)
+        node->above->root_deleted(node, task->op.ns, task->op.key);
     return STATUS_OK;
 }
 

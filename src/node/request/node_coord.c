@@ -67,6 +67,7 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
         crdt_object_clear(object);
     task->old.is_dead = is_found && crdt_object_is_dead(object, 0);
     task->old.is_split = is_found && node_object_is_split(object);
+    task->old.is_root = crdt_object_types(object) & (1u << CRDT_SET | 1u << CRDT_MAP);
     task->old.revision = crdt_order_revision(object);
     task->old.gone = is_found ? crdt_object_gone(object) : 0;
     *before = is_found ? crdt_object_fingerprint(node->founding.hash_seed, row_key, object)
@@ -130,7 +131,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
 
         if (status != STATUS_OK)
             return status;
-        value.expires = value.body.size > 0 ? CRDT_REMOVAL_EXPIRES : 0;
+        value = crdt_value_of_removal(value.body);
     }
     task->coord.dot = node_actor_dot(node, task, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);

@@ -51,7 +51,7 @@ static bool replace_values(struct crdt_object *one, const struct crdt_object *ar
     for (uint16_t i = 0; i < from->value_count; i++) {
         const struct crdt_value *value = &archive->values[from->value_first + i];
 
-        if (is_live && value->kind == CRDT_TOMBSTONE)
+        if (is_live && value->kind == CRDT_TOMBSTONE && !crdt_value_is_removal(value))
             continue; /* it discarded something there, not here */
         one->values[one->value_count] = *value;
         one->values[one->value_count++].actor = actor;
@@ -125,7 +125,7 @@ static unsigned plan_count_equal(const struct crdt_object *object, const struct 
 static bool plan_has_values(const struct crdt_object *object, const struct crdt_object *other)
 {
     for (uint16_t i = 0; i < other->value_count; i++)
-        if (other->values[i].kind != CRDT_TOMBSTONE &&
+        if ((other->values[i].kind != CRDT_TOMBSTONE || crdt_value_is_removal(&other->values[i])) &&
             plan_count_equal(object, &other->values[i]) !=
                 plan_count_equal(other, &other->values[i]))
             return false;

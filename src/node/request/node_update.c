@@ -177,6 +177,57 @@ static void update_of_type(const struct crdt_object *object, unsigned type,
                 (struct dot){object->values[i].actor, object->values[i].stamp};
 }
 
+/* Returns a dot above `above` and above all writes in the object. */
+static struct dot update_dot(struct node *node, struct node_task *task,
+                             const struct crdt_object *object, uint64_t above)
+{
+    uint64_t newest = crdt_object_stamp_max(object);
+
+    return node_actor_dot(node, task, newest > above ? newest : above);
+}
+
+/* Returns a removal, or nothing while there are older peers, which would report it as an expiry. */
+static struct slice update_if_supported(const struct node *node, const struct writer *removal)
+{
+    return removal->size > 0 && node_all_have(node, FEATURE_REMOVALS) ? writer_done(removal)
+                                                                      : SLICE_NONE;
+}
+
+/* Makes the body of a delete's tombstone. If the context is older than a counter, it is unknown how
+ * much the client has seen: PRECONDITION, or MISSING for a field of a map, which stays whole. */
+enum status node_update_removal(struct node *node, const struct op *op,
+                                const struct crdt_object *object,
+                                const struct crdt_context *context, struct slice *removal)
+{
+    struct writer out = effects_writer(node->fx, CRDT_REMOVAL_SIZE(object));
+
+    if (!crdt_counter_removal(object, context, node_wall_ms(node), &out) &&
+        op->kv.context.size > 0 && !op->kv.only_type)
+        return op->kind == OP_DELETE ? STATUS_PRECONDITION : STATUS_MISSING;
+    *removal = update_if_supported(node, &out);
+    return STATUS_OK;
+}
+
+/* Writes a removal beside a counter: a pending one, or else one of the totals that have expired. */
+static enum status update_remove_expired(struct node *node, struct node_task *task,
+                                         struct crdt_object *object, bool is_pending)
+{
+    static const struct crdt_context nothing;
+    struct writer out = effects_writer(node->fx, CRDT_REMOVAL_SIZE(object));
+    struct crdt_value tombstone;
+    struct dot dot;
+
+    if (is_pending)
+        crdt_counter_pending(object, &out);
+    else if (crdt_counter_has_expired(object, node_wall_ms(node)))
+        (void)crdt_counter_removal(object, &nothing, node_wall_ms(node), &out);
+    tombstone = crdt_value_of_removal(update_if_supported(node, &out));
+    if (tombstone.body.size == 0)
+        return STATUS_OK;
+    dot = update_dot(node, task, object, 0);
+    return crdt_object_write(object, &nothing, dot.actor, dot.stamp, &tombstone);
+}
+
 /* What the change left lives as long as the op says. */
 static enum status update_end(struct node *node, struct node_task *task, struct crdt_object *object,
                               uint64_t above)
@@ -184,26 +235,14 @@ static enum status update_end(struct node *node, struct node_task *task, struct 
     struct crdt_update update = {.type = CRDT_END,
                                  .wall_ms = node_wall_ms(node),
                                  .expires = task->coord.expires = node_expiry(node, &task->op)};
+    enum status status =
+        update.expires ? update_remove_expired(node, task, object, true) : STATUS_OK;
 
-    task->coord.dot = node_actor_dot(node, task, above);
+    if (status != STATUS_OK)
+        return status;
+    task->coord.dot = update_dot(node, task, object, above);
     return crdt_object_update(object, NULL, &task->coord.dot, &update,
                               effects_alloc(node->fx, CRDT_UPDATE_ROOM));
-}
-
-/* Makes the body of a delete's tombstone. Older peers would report a tombstone with a body as an
- * expiry, so it stays empty while there are any. OK; if the context covers only a part of a
- * counter, PRECONDITION, or MISSING for a field of a map, which then stays. */
-enum status node_update_removal(struct node *node, const struct op *op,
-                                const struct crdt_object *object,
-                                const struct crdt_context *context, struct slice *removal)
-{
-    struct writer out = effects_writer(node->fx, object->entry_count * CRDT_REMOVAL_ENTRY_MAX + 1);
-
-    if (!crdt_counter_removal(object, context, &out))
-        return op->kind == OP_DELETE ? STATUS_PRECONDITION : STATUS_MISSING;
-    *removal =
-        out.size > 0 && node_all_have(node, FEATURE_REMOVALS) ? writer_done(&out) : SLICE_NONE;
-    return STATUS_OK;
 }
 
 /* Returns whether a HyperLogLog that exists already accounts for all elements of an update. */
@@ -232,6 +271,10 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
     struct crdt_context *context = NULL;
     enum status status = STATUS_OK;
 
+    if (op->kind == OP_UPDATE && (update.type == CRDT_COUNTER || update.type == CRDT_END))
+        status = update_remove_expired(node, task, object, false);
+    if (status != STATUS_OK)
+        return status;
     if (update.type == CRDT_END)
         return update_end(node, task, object, above);
     if (op->kind == OP_DELETE) {
@@ -249,12 +292,12 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
     if (status != STATUS_OK)
         return status;
     task->coord.is_unchanged = update.type == CRDT_HLL && update_is_counted(node, task, object);
-    task->coord.dot = node_actor_dot(node, task, above);
+    task->coord.dot = update_dot(node, task, object, above);
     status = crdt_object_update(object, context, &task->coord.dot, &update,
                                 effects_alloc(node->fx, CRDT_UPDATE_ROOM));
     return status == STATUS_OK && op->kind == OP_UPDATE && op->kv.ttl_ms > 0 &&
                    !task->coord.path_size
-               ? update_end(node, task, object, crdt_object_stamp_max(object))
+               ? update_end(node, task, object, 0)
                : status;
 }
 

@@ -86,14 +86,14 @@ TEST(test_totals_begun_apart_are_added)
 TEST(test_a_removal_is_encoded_as_an_expired_value)
 {
     struct crdt_object object;
-    uint8_t body[CRDT_REMOVAL_ENTRY_MAX], row[128];
+    uint8_t body[64], row[128];
     struct writer removal = writer_over(body, sizeof(body)), out = writer_over(row, sizeof(row));
     struct crdt_update change = {.type = CRDT_TOMBSTONE};
     uint8_t *kind;
 
     crdt_object_clear(&object);
     assert_int_equal(add(&object, 1, 10), STATUS_OK);
-    assert_true(crdt_counter_removal(&object, NULL, &removal));
+    assert_true(crdt_counter_removal(&object, NULL, 0, &removal));
     change.removal = writer_done(&removal);
     assert_int_equal(crdt_object_update(&object, NULL, &(struct dot){1, 2}, &change, rooms[63]),
                      STATUS_OK);

@@ -1,4 +1,4 @@
-/* node_counter_test.c: deleting a counter that other peers increment. */
+/* node_counter_test.c: deleting a counter or a collection that other peers change. */
 #include "net.h"
 
 static const struct slice COUNTERS[] = {{(const uint8_t *)"c", 1},
@@ -55,6 +55,8 @@ TEST(test_only_the_concurrent_increment_survives_a_delete)
         add(net, 2, COUNTERS[i], 1000);
         for (unsigned peer = 0; peer < 2; peer++)
             assert_int_equal(net_do(net, peer, &delete)->status, STATUS_OK);
+        assert_int_equal(net_put(net, 0, i == 0 ? "c" : "m", "x")->status, STATUS_OK);
+        assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
         add(net, 0, COUNTERS[i], 20000);
         isolate_last(net, false);
         assert_int_equal(get(net, COUNTERS[i])->number, 21000);
@@ -80,5 +82,57 @@ TEST(test_a_delete_with_an_old_context_leaves_the_whole_counter)
     assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
     assert_int_equal(get(net, COUNTERS[0])->status, STATUS_MISSING);
     assert_int_equal(net->reply.expires_ms, 0);
+    net_delete(net);
+}
+
+static void expire(struct net *net, uint32_t ttl_ms)
+{
+    struct op op = net_op(OP_UPDATE, "c", NULL);
+
+    op.kv.update = UPDATE_EXPIRY;
+    op.kv.ttl_ms = ttl_ms;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+}
+
+/* The isolated peer increments without knowing the TTL. Bit 0: the others count on after the
+ * expiry. Bit 1: they have removed the TTL in time. */
+TEST(test_an_expiry_removes_what_was_counted_before_it)
+{
+    for (unsigned variant = 0; variant < 4; variant++) {
+        struct net *net = counted_to_111(COUNTERS[0]);
+        int64_t expected = 1000 + (variant & 1 ? 20000 : 0) + (variant & 2 ? 111 : 0);
+
+        isolate_last(net, true);
+        expire(net, 2000);
+        if (variant & 2)
+            expire(net, 0);
+        net_run(net, 3000);
+        add(net, 2, COUNTERS[0], 1000);
+        if (variant & 1)
+            add(net, 0, COUNTERS[0], 20000);
+        isolate_last(net, false);
+        assert_int_equal(get(net, COUNTERS[0])->number, expected);
+        for (unsigned peer = 0; peer < 3; peer++) {
+            add(net, peer, COUNTERS[0], 1);
+            assert_int_equal(get(net, COUNTERS[0])->number, ++expected);
+        }
+        net_delete(net);
+    }
+}
+
+TEST(test_a_map_exists_again_if_a_field_survives_its_delete)
+{
+    struct net *net = counted_to_111(COUNTERS[1]);
+    struct op delete = net_op(OP_DELETE, "m", NULL);
+
+    isolate_last(net, true);
+    add(net, 2, COUNTERS[1], 1000);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    isolate_last(net, false);
+    assert_int_equal(get(net, slice_text("m"))->types, 1u << TYPE_MAP);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    net_run(net, 5000);
+    assert_int_equal(get(net, COUNTERS[1])->status, STATUS_MISSING);
+    assert_int_equal(get(net, slice_text("m"))->status, STATUS_MISSING);
     net_delete(net);
 }
