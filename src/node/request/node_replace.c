@@ -125,7 +125,7 @@ static unsigned plan_count_equal(const struct crdt_object *object, const struct 
 static bool plan_has_values(const struct crdt_object *object, const struct crdt_object *other)
 {
     for (uint16_t i = 0; i < other->value_count; i++)
-        if ((other->values[i].kind != CRDT_TOMBSTONE || crdt_value_is_removal(&other->values[i])) &&
+        if (other->values[i].kind != CRDT_TOMBSTONE &&
             plan_count_equal(object, &other->values[i]) !=
                 plan_count_equal(other, &other->values[i]))
             return false;
@@ -134,7 +134,10 @@ static bool plan_has_values(const struct crdt_object *object, const struct crdt_
 
 static bool plan_is_same(const struct crdt_object *a, const struct crdt_object *b)
 {
-    return plan_has_values(a, b) && plan_has_values(b, a);
+    int64_t count_a, count_b; /* equal totals may have been deleted to different extents */
+
+    return plan_has_values(a, b) && plan_has_values(b, a) &&
+           crdt_counter_value(a, &count_a) == crdt_counter_value(b, &count_b) && count_a == count_b;
 }
 
 /* The timestamp of the newest value or tombstone. */
@@ -169,6 +172,22 @@ static enum status plan_decode(struct slice bytes, struct crdt_object *object)
     return status;
 }
 
+/* Adds the removal of the counter that a restore has replaced, so that a concurrent increment does
+ * not bring it back. Its actor depends on its contents, because two attempts may differ. It is left
+ * out if the archive continues one of the listed totals. */
+static void plan_add_removal(struct node *node, uint64_t number, struct slice removal)
+{
+    struct crdt_object *present = &node->object_a, *archive = &node->object_b;
+    struct crdt_object *with = &node->object_c;
+    struct crdt_value tombstone = crdt_value_of_removal(removal);
+    uint64_t actor = replace_actor(number, hash_xxh64(0, removal.data, removal.size));
+
+    crdt_object_clear(with);
+    if (crdt_object_write(with, NULL, actor, plan_newest(archive), &tombstone) == STATUS_OK &&
+        crdt_object_merge(with, present) == STATUS_OK && plan_is_same(with, archive))
+        crdt_object_copy(present, with);
+}
+
 /* Writes the archived values under new actors. The row may have discarded those of an earlier
  * restore with the same number; the next number is tried then. */
 static enum status plan_replace(struct node *node, struct restore_plan *plan)
@@ -176,8 +195,11 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     struct crdt_object *present = &node->object_a, *archive = &node->object_b;
     uint64_t number = plan->replace ? plan->replace : plan->epoch;
     enum status status = STATUS_OK;
+    struct slice removal = SLICE_NONE;
     uint16_t at;
 
+    if (node_update_removal(node, &(struct op){0}, present, NULL, &removal) != STATUS_OK)
+        ensure_unreachable(); /* there is no context */
     plan->step = RESTORE_WRITE;
     if (plan->stamp > plan_newest(archive) && present->entry_count == 0 &&
         crdt_object_winner(archive, &at) && archive->values[at].kind == CRDT_VALUE &&
@@ -187,8 +209,11 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
         status = plan_decode(plan->present, present);
         if (status == STATUS_OK)
             status = node_replace(node, number + tries);
-        if (status == STATUS_OK && plan_is_same(present, archive))
-            return STATUS_OK;
+        if (status != STATUS_OK || !plan_is_same(present, archive))
+            continue;
+        if (removal.size > 0)
+            plan_add_removal(node, number, removal);
+        return STATUS_OK;
     }
     return STATUS_TOO_LARGE;
 }

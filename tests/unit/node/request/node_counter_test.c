@@ -1,5 +1,6 @@
 /* node_counter_test.c: deleting a counter or a collection that other peers change. */
 #include "net.h"
+#include "request/node_request.h"
 
 static const struct slice COUNTERS[] = {{(const uint8_t *)"c", 1},
                                         {(const uint8_t *)"m\0\4c\0\5", 6}};
@@ -134,5 +135,49 @@ TEST(test_a_map_exists_again_if_a_field_survives_its_delete)
     net_run(net, 5000);
     assert_int_equal(get(net, COUNTERS[1])->status, STATUS_MISSING);
     assert_int_equal(get(net, slice_text("m"))->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+/* Copies a peer's row of the counter. */
+static struct slice row_of(struct net *net, unsigned peer, uint8_t bytes[512])
+{
+    const struct store ports = store_memory_ports(net->peers[peer].memory);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row,
+        key = node_row_key(net->peers[peer].node, slice_text("n"), COUNTERS[0], buffer);
+    struct store_pin pin = {0};
+
+    assert_int_equal(ports.get(ports.context, STORE_OBJ, key, &pin), STATUS_OK);
+    assert_int_equal(store_record_open(STORE_OBJ, key, pin.value, &row), STATUS_OK);
+    assert_in_range(row.size, 1, 512);
+    memcpy(bytes, row.data, row.size);
+    ports.release(ports.context, &pin);
+    return slice_of(bytes, row.size);
+}
+
+/* The archive holds a counter that a delete has reduced to 1,000. */
+TEST(test_a_restore_keeps_the_archived_value_and_a_concurrent_increment)
+{
+    struct net *net = counted_to_111(COUNTERS[0]);
+    struct node *node = net->peers[0].node;
+    struct op delete = net_op(OP_DELETE, "c", NULL);
+    struct restore_plan plan = {.replace = 7};
+    uint8_t rows[3][512];
+    int64_t value;
+
+    isolate_last(net, true);
+    add(net, 2, COUNTERS[0], 1000);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    isolate_last(net, false);
+    plan.archived = row_of(net, 0, rows[0]);
+    add(net, 2, COUNTERS[0], 20000);
+    plan.present = row_of(net, 0, rows[1]);
+    add(net, 2, COUNTERS[0], 5);
+    node->fx = &net->fx;
+    assert_int_equal(node_restore_plan(node, &plan), STATUS_OK);
+    assert_int_equal(crdt_object_decode(row_of(net, 2, rows[2]), &node->object_b), STATUS_OK);
+    assert_int_equal(crdt_object_merge(&node->object_a, &node->object_b), STATUS_OK);
+    assert_int_equal(crdt_counter_value(&node->object_a, &value), STATUS_OK);
+    assert_int_equal(value, 1005);
     net_delete(net);
 }
