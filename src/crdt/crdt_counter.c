@@ -126,7 +126,8 @@ bool crdt_removal_is_due(const struct crdt_object *object, const struct crdt_val
 /* An iterator over the deleted totals in all removals of an object. */
 struct removal_walk {
     const struct crdt_object *object;
-    bool has_pending; /* includes pending removals that are not marked as due */
+    bool has_pending; /* includes all pending removals */
+    uint64_t wall_ms; /* otherwise those that are due by then, or are marked as due */
     unsigned next;
     struct reader in;
 };
@@ -141,7 +142,8 @@ static bool removal_next(struct removal_walk *walk, struct counter_total *delete
         if (walk->next++ == walk->object->value_count)
             return false;
         if (crdt_value_is_removal(value) &&
-            (walk->has_pending || value->changed || !crdt_removal_is_pending(value)))
+            (walk->has_pending || value->changed || !crdt_removal_is_pending(value) ||
+             crdt_removal_is_due(walk->object, value, walk->wall_ms)))
             walk->in = reader_over(value->body);
     }
     dot.actor = read_u64(&walk->in);
@@ -197,7 +199,7 @@ static struct counter_total removal_newest(struct removal_walk walk, uint64_t ac
 bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_context *context,
                           uint64_t wall_ms, struct writer *body)
 {
-    struct removal_walk walk = {.object = object};
+    struct removal_walk walk = {.object = object, .wall_ms = wall_ms};
     bool has_totals = false, keeps_totals = false, misses_removal = false;
 
     for (unsigned i = 0; i < object->value_count; i++) {
@@ -207,9 +209,8 @@ bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_co
         has_totals |= value->kind == CRDT_COUNTER;
         keeps_totals |= value->kind == CRDT_COUNTER && !is_covered;
         misses_removal |= crdt_value_is_removal(value) && !is_covered;
-        walk.has_pending |= crdt_removal_is_due(object, value, wall_ms);
     }
-    walk.has_pending |= !keeps_totals;
+    walk.has_pending = !keeps_totals;
     /* An actor that was pruned from the version vector has no total that could still arrive. */
     for (unsigned i = 0; i < object->entry_count; i++) {
         const struct crdt_entry *entry = &object->entries[i];

@@ -85,6 +85,30 @@ static bool row_stays_absent(const struct node *node, const struct node_write *w
             value->expires > node_wall_ms(node) + EDIT_HOLD_MS / 2);
 }
 
+/* An element that arrives by repair or handoff may be later than the check of node_roots.c. */
+static void row_check_root(struct node *node, const struct node_write *write,
+                           const struct crdt_object *object)
+{
+    const struct node_task *task = node_task_find(node, write->task);
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    SCRATCH struct crdt_object root;
+    struct slice key, row;
+    enum status status;
+
+    if (!task || task->kind != TASK_MERGE || !store_name_is_element(task->op.key))
+        return;
+    key = store_name_key(task->op.key);
+    if (key.size + 1 == task->op.key.size || crdt_object_types(object) == 0 ||
+        (task->op.key.data[key.size + 1] != CRDT_SET &&
+         task->op.key.data[key.size + 1] != CRDT_MAP))
+        return;
+    status =
+        node_row_get(node, store_key_obj(task->hash_prefix, task->op.ns, key, buffer), true, &row);
+    if (status != STATUS_OK || crdt_object_decode(row, &root) != STATUS_OK ||
+        !(crdt_object_types(&root) & (1u << CRDT_SET | 1u << CRDT_MAP)))
+        node_roots_note(node, task->op.ns, key);
+}
+
 /* A row is on its way to the disk. */
 void node_row_queued(struct node *node, struct node_write *write, struct slice row_key,
                      const struct crdt_object *object)
@@ -96,6 +120,7 @@ void node_row_queued(struct node *node, struct node_write *write, struct slice r
     write->gc_due = node_gc_note(node, write->partition, object);
     node_orphans_seen(node, row_key, object);
     node_leases_seen(node, row_key, object);
+    row_check_root(node, write, object);
     node_sequence_commit(node);
 }
 

@@ -97,7 +97,9 @@ bool node_collect_step(struct node *node, struct node_group *group)
     if (group->stage == GROUP_HEAD) {
         types = collect_types(node, group);
         group->stage = GROUP_PAGE;
-        group->is_last = types != 0 && !(types & (1u << CRDT_SET | 1u << CRDT_MAP));
+        /* The check of node_roots.c also looks for elements behind a value of another type. */
+        group->is_last =
+            types != 0 && !(types & (1u << CRDT_SET | 1u << CRDT_MAP)) && !group->parent->done;
         if (!group->is_last && !collect_start(group, types))
             group->sum.status = STATUS_TOO_LARGE;
         return true;
@@ -195,7 +197,7 @@ bool node_collect_show(struct node *node, struct node_group *group)
     if (group->stage != GROUP_PAGE || outcome.status != STATUS_OK)
         return false;
     if (group->row_count > 0 && op.consistency != CONSISTENCY_ONE &&
-        collect_types(node, group) == 0)
+        !(collect_types(node, group) & (1u << CRDT_SET | 1u << CRDT_MAP)))
         lost_type = group->rows.data[6]; /* the first byte of the first path */
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
     op.ns = effects_copy(node->fx, op.ns);

@@ -16,6 +16,7 @@ struct node_roots {
     struct buffer keys; /* n x (size u8 | namespace | size u16 | key) */
     size_t at;          /* the next to check */
     size_t due, soon;   /* the ends of those that may be checked now, and after the next tick */
+    size_t last;        /* the start of the newest entry */
     bool is_reading, is_running;
 };
 
@@ -33,6 +34,12 @@ void node_roots_note(struct node *node, struct slice ns, struct slice key)
     write_slice(&out, ns);
     write_u16(&out, (uint16_t)key.size);
     write_slice(&out, key);
+    /* The elements of one collection arrive together. */
+    if (node->roots->last >= node->roots->soon &&
+        node->roots->last + size == node->roots->keys.size &&
+        memcmp(out.data - size, out.data, size) == 0)
+        return;
+    node->roots->last = node->roots->keys.size;
     node->roots->keys.size += size;
 }
 
@@ -87,14 +94,14 @@ void node_roots_tick(struct node *node)
     memmove(roots->keys.data, roots->keys.data + roots->at, roots->keys.size - roots->at);
     roots->due = roots->soon - roots->at;
     roots->soon = roots->keys.size -= roots->at;
-    roots->at = 0;
+    roots->at = roots->last = 0;
     roots_run(node);
 }
 
 static void roots_restored(struct node *node, struct node_task *task,
                            const struct node_outcome *outcome)
 {
-    if (outcome->status != STATUS_OK)
+    if (outcome->status != STATUS_OK && outcome->status != STATUS_TYPE)
         node_roots_note(node, task->op.ns, task->op.key);
     node_task_end(node, task);
 }

@@ -144,10 +144,10 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
         return UPDATE_READ;
     if (task->coord.path_size == 0)
         return UPDATE_WRITE;
-    /* Members of a set whose head was deleted meanwhile can still be removed. */
-    return types == 1u << update_type(task) || (types == 0 && task->op.kv.update == UPDATE_REMOVE)
-               ? UPDATE_ELEMENT
-               : UPDATE_WRITE;
+    /* Elements can also be removed if the root was deleted meanwhile, or the key has two types. */
+    if (task->op.kv.update == UPDATE_REMOVE && (types == 0 || types & 1u << update_type(task)))
+        return UPDATE_ELEMENT;
+    return types == 1u << update_type(task) ? UPDATE_ELEMENT : UPDATE_WRITE;
 }
 
 /* --- the write */
@@ -176,6 +176,8 @@ static void update_of_type(const struct crdt_object *object, unsigned type,
             context->dots[context->dot_count++] =
                 (struct dot){object->values[i].actor, object->values[i].stamp};
 }
+
+static const struct crdt_context UPDATE_NOTHING; /* a context that replaces no value */
 
 /* Returns a dot above `above` and above all writes in the object. */
 static struct dot update_dot(struct node *node, struct node_task *task,
@@ -212,7 +214,6 @@ enum status node_update_removal(struct node *node, const struct op *op,
 static enum status update_remove_expired(struct node *node, struct node_task *task,
                                          struct crdt_object *object, bool is_pending)
 {
-    static const struct crdt_context nothing;
     struct writer out = effects_writer(node->fx, CRDT_REMOVAL_SIZE(object));
     struct crdt_value tombstone;
     struct dot dot;
@@ -220,12 +221,12 @@ static enum status update_remove_expired(struct node *node, struct node_task *ta
     if (is_pending)
         crdt_counter_pending(object, &out);
     else if (crdt_counter_has_expired(object, node_wall_ms(node)))
-        (void)crdt_counter_removal(object, &nothing, node_wall_ms(node), &out);
+        (void)crdt_counter_removal(object, &UPDATE_NOTHING, node_wall_ms(node), &out);
     tombstone = crdt_value_of_removal(update_if_supported(node, &out));
     if (tombstone.body.size == 0)
         return STATUS_OK;
     dot = update_dot(node, task, object, 0);
-    return crdt_object_write(object, &nothing, dot.actor, dot.stamp, &tombstone);
+    return crdt_object_write(object, &UPDATE_NOTHING, dot.actor, dot.stamp, &tombstone);
 }
 
 /* What the change left lives as long as the op says. */
@@ -293,6 +294,10 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
         return status;
     task->coord.is_unchanged = update.type == CRDT_HLL && update_is_counted(node, task, object);
     task->coord.dot = update_dot(node, task, object, above);
+    /* A root that node_roots.c restores was concurrent with any value that the key has now. */
+    if (task->kind == TASK_RECORD && (update.type == CRDT_SET || update.type == CRDT_MAP))
+        return crdt_object_write(object, &UPDATE_NOTHING, task->coord.dot.actor,
+                                 task->coord.dot.stamp, &(struct crdt_value){.kind = update.type});
     status = crdt_object_update(object, context, &task->coord.dot, &update,
                                 effects_alloc(node->fx, CRDT_UPDATE_ROOM));
     return status == STATUS_OK && op->kind == OP_UPDATE && op->kv.ttl_ms > 0 &&

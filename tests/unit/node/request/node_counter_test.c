@@ -138,6 +138,44 @@ TEST(test_a_map_exists_again_if_a_field_survives_its_delete)
     net_delete(net);
 }
 
+/* Both sides set a TTL, and only the first is over when they meet. */
+TEST(test_a_later_ttl_deletes_nothing_before_its_time)
+{
+    struct net *net = counted_to_111(COUNTERS[0]);
+    struct op op = net_op(OP_UPDATE, "c", NULL);
+
+    isolate_last(net, true);
+    expire(net, 200);
+    net_run(net, 1000);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of("\0\0\0\0\0\0\0\5", 8);
+    op.kv.ttl_ms = 3600000;
+    op.consistency = CONSISTENCY_ONE;
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    isolate_last(net, false);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(get(net, COUNTERS[0])->number, 5 + i);
+        add(net, 2 * (i % 2), COUNTERS[0], 1);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_field_is_not_hidden_behind_a_concurrent_value)
+{
+    struct net *net = counted_to_111(COUNTERS[1]);
+    struct op delete = net_op(OP_DELETE, "m", NULL);
+
+    isolate_last(net, true);
+    add(net, 2, COUNTERS[1], 1000);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(net_put(net, 0, "m", "x")->status, STATUS_OK);
+    isolate_last(net, false);
+    assert_int_equal(get(net, slice_text("m"))->types, 1u << TYPE_MAP | 1u << TYPE_VALUE);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(get(net, COUNTERS[1])->status, STATUS_MISSING);
+    net_delete(net);
+}
+
 /* Copies a peer's row of the counter. */
 static struct slice row_of(struct net *net, unsigned peer, uint8_t bytes[512])
 {
