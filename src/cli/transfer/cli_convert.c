@@ -176,7 +176,9 @@ static int convert_value(struct convert *convert, const json_t *item)
 
     (void)convert_path(path, "kv", convert->from, item);
     code = convert_ask(convert, &(struct cli_request){.method = "GET", .path = path}, &reply);
-    if (code == CLI_DONE && reply.status >= 400 && reply.status != 404) /* 404: it has just ended */
+    if (code == CLI_DONE && reply.status == 409)
+        convert_leave(convert, item, "it holds values of several types");
+    else if (code == CLI_DONE && reply.status >= 400 && reply.status != 404) /* 404: it has gone */
         code = cli_problem(convert->cli, &reply);
     else if (code == CLI_DONE && reply.status < 300)
         code = convert_put(convert, item, slice_of(reply.body.data, reply.body.size),
