@@ -152,18 +152,25 @@ static bool removal_next(struct removal_walk *walk, struct counter_total *delete
     return true;
 }
 
+/* Returns the newest deleted total that `total` continues or is. Its stamp is 0 if there is none.
+ * A restore gives a total another actor, and then a removal of the same stamp does not apply. */
+static struct counter_total removal_find(struct removal_walk walk,
+                                         const struct counter_total *total)
+{
+    struct counter_total deleted, newest = {0};
+
+    while (total->series != 0 && removal_next(&walk, &deleted))
+        if (deleted.series == total->series && deleted.dot.stamp > newest.dot.stamp &&
+            deleted.dot.stamp < total->dot.stamp + (deleted.dot.actor == total->dot.actor))
+            newest = deleted;
+    return newest;
+}
+
 /* Returns the part of a total that has been deleted. */
 static counter_wide removal_amount(const struct crdt_object *object,
                                    const struct counter_total *total)
 {
-    struct removal_walk walk = {.object = object};
-    struct counter_total deleted, newest = {0};
-
-    while (total->series != 0 && removal_next(&walk, &deleted))
-        if (deleted.series == total->series && deleted.dot.stamp < total->dot.stamp &&
-            deleted.dot.stamp > newest.dot.stamp)
-            newest = deleted;
-    return newest.amount;
+    return removal_find((struct removal_walk){.object = object}, total).amount;
 }
 
 bool crdt_counter_is_reduced(const struct crdt_object *object, const struct crdt_value *value)
@@ -218,10 +225,16 @@ bool crdt_counter_removal(const struct crdt_object *object, const struct crdt_co
 
         for (unsigned k = 0; k < entry->value_count; k++) {
             const struct crdt_value *value = &object->values[entry->value_first + k];
+            struct counter_total own, deleted;
 
-            if (value->kind == CRDT_COUNTER &&
-                (!keeps_totals || !crdt_value_is_live(object, value, wall_ms)))
-                total = total_of(value);
+            if (value->kind != CRDT_COUNTER)
+                continue;
+            own = total_of(value);
+            deleted = removal_find(walk, &own);
+            if (!keeps_totals || !crdt_value_is_live(object, value, wall_ms))
+                total = own;
+            else if (deleted.dot.stamp != 0 && deleted.dot.actor != own.dot.actor)
+                removal_write(body, &deleted); /* the total was restored under another actor */
         }
         if (total.dot.stamp != 0)
             removal_write(body, &total);

@@ -40,7 +40,9 @@ enum resp_verdict resp_other_type(struct resp_call *call, const struct result *r
     if (type == TYPE_REDIS)
         return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                           "Operation against a key holding the wrong kind of value");
-
+    if (result->types & (result->types - 1))
+        return resp_fault(call, PROBLEM_TYPE_MISMATCH,
+                          "Concurrent writes have given this key several types: DEL removes them");
     return resp_fault(call, PROBLEM_TYPE_MISMATCH,
                       "Operation against a key holding the wrong kind of value: a ",
                       edge_type_text(type));

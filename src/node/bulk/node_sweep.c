@@ -29,6 +29,12 @@ static bool sweep_row(struct node *node, struct node_group *group, struct slice 
 
     sweep_once(node, group, name, &op);
     op.key = name;
+    /* Unlike an update, a delete does not compare the element's type with that of the root. */
+    if (group->parent->op.kind == OP_DELETE && op.kv.context.size == 0 &&
+        !group->parent->op.kv.only_type) {
+        op.kind = OP_DELETE;
+        return node_group_child(node, group, &op);
+    }
     op.kv.update = (uint8_t)type;
     op.kv.body = arg;
     if (type != CRDT_TOMBSTONE && type != CRDT_MVREGISTER && type != CRDT_FLAG)

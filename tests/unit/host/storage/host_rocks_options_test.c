@@ -52,7 +52,7 @@ TEST(test_flushes_and_compactions_have_a_lower_priority)
     threads = opendir("/proc/self/task");
     assert_non_null(threads);
     while ((thread = readdir(threads)))
-        lowered += getpriority(PRIO_PROCESS, (id_t)atoi(thread->d_name)) == wanted;
+        lowered += getpriority(PRIO_PROCESS, (id_t)strtoul(thread->d_name, NULL, 10)) == wanted;
     closedir(threads);
     assert_true(lowered >= 3);
     assert_int_equal(getpriority(PRIO_PROCESS, 0), own);

@@ -176,6 +176,49 @@ TEST(test_a_field_is_not_hidden_behind_a_concurrent_value)
     net_delete(net);
 }
 
+/* The totals carry the first TTL. The last TTL is the newest, but is set after the second is over.
+ */
+TEST(test_a_counter_keeps_counting_exactly_after_concurrent_ttls)
+{
+    struct net *net = counted_to_111(COUNTERS[0]);
+    struct op op = net_op(OP_UPDATE, "c", NULL);
+
+    expire(net, 3600000);
+    for (unsigned peer = 0; peer < 3; peer++)
+        add(net, peer, COUNTERS[0], 1000);
+    isolate_last(net, true);
+    expire(net, 200);
+    net_run(net, 1000);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of("\0\0\0\0\0\0\0\5", 8);
+    op.kv.ttl_ms = 3600000;
+    op.consistency = CONSISTENCY_ONE;
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+    isolate_last(net, false);
+    for (unsigned i = 0; i < 4; i++) {
+        assert_int_equal(get(net, COUNTERS[0])->number, 5 + i);
+        add(net, i % 3, COUNTERS[0], 1);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_set_is_deleted_together_with_a_concurrent_field)
+{
+    struct net *net = counted_to_111(COUNTERS[1]);
+    struct op delete = net_op(OP_DELETE, "m", NULL), member = net_op(OP_UPDATE, "", NULL);
+
+    isolate_last(net, true);
+    add(net, 2, COUNTERS[1], 1000);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    member.key = slice_of("m\0\3a", 4);
+    member.kv.update = UPDATE_ADD;
+    assert_int_equal(net_do(net, 0, &member)->status, STATUS_OK);
+    isolate_last(net, false);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(get(net, COUNTERS[1])->status, STATUS_MISSING);
+    net_delete(net);
+}
+
 /* Copies a peer's row of the counter. */
 static struct slice row_of(struct net *net, unsigned peer, uint8_t bytes[512])
 {
