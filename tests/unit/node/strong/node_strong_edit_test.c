@@ -4,7 +4,7 @@
 #include "redis.h"
 #include "core/node_value.h"
 #include "request/node_request.h"
-#include "strong_net.h"
+#include "script_net.h"
 #include "table.h"
 
 static uint8_t steps[256];
@@ -271,5 +271,27 @@ TEST(test_a_retried_counter_update_returns_the_value)
         assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
         assert_int_equal(net->reply.number, 1);
     }
+    net_delete(net);
+}
+
+/* A script's query makes a change and rolls it back. Its answer must belong to its revision. */
+TEST(test_a_repeated_query_sees_the_current_value)
+{
+    struct net *net = strong_net(3);
+    struct op op = strong_op(OP_UPDATE, NULL);
+    struct buffer steps;
+
+    buffer_init(&steps, 1000);
+    script_put_add(&steps, "k", "1");
+    script_put_step(&steps, EDIT_ROLLBACK, 0);
+    op.kv.update = UPDATE_EDIT;
+    op.kv.returns_value = op.kv.is_again = true;
+    op.kv.body = slice_of(steps.data, steps.size);
+    op.kv.once = (struct dot){77, 3000};
+    (void)strong_do(net, 0, OP_PUT, "1");
+    assert_memory_equal(net_do(net, 0, &op)->bodies[0] + 5, ":2", 2);
+    (void)strong_do(net, 0, OP_PUT, "5");
+    assert_memory_equal(net_do(net, 0, &op)->bodies[0] + 5, ":6", 2);
+    buffer_close(&steps);
     net_delete(net);
 }
