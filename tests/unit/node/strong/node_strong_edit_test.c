@@ -279,19 +279,19 @@ TEST(test_a_repeated_query_sees_the_current_value)
 {
     struct net *net = strong_net(3);
     struct op op = strong_op(OP_UPDATE, NULL);
-    struct buffer steps;
+    struct buffer query;
 
-    buffer_init(&steps, 1000);
-    script_put_add(&steps, "k", "1");
-    script_put_step(&steps, EDIT_ROLLBACK, 0);
+    buffer_init(&query, 1000);
+    script_put_add(&query, "k", "1");
+    script_put_step(&query, EDIT_ROLLBACK, 0);
     op.kv.update = UPDATE_EDIT;
     op.kv.returns_value = op.kv.is_again = true;
-    op.kv.body = slice_of(steps.data, steps.size);
+    op.kv.body = slice_of(query.data, query.size);
     op.kv.once = (struct dot){77, 3000};
     (void)strong_do(net, 0, OP_PUT, "1");
     assert_memory_equal(net_do(net, 0, &op)->bodies[0] + 5, ":2", 2);
     (void)strong_do(net, 0, OP_PUT, "5");
     assert_memory_equal(net_do(net, 0, &op)->bodies[0] + 5, ":6", 2);
-    buffer_close(&steps);
+    buffer_close(&query);
     net_delete(net);
 }
