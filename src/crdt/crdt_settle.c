@@ -3,8 +3,8 @@
  * leave the row once every owner has said that it agrees (node_gc_settle.c,
  * docs/internals/versions.md#pruning):
  *
- *   trim   nobody holds a value of the actor       -> the entry goes
- *   fold   everybody holds one value, the same     -> such totals are replaced by their sum, under
+ *   trim   no replica has a value of the actor     -> the entry goes
+ *   fold   all replicas have the same total        -> such totals are replaced by their sum, under
  *                                                     a new actor; a later round trims the entries
  *
  * One copy must not do either alone: a value that came late would live again, and totals that two
