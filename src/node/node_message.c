@@ -225,6 +225,11 @@ void node_message(struct node *node, struct node_link *link, const struct frame 
     case MESSAGE_AE_DONE:
         if (node->sync && node_is_counted(node))
             sync_receive(node->sync, node->now, peer, place_layout(node->place), message);
+        else if (message->kind == MESSAGE_AE_ROOT) /* or the sender would wait for its timeout */
+            (void)node_send_plain(node, peer,
+                                  &(struct message){.kind = MESSAGE_AE_DIFF,
+                                                    .ae_diff = {.status = STATUS_NOT_READY,
+                                                                .round = message->ae_root.round}});
         break;
     case MESSAGE_GC_ASK:
     case MESSAGE_GC_ANSWER:

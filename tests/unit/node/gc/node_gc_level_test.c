@@ -169,12 +169,12 @@ TEST(test_an_owner_of_an_earlier_time_answers_what_it_can)
     net_run(net, 20000); /* peer 0 knows it */
     hand_old(net, 0, 500);
     net_boot(net, 2);
-    net_run(net, 1000);
-    assert_int_equal(sync_number(net->peers[2].node->sync, partition), 0);
+    net_run(net, 100);
     for (unsigned i = 0; i < 3; i += 2) {
         assert_string_equal(net_value(net, i, known)->bodies[0], "v");
         assert_string_equal(net_value(net, i, "k0")->bodies[0], "old");
     }
+    assert_int_equal(sync_number(net->peers[2].node->sync, partition), 0);
     net_run(net, 20000); /* its rows are those of the other by now, so its number is */
     assert_int_equal(sync_number(net->peers[2].node->sync, partition), 500);
     assert_int_equal(net->traces[TRACE_GC_PURGED], 0);

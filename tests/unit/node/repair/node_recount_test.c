@@ -70,3 +70,21 @@ TEST(test_empty_partitions_are_counted_without_pauses_for_clients)
 {
     assert_int_equal(recount_empty_ms(1), recount_empty_ms(0));
 }
+
+TEST(test_a_peer_that_is_counting_refuses_a_round_at_once)
+{
+    struct net *net = net_formed(2, 3);
+    struct node *asker = net->peers[0].node, *counting = net->peers[1].node;
+
+    net_fill(net, 2, 200);
+    net_run(net, 1000);
+    counting->fx = &net->fx;
+    node_recount_all(counting);
+    asker->fx = &net->fx;
+    assert_int_equal(sync_pull(asker->sync, asker->now, counting->self, place_layout(asker->place)),
+                     STATUS_OK);
+    gc_flush(net, 0);
+    net_run(net, 100);
+    assert_false(sync_is_pulling(asker->sync));
+    net_delete(net);
+}
