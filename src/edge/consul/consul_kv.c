@@ -279,14 +279,8 @@ void consul_kv_written(struct edge_answer *answer, const struct result *result)
                      (result->value_count > 0 && result->values[0].is_tombstone);
     const struct op *write = &consul_ask_of(answer->slot)->keys.read;
     bool is_deleted = is_absent && write->kind == OP_DELETE;
-    static const struct result unknown = {
-        .kind = OP_PUT, .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
 
-    /* After a failover, the condition may have failed on the request's own first attempt. */
-    if (result->status == STATUS_PRECONDITION && result->outcome == OUTCOME_UNKNOWN &&
-        (write->condition & CONDITION_EXCLUSIVE))
-        (void)consul_has_failed(answer, &unknown);
-    else if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
+    if (is_other || result->status == STATUS_OK || result->status == STATUS_MISSING)
         edge_answer_text(answer, 200, "application/json",
                          slice_text(is_other && !is_deleted ? "false\n" : "true\n"));
     else if (result->status == STATUS_TYPE)

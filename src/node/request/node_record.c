@@ -132,9 +132,10 @@ struct node_outcome *node_record_kept(struct node *node, const struct node_task 
     return outcome;
 }
 
-/* Tells whether an edge may go to another owner when one is silent: doing it twice is doing it
- * once, or the second finds the claim of the first. */
+/* Returns whether a request may fail over from a silent owner: applying it twice is harmless, or
+ * the second owner finds the record of the first. An exclusive write would wait for itself. */
 bool node_idempotency_may_repeat(const struct op *op)
 {
-    return op->idempotency.size > 0 || op->kv.once.stamp > 0 || node_update_is_repeatable(op);
+    return op->idempotency.size > 0 || op->kv.once.stamp > 0 ||
+           (node_update_is_repeatable(op) && !(op->condition & CONDITION_EXCLUSIVE));
 }

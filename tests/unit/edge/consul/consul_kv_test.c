@@ -126,19 +126,6 @@ TEST_ANEW(test_writing)
     assert_has(client_take(&consul.client), "Missing key name");
 }
 
-TEST_ANEW(test_a_condition_that_fails_after_a_failover_is_not_false)
-{
-    const char *reply;
-
-    assert_true(consul_send(&consul, "PUT /v1/kv/a?cas=0", "x"));
-    client_reply(&consul.client, &(struct result){.kind = OP_PUT,
-                                                  .status = STATUS_PRECONDITION,
-                                                  .outcome = OUTCOME_UNKNOWN});
-    reply = client_take(&consul.client);
-    assert_has(reply, "HTTP/1.1 503 ");
-    assert_has(reply, "an earlier attempt may have been applied");
-}
-
 /* Versions under one ballot share a millisecond, and their entity tags may end alike. */
 TEST_ANEW(test_indexes_of_strong_keys_count_versions)
 {

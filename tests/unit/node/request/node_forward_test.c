@@ -78,21 +78,49 @@ TEST(test_D14_a_dead_owner_leaves_nothing_stored)
     net_delete(net);
 }
 
-/* The edge is heard by one of the two owners only. Returns how many the route calls failed. */
-static unsigned put_heard_by(unsigned chosen)
+/* Returns the peer that does not own "k", and in `owner` the one that is not the `chosen` owner. */
+static unsigned edge_of_two(struct net *net, unsigned chosen, unsigned *owner)
 {
-    struct net *net = net_formed(3, 2);
     struct node *node = net->peers[0].node;
     struct node_id owners[REPLICAS_MAX];
     uint32_t partition = node_partition_of(node, slice_text("n"), slice_text("k"));
-    unsigned edge = 0, failed = 0, coordinators = 0;
+    unsigned edge = 0;
 
     assert_int_equal(node_owners(node, partition, owners), 2);
     while (id_equal(&owners[0], node_self(net->peers[edge].node)) ||
            id_equal(&owners[1], node_self(net->peers[edge].node)))
         edge++;
-    for (unsigned i = 0; i < net->count; i++)
-        net->cut[edge][i] = id_equal(&owners[1 - chosen], node_self(net->peers[i].node));
+    *owner = 0;
+    while (!id_equal(&owners[1 - chosen], node_self(net->peers[*owner].node)))
+        ++*owner;
+    return edge;
+}
+
+TEST(test_a_write_does_not_fail_on_its_own_first_attempt)
+{
+    unsigned unknown = 0;
+
+    for (unsigned chosen = 0; chosen < 2; chosen++) {
+        struct net *net = net_formed(3, 2);
+        unsigned owner, edge = edge_of_two(net, chosen, &owner);
+        struct op op = net_op(OP_PUT, "k", "v");
+
+        op.condition = CONDITION_ABSENT;
+        net->cut[owner][edge] = true; /* only the reply is lost */
+        assert_int_not_equal(net_do(net, edge, &op)->status, STATUS_PRECONDITION);
+        unknown += net->reply.outcome == OUTCOME_UNKNOWN;
+        net_delete(net);
+    }
+    assert_int_equal(unknown, 1);
+}
+
+/* The edge is heard by one of the two owners only. Returns how many the route calls failed. */
+static unsigned put_heard_by(unsigned chosen)
+{
+    struct net *net = net_formed(3, 2);
+    unsigned owner, edge = edge_of_two(net, chosen, &owner), failed = 0, coordinators = 0;
+
+    net->cut[edge][owner] = true;
     assert_int_equal(net_put(net, edge, "k", "v")->status, STATUS_OK);
     for (uint8_t i = 1; i < net->reply.route_count; i++) {
         failed += (net->reply.route[i] & ROLE_FAILED) != 0;
