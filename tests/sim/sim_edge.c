@@ -1,7 +1,7 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
  * three workloads, so that each has enough clients to race with each other. Every eighth
  * seed adds large deletions, and the next one long pipelines. Every sixteenth runs only commands on
- * whole databases, and every 32nd only keyspace notifications.
+ * whole databases, every 32nd only keyspace notifications, and another only eventual counters.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -157,6 +157,10 @@ static void front_start(struct sim *sim)
     if (sim->seed % 32 == 19) {
         kinds = 0;
         front_add_clients(front, &FRONT_NOTIFY, 8);
+    }
+    if (sim->seed % 32 == 27) {
+        kinds = 0;
+        front_add_clients(front, &FRONT_COUNTER, 7);
     }
     for (uint32_t i = 0; i < kinds; i++) {
         uint32_t count = (uint32_t)prng_between(rng, 3, kinds == 1 ? 8 : 7 - kinds);

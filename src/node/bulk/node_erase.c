@@ -239,7 +239,7 @@ static bool erase_is_vain(enum status status)
 {
     return status == STATUS_BAD || status == STATUS_TOO_LARGE || status == STATUS_TYPE ||
            status == STATUS_UNSUPPORTED || status == STATUS_PERMISSION ||
-           status == STATUS_ONE_ORDER;
+           status == STATUS_ONE_ORDER || status == STATUS_PRECONDITION;
 }
 
 static void erase_end(struct node *node, struct node_group *group, enum job_state state)

@@ -65,7 +65,7 @@ struct task_away {
 
 /* How far this peer is with an operation that it coordinates (node_coord.c). */
 struct task_coord {
-    bool is_behind_others; /* we may lack the newest value: node_trail.c */
+    bool is_behind_others; /* a write reads first: node_trail.c, or a sequenced increment */
     bool is_read_done;     /* the quorum read before a conditional write is over */
     bool is_settled;       /* and quorums held exactly `object` */
     bool is_written;       /* `object` holds our own new dot: a retry sends the same */
@@ -169,6 +169,7 @@ struct node_task {
     struct op op;         /* slices into memory */
     struct blob *memory;  /* ns, key, context, meta, body */
     struct blob *object;  /* encoded object: asked to merge, read by a quorum, or being written */
+    struct blob *counted; /* what an increment first wrote; a retry may send a newer object */
     uint64_t hash_prefix; /* of its row key */
     uint32_t gc;          /* number of the partition when `object` was read */
     instant started, deadline;

@@ -91,6 +91,7 @@ void node_task_free(struct node_task *task)
     blob_drop(&task->memory);
     blob_drop(&task->object);
     blob_drop(&task->events);
+    blob_drop(&task->counted);
     if (node_task_runs(task))
         blob_drop(&task->idempotency.done);
     task->id = 0;

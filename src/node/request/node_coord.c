@@ -27,7 +27,8 @@ void node_coord_begin(struct node *node, struct node_task *task)
         return;
     }
     node_update_begin(task);
-    task->coord.is_behind_others |= node_trail_is_behind(node, task);
+    task->coord.is_behind_others |=
+        node_trail_is_behind(node, task) || node_update_is_sequenced(node, &task->op);
     node_task_load(node, task);
 }
 
@@ -314,7 +315,7 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         return;
     }
     if (task->step == STEP_WRITE && done->status == STATUS_OK && task->op.kv.returns_value)
-        outcome.object = blob_slice(task->object);
+        outcome.object = blob_slice(task->counted ? task->counted : task->object);
     outcome.is_created =
         task->step == STEP_WRITE && task->coord.is_created; /* also of what was gone */
     outcome.is_unchanged = task->coord.is_unchanged;

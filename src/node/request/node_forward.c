@@ -27,6 +27,12 @@ static bool forward_takes_turns(const struct op *op)
            node_idempotency_may_repeat(op);
 }
 
+/* Returns whether all peers send such a request to the same owner. */
+static bool forward_is_ordered(const struct node *node, const struct op *op)
+{
+    return op->kv.once.stamp != 0 || node_update_is_sequenced(node, op);
+}
+
 /* Tells whether an owner that is silent may be one where others stand in line before this. */
 static bool forward_queues(const struct op *op)
 {
@@ -106,6 +112,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
 {
     uint64_t ids[SET_MAX] = {0}, writer = forward_writer(node, task, owners);
     uint8_t order[SET_MAX], count = 0, at = 0;
+    bool is_ordered = forward_is_ordered(node, &task->op);
 
     for (uint8_t i = 0; i < owners->count; i++) {
         uint64_t id8 = owners->peers[i].id8;
@@ -115,7 +122,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
             ids[count++] = id8;
     }
     node_balance_rank(node, task, ids, count, order);
-    for (uint8_t i = 0; i < count && task->op.kv.once.stamp == 0; i++)
+    for (uint8_t i = 0; i < count && !is_ordered; i++)
         ordered[at++] = ids[order[i]];
     /* One owner has all rounds on a key, so none are refused: writer, list, who is silent. */
     for (int place = 0; at < count; place++)
@@ -137,7 +144,8 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
 {
     uint64_t writer = forward_writer(node, task, owners);
 
-    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || writer == node->self)
+    if (task->kind != TASK_CLIENT || !forward_is_ordered(node, &task->op) || writer == node->self ||
+        (task->coord.is_written && task->op.kv.once.stamp == 0))
         return false;
     if (writer && forward_is_there(node, task, writer) && place_owners_find(owners, writer) >= 0)
         return true;
@@ -219,7 +227,7 @@ void node_forward_expired(struct node *node, struct node_task *task)
 {
     uint64_t id8 = task->away.to;
     struct node_peer *peer = node_peer(node, id8);
-    bool is_news = peer && task->op.kv.once.stamp != 0 && !node_peer_is_silent(node, id8) &&
+    bool is_news = peer && forward_is_ordered(node, &task->op) && !node_peer_is_silent(node, id8) &&
                    node->now >= peer->heard_at + ORDER_US / 2 &&
                    node->now >= task->away.sent + ORDER_US;
 
@@ -242,9 +250,16 @@ void node_forward_lost(struct node *node, uint64_t peer, bool was_ready)
     for (uint32_t i = 0; i < node->tasks.capacity; i++) {
         struct node_task *task = pool_at(&node->tasks, i);
 
-        if (task->id != 0 && task->step == STEP_AWAY && node_away_is_at(node, task, peer) &&
-            !((task->away.is_out || was_ready) && forward_takes_turns(&task->op)))
-            forward_again(node, task);
+        if (task->id == 0 || task->step != STEP_AWAY || !node_away_is_at(node, task, peer))
+            continue;
+        if (task->away.is_out || was_ready) {
+            if (forward_takes_turns(&task->op))
+                continue;
+        } else if (node_op_is_write(&task->op) && task->op.kv.once.stamp == 0) { /* never sent */
+            node_away_failed(node, task);
+            task->away.declines++;
+        }
+        forward_again(node, task);
     }
 }
 

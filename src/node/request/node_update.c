@@ -195,8 +195,8 @@ static struct slice update_if_supported(const struct node *node, const struct wr
                                                                       : SLICE_NONE;
 }
 
-/* Makes the body of a delete's tombstone. If the context is older than a counter, it is unknown how
- * much the client has seen: PRECONDITION, or MISSING for a field of a map, which stays whole. */
+/* Makes the body of a delete's tombstone. PRECONDITION: the context is older than a counter, so it
+ * is unknown how much the client has seen. */
 enum status node_update_removal(struct node *node, const struct op *op,
                                 const struct crdt_object *object,
                                 const struct crdt_context *context, struct slice *removal)
@@ -205,7 +205,7 @@ enum status node_update_removal(struct node *node, const struct op *op,
 
     if (!crdt_counter_removal(object, context, node_wall_ms(node), &out) &&
         op->kv.context.size > 0 && !op->kv.only_type)
-        return op->kind == OP_DELETE ? STATUS_PRECONDITION : STATUS_MISSING;
+        return STATUS_PRECONDITION;
     *removal = update_if_supported(node, &out);
     return STATUS_OK;
 }
@@ -323,6 +323,17 @@ struct slice node_update_head_of(struct node *node, struct crdt_object *object)
 
 /* --- counters */
 
+bool node_update_is_sequenced(const struct node *node, const struct op *op)
+{
+    struct op settings;
+
+    if (!op_is_update(op, UPDATE_COUNTER) || !op->kv.returns_value)
+        return false;
+    settings = *op;
+    node_space_complete(node, &settings);
+    return settings.sloppy != SLOPPY_YES && !node_local_is_enough(node, op);
+}
+
 bool node_update_commits_first(const struct node_task *task)
 {
     return task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_COUNTER &&
@@ -336,6 +347,8 @@ void node_update_commit(struct node *node, struct node_task *task, const struct 
     enum status status = STATUS_UNREACHABLE;
 
     ensure(task->coord.is_written && task->object);
+    if (!task->counted)
+        task->counted = blob_take(task->object);
     node_sloppy_request(node, task, &request, owners);
     if (quorum_is_possible(&request))
         status = node_write_object(node, task, blob_slice(task->object), &node->object_a, before);

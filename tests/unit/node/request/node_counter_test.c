@@ -86,6 +86,21 @@ TEST(test_a_delete_with_an_old_context_leaves_the_whole_counter)
     net_delete(net);
 }
 
+TEST(test_a_counter_field_is_not_removed_with_an_old_context)
+{
+    struct net *net = counted_to_111(COUNTERS[1]);
+    const struct net_reply read = *get(net, COUNTERS[1]);
+    struct op remove = net_op(OP_UPDATE, "", NULL);
+
+    add(net, 1, COUNTERS[1], 1000);
+    remove.key = COUNTERS[1];
+    remove.kv.update = UPDATE_REMOVE;
+    remove.kv.context = slice_of(read.context, read.context_size);
+    assert_int_equal(net_do(net, 0, &remove)->status, STATUS_PRECONDITION);
+    assert_int_equal(get(net, COUNTERS[1])->number, 1111);
+    net_delete(net);
+}
+
 static void expire(struct net *net, uint32_t ttl_ms)
 {
     struct op op = net_op(OP_UPDATE, "c", NULL);

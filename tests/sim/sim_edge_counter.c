@@ -1,0 +1,101 @@
+/* sim_edge_counter.c: Redis clients that increment counters in an eventual namespace. Two counters,
+ * a key and a field of a hash, generate ids. Two clients drain a third one with GETDEL.
+ *
+ *   F21 an increment's reply includes all increments that were acknowledged before it was sent, and
+ *       without faults no two replies are equal; draining neither loses nor doubles an increment */
+#include "sim_edge.h"
+
+#define COUNTER_SELECT "SELECT counters"
+
+enum counter_kind { COUNTER_KEY, COUNTER_FIELD, COUNTER_DRAINED, COUNTER_KINDS };
+
+static const char *const counter_increments[COUNTER_KINDS] = {"INCR id", "HINCRBY ids f 1",
+                                                              "INCR hits"};
+
+struct counter {
+    uint32_t possible, acknowledged; /* increments that were not refused; that have succeeded */
+    bool was_returned[FRONT_IDS_MAX];
+};
+
+struct counter_state {
+    struct counter counters[COUNTER_KINDS];
+    int64_t drained;
+    bool is_drain_unknown; /* a GETDEL may have removed an amount that no client has seen */
+};
+
+/* The tag holds the kind of counter, and its acknowledged increments when the request was sent. */
+static void counter_on_increment(struct front_client *client, uint32_t tag,
+                                 const struct front_reply *reply)
+{
+    struct counter *counter =
+        &((struct counter_state *)client->state)->counters[tag % COUNTER_KINDS];
+    struct sim *sim = client->front->sim;
+    long long value = front_number(reply->value);
+
+    counter->possible -= reply->outcome == FRONT_REFUSED;
+    if (reply->outcome != FRONT_DONE)
+        return;
+    counter->acknowledged++;
+    client->successes++;
+    if (tag % COUNTER_KINDS == COUNTER_DRAINED)
+        return;
+    if (value <= tag / COUNTER_KINDS || value > counter->possible)
+        sim_fail(sim, "F21: an increment returns %lld, expected %u to %u", value,
+                 tag / COUNTER_KINDS + 1, counter->possible);
+    else if (counter->was_returned[value] && sim->plan.is_calm)
+        sim_fail(sim, "F21: two increments return %lld", value);
+    else
+        counter->was_returned[value] = true;
+}
+
+static void counter_on_drain(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    struct counter_state *state = client->state;
+
+    (void)tag;
+    state->is_drain_unknown |= reply->outcome == FRONT_UNKNOWN;
+    state->drained += front_number(reply->value);
+    /* GETDEL is refused while the counter keeps changing, which F12 does not count. */
+    client->front->errors -= reply->outcome == FRONT_REFUSED && reply->value != NULL;
+}
+
+static void counter_next(struct front_client *client)
+{
+    uint32_t kind = (uint32_t)prng_below(&client->front->rng, COUNTER_KINDS);
+    struct counter *counter = &((struct counter_state *)client->state)->counters[kind];
+
+    front_resp(client, FRONT_IGNORE, COUNTER_SELECT);
+    if (client->rank < 2 && kind == COUNTER_DRAINED) {
+        front_resp(client, FRONT_ON(counter_on_drain, 0), "GETDEL hits");
+        return;
+    }
+    for (uint64_t i = prng_between(&client->front->rng, 1, 2); i > 0; i--) {
+        counter->possible++;
+        ensure(counter->possible < FRONT_IDS_MAX);
+        front_resp(client,
+                   FRONT_ON(counter_on_increment, counter->acknowledged * COUNTER_KINDS + kind),
+                   "%s", counter_increments[kind]);
+    }
+}
+
+static void counter_ask_final(struct front_client *client, uint32_t tag)
+{
+    front_resp(client, FRONT_IGNORE, COUNTER_SELECT);
+    front_resp(client, FRONT_ON(front_keep, tag), "GET hits");
+}
+
+static void counter_audit(struct front_client *client)
+{
+    const struct counter_state *state = client->state;
+    const struct counter *hits = &state->counters[COUNTER_DRAINED];
+    const struct front_reply *reply = front_await(client, counter_ask_final, 0);
+    long long sum = reply ? state->drained + front_number(reply->value) : 0;
+
+    if (reply && (sum > hits->possible || (sum < hits->acknowledged && !state->is_drain_unknown)))
+        sim_fail(client->front->sim, "F21: %lld increments were drained or left, expected %u to %u",
+                 sum, hits->acknowledged, hits->possible);
+}
+
+const struct front_workload FRONT_COUNTER = {"counter", FRONT_RESP, sizeof(struct counter_state),
+                                             counter_next, counter_audit};
