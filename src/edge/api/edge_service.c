@@ -144,6 +144,18 @@ enum edge_verdict edge_service_body(struct edge_call *call, struct slice body)
     return VERDICT_OP;
 }
 
+/* Returns true if this peer has removed its own instance of the same service and id, so that a
+ * request without ?peer= may be a retry that does not mean `instance`. */
+static bool service_was_here(const struct edge *edge, const struct catalog_instance *instance)
+{
+    const struct catalog_instance *own =
+        catalog_find(edge->config.catalog, edge->config.id8, instance->id);
+
+    return own && own->flags & SERVICE_GONE &&
+           service_name_compare(own->service.name, instance->service.name) == 0 &&
+           !edge_instance_has_moved(own, instance);
+}
+
 /* A change of an instance that is there, at whatever peer. */
 static enum edge_verdict service_change(struct edge_call *call, enum service_step step, bool is_on)
 {
@@ -164,6 +176,10 @@ static enum edge_verdict service_change(struct edge_call *call, enum service_ste
         (void)edge_call_fault(call, PROBLEM_CONFLICT,
                               "several peers have an instance with this id");
         edge_fault_hint(call->fault, "choose one with ?peer=NAME", NULL);
+        return VERDICT_FAULT;
+    }
+    if (peer.size == 0 && service_was_here(call->edge, instance)) {
+        edge_instance_missing(call, "instance", instance->id, instance);
         return VERDICT_FAULT;
     }
     call->slot->wanted = instance->home;

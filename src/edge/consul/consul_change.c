@@ -1,6 +1,89 @@
-/* consul_change.c: what happens to services that are registered: heartbeats, maintenance, the end.
- * A client may ask any peer. */
+/* consul_change.c: heartbeats, maintenance and deregistration. In Consul an id belongs to one
+ * agent, and many machines may use the same id. A request therefore reaches an instance of another
+ * peer only if nothing suggests that the client means one of its own (docs/reference/consul.md). */
 #include "consul_impl.h"
+
+#include "hash.h"
+
+/* --- finding the instance */
+
+static bool instance_has_check(const struct catalog_instance *instance, struct slice id)
+{
+    struct reader in = reader_over(instance->service.checks);
+    struct service_check check;
+
+    while (service_check_next(&in, &check))
+        if (slice_equal(check.id, id))
+            return true;
+    return false;
+}
+
+/* Returns true for ids such as "web" and "web-8080", which every machine of a service may use. */
+static bool instance_has_default_id(const struct catalog_instance *instance)
+{
+    struct slice id = instance->id, name = instance->service.name;
+    char port[EDGE_NUMBER_TEXT];
+
+    if (id.size < name.size || service_name_compare(slice_of(id.data, name.size), name) != 0)
+        return false;
+    return id.size == name.size ||
+           slice_equal(slice_of(id.data + name.size + 1, id.size - name.size - 1),
+                       slice_text(edge_text_number(port, instance->service.port)));
+}
+
+/* Returns true if the instance runs on another machine that has its own live peer. */
+static bool instance_has_own_agent(const struct edge_config *own,
+                                   const struct catalog_instance *instance)
+{
+    const struct catalog_peer *home = catalog_peer(own->catalog, instance->home);
+    const struct catalog_peer *self = catalog_peer(own->catalog, own->id8);
+    struct address address = catalog_address(own->catalog, instance);
+
+    if (!home || !self || !home->is_alive ||
+        memcmp(home->address.ip, self->address.ip, sizeof address.ip) == 0)
+        return false;
+    return address_is_loopback(&address) ||
+           memcmp(home->address.ip, address.ip, sizeof address.ip) == 0;
+}
+
+/* Returns the instance that has the id, or the check with the id; NULL if there is none. Sets
+ * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. */
+static const struct catalog_instance *change_find(const struct edge_config *own, struct slice id,
+                                                  bool is_check, bool *is_doubtful)
+{
+    const struct catalog_instance *found = NULL, *removed = NULL;
+
+    *is_doubtful = false;
+    if (!own->catalog)
+        return NULL;
+    if (is_check && slice_has_prefix(id, slice_text("service:"))) { /* avoids the scan */
+        const struct catalog_instance *usual =
+            catalog_find(own->catalog, own->id8, slice_of(id.data + 8, id.size - 8));
+
+        if (usual && !(usual->flags & SERVICE_GONE) && instance_has_check(usual, id))
+            return usual;
+    }
+    for (uint32_t i = 0; i < catalog_all(own->catalog); i++) {
+        const struct catalog_instance *instance = catalog_any(own->catalog, i);
+        bool is_own = instance->home == own->id8, is_gone = instance->flags & SERVICE_GONE;
+
+        if (instance->home == ROUTE_HOME || (is_gone && !is_own) ||
+            !(is_check ? instance_has_check(instance, id) : slice_equal(instance->id, id)))
+            continue;
+        if (is_gone) {
+            removed = instance;
+            continue;
+        }
+        *is_doubtful = found && !is_own;
+        found = instance;
+        if (is_own)
+            return found;
+    }
+    *is_doubtful |= found && removed && !edge_instance_has_moved(removed, found);
+    return found;
+}
+
+/* --- deregistration and maintenance */
 
 /* Makes the op for the instance the path names. */
 static enum edge_verdict change_begin(struct edge_call *call, enum service_step step)
@@ -14,14 +97,35 @@ static enum edge_verdict change_begin(struct edge_call *call, enum service_step 
     return VERDICT_OP;
 }
 
+/* Unlike a heartbeat, these requests may come before the client has ever registered, for example
+ * as a cleanup at startup. This peer then has no tombstone, so further rules apply. */
+static enum edge_verdict change_instance(struct edge_call *call, enum service_step step)
+{
+    const struct edge_config *own = &call->edge->config;
+    const struct catalog_instance *found;
+    bool is_doubtful;
+
+    if (change_begin(call, step) != VERDICT_OP)
+        return VERDICT_FAULT;
+    found = change_find(own, call->op->service.id, false, &is_doubtful);
+    if (!found || found->home == own->id8) {
+        edge_call_home(call, own->id8);
+    } else if (is_doubtful || instance_has_default_id(found) ||
+               instance_has_own_agent(own, found)) {
+        edge_instance_missing(call, "service", call->op->service.id, found);
+        return VERDICT_FAULT;
+    }
+    return VERDICT_OP;
+}
+
 enum edge_verdict consul_deregister(struct edge_call *call)
 {
-    return change_begin(call, SERVICE_REMOVE);
+    return change_instance(call, SERVICE_REMOVE);
 }
 
 enum edge_verdict consul_maintenance(struct edge_call *call)
 {
-    enum edge_verdict verdict = change_begin(call, SERVICE_HOLD);
+    enum edge_verdict verdict = change_instance(call, SERVICE_HOLD);
     const struct consul_ask *ask = consul_ask_of(call->slot);
 
     if (verdict != VERDICT_OP)
@@ -36,39 +140,6 @@ enum edge_verdict consul_maintenance(struct edge_call *call)
 }
 
 /* --- heartbeats */
-
-static bool instance_has_check(const struct catalog_instance *instance, struct slice id)
-{
-    struct reader in = reader_over(instance->service.checks);
-    struct service_check check;
-
-    while (service_check_next(&in, &check))
-        if (slice_equal(check.id, id))
-            return true;
-    return false;
-}
-
-/* The instance with this check, one of this peer first. Most ids tell it: "service:ID". */
-static const struct catalog_instance *beat_find(const struct edge_config *own, struct slice id)
-{
-    const struct catalog_instance *found = NULL;
-
-    if (slice_has_prefix(id, slice_text("service:"))) {
-        found = catalog_find(own->catalog, own->id8, slice_of(id.data + 8, id.size - 8));
-        if (found && !(found->flags & SERVICE_GONE) && instance_has_check(found, id))
-            return found;
-        found = NULL;
-    }
-    for (uint32_t i = 0; i < catalog_count(own->catalog); i++) {
-        const struct catalog_instance *instance = catalog_at(own->catalog, i);
-
-        if ((instance->home == own->id8 || !found) && instance_has_check(instance, id))
-            found = instance;
-        if (found && found->home == own->id8)
-            break;
-    }
-    return found;
-}
 
 static enum edge_verdict beat_lost(struct edge_call *call)
 {
@@ -98,6 +169,7 @@ enum edge_verdict consul_beat(struct edge_call *call)
                  {"update", HEALTH_PASSING}};
     struct slice step = call->parts[0];
     const struct catalog_instance *found;
+    bool is_doubtful;
     size_t i = 0;
 
     while (i < 4 && !slice_equal(step, slice_text(steps[i].step)))
@@ -109,9 +181,13 @@ enum edge_verdict consul_beat(struct edge_call *call)
     call->parts[0] = call->parts[1];
     if (change_begin(call, SERVICE_BEAT) != VERDICT_OP)
         return VERDICT_FAULT;
-    found = beat_find(&call->edge->config, call->op->service.id);
+    found = change_find(&call->edge->config, call->op->service.id, true, &is_doubtful);
     if (!found)
         return beat_lost(call);
+    if (is_doubtful) {
+        edge_instance_missing(call, "check", call->op->service.id, found);
+        return VERDICT_FAULT;
+    }
     call->op->service.check = call->op->service.id;
     call->op->service.id = edge_call_copy(call, found->id);
     edge_call_home(call, found->home);

@@ -52,12 +52,6 @@ void consul_reply_done(struct edge_answer *answer, const struct result *result)
                        edge_text_copy(name, sizeof name, ask->name), "\"", NULL);
         edge_fault_hint(&fault, "use the service's ID, not its name", NULL);
         edge_answer_fault(answer, &fault, result);
-    } else if (result->status == STATUS_CONFLICT) {
-        edge_fault_set(&fault, PROBLEM_CONFLICT, "several peers have a service with the ID \"",
-                       edge_text_copy(name, sizeof name, ask->name), "\"", NULL);
-        edge_fault_hint(&fault, "send the request to the peer where the service was registered",
-                        NULL);
-        edge_answer_fault(answer, &fault, result);
     } else if (result->status == STATUS_FULL) {
         edge_fault_set(&fault, PROBLEM_OVERLOADED, "the catalog is full: it holds 4096 instances",
                        NULL);

@@ -143,6 +143,14 @@ void edge_cors_allow(struct edge_answer *answer);
 struct slice edge_call_copy(struct edge_call *call, struct slice bytes);
 /* edge_call_home has the op mean an instance of the peer with this id8. */
 void edge_call_home(struct edge_call *call, uint64_t id8);
+/* edge_instance_has_moved returns true if `live`, at another peer, is the same server as the
+ * instance `removed`: both registered the same port and the same address, which is not loopback. */
+struct catalog_instance;
+bool edge_instance_has_moved(const struct catalog_instance *removed,
+                             const struct catalog_instance *live);
+/* edge_instance_missing sets a 404 for an id that only `other`, at another peer, has. */
+void edge_instance_missing(struct edge_call *call, const char *what, struct slice id,
+                           const struct catalog_instance *other);
 /* edge_path_ns and edge_path_key check and copy a namespace and a key; false: call->fault. Keys are
  * any bytes; edge_call_key makes a decoded one the name that it has in rows (keyname.h). */
 bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns);

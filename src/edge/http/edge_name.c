@@ -1,7 +1,9 @@
 /* edge_name.c: the namespace and the key that a request names, and copies of what it says. */
+#include "catalog.h"
 #include "edge_http.h"
 #include "ensure.h"
 #include "field.h"
+#include "hash.h"
 #include "keyname.h"
 
 struct slice edge_call_copy(struct edge_call *call, struct slice bytes)
@@ -24,6 +26,34 @@ void edge_call_home(struct edge_call *call, uint64_t id8)
     bytes_store_u64(id, id8);
     field_put_hex(id, sizeof id, home);
     call->op->service.peer = edge_call_copy(call, slice_of(home, sizeof home));
+}
+
+bool edge_instance_has_moved(const struct catalog_instance *removed,
+                             const struct catalog_instance *live)
+{
+    struct slice host = removed->service.address;
+    struct address address;
+
+    return host.size > 0 && slice_equal(host, live->service.address) &&
+           removed->service.port == live->service.port &&
+           !slice_equal(host, slice_text("localhost")) &&
+           !(address_parse_host(host, &address) && address_is_loopback(&address));
+}
+
+void edge_instance_missing(struct edge_call *call, const char *what, struct slice id,
+                           const struct catalog_instance *other)
+{
+    const struct catalog_peer *home = catalog_peer(call->edge->config.catalog, other->home);
+    char wanted[SERVICE_ID_MAX + 1], name[SERVICE_ID_MAX + 1], peer[sizeof home->name.text + 1];
+
+    edge_text_copy(peer, sizeof peer,
+                   home ? slice_of(home->name.text, home->name.size) : SLICE_NONE);
+    (void)edge_call_fault(call, PROBLEM_NOT_FOUND, "Unknown ", what, " ID \"",
+                          edge_text_copy(wanted, sizeof wanted, id), "\" at this peer; peer ", peer,
+                          " has one, which may belong to another machine");
+    edge_fault_hint(call->fault, "send the request to that peer, or name the instance, as in ",
+                    "`gossamer service remove ", edge_text_copy(name, sizeof name, other->id), "@",
+                    peer, "`", NULL);
 }
 
 bool edge_path_ns(struct edge_call *call, struct slice raw, struct slice *ns)

@@ -8,8 +8,12 @@ static struct catalog *catalog;
 /* A client of peer-1, which knows the catalog. */
 static void open_client(struct client *client)
 {
-    struct edge_config config = {
-        .version = "1", .value_max = 1000, .catalog = catalog, .seed = 1, .pipeline_max = 4};
+    struct edge_config config = {.version = "1",
+                                 .value_max = 1000,
+                                 .catalog = catalog,
+                                 .id8 = 1,
+                                 .seed = 1,
+                                 .pipeline_max = 4};
 
     json_object_seed(1);
     *client = (struct client){.edge = NULL};
@@ -140,6 +144,19 @@ TEST_ANEW(test_an_instance_is_registered)
     assert_has(client_take(&client), "\"id\":\"shop-1\",\"peer\":\"peer-1\"");
     assert_false(client_ask(&client, "PUT /v1/services/other/shop-1", fields));
     assert_has(client_take(&client), " 409 "); /* an id names one instance of a peer */
+    client_close(&client);
+}
+
+TEST_ANEW(test_a_repeated_removal_spares_the_instance_of_another_peer)
+{
+    struct client client;
+
+    tell(1, "shop-1", SERVICE_GONE, 5);
+    tell(2, "shop-1", 0, 6);
+    open_client(&client);
+    assert_false(client_ask(&client, "DELETE /v1/services/shop/shop-1", ""));
+    assert_has(client_take(&client), "shop-1@peer-2");
+    assert_true(client_ask(&client, "DELETE /v1/services/shop/shop-1?peer=peer-2", ""));
     client_close(&client);
 }
 

@@ -83,4 +83,56 @@ TEST(test_the_end)
     assert_has(consul_done(&consul, STATUS_MISSING), "Unknown service or check ID \"box/app:80\"");
 }
 
+#define API(address)                                                                               \
+    "{\"Name\":\"api\",\"ID\":\"a\",\"Address\":\"" address "\",\"Check\":{\"TTL\":\"9s\"}}"
+
+/* Asserts that a request becomes an op, and returns the id of the peer that the op names. */
+static const char *accepted(const char *line)
+{
+    static char peer[17];
+
+    assert_true(consul_send(&consul, line, ""));
+    edge_text_copy(peer, sizeof peer, consul.client.op.service.peer);
+    (void)consul_done(&consul, STATUS_OK);
+    return peer;
+}
+
+TEST_ANEW(test_a_retry_spares_the_instance_of_another_machine)
+{
+    consul_add(&consul, OTHER, 0, API("10.9.0.2"));
+    consul_add(&consul, HOME, 0, API("10.9.0.1"));
+    assert_string_equal(accepted("PUT /v1/agent/service/deregister/a"), "1111222233334444");
+    consul_add(&consul, HOME, SERVICE_GONE, API("10.9.0.1"));
+    refused("PUT /v1/agent/service/deregister/a", "", " 404 ", "service remove a@peer-2`");
+    refused("PUT /v1/agent/service/maintenance/a?enable=true", "", " 404 ", "peer-2");
+    refused("PUT /v1/agent/check/pass/service:a", "", " 404 ", "Unknown check ID");
+    consul_add(&consul, HOME, SERVICE_GONE, API("127.0.0.1"));
+    consul_add(&consul, OTHER, 0, API("127.0.0.1"));
+    refused("PUT /v1/agent/check/pass/service:a", "", " 404 ", "peer-2");
+}
+
+TEST_ANEW(test_a_client_behind_a_load_balancer_may_use_any_peer)
+{
+    consul_add(&consul, OTHER, 0, API("10.9.0.2"));
+    (void)accepted("PUT /v1/agent/service/deregister/a");
+    consul_add(&consul, HOME, SERVICE_GONE, API("10.9.0.2")); /* from before its restart */
+    assert_string_equal(accepted("PUT /v1/agent/check/pass/service:a"), "5555666677778888");
+    (void)accepted("PUT /v1/agent/service/deregister/a");
+    consul_add(&consul, OTHER + 1, 0, API("10.9.0.2"));
+    refused("PUT /v1/agent/check/pass/service:a", "", " 404 ", "at this peer");
+    refused("PUT /v1/agent/service/deregister/a", "", " 404 ", "at this peer");
+}
+
+TEST_ANEW(test_a_cleanup_at_startup_spares_other_machines)
+{
+    consul_add(&consul, OTHER, 0, "{\"Name\":\"db\",\"Address\":\"10.9.0.2\"}");
+    consul_add(&consul, OTHER, 0,
+               "{\"Name\":\"db\",\"ID\":\"db:80\",\"Port\":80,\"Address\":\"10.9.0.2\"}");
+    refused("PUT /v1/agent/service/deregister/web-2", "", " 404 ", "peer-2");
+    consul_meet(&consul, OTHER, false);
+    (void)accepted("PUT /v1/agent/service/deregister/web-2");
+    refused("PUT /v1/agent/service/deregister/db", "", " 404 ", "peer-2");
+    refused("PUT /v1/agent/service/deregister/db:80", "", " 404 ", "peer-2");
+}
+
 TEST_FILE(setup, teardown);
