@@ -69,6 +69,7 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
         [CHECK_TTL] = "ttl", [CHECK_TCP] = "tcp", [CHECK_HTTP] = "http", [CHECK_GRPC] = "grpc"};
     const struct catalog *catalog = edge->config.catalog;
     struct reader in = reader_over(instance->service.checks);
+    json_t *extra = consul_extra(&instance->service), *notes = json_object_get(extra, "Notes");
     struct service_check check;
 
     if (instance->flags & (SERVICE_HELD | SERVICE_DRAINING)) {
@@ -92,10 +93,13 @@ void consul_checks(const struct edge *edge, const struct catalog_instance *insta
     }
     while (service_check_next(&in, &check)) {
         struct check_row row = {.id = check.id, .name = check.name, .type = types[check.kind]};
+        const json_t *note = json_object_getn(notes, (const char *)check.id.data, check.id.size);
 
+        row.notes = slice_of(json_string_value(note), json_string_length(note));
         row.health = catalog_check_health(catalog, instance, &check, &row.output);
         (void)json_array_append_new(into, check_json(edge, instance->home, instance, &row));
     }
+    json_decref(extra);
 }
 
 void consul_node_check(const struct edge *edge, uint64_t id8, enum health health, json_t *into)

@@ -150,6 +150,11 @@ static bool definition_headers(struct edge_call *call, const json_t *json, struc
 
     json_object_foreach(fields, name, values)
     {
+        if (!json_is_array(values) && !json_is_null(values)) {
+            (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                                  "each field of Header must be a list of strings");
+            return false;
+        }
         for (size_t i = 0; i < json_array_size(values); i++) {
             const json_t *value = json_array_get(values, i);
             struct slice text = slice_of(json_string_value(value), json_string_length(value));
@@ -217,20 +222,21 @@ static bool definition_kind(struct edge_call *call, const json_t *json, char url
 static bool definition_times(struct edge_call *call, const json_t *json,
                              struct service_check *check)
 {
-    uint32_t gone_ms = 0;
+    uint32_t gone_ms = 0, ttl_ms = 0;
 
     check->timeout_ms = TIMEOUT_DEFAULT_MS;
     if ((check->kind != CHECK_TTL &&
          !definition_duration(call, json, "Interval", &check->interval_ms)) ||
+        !definition_duration(call, json, "TTL", &ttl_ms) ||
         !definition_duration(call, json, "Timeout", &check->timeout_ms) ||
         !definition_duration(call, json, "DeregisterCriticalServiceAfter", &gone_ms))
         return false;
-    if (check->interval_ms == 0) {
+    if (check->interval_ms == 0 || (check->kind != CHECK_TTL && ttl_ms > 0)) {
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
-                              "a check needs the field Interval or the field TTL");
+                              "a check needs the field Interval or the field TTL, but not both");
         return false;
     }
-    if (check->interval_ms < INTERVAL_MIN_MS)
+    if (check->kind != CHECK_TTL && check->interval_ms < INTERVAL_MIN_MS)
         check->interval_ms = INTERVAL_MIN_MS;
     if (check->timeout_ms == 0)
         check->timeout_ms = TIMEOUT_DEFAULT_MS;
@@ -284,6 +290,7 @@ bool consul_definition(struct edge_call *call, const json_t *json, struct consul
     struct service_check check = {.kind = 0};
     uint8_t headers[sizeof CHECK_FOLLOW_HEADER - 1 + HEADER_MAX] = CHECK_FOLLOW_HEADER;
     struct writer lines = writer_over(headers + sizeof headers - HEADER_MAX, HEADER_MAX);
+    json_t *notes = consul_field(json, "Notes");
     char id[256], name[256], url[TARGET_MAX];
 
     all->at++;
@@ -301,5 +308,7 @@ bool consul_definition(struct edge_call *call, const json_t *json, struct consul
         check.headers = slice_of(headers, sizeof headers - HEADER_MAX + lines.size);
     definition_names(all, &check, id, name);
     service_check_write(&check, &all->out);
+    if (json_string_length(notes) > 0)
+        (void)json_object_setn(all->notes, (const char *)check.id.data, check.id.size, notes);
     return true;
 }

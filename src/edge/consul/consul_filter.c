@@ -65,7 +65,7 @@ static bool lexeme_add(struct lexeme *lexeme, int c)
 
 static int escape_read(int c)
 {
-    return c == 'n' ? '\n' : c == 't' ? '\t' : c == 'r' ? '\r' : c;
+    return c == 'n' ? '\n' : c == 't' ? '\t' : c == 'r' ? '\r' : c == '"' || c == '\\' ? c : -1;
 }
 
 static bool lexeme_quoted(struct filter *filter, struct lexeme *lexeme)
@@ -77,6 +77,8 @@ static bool lexeme_quoted(struct filter *filter, struct lexeme *lexeme)
         if (c == '\\' && quote == '"') {
             filter->at++;
             c = escape_read(filter_peek(filter));
+            if (c < 0 && filter_peek(filter) >= 0)
+                return filter_fail(filter, "the only escapes are \\n, \\t, \\r, \\\" and \\\\", "");
         }
         if (c < 0)
             return filter_fail(filter, "a quote is not closed", "");
@@ -100,6 +102,9 @@ static bool lexeme_word(struct filter *filter, struct lexeme *lexeme)
     int c;
 
     while ((c = filter_peek(filter)) >= 0 && (is_key || c == '[' || is_word_char(c))) {
+        if (is_key &&
+            (c == '\\' || (lexeme->text[lexeme->size - 1] == '[' && (c == '`' || c <= ' '))))
+            return filter_fail(filter, "write a key as [\"key\"], without escapes", "");
         is_key = c == '[' || (is_key && c != ']');
         if (!lexeme_add(lexeme, c))
             return filter_fail(filter, "a name has more than 256 bytes", "");
@@ -195,6 +200,20 @@ static char field_kind(const char *fields, const char *path)
     return 0;
 }
 
+/* Returns true if the value is one of Go's spellings of this boolean. */
+static bool lexeme_is_boolean(const struct lexeme *lexeme, bool truth)
+{
+    return edge_words_have(truth ? "true True TRUE t T 1" : "false False FALSE f F 0",
+                           slice_of(lexeme->text, lexeme->size));
+}
+
+/* Returns true for a boolean, and for a decimal number without leading zeros. */
+static bool lexeme_is_scalar(const struct lexeme *lexeme)
+{
+    return lexeme_is_boolean(lexeme, true) || lexeme_is_boolean(lexeme, false) ||
+           (lexeme->text[0] > '0' && strspn(lexeme->text, "0123456789") == lexeme->size);
+}
+
 static bool value_equals(const json_t *value, const struct lexeme *lexeme)
 {
     char text[EDGE_NUMBER_TEXT];
@@ -203,7 +222,7 @@ static bool value_equals(const json_t *value, const struct lexeme *lexeme)
         return strcmp(edge_text_number(text, (uint64_t)json_integer_value(value)), lexeme->text) ==
                0;
     if (json_is_boolean(value))
-        return strcmp(json_is_true(value) ? "true" : "false", lexeme->text) == 0;
+        return lexeme_is_boolean(lexeme, json_is_true(value));
     return json_is_string(value) && json_string_length(value) == lexeme->size &&
            memcmp(json_string_value(value), lexeme->text, lexeme->size) == 0;
 }
@@ -283,6 +302,8 @@ static bool test_run(struct filter *filter, const char *path, const struct condi
         return filter_fail(filter, "the results of this endpoint have no field ", path);
     if (condition->test == TEST_EQUAL ? kind == 'l' || kind == 'm' : kind == 'n')
         return filter_fail(filter, "the operator does not apply to the field ", path);
+    if (kind == 'n' && !lexeme_is_scalar(&condition->value))
+        return filter_fail(filter, "expected a decimal number or a boolean for the field ", path);
     return true;
 }
 

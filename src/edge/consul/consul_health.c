@@ -112,14 +112,15 @@ static json_t *checks_at(const struct edge *edge, uint64_t id8)
 void consul_state_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct catalog *catalog = answer->edge->config.catalog;
-    struct slice state = consul_ask_of(answer->slot)->name;
+    const struct consul_ask *ask = consul_ask_of(answer->slot);
+    struct slice state = ask->name;
     json_t *body, *all, *check;
     size_t i;
 
     if (consul_has_failed(answer, result))
         return;
     body = json_array();
-    for (uint32_t p = 0; p < catalog_peer_count(catalog); p++) {
+    for (uint32_t p = 0; ask->node_meta.size == 0 && p < catalog_peer_count(catalog); p++) {
         all = checks_at(answer->edge, catalog_peer_at(catalog, p)->id8);
         json_array_foreach(all, i, check)
         {

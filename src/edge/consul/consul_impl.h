@@ -40,11 +40,12 @@ struct consul_keys {
 /* What a request says in its path and query; slices are in the slot's text. */
 struct consul_ask {
     struct slice name; /* of a service, node, state or key: the path ends with it */
-    struct slice near, filter, separator, reason, note, format, datacenter, node_meta, lock;
+    struct slice near, filter, separator, reason, note, format, datacenter, node_meta;
     struct slice tags[CONSUL_TAGS_MAX];
     unsigned tag_count;
     bool is_passing, is_enabled, is_recursive, is_raw, is_keys, is_stale, replaces_checks;
-    bool has_enable, has_cas; /* given at all */
+    bool is_consistent;
+    bool has_enable, has_cas, has_lock; /* given at all */
     uint64_t index, cas, flags;
     uint32_t wait_ms;
     struct consul_keys keys;
@@ -82,6 +83,8 @@ enum health consul_health(const struct edge *edge, const struct catalog_instance
  */
 json_t *consul_node_name(const struct edge *edge, uint64_t id8);
 const struct catalog_peer *consul_node_find(const struct edge *edge, struct slice name);
+/* consul_extra returns the fields that are stored under CONSUL_EXTRA; NULL if there are none. */
+json_t *consul_extra(const struct service *service);
 /* consul_node_id makes the ID of a peer, as a UUID. */
 json_t *consul_node_id(uint64_t id8);
 /* consul_node makes a peer, consul_service an instance, consul_flat both in one object. */
@@ -161,6 +164,7 @@ bool consul_text(struct edge_call *call, const json_t *object, const char *name,
 /* consul_definition appends a check as Consul describes it, if it is one at all. */
 struct consul_definitions {
     struct writer out; /* service_check_write */
+    json_t *notes;     /* the field Notes of each check that has one, by check id */
     struct slice service, id;
     unsigned count, at; /* checks there are; those that were read */
 };

@@ -119,7 +119,8 @@ enum edge_verdict consul_kv_get(struct edge_call *call)
     if (ask->is_keys || ask->is_recursive)
         return consul_list(call, ask->keys.read.key);
     ask->keys.read.kv.is_fresh = true;
-    ask->keys.read.consistency = ask->is_stale ? CONSISTENCY_ONE : CONSISTENCY_DEFAULT;
+    ask->keys.read.consistency =
+        ask->is_stale && !ask->is_consistent ? CONSISTENCY_ONE : CONSISTENCY_DEFAULT;
     *call->op = ask->keys.read;
     return ask->index > 0 ? edge_call_steps(call, &ask->keys.flow, kv_read_again) : VERDICT_OP;
 }
@@ -236,7 +237,7 @@ enum edge_verdict consul_kv_put(struct edge_call *call)
 
     if (!ask)
         return VERDICT_FAULT;
-    if (ask->lock.size > 0 || ask->flags > 0)
+    if (ask->has_lock || ask->flags > 0)
         return edge_call_fault(call, PROBLEM_NOT_IMPLEMENTED,
                                "sessions, locks and key flags are not supported");
     ask->keys.read.kv.meta = slice_of(created, sizeof created);

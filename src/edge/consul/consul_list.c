@@ -179,7 +179,9 @@ void consul_list_reply(struct edge_answer *answer, const struct result *result)
         edge_answer_fault(answer, &fault, result);
         return;
     }
-    if (text->size == 0)
+    if (text->size == 0 && ask->is_keys && ask->keys.read.list.prefix.size == 0)
+        consul_reply_text(answer, list_index(ask), slice_text("[]\n"));
+    else if (text->size == 0)
         consul_kv_missing(answer, list_index(ask));
     else
         consul_reply_text(answer, list_index(ask), slice_of(text->data, text->size));

@@ -36,11 +36,13 @@ static const struct {
     PARAM("keys", FLAG, is_keys),
     PARAM("raw", FLAG, is_raw),
     PARAM("separator", TEXT, separator),
+    PARAM("seperator", TEXT, separator), /* Consul accepts this misspelling */
     PARAM("cas", NUMBER, cas),
     PARAM("flags", NUMBER, flags),
-    PARAM("acquire", TEXT, lock),
-    PARAM("release", TEXT, lock),
+    PARAM("acquire", FLAG, has_lock),
+    PARAM("release", FLAG, has_lock),
     PARAM("stale", FLAG, is_stale),
+    PARAM("consistent", FLAG, is_consistent),
     PARAM("replace-existing-checks", FLAG, replaces_checks),
     {"ns", PARAM_SCOPE, 0},
     {"partition", PARAM_SCOPE, 0},
@@ -113,8 +115,16 @@ static bool param_read(struct edge_call *call, struct consul_ask *ask, struct sl
         row++;
     if (row == PARAM_COUNT)
         return true;
-    /* Consul ignores the value of these. A DELETE does not: recurse=false must not delete more. */
-    if (call->head->method != EDGE_DELETE && edge_words_have("recurse keys raw", name))
+    /* Consul ignores the value of these, so DELETE with recurse=false deletes the whole prefix.
+     * Earlier versions of Gossamer deleted one key. Either could be meant, so it is refused. */
+    if (call->head->method == EDGE_DELETE && slice_equal(name, slice_text("recurse")) &&
+        !(flag_read(raw, &ask->is_recursive) && ask->is_recursive)) {
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "omit `recurse` to delete one key, or send it without a value to "
+                              "delete all keys with the prefix");
+        return false;
+    }
+    if (edge_words_have("recurse keys raw acquire release consistent", name))
         raw = SLICE_NONE;
     if (edge_percent_decode(&call->slot->base.text, raw, ' ', &value) &&
         param_take(ask, row, value))

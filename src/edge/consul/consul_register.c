@@ -69,7 +69,7 @@ static void register_pair(const char *name, struct slice value, struct writer *o
 
 /* Fields that the catalog does not use but Consul's clients read back are stored as one JSON object
  * under the metadata key CONSUL_EXTRA, if any of them differs from its default. */
-static bool register_extra(struct edge_call *call, const json_t *json, struct writer *out)
+static bool register_extra(struct edge_call *call, const json_t *json, struct lists *lists)
 {
     json_t *tagged = consul_field(json, "TaggedAddresses"), *extra, *value;
     const char *name;
@@ -85,6 +85,8 @@ static bool register_extra(struct edge_call *call, const json_t *json, struct wr
         edge_json_put(extra, "Warning", json_integer(warning));
     if (json_is_true(consul_field(json, "EnableTagOverride")))
         edge_json_put(extra, "EnableTagOverride", json_true());
+    if (json_object_size(lists->checks.notes) > 0)
+        edge_json_put(extra, "Notes", json_incref(lists->checks.notes));
     if (json_object_size(tagged) > 0)
         edge_json_put(extra, "TaggedAddresses", json_object());
     json_object_foreach(tagged, name, value)
@@ -97,7 +99,7 @@ static bool register_extra(struct edge_call *call, const json_t *json, struct wr
     }
     text = json_object_size(extra) > 0 ? json_dumps(extra, JSON_COMPACT) : NULL;
     if (text)
-        register_pair(CONSUL_EXTRA, slice_text(text), out);
+        register_pair(CONSUL_EXTRA, slice_text(text), &lists->meta);
     free(text);
     json_decref(extra);
     return true;
@@ -120,7 +122,7 @@ static bool register_meta(struct edge_call *call, const json_t *json, struct wri
             return register_fail(call, "the Meta key " CONSUL_EXTRA, " is reserved");
         register_pair(name, slice_of(json_string_value(value), json_string_length(value)), out);
     }
-    return register_extra(call, json, out);
+    return true;
 }
 
 static bool register_has_check(struct slice checks, struct slice id)
@@ -142,20 +144,28 @@ static bool register_keep_checks(struct edge_call *call, struct consul_definitio
     const struct catalog_instance *old =
         config->catalog ? catalog_find(config->catalog, config->id8, all->id) : NULL;
     struct service_check check;
+    json_t *extra, *notes;
     struct reader in;
 
     if (!old || old->flags & SERVICE_GONE || consul_ask_of(call->slot)->replaces_checks)
         return true;
     in = reader_over(old->service.checks);
+    extra = consul_extra(&old->service);
+    notes = json_object_get(extra, "Notes");
     while (service_check_next(&in, &check)) {
+        const char *id = (const char *)check.id.data;
+
         if (register_has_check(slice_of(all->out.data, all->out.size), check.id))
             continue;
-        if (++all->count > SERVICE_CHECKS_MAX)
-            return register_fail(call, "a service may have at most 16 checks",
-                                 "; add ?replace-existing-checks to drop its existing checks");
+        all->count++;
         service_check_write(&check, &all->out);
+        (void)json_object_setn(all->notes, id, check.id.size,
+                               json_object_getn(notes, id, check.id.size));
     }
-    return true;
+    json_decref(extra);
+    return all->count <= SERVICE_CHECKS_MAX ||
+           register_fail(call, "a service may have at most 16 checks",
+                         "; add ?replace-existing-checks to drop its existing checks");
 }
 
 /* `Check` and all of `Checks`, as far as they say anything. */
@@ -166,6 +176,11 @@ static bool register_checks(struct edge_call *call, const json_t *json,
     bool has_one = json_is_object(one) && !consul_definition_is_empty(one);
     size_t i;
 
+    /* An instance whose checks were skipped would always be healthy. */
+    if (!json_is_object(one) && (json_array_size(one) > 0 || json_string_length(one) > 0))
+        return register_fail(call, "Check", " must be an object; use Checks for a list");
+    if (!json_is_array(many) && (json_object_size(many) > 0 || json_string_length(many) > 0))
+        return register_fail(call, "Checks", " must be a list of objects");
     all->count = has_one;
     json_array_foreach(many, i, check)
     {
@@ -215,6 +230,8 @@ static bool register_service(struct edge_call *call, const json_t *json, struct 
         return register_fail(call, "Name", " has spaces or control characters in it");
     if (address_parse_host(service->address, &address) && !address_is_host(&address))
         return register_fail(call, "Address", " must be the address of a single machine");
+    if (json_string_length(consul_field(json, "SocketPath")) > 0)
+        return register_fail(call, "SocketPath", " is not supported");
     if (kind.size > 0)
         return register_fail(call, "Kind", ": service mesh proxies are not supported");
     if (consul_field(connect, "SidecarService") || json_is_true(consul_field(connect, "Native")))
@@ -237,7 +254,7 @@ static bool register_write(struct edge_call *call, const json_t *json, struct li
     lists->checks.service = service.name;
     lists->checks.id = id;
     if (!register_tags(call, json, &lists->tags) || !register_meta(call, json, &lists->meta) ||
-        !register_checks(call, json, &lists->checks))
+        !register_checks(call, json, &lists->checks) || !register_extra(call, json, lists))
         return false;
     if (lists->tags.is_full || lists->meta.is_full || lists->checks.out.is_full)
         return register_fail(call, "the registration", " has more than 16384 bytes");
@@ -270,8 +287,10 @@ enum edge_verdict consul_register_body(struct edge_call *call, struct slice body
         return VERDICT_FAULT;
     lists = (struct lists){.tags = writer_over(at + room, part),
                            .meta = writer_over(at + room + part, part),
+                           .checks.notes = json_object(),
                            .checks.out = writer_over(at + room + 2 * part, part)};
     is_good = register_write(call, json, &lists, &out);
+    json_decref(lists.checks.notes);
     json_decref(json);
     return is_good ? VERDICT_OP : VERDICT_FAULT;
 }

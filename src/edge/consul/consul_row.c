@@ -37,7 +37,7 @@ const struct catalog_peer *consul_node_find(const struct edge *edge, struct slic
     for (uint32_t i = 0; i < catalog_peer_count(catalog); i++) {
         const struct catalog_peer *peer = catalog_peer_at(catalog, i);
         json_t *id = consul_node_id(peer->id8);
-        bool is_it = slice_equal(name, slice_of(peer->name.text, peer->name.size)) ||
+        bool is_it = service_name_compare(name, slice_of(peer->name.text, peer->name.size)) == 0 ||
                      slice_equal(name, slice_text(json_string_value(id)));
 
         json_decref(id);
@@ -73,18 +73,41 @@ json_t *consul_node(const struct edge *edge, uint64_t id8)
 
 /* --- instances */
 
-/* Adds the metadata and the fields stored in it (consul_register.c), under these four names. */
-static void row_meta(const struct service *service, const char *const names[4], json_t *row)
+json_t *consul_extra(const struct service *service)
 {
     json_t *meta = edge_json_pairs(service->meta);
     const char *text = json_string_value(json_object_get(meta, CONSUL_EXTRA));
     json_t *extra = text ? json_loads(text, 0, NULL) : NULL;
-    json_t *tagged = json_object_get(extra, "TaggedAddresses");
+
+    json_decref(meta);
+    return extra;
+}
+
+/* Returns the tagged addresses. As in Consul, an IP address is the default for two of them. */
+static json_t *row_tagged(const struct service *service, json_t *extra)
+{
+    static const char *const names[2][2] = {{"lan_ipv4", "wan_ipv4"}, {"lan_ipv6", "wan_ipv6"}};
+    json_t *tagged = json_object();
+    struct address address;
+    bool is_ip = address_parse_host(service->address, &address);
+
+    for (size_t i = 0; is_ip && i < 2; i++)
+        edge_json_put(tagged, names[address.family != 4][i],
+                      json_pack("{s:o,s:i}", "Address", edge_json_text(service->address), "Port",
+                                service->port));
+    (void)json_object_update(tagged, json_object_get(extra, "TaggedAddresses"));
+    return tagged;
+}
+
+/* Adds the metadata and the fields stored in it (consul_register.c), under these four names. */
+static void row_meta(const struct service *service, const char *const names[4], json_t *row)
+{
+    json_t *meta = edge_json_pairs(service->meta), *extra = consul_extra(service);
     json_t *warning = json_object_get(extra, "Warning");
 
     (void)json_object_del(meta, CONSUL_EXTRA);
     edge_json_put(row, names[0], meta);
-    edge_json_put(row, names[1], tagged ? json_incref(tagged) : json_object());
+    edge_json_put(row, names[1], row_tagged(service, extra));
     edge_json_put(row, names[2],
                   json_pack("{s:i,s:I}", "Passing", service->weight, "Warning",
                             warning ? json_integer_value(warning) : service->weight > 0));

@@ -131,3 +131,16 @@ TEST_ANEW(test_damaged_filters)
             free(copy);
         }
 }
+
+TEST_ANEW(test_literals_are_evaluated_as_in_consul_or_refused)
+{
+    static const char *const refused[] = {
+        "ServiceName == \"\\x77eb\"", "ServicePort == \"0x50\"", "ServiceMeta[`env`] == prod",
+        "ServiceMeta[ \"env\"] == prod", "ServiceMeta[\"\\x65nv\"] == prod"};
+    struct edge_fault fault;
+
+    for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
+        assert_false(consul_filter_check(&fault, slice_text(refused[i]), fields));
+    json_object_set_new(row, "Flag", json_false());
+    assert_true(consul_filter_fits(slice_text("Flag == False and Flag == 0 and Flag != T"), row));
+}

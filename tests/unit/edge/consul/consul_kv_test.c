@@ -154,9 +154,14 @@ TEST_ANEW(test_corner_cases_of_consul)
     assert_has(client_take(&consul.client), "\r\n\r\nfalse\n");
     assert_false(consul_send(&consul, "PUT /v1/kv/a%00b", "x"));
     assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
-    assert_true(client_ask(&consul.client, "DELETE /v1/kv/a?recurse=false", ""));
-    assert_int_equal(consul.client.op.kind, OP_DELETE);
-    (void)consul_done(&consul, STATUS_OK);
+    assert_false(client_ask(&consul.client, "DELETE /v1/kv/a?recurse=false", ""));
+    assert_has(client_take(&consul.client), "omit `recurse`");
+    assert_false(consul_send(&consul, "PUT /v1/kv/a?acquire=", ""));
+    assert_has(client_take(&consul.client), "HTTP/1.1 501 ");
+    assert_true(client_ask(&consul.client, "GET /v1/kv/a?stale&consistent", ""));
+    assert_int_equal(consul.client.op.consistency, CONSISTENCY_DEFAULT);
+    (void)consul_done(&consul, STATUS_MISSING);
+    consul_counts(&consul, "/v1/kv/?keys", 0);
     assert_true(client_ask(&consul.client, "GET /v1/kv/a?recurse=false", ""));
     assert_int_equal(consul.client.op.kind, OP_LIST);
 }

@@ -214,4 +214,40 @@ TEST(test_too_much)
     assert_has(client_take(&consul.client), "16384");
 }
 
+TEST_ANEW(test_nothing_is_dropped_silently)
+{
+    static const char *const bodies[] = {
+        "{\"Name\":\"a\",\"Check\":[{\"TTL\":\"9s\"}]}",
+        "{\"Name\":\"a\",\"Checks\":{\"TTL\":\"9s\"}}",
+        "{\"Name\":\"a\",\"Check\":{\"TTL\":\"9s\",\"TCP\":\"a:1\",\"Interval\":\"9s\"}}",
+        "{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://"
+        "a\",\"Interval\":\"9s\",\"Header\":{\"A\":\"b\"}}}",
+        "{\"Name\":\"a\",\"SocketPath\":\"/run/a\"}"};
+    struct service_check check;
+
+    for (size_t i = 0; i < sizeof bodies / sizeof *bodies; i++) {
+        assert_false(consul_send(&consul, "PUT /v1/agent/service/register", bodies[i]));
+        assert_has(client_take(&consul.client), "HTTP/1.1 400 ");
+    }
+    (void)consul_registered(&consul, "{\"Name\":\"a\",\"Check\":{\"TTL\":\"500ms\"}}", &check);
+    assert_int_equal(check.interval_ms, 500);
+}
+
+TEST_ANEW(test_notes_and_tagged_addresses_are_read_back)
+{
+    json_t *json;
+
+    consul_add(&consul, HOME, 0, "{\"Name\":\"a\",\"Check\":{\"TTL\":\"9s\",\"Notes\":\"why\"}}");
+    consul_add(&consul, HOME, 0,
+               "{\"Name\":\"a\",\"Address\":\"10.1.1.1\",\"TaggedAddresses\":"
+               "{\"wan_ipv4\":{\"Address\":\"10.2.2.2\"}}}"); /* keeps the check */
+    json = consul_get(&consul, "/v1/health/service/a");
+    assert_text(json, "0.Checks.1.Notes", "why");
+    assert_text(json, "0.Service.TaggedAddresses.lan_ipv4.Address", "10.1.1.1");
+    assert_text(json, "0.Service.TaggedAddresses.wan_ipv4.Address", "10.2.2.2");
+    json_decref(json);
+    consul_counts(&consul, "/v1/health/node/PEER-1", 2);
+    consul_counts(&consul, "/v1/health/state/any?node-meta=a:b", 0);
+}
+
 TEST_FILE(setup, teardown);
