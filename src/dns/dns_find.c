@@ -68,7 +68,7 @@ static void found_offer(struct dns_found *found, const struct dns_server *server
 
     found->has_address |= family != 0;
     if (found->type == TYPE_SRV) {
-        if (server->port != 0)
+        if (server->is_service)
             found_add(found, server, key);
         return;
     }
@@ -83,19 +83,54 @@ static void found_offer(struct dns_found *found, const struct dns_server *server
 
 /* --- services */
 
-/* Where an instance is: an address, a name, or its home. False: nobody could find it. */
-static bool server_of(const struct dns *dns, const struct catalog_instance *instance,
+/* Returns one of the TaggedAddresses of a Consul registration, or an empty slice. `field` is the
+ * compact JSON that precedes the address. */
+static struct slice tagged_address(const struct service *service, const char *field)
+{
+    struct reader in = reader_over(service->meta);
+
+    while (reader_left(&in) > 0) {
+        struct slice name = read_slice(&in, read_u8(&in)), json = read_slice(&in, read_u16(&in));
+        const uint8_t *start, *end;
+
+        if (!slice_equal(name, slice_text(CONSUL_EXTRA)) ||
+            !(start = memmem(json.data, json.size, field, strlen(field))))
+            continue;
+        start += strlen(field);
+        end = memchr(start, '"', json.size - (size_t)(start - json.data));
+        return end ? slice_of(start, (size_t)(end - start)) : SLICE_NONE;
+    }
+    return SLICE_NONE;
+}
+
+/* Finds the IP address, host name or peer at which clients reach an instance. As in Consul, the
+ * tagged addresses take precedence, IPv6 first. Returns false if there is no usable address. */
+static bool server_of(const struct dns *dns, const struct catalog_instance *instance, uint16_t type,
                       struct dns_server *server)
 {
+    const struct service *service = &instance->service;
+    bool is_v6 = catalog_address(dns->catalog, instance).family == 6 && service->address.size > 0;
+    struct slice host = SLICE_NONE;
+
     *server = (struct dns_server){
-        .address = catalog_address(dns->catalog, instance),
-        .port = instance->service.port,
-        .weight = service_weight(&instance->service, catalog_health(dns->catalog, instance))};
-    if (instance->service.address.size > 0) {
-        if (server->address.family == 0)
-            server->host = instance->service.address;
-        return server->address.family != 0 || !memchr(server->host.data, ':', server->host.size);
+        .is_service = true,
+        .port = service->port,
+        .weight = service_weight(service, catalog_health(dns->catalog, instance))};
+    if (type != TYPE_A)
+        host = tagged_address(service, "\"lan_ipv6\":{\"Address\":\"");
+    /* An IPv6 Address is the default of lan_ipv6, so it also precedes lan_ipv4. */
+    if (type == TYPE_A || (type != TYPE_AAAA && host.size == 0 && !is_v6))
+        host = tagged_address(service, "\"lan_ipv4\":{\"Address\":\"");
+    if (host.size == 0)
+        host = service->address;
+    if (host.size > 0 && address_parse_host(host, &server->address))
+        return true;
+    if (host.size > 0) {
+        server->address.family = 0;
+        server->host = host;
+        return !memchr(host.data, ':', host.size);
     }
+    server->address = catalog_address(dns->catalog, instance);
     server->peer = catalog_peer(dns->catalog, instance->home);
     if (server->peer &&
         dns_peer_named(dns->catalog, slice_of(server->peer->name.text, server->peer->name.size)) !=
@@ -141,7 +176,7 @@ static void find_service(const struct dns *dns, struct slice name, struct slice 
         found->is_known = true;
         if (instance->flags & SERVICE_DRAINING ||
             catalog_health(dns->catalog, instance) == HEALTH_CRITICAL ||
-            !server_of(dns, instance, &server))
+            !server_of(dns, instance, found->type, &server))
             continue;
         found_offer(found, &server,
                     found->type == TYPE_SRV ? catalog_name(instance->home, instance->id)

@@ -43,8 +43,9 @@ struct dns_server {
     struct address address;          /* family 0: it is known by `host` alone */
     struct slice host;
     uint16_t port, weight;
-    bool is_again;  /* an earlier one has the same address */
-    uint16_t named; /* where its name stands in the answer; 0: too far for a pointer */
+    bool is_service; /* only instances have SRV records */
+    bool is_again;   /* an earlier one has the same address */
+    uint16_t named;  /* where its name stands in the answer; 0: too far for a pointer */
 };
 
 struct dns_found {

@@ -245,3 +245,40 @@ TEST(test_an_instance_with_a_warning_has_its_warning_weight)
         world_delete(world);
     }
 }
+
+TEST(test_tagged_addresses_take_precedence)
+{
+    static const char json[] =
+        "{\"TaggedAddresses\":{\"lan_ipv4\":{\"Address\":\"10.0.0.44\",\"Port\":1},"
+        "\"lan_ipv6\":{\"Address\":\"fd00::66\",\"Port\":1}}}";
+    struct world *world = world_new();
+    uint8_t meta[256];
+    struct writer out = writer_over(meta, sizeof meta);
+
+    write_u8(&out, sizeof CONSUL_EXTRA - 1);
+    write_slice(&out, slice_text(CONSUL_EXTRA));
+    write_u16(&out, sizeof json - 1);
+    write_slice(&out, slice_text(json));
+    world->meta = writer_done(&out);
+    world_add(world, 2, "web-1", "web", "10.0.0.9");
+    assert_int_equal(world_ask(world, "web.service.consul", A), DNS_OK);
+    assert_int_equal(world_last(world), 44);
+    assert_int_equal(world_ask(world, "web.service.consul", AAAA), DNS_OK);
+    assert_int_equal(world_last(world), 0x66);
+    assert_int_equal(world_ask(world, "web.service.consul", SRV), DNS_OK);
+    assert_int_equal(world_last(world), 0x66);
+    world_delete(world);
+}
+
+TEST(test_an_instance_without_a_port_has_an_srv_record)
+{
+    struct world *world = world_new();
+
+    world->lacks_port = true;
+    world_add(world, 2, "job", "job", "");
+    assert_int_equal(world_ask(world, "job.service.consul", SRV), DNS_OK);
+    assert_int_equal(world_count(world, 0), 1);
+    assert_int_equal(world_ask(world, "b.node.consul", SRV), DNS_OK);
+    assert_int_equal(world_count(world, 0), 0);
+    world_delete(world);
+}

@@ -16,7 +16,9 @@ struct world {
     struct dns dns;
     uint32_t far; /* from this id on peers are a second away */
     uint64_t stamp;
-    uint8_t flags; /* of instances that are added */
+    uint8_t flags;     /* of instances that are added */
+    struct slice meta; /* same */
+    bool lacks_port;   /* same */
     uint8_t answer[DNS_TCP_MAX];
     struct writer out;
 };
@@ -69,7 +71,8 @@ static inline void world_add(struct world *world, uint64_t home, const char *id,
 
     service_write(&(struct service){.name = slice_text(name),
                                     .address = slice_text(address),
-                                    .port = 80,
+                                    .port = world->lacks_port ? 0 : 80,
+                                    .meta = world->meta,
                                     .weight = 7,
                                     .tags = slice_text("\4blue\4v1.2")},
                   &out);
