@@ -149,9 +149,11 @@ enum table_op_kind {
 };
 
 /* The flags of an operation. */
-#define TABLE_OLD 1u         /* PUT and DELETE return the entries as they were before. */
-#define TABLE_KEEP_VALUE 2u  /* PUT keeps the value of an existing entry. */
-#define TABLE_KEEP_LEASE 4u  /* PUT keeps the lease of an existing entry. */
+#define TABLE_OLD 1u        /* PUT and DELETE return the entries as they were before. */
+#define TABLE_KEEP_VALUE 2u /* PUT keeps the value of an existing entry. */
+/* PUT keeps the lease of an existing entry. GRANT keeps an existing lease, and sets `total` to 1.
+ */
+#define TABLE_KEEP_LEASE 4u
 #define TABLE_COUNT_ONLY 8u  /* GET counts the entries but does not return them. */
 #define TABLE_NAMES_ONLY 16u /* GET returns the entries without their values. */
 /* PUT and GRANT use the revision of the request as the lease id. A PUT with an empty name also uses

@@ -23,6 +23,7 @@ struct change {
 
 /* --- tests */
 
+/* As in etcd, numbers are signed. A client may choose a negative lease id. */
 static bool test_number(uint64_t there, const struct table_condition *test)
 {
     switch (test->relation) {
@@ -31,9 +32,9 @@ static bool test_number(uint64_t there, const struct table_condition *test)
     case TABLE_NOT_EQUAL:
         return there != test->number;
     case TABLE_LESS:
-        return there < test->number;
+        return (int64_t)there < (int64_t)test->number;
     case TABLE_GREATER:
-        return there > test->number;
+        return (int64_t)there > (int64_t)test->number;
     }
     ensure_unreachable();
 }
@@ -186,6 +187,11 @@ static void act_lease(struct change *change, const struct table_op *act)
     struct table_lease *lease = table_lease_find(table, act->lease);
     struct table_result result = {.kind = act->kind, .lease = act->lease};
 
+    if (lease && act->kind == TABLE_GRANT && act->flags & TABLE_KEEP_LEASE) {
+        result.total = 1;
+        tell_result(change, &result);
+        return;
+    }
     if (!lease && act->kind == TABLE_GRANT) {
         lease = &table->leases[table->lease_count];
         *lease = (struct table_lease){.id = act->lease};

@@ -86,6 +86,26 @@ bool etcd_field_number(struct etcd_in *in, const json_t *object, const char *nam
     return true;
 }
 
+bool etcd_field_revision(struct etcd_in *in, const json_t *object, const char *name,
+                         uint64_t *revision)
+{
+    bool is_valid = etcd_field_number(in, object, name, revision);
+
+    if (*revision > INT64_MAX)
+        *revision = 0;
+    return is_valid;
+}
+
+bool etcd_field_is_list(struct etcd_in *in, const json_t *object, const char *name)
+{
+    const json_t *value = etcd_field(object, name);
+
+    /* Lua encodes an empty list as {}. */
+    return !value || json_is_array(value) ||
+           (json_is_object(value) && json_object_size(value) == 0) ||
+           field_refuse(in, name, "a list");
+}
+
 bool etcd_field_flag(struct etcd_in *in, const json_t *object, const char *name, bool *is_set)
 {
     const json_t *value = etcd_field(object, name);

@@ -27,7 +27,7 @@ static inline struct etcd_peer *etcd_peer(const struct edge *edge)
 #define ETCD_BODY_MAX (1u << 20) /* bytes: what a table holds in base64, and more */
 #define ETCD_ASK_MS 2500u        /* clients ask another peer after 3 s */
 #define ETCD_TTL_MIN_S 2         /* as in etcd */
-#define ETCD_TTL_MAX_S INT64_C(9000000000)
+#define ETCD_TTL_MAX_S (TABLE_TTL_MAX_MS / 1000)
 
 /* How far a request is. The table is marked once, by an entry that no client sees: a table without
  * entries would be gone, and its last events with it. */
@@ -97,6 +97,11 @@ bool etcd_field_bytes(struct etcd_in *in, const json_t *object, const char *name
                       struct slice *value);
 bool etcd_field_number(struct etcd_in *in, const json_t *object, const char *name,
                        uint64_t *number);
+/* etcd_field_revision reads a revision or lower bound. As in etcd, a negative one counts as 0. */
+bool etcd_field_revision(struct etcd_in *in, const json_t *object, const char *name,
+                         uint64_t *revision);
+/* etcd_field_is_list refuses a field that is present and is not a list. */
+bool etcd_field_is_list(struct etcd_in *in, const json_t *object, const char *name);
 bool etcd_field_flag(struct etcd_in *in, const json_t *object, const char *name, bool *is_set);
 /* etcd_field_word reads one of `words`, which spaces separate, as its index. */
 bool etcd_field_word(struct etcd_in *in, const json_t *value, const char *words, uint8_t *index);
@@ -142,9 +147,11 @@ unsigned etcd_put_fault(struct edge_out *out, const struct edge_fault *fault);
 void etcd_error(struct edge_answer *answer, enum etcd_error error);
 /* etcd_error_text returns the words of an error. */
 const char *etcd_error_text(enum etcd_error error);
-/* etcd_number sets a field to a number as text, unless it is 0; etcd_id also then. */
+/* etcd_number sets a field to a signed number as text, unless it is 0; etcd_id also then. */
 void etcd_number(json_t *object, const char *name, uint64_t number);
 void etcd_id(json_t *object, const char *name, uint64_t id);
+/* etcd_member_id sets a field to the id of a peer, which is unsigned. */
+void etcd_member_id(json_t *object, const char *name, uint64_t id8);
 /* etcd_base64 makes text of bytes. */
 json_t *etcd_base64(struct slice bytes);
 /* etcd_document begins a reply: an object with the header; revision 0: none. */

@@ -158,8 +158,10 @@ void etcd_change_reply(struct edge_answer *answer, const struct result *result)
         return;
     if (reply.outcome == TABLE_ELSE || (reply.outcome == TABLE_REPEATED && !reply.is_then)) {
         etcd_error(answer, ETCD_KEY_MISSING);
-    } else if (reply.outcome == TABLE_REPEATED && ask->acts[0].wants_old) {
-        etcd_error(answer, ETCD_LOST); /* it is done, and what was there is not known any more */
+    } else if (reply.outcome == TABLE_REPEATED &&
+               (ask->acts[0].wants_old || ask->acts[0].verb == TABLE_DELETE)) {
+        etcd_error(answer,
+                   ETCD_LOST); /* It ran, but the old values and their number were not kept. */
     } else {
         body = etcd_document(answer->edge, result->revision);
         if (reply.count > 0)

@@ -21,7 +21,8 @@ static struct etcd_ask *lease_begin(struct edge_call *call, struct slice body)
 
 /* --- granting */
 
-/* The client has chosen the number, and the table was read: it must not be there. */
+/* Checks that the id which the client chose is free, because older peers ignore TABLE_KEEP_LEASE.
+ */
 static bool grant_next(struct flow *flow, const struct result *result)
 {
     struct http_slot *slot = flow->context;
@@ -45,7 +46,7 @@ static bool grant_next(struct flow *flow, const struct result *result)
 enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
 {
     struct etcd_ask *ask = lease_begin(call, body);
-    struct table_op act = {.kind = TABLE_GRANT};
+    struct table_op act = {.kind = TABLE_GRANT, .flags = TABLE_KEEP_LEASE};
     enum edge_verdict verdict;
     bool is_chosen;
 
@@ -55,8 +56,6 @@ enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, etcd_error_text(ETCD_TTL_LARGE));
     if ((int64_t)ask->ttl_s < ETCD_TTL_MIN_S)
         ask->ttl_s = ETCD_TTL_MIN_S;
-    if (ask->ttl_s > TABLE_TTL_MAX_MS / 1000)
-        ask->ttl_s = TABLE_TTL_MAX_MS / 1000; /* the answer tells */
     is_chosen = ask->lease != 0;
     while (ask->lease == 0)
         ask->lease = prng_next(&call->edge->prng) & INT64_MAX;
@@ -72,12 +71,16 @@ enum edge_verdict etcd_grant(struct edge_call *call, struct slice body)
 void etcd_grant_reply(struct edge_answer *answer, const struct result *result)
 {
     const struct etcd_ask *ask = etcd_ask_of(answer->slot);
+    struct table_result granted;
     struct table_reply reply;
     json_t *body;
 
-    if (ask->is_taken) {
+    if (!ask->is_taken && !etcd_reply_open(answer, result, &reply))
+        return;
+    if (ask->is_taken ||
+        (reply.count > 0 && table_reply_result(&reply, &granted) && granted.total > 0)) {
         etcd_error(answer, ETCD_LEASE_EXISTS);
-    } else if (etcd_reply_open(answer, result, &reply)) {
+    } else {
         body = etcd_document(answer->edge, result->revision);
         etcd_id(body, "ID", ask->lease);
         etcd_id(body, "TTL", ask->ttl_s);
@@ -116,8 +119,11 @@ void etcd_renew_reply(struct edge_answer *answer, const struct result *result)
 
     if (!etcd_reply_open(answer, result, &reply))
         return;
-    if (reply.count > 0)
-        (void)table_reply_result(&reply, &renewed);
+    if (reply.count == 0 || !table_reply_result(&reply, &renewed)) {
+        etcd_error(answer,
+                   ETCD_LOST); /* It ran, but a reply without the TTL would report expiry. */
+        return;
+    }
     body = etcd_document(answer->edge, result->revision);
     etcd_id(body, "ID", etcd_ask_of(answer->slot)->lease);
     etcd_number(body, "TTL", renewed.ttl_ms / 1000);

@@ -82,7 +82,7 @@ void etcd_members_reply(struct edge_answer *answer, const struct result *result)
         shown = json_object();
         urls = json_array();
         (void)json_array_append_new(urls, url);
-        etcd_id(shown, "ID", bytes_load_u64(member->id.bytes));
+        etcd_member_id(shown, "ID", bytes_load_u64(member->id.bytes));
         edge_json_put(shown, "name", edge_json_label(&member->name));
         edge_json_put(shown, "clientURLs", urls);
         (void)json_array_append_new(members, shown);
@@ -109,7 +109,7 @@ void etcd_self_reply(struct edge_answer *answer, const struct result *result)
     edge_json_put(body, "version", json_string(ETCD_VERSION));
     etcd_number(body, "dbSize", result->values[0].body.size);
     etcd_number(body, "dbSizeInUse", result->values[0].body.size);
-    etcd_number(body, "leader", answer->edge->config.id8); /* whoever is asked does it all */
+    etcd_member_id(body, "leader", answer->edge->config.id8); /* whoever is asked does it all */
     etcd_number(body, "raftIndex", result->revision);
     etcd_number(body, "raftAppliedIndex", result->revision);
     etcd_number(body, "raftTerm", 1);

@@ -18,16 +18,16 @@ bool etcd_view_read(struct etcd_in *in, const json_t *object, struct etcd_view *
            etcd_field_flag(in, object, "count_only", &view->is_count_only) &&
            etcd_field_flag(in, object, "serializable", &is_stale) &&
            etcd_field_number(in, object, "limit", &view->limit) &&
-           etcd_field_number(in, object, "revision", &view->revision) &&
-           etcd_field_number(in, object, "min_mod_revision", &view->changed[0]) &&
+           etcd_field_revision(in, object, "revision", &view->revision) &&
+           etcd_field_revision(in, object, "min_mod_revision", &view->changed[0]) &&
            etcd_field_number(in, object, "max_mod_revision", &view->changed[1]) &&
-           etcd_field_number(in, object, "min_create_revision", &view->created[0]) &&
+           etcd_field_revision(in, object, "min_create_revision", &view->created[0]) &&
            etcd_field_number(in, object, "max_create_revision", &view->created[1]);
 }
 
 static bool view_is_in(uint64_t revision, const uint64_t bounds[2])
 {
-    return revision >= bounds[0] && (bounds[1] == 0 || revision <= bounds[1]);
+    return revision >= bounds[0] && (bounds[1] == 0 || (int64_t)revision <= (int64_t)bounds[1]);
 }
 
 static int compare_numbers(uint64_t a, uint64_t b)

@@ -107,6 +107,10 @@ static enum edge_verdict txn_read(struct txn *txn, struct edge_call *call, const
     const json_t *success = etcd_field(json, "success"), *failure = etcd_field(json, "failure");
     size_t tests = json_array_size(compare);
 
+    if (!etcd_field_is_list(&txn->in, json, "compare") ||
+        !etcd_field_is_list(&txn->in, json, "success") ||
+        !etcd_field_is_list(&txn->in, json, "failure"))
+        return VERDICT_FAULT;
     if (tests > TABLE_OPS_MAX || json_array_size(success) > TABLE_OPS_MAX ||
         json_array_size(failure) > TABLE_OPS_MAX)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST,

@@ -81,9 +81,38 @@ TEST_ANEW(test_times_that_are_too_short_or_too_long)
 
     assert_etcd(json, "TTL", "2");
     json_decref(json);
-    json = etcd_json(&etcd, "/v3/lease/grant", "{\"TTL\":9000000}");
+    json = etcd_json(&etcd, "/v3/lease/grant", "{\"TTL\":604800}");
     assert_etcd(json, "TTL", "604800");
     json_decref(json);
-    assert_has(etcd_post(&etcd, "/v3/lease/grant", "{\"TTL\":9999999999}"),
+    assert_has(etcd_post(&etcd, "/v3/lease/grant", "{\"TTL\":604801}"),
                "too large lease TTL\",\"code\":11}");
+}
+
+TEST_ANEW(test_of_two_concurrent_grants_of_one_id_one_fails)
+{
+    uint8_t request[128];
+    struct table_builder other;
+
+    etcd_fill(&etcd, "YQ==", "MQ==");
+    assert_true(client_ask(&etcd.client, "POST /v3/lease/grant", "Content-Length: 16\r\n") ||
+                client_send(&etcd.client, "{\"TTL\":5,\"ID\":7}"));
+    assert_true(etcd_answer(&etcd)); /* the id is still free */
+    table_build_begin(&other, request, sizeof request);
+    table_build_then(&other);
+    table_build_op(&other, &(struct table_op){.kind = TABLE_GRANT, .lease = 7, .ttl_ms = 60000});
+    table_build_else(&other);
+    (void)etcd_change(&etcd, table_build_end(&other));
+    assert_true(edge_conn_next(etcd.client.conn, &etcd.client.op, &etcd.client.slot));
+    assert_true(etcd_answer(&etcd));
+    assert_has(client_take(&etcd.client), "lease already exists");
+    assert_has(etcd_post(&etcd, "/v3/lease/keepalive", "{\"ID\":7}"), "\"TTL\":\"60\"");
+}
+
+TEST_ANEW(test_a_lost_result_is_not_reported_as_zero)
+{
+    assert_has(etcd_post(&etcd, "/v3/lease/grant", "{\"TTL\":5,\"ID\":7}"), " 200 ");
+    etcd_fill(&etcd, "YQ==", "MQ==");
+    etcd.is_repeated = true;
+    assert_has(etcd_post(&etcd, "/v3/lease/keepalive", "{\"ID\":7}"), "\"code\":14}");
+    assert_has(etcd_post(&etcd, "/v3/kv/deleterange", "{\"key\":\"YQ==\"}"), "\"code\":14}");
 }

@@ -123,3 +123,27 @@ TEST_ANEW(test_a_repeated_transaction)
                          "{\"success\":[{\"request_delete_range\":{\"key\":\"YQ==\"}}]}"),
                "\"code\":14}");
 }
+
+TEST_ANEW(test_numbers_are_signed)
+{
+    assert_has(etcd_post(&etcd, "/v3/lease/grant", "{\"TTL\":5,\"ID\":-7}"), "\"ID\":\"-7\"");
+    assert_has(etcd_post(&etcd, "/v3/kv/put", "{\"key\":\"eg==\",\"lease\":-7}"), " 200 ");
+    assert_has(
+        etcd_post(
+            &etcd, "/v3/kv/txn",
+            "{\"compare\":["
+            "{\"key\":\"eg==\",\"target\":\"MOD\",\"result\":\"GREATER\",\"mod_revision\":-1},"
+            "{\"key\":\"eg==\",\"target\":\"LEASE\",\"result\":\"LESS\",\"lease\":0}]}"),
+        "\"succeeded\":true");
+    assert_has(etcd_post(&etcd, "/v3/kv/range",
+                         "{\"key\":\"eg==\",\"revision\":-1,\"min_mod_revision\":-1}"),
+               "\"lease\":\"-7\"");
+    assert_lacks(etcd_post(&etcd, "/v3/kv/range", "{\"key\":\"eg==\",\"max_mod_revision\":-1}"),
+                 "kvs");
+}
+
+TEST_ANEW(test_a_comparison_outside_a_list_is_not_skipped)
+{
+    assert_has(etcd_post(&etcd, "/v3/kv/txn", "{\"compare\":{\"key\":\"eg==\",\"version\":7}}"),
+               "must be a list");
+}
