@@ -56,6 +56,7 @@ struct etcd_act {
 
 struct etcd_watch {
     uint64_t id, next; /* events from this revision on are to be told; 0: from now on */
+    uint64_t seen;     /* the revision of the snapshot (etcd_watch.c); 0: there is none yet */
     bool skips_put, skips_delete, wants_old;
 };
 

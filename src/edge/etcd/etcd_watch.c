@@ -4,12 +4,14 @@
  *                                              ^                                        |
  *                                              '----------------------------------------'
  *
- * Each version of the table has its latest events in it, so each is told once and in order, however
- * many versions went by. Who asks for one that is forgotten is told so, and the stream ends:
- * clients then read all keys anew. The stream also ends when no majority of the owners can be
- * asked: a client that believes what it was told last would act on it when the cut is mended.
- * Nothing is sent while nothing happens: some clients would take an empty line for the beginning of
- * a message. */
+ * Each version of the table holds its latest events, so each event is sent once and in order,
+ * however many versions went by. The watch also keeps a snapshot of its range, which supplies
+ * previous values and reveals changes that have no event. If an event or a requested previous value
+ * is unavailable, the watch is canceled as compacted, and the client reads all keys again.
+ *
+ * The stream also ends when no majority of the owners responds, or the client would act on stale
+ * data. Nothing is sent while nothing happens: some clients would take an empty line for the
+ * beginning of a message. */
 #include "etcd_impl.h"
 
 #define WATCH_WAIT_MS 3000u /* then owners are asked whether that is still the table */
@@ -39,22 +41,36 @@ static json_t *watch_document(const struct edge_answer *answer, uint64_t revisio
     return document;
 }
 
-/* What an event has written over, if the table still knows. */
+/* --- events */
+
+/* Returns the entry with this name, or NULL. */
+static const struct table_entry *watch_entry(const struct table *table, struct slice name)
+{
+    bool is_found;
+    uint32_t at = table_find(table, name, &is_found);
+
+    return is_found ? &table->entries[at] : NULL;
+}
+
+/* Returns the entry that an event replaced or deleted; NULL if there was none or it is unknown. */
 static const struct table_entry *watch_before(const struct table *table,
+                                              const struct table *snapshot,
                                               const struct table_event *event)
 {
+    const struct table_entry *old = watch_entry(snapshot, event->entry.name);
+
     if (event->is_delete)
         return &event->entry;
     for (const struct table_event *before = event; before-- > table->events;)
         if (slice_equal(before->entry.name, event->entry.name))
             return before->is_delete ? NULL : &before->entry;
-    return NULL;
+    return old && old->created == event->entry.created && old->version + 1 == event->entry.version
+               ? old
+               : NULL;
 }
 
-static json_t *watch_event(const struct etcd_watch *watch, const struct table *table,
-                           const struct table_event *event)
+static json_t *watch_event(const struct table_event *event, const struct table_entry *before)
 {
-    const struct table_entry *before = watch->wants_old ? watch_before(table, event) : NULL;
     const struct table_entry gone = {.name = event->entry.name, .changed = event->revision};
     json_t *told = json_object();
 
@@ -66,24 +82,127 @@ static json_t *watch_event(const struct etcd_watch *watch, const struct table *t
     return told;
 }
 
-static void watch_tell(struct edge_answer *answer, const struct table *table, uint64_t revision)
+/* Sends the new events. Returns false, and sends none, if a requested previous value is unknown. */
+static bool watch_tell(struct edge_answer *answer, const struct table *table,
+                       const struct table *snapshot)
 {
     const struct etcd_ask *ask = etcd_ask_of(answer->slot);
     json_t *events = json_array(), *document;
+    bool is_complete = true;
 
     for (uint32_t i = 0; i < table->event_count; i++) {
         const struct table_event *event = &table->events[i];
+        const struct table_entry *before = NULL;
 
-        if (event->revision >= ask->watch.next && table_range_has(&ask->range, event->entry.name) &&
-            !(event->is_delete ? ask->watch.skips_delete : ask->watch.skips_put))
-            (void)json_array_append_new(events, watch_event(&ask->watch, table, event));
+        if (event->revision < ask->watch.next || !table_range_has(&ask->range, event->entry.name) ||
+            (event->is_delete ? ask->watch.skips_delete : ask->watch.skips_put))
+            continue;
+        if (ask->watch.wants_old) {
+            before = watch_before(table, snapshot, event);
+            is_complete &= before || event->entry.version == 1;
+        }
+        (void)json_array_append_new(events, watch_event(event, before));
     }
-    if (json_array_size(events) > 0) {
-        document = watch_document(answer, revision);
+    if (is_complete && json_array_size(events) > 0) {
+        document = watch_document(answer, table->latest);
         edge_json_put(document, "events", json_incref(events));
         watch_message(answer, "result", document);
     }
     json_decref(events);
+    return is_complete;
+}
+
+/* Returns true if the table has an event in the range that is newer than the snapshot. */
+static bool watch_has_event(const struct etcd_ask *ask, const struct table *table,
+                            const struct table_range *range)
+{
+    for (uint32_t i = table->event_count; i-- > 0 && table->events[i].revision > ask->watch.seen;)
+        if (table_range_has(range, table->events[i].entry.name))
+            return true;
+    return false;
+}
+
+/* Returns true if each watched entry of `one` is the same in `other` or has an event in `table`. */
+static bool watch_is_explained(const struct etcd_ask *ask, const struct table *table,
+                               const struct table *one, const struct table *other)
+{
+    for (uint32_t i = 0; i < one->entry_count; i++) {
+        const struct table_entry *entry = &one->entries[i], *twin;
+
+        if (!table_range_has(&ask->range, entry->name))
+            continue;
+        twin = watch_entry(other, entry->name);
+        if ((!twin || twin->changed != entry->changed) &&
+            !watch_has_event(ask, table, &(struct table_range){.from = entry->name}))
+            return false;
+    }
+    return true;
+}
+
+/* Returns true if the table has all the events that the client has yet to receive. */
+static bool watch_can_continue(const struct etcd_ask *ask, const struct table *table,
+                               const struct table *snapshot)
+{
+    if (ask->watch.seen == 0 || table->latest <= ask->watch.seen)
+        return ask->watch.next > table->compacted;
+    /* A deletion or restore of the whole table changes entries without events. */
+    if (!watch_is_explained(ask, table, snapshot, table) ||
+        !watch_is_explained(ask, table, table, snapshot))
+        return false;
+    if (ask->watch.next > table->compacted)
+        return true;
+    /* Events were discarded. Even if the range is unchanged, a key may have been created and
+     * deleted, unless the only watched key exists or the events all belong to one revision. */
+    return !watch_has_event(ask, table, &ask->range) &&
+           ((ask->range.to.size == 0 && snapshot->entry_count == 1) ||
+            table->compacted == ask->watch.seen + 1);
+}
+
+/* --- the snapshot: an encoded table, stored after the range in the slot's body */
+
+static bool watch_load(const struct http_slot *slot, struct table *snapshot)
+{
+    const struct table_range *range = &etcd_ask_of(slot)->range;
+    size_t start = range->from.size + range->to.size;
+
+    return table_read(slice_of(slot->base.body.data + start, slot->base.body.size - start),
+                      snapshot);
+}
+
+/* Reduces `table` to the watched entries and stores it. Returns false if memory runs out. */
+static bool watch_save(struct http_slot *slot, struct table *table)
+{
+    struct etcd_ask *ask = etcd_ask_of(slot);
+    struct buffer *body = &slot->base.body;
+    uint32_t count = table->entry_count;
+    struct writer out;
+    uint8_t *end;
+    size_t size;
+
+    table->entry_count = table->lease_count = table->event_count = 0;
+    table->size = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        struct table_entry entry = table->entries[i];
+
+        if (!table_range_has(&ask->range, entry.name))
+            continue;
+        if (!ask->watch.wants_old)
+            entry.value = SLICE_NONE;
+        table->size += entry.name.size + entry.value.size;
+        table->entries[table->entry_count++] = entry;
+    }
+    size = table_encoded_max(table);
+    body->size = ask->range.from.size + ask->range.to.size;
+    end = buffer_reserve(body, size + 128); /* the mark's request must not move the range */
+    if (!end)
+        return false;
+    ask->range.from.data = body->data;
+    ask->range.to.data = body->data + ask->range.from.size;
+    out = writer_over(end, size);
+    table_write(table, &out);
+    body->size += out.size;
+    ask->watch.seen = table->latest;
+    return true;
 }
 
 static void watch_created(struct edge_answer *answer, const struct result *result)
@@ -120,21 +239,23 @@ static bool watch_next(struct flow *flow, const struct result *result)
     struct etcd_ask *ask = etcd_ask_of(slot);
     struct edge_answer answer = {.edge = ask->edge, .slot = slot};
     uint64_t after = result->revision + 1;
-    SCRATCH struct table table;
+    SCRATCH struct table table, snapshot;
+    bool is_sent;
 
     if (result->status == STATUS_NOT_MODIFIED)
         return watch_wait(slot, result);
-    if (!etcd_table(result, &table))
+    if (!etcd_table(result, &table) || !watch_load(slot, &snapshot))
         return false;
+    table.latest = result->revision;
     edge_answer_begin(&answer, &slot->base.reply, 0);
     if (!slot->is_begun)
         watch_created(&answer, result);
     if (ask->watch.next == 0)
         ask->watch.next = after;
-    ask->revision = table.compacted + 1;
-    if (ask->watch.next > table.compacted)
-        watch_tell(&answer, &table, result->revision);
-    if (!edge_out_end(&answer.out, answer.start) || ask->watch.next <= table.compacted)
+    ask->revision = ask->watch.next <= table.compacted ? table.compacted + 1 : after;
+    is_sent = watch_can_continue(ask, &table, &snapshot) && watch_tell(&answer, &table, &snapshot);
+    if (!edge_out_end(&answer.out, answer.start) || !is_sent ||
+        (table.latest > ask->watch.seen && !watch_save(slot, &table)))
         return false;
     if (ask->watch.next < after)
         ask->watch.next = after;
@@ -153,8 +274,11 @@ static bool watch_read(struct etcd_in *in, const json_t *create, struct etcd_ask
         ask->watch.skips_put |= filter == 0;
         ask->watch.skips_delete |= filter == 1;
     }
-    return etcd_field_range(in, create, range) &&
-           etcd_field_number(in, create, "start_revision", &ask->watch.next) &&
+    if (!etcd_field_is_list(in, create, "filters") || !etcd_field_range(in, create, range))
+        return false;
+    if (range->to.size > 0 && !table_range_has(range, range->from))
+        return etcd_refuse(in, PROBLEM_BAD_REQUEST, "mvcc: watcher range is empty");
+    return etcd_field_revision(in, create, "start_revision", &ask->watch.next) &&
            etcd_field_number(in, create, "watch_id", &ask->watch.id) &&
            etcd_field_flag(in, create, "prev_kv", &ask->watch.wants_old);
 }

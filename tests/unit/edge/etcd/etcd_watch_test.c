@@ -170,3 +170,61 @@ TEST_ANEW(test_other_requests)
 {
     assert_has(watch("{\"progress_request\":{}}"), "HTTP/1.1 501 ");
 }
+
+/* Creates 300 keys that begin with "n", which displaces all earlier events. */
+static void fill_many(void)
+{
+    for (unsigned i = 0; i < 300; i++)
+        etcd_fill(&etcd, (char[]){'b', 'm', (char)('A' + i / 20), (char)('a' + i % 20), 0}, "");
+}
+
+static void delete_many(void)
+{
+    assert_has(etcd_post(&etcd, "/v3/kv/deleterange", "{\"key\":\"bg==\",\"range_end\":\"bw==\"}"),
+               "\"deleted\":\"300\"");
+}
+
+TEST_ANEW(test_prev_kv_is_sent_or_the_watch_is_canceled)
+{
+    const char *reply;
+
+    fill_many();
+    (void)watch("{\"create_request\":{\"key\":\"YQ==\",\"prev_kv\":true}}");
+    etcd_fill(&etcd, "YQ==", "Mg=="); /* 403 */
+    assert_has(heard(), "\"mod_revision\":\"102\",\"version\":\"1\",\"value\":\"MQ==\"}");
+    reply =
+        watch("{\"create_request\":{\"key\":\"YQ==\",\"prev_kv\":true,\"start_revision\":403}}");
+    assert_lacks(reply, "events");
+    assert_has(reply, "\"canceled\":true,\"compact_revision\":\"404\"");
+}
+
+TEST_ANEW(test_a_watch_outlives_many_changes_of_other_keys)
+{
+    (void)watch("{\"create_request\":{\"key\":\"YQ==\",\"start_revision\":-1}}");
+    fill_many();
+    assert_null(heard());
+    etcd_fill(&etcd, "YQ==", "Mg==");
+    assert_has(heard(), "\"value\":\"Mg==\"");
+    (void)watch("{\"create_request\":{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}}");
+    delete_many();
+    assert_null(heard());
+}
+
+TEST_ANEW(test_a_watch_that_may_have_missed_an_event_is_canceled)
+{
+    (void)watch("{\"create_request\":{\"key\":\"YQ==\"}}");
+    etcd_fill(&etcd, "YQ==", "Mg==");
+    fill_many();
+    assert_has(heard(), "\"canceled\":true");
+    (void)watch("{\"create_request\":{\"key\":\"Yg==\"}}");
+    etcd_fill(&etcd, "Yg==", "Mg==");
+    assert_has(etcd_post(&etcd, "/v3/kv/deleterange", "{\"key\":\"Yg==\"}"), " 200 ");
+    delete_many();
+    assert_has(heard(), "\"canceled\":true");
+    (void)watch("{\"create_request\":{\"key\":\"YQ==\"}}");
+    etcd.core.size = 0; /* the whole table is deleted */
+    etcd_fill(&etcd, "Yg==", "Mg==");
+    assert_has(heard(), "\"canceled\":true");
+    assert_has(watch("{\"create_request\":{\"key\":\"Yg==\",\"range_end\":\"YQ==\"}}"),
+               "range is empty");
+}
