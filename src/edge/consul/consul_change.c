@@ -31,21 +31,6 @@ static bool instance_has_default_id(const struct catalog_instance *instance)
                        slice_text(edge_text_number(port, instance->service.port)));
 }
 
-/* Returns true if the instance runs on another machine that has its own live peer. */
-static bool instance_has_own_agent(const struct edge_config *own,
-                                   const struct catalog_instance *instance)
-{
-    const struct catalog_peer *home = catalog_peer(own->catalog, instance->home);
-    const struct catalog_peer *self = catalog_peer(own->catalog, own->id8);
-    struct address address = catalog_address(own->catalog, instance);
-
-    if (!home || !self || !home->is_alive ||
-        memcmp(home->address.ip, self->address.ip, sizeof address.ip) == 0)
-        return false;
-    return address_is_loopback(&address) ||
-           memcmp(home->address.ip, address.ip, sizeof address.ip) == 0;
-}
-
 /* Returns the instance that has the id, or the check with the id; NULL if there is none. Sets
  * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. */
 static const struct catalog_instance *change_find(const struct edge_config *own, struct slice id,
@@ -98,7 +83,7 @@ static enum edge_verdict change_begin(struct edge_call *call, enum service_step 
 }
 
 /* Unlike a heartbeat, these requests may come before the client has ever registered, for example
- * as a cleanup at startup. This peer then has no tombstone, so further rules apply. */
+ * as a cleanup at startup. This peer then has no tombstone, so a default id is refused too. */
 static enum edge_verdict change_instance(struct edge_call *call, enum service_step step)
 {
     const struct edge_config *own = &call->edge->config;
@@ -110,8 +95,7 @@ static enum edge_verdict change_instance(struct edge_call *call, enum service_st
     found = change_find(own, call->op->service.id, false, &is_doubtful);
     if (!found || found->home == own->id8) {
         edge_call_home(call, own->id8);
-    } else if (is_doubtful || instance_has_default_id(found) ||
-               instance_has_own_agent(own, found)) {
+    } else if (is_doubtful || instance_has_default_id(found)) {
         edge_instance_missing(call, "service", call->op->service.id, found);
         return VERDICT_FAULT;
     }

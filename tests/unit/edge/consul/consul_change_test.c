@@ -128,8 +128,6 @@ TEST_ANEW(test_a_cleanup_at_startup_spares_other_machines)
     consul_add(&consul, OTHER, 0, "{\"Name\":\"db\",\"Address\":\"10.9.0.2\"}");
     consul_add(&consul, OTHER, 0,
                "{\"Name\":\"db\",\"ID\":\"db:80\",\"Port\":80,\"Address\":\"10.9.0.2\"}");
-    refused("PUT /v1/agent/service/deregister/web-2", "", " 404 ", "peer-2");
-    consul_meet(&consul, OTHER, false);
     (void)accepted("PUT /v1/agent/service/deregister/web-2");
     refused("PUT /v1/agent/service/deregister/db", "", " 404 ", "peer-2");
     refused("PUT /v1/agent/service/deregister/db:80", "", " 404 ", "peer-2");
