@@ -160,8 +160,7 @@ void etcd_change_reply(struct edge_answer *answer, const struct result *result)
         etcd_error(answer, ETCD_KEY_MISSING);
     } else if (reply.outcome == TABLE_REPEATED &&
                (ask->acts[0].wants_old || ask->acts[0].verb == TABLE_DELETE)) {
-        etcd_error(answer,
-                   ETCD_LOST); /* It ran, but the old values and their number were not kept. */
+        etcd_error(answer, ETCD_LOST); /* It ran, but the old values and count are lost. */
     } else {
         body = etcd_document(answer->edge, result->revision);
         if (reply.count > 0)

@@ -21,8 +21,7 @@ static struct etcd_ask *lease_begin(struct edge_call *call, struct slice body)
 
 /* --- granting */
 
-/* Checks that the id which the client chose is free, because older peers ignore TABLE_KEEP_LEASE.
- */
+/* Checks that the client's id is free, because older peers ignore TABLE_KEEP_LEASE. */
 static bool grant_next(struct flow *flow, const struct result *result)
 {
     struct http_slot *slot = flow->context;
@@ -120,8 +119,7 @@ void etcd_renew_reply(struct edge_answer *answer, const struct result *result)
     if (!etcd_reply_open(answer, result, &reply))
         return;
     if (reply.count == 0 || !table_reply_result(&reply, &renewed)) {
-        etcd_error(answer,
-                   ETCD_LOST); /* It ran, but a reply without the TTL would report expiry. */
+        etcd_error(answer, ETCD_LOST); /* It ran, but a missing TTL would mean expiry. */
         return;
     }
     body = etcd_document(answer->edge, result->revision);

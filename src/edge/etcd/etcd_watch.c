@@ -152,10 +152,9 @@ static bool watch_can_continue(const struct etcd_ask *ask, const struct table *t
     if (ask->watch.next > table->compacted)
         return true;
     /* Events were discarded. Even if the range is unchanged, a key may have been created and
-     * deleted, unless the only watched key exists or the events all belong to one revision. */
-    return !watch_has_event(ask, table, &ask->range) &&
-           ((ask->range.to.size == 0 && snapshot->entry_count == 1) ||
-            table->compacted == ask->watch.seen + 1);
+     * deleted, unless the only watched key exists. */
+    return ask->range.to.size == 0 && snapshot->entry_count == 1 &&
+           !watch_has_event(ask, table, &ask->range);
 }
 
 /* --- the snapshot: an encoded table, stored after the range in the slot's body */

@@ -205,7 +205,6 @@ TEST_ANEW(test_a_watch_outlives_many_changes_of_other_keys)
     assert_null(heard());
     etcd_fill(&etcd, "YQ==", "Mg==");
     assert_has(heard(), "\"value\":\"Mg==\"");
-    (void)watch("{\"create_request\":{\"key\":\"YQ==\",\"range_end\":\"Yg==\"}}");
     delete_many();
     assert_null(heard());
 }
