@@ -220,8 +220,8 @@ TEST_ANEW(test_nothing_is_dropped_silently)
         "{\"Name\":\"a\",\"Check\":[{\"TTL\":\"9s\"}]}",
         "{\"Name\":\"a\",\"Checks\":{\"TTL\":\"9s\"}}",
         "{\"Name\":\"a\",\"Check\":{\"TTL\":\"9s\",\"TCP\":\"a:1\",\"Interval\":\"9s\"}}",
-        "{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://"
-        "a\",\"Interval\":\"9s\",\"Header\":{\"A\":\"b\"}}}",
+        ("{\"Name\":\"a\",\"Check\":{\"HTTP\":\"http://a\",\"Interval\":\"9s\","
+         "\"Header\":{\"A\":\"b\"}}}"),
         "{\"Name\":\"a\",\"SocketPath\":\"/run/a\"}"};
     struct service_check check;
 
