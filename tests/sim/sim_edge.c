@@ -1,7 +1,8 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
  * three workloads, so that each has enough clients to race with each other. Every eighth
  * seed adds large deletions, and the next one long pipelines. Every sixteenth runs only commands on
- * whole databases, every 32nd only keyspace notifications, and another only eventual counters.
+ * whole databases, every 32nd only keyspace notifications, and another only eventual counters. A
+ * third one in 32 runs only eventual pipelines, in every second case on a single peer.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -48,6 +49,10 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
     }
     plan->is_calm = prng_chance(&rng, 1, 3);
     plan->is_immediate = prng_chance(&rng, 1, 2);
+    if (seed % 64 == 26) {
+        plan->peers = plan->hosts = 1;
+        plan->elastic = 0;
+    }
     plan->has_group_commit = seed % 8 == 1; /* the transactions of pipelines rely on it */
     if (plan->is_calm)
         plan->loss = plan->duplicate = plan->corrupt = plan->reset = plan->slow = plan->sync_fail =
@@ -157,6 +162,10 @@ static void front_start(struct sim *sim)
     if (sim->seed % 32 == 19) {
         kinds = 0;
         front_add_clients(front, &FRONT_NOTIFY, 8);
+    }
+    if (sim->seed % 32 == 26) {
+        kinds = 0;
+        front_add_clients(front, &FRONT_ORDER, 10);
     }
     if (sim->seed % 32 == 27) {
         kinds = 0;

@@ -204,3 +204,52 @@ TEST(test_every_write_that_may_take_effect_is_NOQUORUM)
     }
     client_close(&client);
 }
+
+static const struct result QUEUED = {.kind = OP_PUT, .is_more = true};
+static const struct result STORED = {.kind = OP_PUT};
+
+/* Sends a SET and a second command together. Returns whether the second one begins as soon as the
+ * SET is in the commit queue. */
+static bool follows_queued_write(struct client *client, const char *command)
+{
+    char text[256];
+    size_t size = redis_spell(text, sizeof text, "SET a 1");
+
+    (void)redis_spell(text + size, sizeof text - size, command);
+    redis_open(client);
+    assert_true(client_send(client, text));
+    assert_true(client->op.kv.reports_queued);
+    assert_false(edge_conn_next(client->conn, &client->op, &client->slot));
+    return redis_reply(client, &QUEUED);
+}
+
+TEST(test_only_blind_writes_follow_a_queued_write)
+{
+    static const char *const commands[] = {
+        "SET b 2",    "SET b 2 EX 9",    "SET b 2 px 9",    "SETEX b 9 2", "PSETEX b 9 2",
+        "SET b 2 NX", "SET b 2 XX GET",  "SET b 2 KEEPTTL", "SETNX b 2",   "GET a",
+        "DEL b",      "PUBLISH topic m", "SELECT other"};
+    struct client client;
+
+    for (size_t i = 0; i < sizeof commands / sizeof *commands; i++) {
+        assert_int_equal(follows_queued_write(&client, commands[i]), i < 5);
+        redis_hears(&client, "");
+        client_close(&client);
+    }
+}
+
+TEST(test_a_write_waits_until_the_newest_one_is_queued)
+{
+    struct client client;
+    uint32_t second;
+
+    assert_true(follows_queued_write(&client, "SET b 2"));
+    second = client.slot;
+    assert_false(redis_ask(&client, "SET c 3"));
+    reply(&client, second - 1, &STORED);
+    assert_false(edge_conn_next(client.conn, &client.op, &client.slot));
+    redis_hears(&client, "+OK\r\n");
+    assert_true(redis_reply(&client, &STORED));
+    assert_slice(client.op.key, "c");
+    client_close(&client);
+}

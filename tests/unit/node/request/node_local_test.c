@@ -123,3 +123,50 @@ TEST(test_where_others_own_the_key_they_are_asked)
     assert_int_equal(net->reply.required, 2);
     net_delete(net);
 }
+
+/* Returns whether a PUT of "k" is reported as queued within the step that brings it. */
+static bool is_reported_queued(struct net *net, const char *body)
+{
+    struct op put = net_op(OP_PUT, "k", body);
+    ticket asked;
+
+    put.kv.reports_queued = true;
+    asked = net_ask(net, 0, &put);
+    return net->reply.ticket == asked;
+}
+
+TEST(test_a_queued_write_is_reported_only_where_the_order_is_kept)
+{
+    struct net *net = net_formed(1, 3);
+
+    assert_true(is_reported_queued(net, "first"));
+    assert_false(is_reported_queued(net, "second")); /* the row is in the queue already */
+    net_delete(net);
+
+    net = net_formed(3, 3);
+    assert_false(is_reported_queued(net, "first"));
+    net_delete(net);
+}
+
+/* The store shows a commit before the node learns of it. */
+TEST(test_a_reported_write_is_not_hidden_by_older_copies)
+{
+    struct net *net = net_formed(1, 3);
+    struct node *node = net->peers[0].node;
+    struct op get = net_op(OP_GET, "k", NULL);
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row_key =
+        store_key_obj(node_key_prefix(node, get.ns, get.key), get.ns, get.key, buffer);
+
+    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+    assert_non_null(store_recent_get(node->recent, row_key));
+    assert_true(is_reported_queued(net, "new"));
+    assert_null(store_recent_get(node->recent, row_key));
+
+    net->peers[0].is_cold = true;
+    (void)net_ask(net, 0, &get);
+    assert_false(node_row_read(node, row_key)->is_stale);
+    (void)net_ask(net, 0, &get); /* this client may have seen a later write */
+    assert_true(node_row_read(node, row_key)->is_stale);
+    net_delete(net);
+}
