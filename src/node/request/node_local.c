@@ -21,16 +21,20 @@ bool node_local_is_enough(const struct node *node, const struct op *op)
     return settings.consistency == CONSISTENCY_ONE;
 }
 
-void node_local_answer(struct node *node, const struct op *op, ticket asker,
-                       struct node_outcome *outcome)
+struct result *node_local_answer(struct node *node, const struct op *op, ticket asker,
+                                 struct node_outcome *outcome)
 {
+    struct result *result;
+
     outcome->acks = outcome->required = outcome->route_count = 1;
     outcome->route[0].id8 = node->self;
     outcome->route[0].roles = ROLE_COORD;
     metric_add(&node->metrics, METRIC_OP_OK, 1);
     node_traced_done(node, &op->trace, node->now, outcome);
     node_pace_done(node, op, node->now, outcome->status);
-    node_quota_show(node, op->ns, node_reply_client(node, op, asker, outcome));
+    result = node_reply_client(node, op, asker, outcome);
+    node_quota_show(node, op->ns, result);
+    return result;
 }
 
 /* Tells whether a transaction is about to replace a row, and may have told its client so, or nobody

@@ -92,8 +92,8 @@ bool node_local_is_immediate(struct node *node, const struct op *op);
 /* Returns whether this peer is the only replica of a row, and no read or write of it is pending. */
 bool node_local_is_free(struct node *node, struct node_task *task, struct slice row_key);
 /* Replies to a request that this peer has served alone. */
-void node_local_answer(struct node *node, const struct op *op, ticket asker,
-                       struct node_outcome *outcome);
+struct result *node_local_answer(struct node *node, const struct op *op, ticket asker,
+                                 struct node_outcome *outcome);
 /* The coordinator's own write was committed, or has failed. */
 void node_local_stored(struct node *node, struct node_task *task, enum status status);
 

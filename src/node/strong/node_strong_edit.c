@@ -14,14 +14,14 @@ static uint64_t edit_seed(const struct node_task *task)
     return hash_xxh64(0, words, sizeof(words));
 }
 
-enum status node_strong_edit(struct node *node, struct node_task *task, struct crdt_object *object)
+enum status node_strong_run_steps(struct node *node, struct node_task *task,
+                                  struct crdt_object *object, struct strong_answers *answers)
 {
     struct value_call call =
         node_value_call(node, task->coord.wall_ms ? task->coord.wall_ms : node_wall_ms(node));
     uint64_t revision = crdt_object_stamp_max(object);
     struct crdt_value old = {.kind = CRDT_TOMBSTONE};
     SCRATCH struct key_events events;
-    struct buffer answers;
     enum status status;
 
     call.steps = task->op.kv.body;
@@ -31,19 +31,25 @@ enum status node_strong_edit(struct node *node, struct node_task *task, struct c
     call.chunks = node_chunks_store(node, node_strong_round(node, task));
     call.events = node_notify_classes(node, task->op.ns) ? &events : NULL;
     events.count = 0;
-    buffer_init(&answers, ANSWERS_MAX);
+    buffer_init(&answers->bytes, ANSWERS_MAX);
     if (!crdt_object_is_dead(object, call.wall_ms))
         old = object->values[0];
-    status = node->value_type->apply(object, &task->coord.next, &call, &answers);
+    status = node->value_type->apply(object, &task->coord.next, &call, &answers->bytes);
     if (status == STATUS_OK)
         node_created_keep(node, &old, &object->values[0]);
-    if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)
-        node_task_answer(task, slice_of(answers.data, answers.size),
-                         status == STATUS_OK ? task->coord.next.stamp
-                         : revision          ? revision
-                                             : 1);
+    answers->revision = status == STATUS_OK ? task->coord.next.stamp : revision ? revision : 1;
     node_notify_keep(node, task, slice_of(events.items, events.count));
-    buffer_close(&answers);
+    return status;
+}
+
+enum status node_strong_edit(struct node *node, struct node_task *task, struct crdt_object *object)
+{
+    struct strong_answers answers;
+    enum status status = node_strong_run_steps(node, task, object, &answers);
+
+    if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)
+        node_task_answer(task, slice_of(answers.bytes.data, answers.bytes.size), answers.revision);
+    buffer_close(&answers.bytes);
     return status;
 }
 

@@ -65,6 +65,15 @@ void node_strong_unpark(struct node_task *round, bool is_all);
 
 /* --- node_strong_edit.c, node_strong_table.c, node_strong_restore.c, node_strong_participant.c */
 
+/* What the steps of an edit have answered, and the revision at which they did. */
+struct strong_answers {
+    struct buffer bytes;
+    uint64_t revision;
+};
+/* Like node_strong_edit, but returns the answers. The caller always closes their buffer. */
+enum status node_strong_run_steps(struct node *node, struct node_task *task,
+                                  struct crdt_object *object, struct strong_answers *answers);
+
 /* Each of these applies one kind of change to `object`, and sets the task's answer. OK: the row
  * must be written. NOT_MODIFIED: there is only an answer. */
 enum status node_strong_edit(struct node *node, struct node_task *task, struct crdt_object *object);

@@ -59,17 +59,42 @@ static void immediate_close(struct node *node, struct node_task *task, struct cr
     crdt_order_close(&node->object_a, order, once.revision, meta);
 }
 
+/* A round encodes its answers as an object, because they may travel. Here they need not. */
+static void immediate_reply(struct node *node, struct node_task *task, ticket asker,
+                            const struct strong_answers *answers)
+{
+    const struct crdt_value shown = {
+        .kind = CRDT_VALUE,
+        .actor = CRDT_SHOWN_ACTOR,
+        .stamp = answers->revision,
+        .body_size = (uint32_t)answers->bytes.size,
+        .body = effects_copy(node->fx, slice_of(answers->bytes.data, answers->bytes.size))};
+    struct node_outcome outcome = {.total = 1, .revision = answers->revision};
+    struct result_value *value = effects_alloc(node->fx, sizeof(*value));
+    struct result *result;
+
+    node_value_show(&shown, value);
+    outcome.etag = value->etag;
+    task->op.kv.returns_value = false;
+    node->asked++;
+    result = node_local_answer(node, &task->op, asker, &outcome);
+    result->types = 1u << TYPE_VALUE;
+    result->values = value;
+    result->value_count = 1;
+}
+
 static bool immediate_run(struct node *node, struct node_task *task, ticket asker)
 {
     struct crdt_object *object = &node->object_a;
-    struct node_outcome outcome = {.total = 1};
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX], meta[META_SIZE_MAX];
     SCRATCH struct crdt_order order;
     struct slice row_key = strong_key(task, buffer);
+    struct strong_answers answers;
     struct strong_chosen *chosen;
     struct hash16 before;
     enum status status;
     uint64_t row, version;
+    bool is_done;
 
     if (!node_local_is_free(node, task, row_key) || !node_strong_state(node))
         return false;
@@ -83,29 +108,27 @@ static bool immediate_run(struct node *node, struct node_task *task, ticket aske
     if (order.version <= 1 && node_strong_collected(node, task) > order.forgotten)
         order.forgotten = node_strong_collected(node, task);
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
-    status = node_strong_edit(node, task, object);
+    status = node_strong_run_steps(node, task, object, &answers);
     if (status == STATUS_OK) {
         immediate_close(node, task, &order, meta);
         status = node_write_now(node, task, row_key, object, &before);
         *chosen = (struct strong_chosen){status == STATUS_OK ? row : 0, version, task->coord.alone};
     }
-    effects_hold_blob(node->fx, task->object);
-    if (status != STATUS_OK && status != STATUS_NOT_MODIFIED)
-        return false;
-    outcome.revision = order.revision;
-    outcome.object = blob_slice(task->object);
-    node->asked++;
-    node_local_answer(node, &task->op, asker, &outcome);
-    return true;
+    is_done = status == STATUS_OK || status == STATUS_NOT_MODIFIED;
+    if (is_done)
+        immediate_reply(node, task, asker, &answers);
+    buffer_close(&answers.bytes);
+    return is_done;
 }
 
 bool node_strong_local(struct node *node, const struct op *op, ticket asker)
 {
     if (op->kind == OP_UPDATE && op->kv.update == UPDATE_EDIT && op->is_brief &&
-        !op->kv.is_multi_row && op->kv.context.size == 0 && op->kv.fence.stamp == 0 &&
-        op->consistency == CONSISTENCY_DEFAULT && op->sloppy != SLOPPY_YES && op->kv.ttl_ms == 0 &&
-        !node->is_full && node_local_is_immediate(node, op) &&
-        node_space_is_strong(node, op->ns, op->key) && !node_notify_classes(node, op->ns)) {
+        op->kv.returns_value && !op->kv.is_multi_row && op->kv.context.size == 0 &&
+        op->kv.fence.stamp == 0 && op->consistency == CONSISTENCY_DEFAULT &&
+        op->sloppy != SLOPPY_YES && op->kv.ttl_ms == 0 && !node->is_full &&
+        node_local_is_immediate(node, op) && node_space_is_strong(node, op->ns, op->key) &&
+        !node_notify_classes(node, op->ns)) {
         struct node_task task = {.kind = TASK_CLIENT, .op = *op};
 
         node_task_hash(node, &task);
