@@ -222,6 +222,10 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         node_task_pause(node, task); /* it would go with the rows of before */
         return;
     }
+    if (node_local_would_overtake(node, task)) {
+        node_task_pause(node, task);
+        return;
+    }
     if (!node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before))
         status = STATUS_CORRUPT;
     if (status == STATUS_CORRUPT && node_update_commits_first(task)) {

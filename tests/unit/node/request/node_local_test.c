@@ -170,3 +170,27 @@ TEST(test_a_reported_write_is_not_hidden_by_older_copies)
     assert_true(node_row_read(node, row_key)->is_stale);
     net_delete(net);
 }
+
+TEST(test_a_joining_peer_gets_no_write_before_a_reported_one_is_committed)
+{
+    struct net *net = net_new(2, 3, (const char *const[]){"", "0"});
+    struct op later = net_op(OP_PUT, "later", "v");
+    ticket asked;
+
+    net_opened(net, 0);
+    net_run(net, 3000);
+    net->peers[0].is_held = true;
+    assert_true(is_reported_queued(net, "first"));
+    net_opened(net, 1);
+    for (unsigned ms = 0; ms < NET_FOREVER && net_place(net, 0, 1) != PLACE_ACTIVE; ms++)
+        net_run(net, 1);
+    assert_int_equal(place_count(net->peers[0].node->place), 2);
+    asked = net_ask(net, 0, &later);
+    net_run(net, 200);
+    assert_int_equal(net->peers[1].node->keys, 0);
+    net->peers[0].is_held = false;
+    net_run(net, 200);
+    assert_int_equal(net->reply.ticket, asked);
+    assert_int_equal(net->reply.status, STATUS_OK);
+    net_delete(net);
+}
