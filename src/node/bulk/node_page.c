@@ -10,6 +10,10 @@
 /* A page has no values, but they are read with their metadata. It ends early after this time, so
  * that large values or a slow disk do not delay it beyond the request's deadline. */
 #define PAGE_US INSTANT_MS(500)
+/* Keys that are requested by name are read in ranges, because each read takes a loop iteration. A
+ * range has this many rows for each named key that the previous one has covered. */
+#define NAMED_ROWS_PER_KEY 8u
+#define NAMED_ROWS_MAX 256u
 
 /* Tells whether this peer is among the owners of a row. */
 static bool page_owns(struct node *node, uint64_t prefix)
@@ -98,53 +102,59 @@ static void list_range(struct node *node, const struct message_list *list,
                                   .gone_ms = list->gone_ms};
 }
 
-/* Returns the GC epoch for the named key at `read->key_from`, or 0 if this peer is not its owner.
- */
-static uint32_t page_epoch(struct node *node, const struct node_read *read)
+/* Returns the GC epoch for a named key, or 0 if this peer is not its owner. */
+static uint32_t page_epoch(struct node *node, const struct node_read *read, struct slice key)
 {
     struct slice ns = slice_of(read->until->data, read->until->size - 1); /* without the class */
-    struct reader in = reader_over(blob_slice(read->row_key));
-    uint64_t prefix;
+    uint64_t prefix = node_key_prefix(node, ns, key);
 
-    in.at = read->key_from;
-    prefix = node_key_prefix(node, ns, read_slice(&in, read_u16(&in)));
     return page_owns(node, prefix) ? node_gc_number(node, prefix) : 0;
 }
 
-/* Records the GC epoch for the named key that was just read. A GC round may have run meanwhile, so
- * a row gets the epoch from before the read, and its absence the one from after. */
-static bool page_note_epoch(struct node *node, struct node_read *read, bool is_found)
+/* Returns the index key of a named key, followed by a zero byte. */
+static struct slice page_behind(struct node *node, const struct node_read *read, struct slice key)
 {
-    uint8_t entry[LIST_EPOCH_SIZE];
-    struct writer out = writer_over(entry, sizeof(entry));
+    struct writer out = effects_writer(node->fx, read->until->size + key.size + 1);
 
-    write_u8(&out, !is_found);
-    write_u32(&out, is_found ? read->gc : page_epoch(node, read));
-    return buffer_append(&read->epochs, entry, sizeof(entry));
+    write_slice(&out, blob_slice(read->until));
+    write_slice(&out, key);
+    write_u8(&out, 0);
+    return writer_done(&out);
 }
 
-/* Reads the index row of the next key that is asked for by name. False: there is none. */
-static bool list_next(struct node *node, struct node_read *read)
+/* Starts reading the range of the next named keys, and records their GC epochs. Returns OK, END if
+ * no key is left, BAD or MEMORY. */
+static enum status page_read_named(struct node *node, struct node_read *read, uint32_t rows)
 {
     struct store_range range = {
-        .family = STORE_IDX, .is_joined = true, .rows_max = 1, .bytes_max = PAGE_BYTES_MAX};
+        .family = STORE_IDX, .is_joined = true, .rows_max = rows, .bytes_max = PAGE_BYTES_MAX};
     struct reader in = reader_over(blob_slice(read->row_key));
-    struct writer out = effects_writer(node->fx, STORE_KEY_SIZE_MAX + 1);
+    struct slice last = SLICE_NONE;
 
-    in.at = read->key_from = read->key_at;
-    if (reader_left(&in) == 0)
-        return false;
-    write_slice(&out, blob_slice(read->until));
-    write_slice(&out, read_slice(&in, read_u16(&in)));
+    in.at = read->key_from;
+    for (uint32_t i = 0; i < rows && reader_left(&in) > 0; i++) {
+        struct slice key = read_slice(&in, read_u16(&in));
+        uint8_t entry[LIST_EPOCH_SIZE];
+        struct writer out = writer_over(entry, sizeof(entry));
+
+        if (in.is_bad || key.size > KEY_SIZE_MAX || slice_compare(key, last) <= 0)
+            return STATUS_BAD;
+        write_u8(&out, 0);
+        write_u32(&out, page_epoch(node, read, key));
+        if (!buffer_append(&read->epochs, entry, sizeof(entry)))
+            return STATUS_MEMORY;
+        if (i == 0) {
+            range.from = page_behind(node, read, key);
+            range.from.size--;
+        }
+        last = key;
+    }
+    if (last.size == 0)
+        return STATUS_END;
     read->key_at = in.at;
-    range.from = writer_done(&out);
-    write_u8(&out, 0);
-    range.until = writer_done(&out);
-    if (in.is_bad || out.is_full)
-        return false;
-    read->gc = page_epoch(node, read);
+    range.until = page_behind(node, read, last);
     node_read_page(node, read, &range);
-    return true;
+    return STATUS_OK;
 }
 
 static void list_scan(struct node *node, uint64_t peer, uint64_t request,
@@ -160,7 +170,7 @@ static void list_scan(struct node *node, uint64_t peer, uint64_t request,
         range.rows_max = list->limit + 1;
     if (list->keys.size) {
         until = list_index(node, list, SLICE_NONE, room);
-        range.until = range.from; /* nothing; then one by one */
+        range.until = range.from; /* nothing; page_named_loaded continues */
     }
     read = node_read_start(node, READ_LIST, &range);
     if (!read) {
@@ -248,30 +258,106 @@ static bool list_pack(struct node *node, struct node_read *read, const struct st
     return true;
 }
 
+static struct slice page_index_key(const struct store_row *row)
+{
+    return row->family == STORE_IDX ? row->key : store_key_listed(row->key);
+}
+
+/* Returns the key of a row that was read for named keys. */
+static struct slice page_name(const struct node_read *read, const struct store_row *row)
+{
+    struct slice key = page_index_key(row);
+
+    return slice_of(key.data + read->until->size, key.size - read->until->size);
+}
+
+/* Packs the rows of the named keys that a read has covered. A GC round may have run meanwhile, so a
+ * row keeps the epoch from before the read, and its absence gets the one from after. Returns false
+ * if the page is full. */
+static bool page_take_named(struct node *node, struct node_read *read, const struct event *event)
+{
+    struct reader in = {.data = read->row_key->data, .size = read->key_at, .at = read->key_from};
+    const struct store_row *rows = event->loaded.rows;
+    uint32_t at = 0, count = event->loaded.count;
+    bool is_full = false;
+
+    while (reader_left(&in) > 0 && !is_full) {
+        struct slice key = read_slice(&in, read_u16(&in));
+        struct writer out =
+            writer_over(read->epochs.data + read->named * LIST_EPOCH_SIZE, LIST_EPOCH_SIZE);
+        uint32_t packed = read->count;
+
+        while (at < count && slice_compare(page_name(read, &rows[at]), key) < 0)
+            at++;
+        if (at == count && count > 0 && event->loaded.status == STATUS_OK)
+            break; /* the read has ended before this key */
+        if (at < count && slice_equal(page_name(read, &rows[at]), key) &&
+            !list_pack(node, read, &rows[at])) {
+            is_full = true;
+            break;
+        }
+        if (read->count == packed) {
+            write_u8(&out, 1);
+            write_u32(&out, page_epoch(node, read, key));
+        }
+        read->key_from = in.at;
+        read->named++;
+        is_full = read->rows.size >= PAGE_BYTES_MAX;
+    }
+    read->epochs.size = read->named * LIST_EPOCH_SIZE;
+    return !is_full;
+}
+
+static void page_finish(struct node *node, struct node_read *read, enum status status, bool is_full)
+{
+    read->is_last = !is_full;
+    if (read->is_bad)
+        status = STATUS_CORRUPT;
+    if (status == STATUS_END)
+        status = STATUS_OK;
+    if (read->layout != place_layout(node->place))
+        status = STATUS_LAYOUT;
+    list_answer(node, read->peer, read->request, status, read);
+    node_read_end(node, read);
+}
+
+static void page_named_loaded(struct node *node, struct node_read *read, const struct event *event)
+{
+    enum status status = event->loaded.status;
+    uint32_t before = read->named, rows;
+
+    if ((status != STATUS_OK && status != STATUS_END) || !page_take_named(node, read, event)) {
+        page_finish(node, read, status, true);
+        return;
+    }
+    rows = (read->named > before ? read->named - before : 1) * NAMED_ROWS_PER_KEY;
+    status = page_read_named(node, read, rows < NAMED_ROWS_MAX ? rows : NAMED_ROWS_MAX);
+    if (status != STATUS_OK)
+        page_finish(node, read, status, false);
+}
+
 void node_list_loaded(struct node *node, struct node_read *read, const struct event *event)
 {
     enum status status = event->loaded.status;
     const struct store_row *last = NULL;
-    uint32_t count = read->count;
     bool is_full = false;
 
+    if (blob_slice(read->row_key).size > 0) {
+        page_named_loaded(node, read, event);
+        return;
+    }
     for (uint32_t i = 0; i < event->loaded.count && !is_full; i++) {
         last = &event->loaded.rows[i];
         is_full = !list_pack(node, read, last);
     }
-    /* A page that is not the last needs a key to continue after. Named keys must all be read. */
-    is_full |=
-        status == STATUS_OK && node->now >= read->ends && read->count > 0 && read->key_at == 0;
-    if (read->key_at > 0 && !is_full && !page_note_epoch(node, read, read->count > count))
-        status = STATUS_MEMORY;
+    /* A page that is not the last needs a key to continue after. */
+    is_full |= status == STATUS_OK && node->now >= read->ends && read->count > 0;
     is_full |= read->rows.size >= PAGE_BYTES_MAX;
-    if ((status == STATUS_OK || status == STATUS_END) && !is_full && list_next(node, read))
-        return;
-    if (status == STATUS_OK && last && !is_full && read->key_at == 0) {
+    if (status == STATUS_OK && last && !is_full) {
         uint8_t room[STORE_KEY_SIZE_MAX + 1];
         struct writer out = writer_over(room, sizeof(room));
 
-        write_slice(&out, last->family == STORE_IDX ? last->key : store_key_listed(last->key));
+        write_slice(&out, page_index_key(last));
         write_u8(&out, 0);
 
         struct store_range range = {.family = STORE_IDX,
@@ -285,13 +371,5 @@ void node_list_loaded(struct node *node, struct node_read *read, const struct ev
         node_read_page(node, read, &range);
         return;
     }
-    read->is_last = !is_full;
-    if (read->is_bad)
-        status = STATUS_CORRUPT;
-    if (status == STATUS_END)
-        status = STATUS_OK;
-    if (read->layout != place_layout(node->place))
-        status = STATUS_LAYOUT;
-    list_answer(node, read->peer, read->request, status, read);
-    node_read_end(node, read);
+    page_finish(node, read, status, is_full);
 }

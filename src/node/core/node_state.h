@@ -93,15 +93,16 @@ struct node_read {
     struct list tasks;    /* READ_ROW */
     uint64_t peer, request; /* who asked, his request. LEAF: request: sync token; GC: round */
     uint16_t partition;
-    uint32_t gc;           /* READ_LEAF, READ_ROWS, READ_LIST: the GC epoch when the read began */
-    struct buffer rows;    /* READ_LIST: packed so far; */
-    uint32_t limit, count; /* as many as are wanted; are in it */
+    uint32_t gc;                      /* READ_LEAF, READ_ROWS: the GC epoch when the read began */
+    struct buffer rows;               /* READ_LIST: packed so far; */
+    uint32_t limit, count;            /* as many as are wanted; are in it */
     uint64_t layout, gone_ms;         /* READ_LIST: of the question */
     bool is_last, is_bad, has_passed; /* nothing follows; a row is damaged; some were passed */
     bool is_stale;        /* READ_ROW: what it brings is older than what was committed since */
     struct blob *until;   /* READ_LIST: where the range ends; how index rows of `row_key` begin */
     struct buffer epochs; /* READ_LIST: see ROWS */
-    size_t key_from, key_at; /* READ_LIST: the current and the next in `row_key` */
+    size_t key_from, key_at; /* READ_LIST: the part of `row_key` that is being read */
+    uint32_t named;          /* READ_LIST: keys of `row_key` before `key_from` */
     instant ends;            /* READ_LIST: when the page stops growing */
 };
 

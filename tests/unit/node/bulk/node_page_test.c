@@ -150,3 +150,33 @@ TEST(test_a_page_that_is_slow_to_read_ends_early)
     assert_false(net->reply.is_truncated);
     net_delete(net);
 }
+
+/* Peer 0 has old copies of keys that the others know to be deleted. A read for
+ * each of those keys would take longer than the timeout, at 5 ms for each read. */
+TEST(test_keys_in_doubt_are_read_in_ranges)
+{
+    for (unsigned step = 1; step <= 5; step += 4) {
+        struct net *net = net_formed(3, 3);
+        struct op list = {.kind = OP_LIST, .ns = slice_text("n"), .timeout_ms = 500};
+        char key[16];
+
+        for (unsigned i = 0; i < 900; i++) {
+            struct op op = net_op(OP_DELETE, "k", NULL);
+
+            op.key = slice_of((const uint8_t *)key, (size_t)snprintf(key, sizeof(key), "k%03u", i));
+            for (unsigned peer = 0; peer < 3; peer++)
+                plant(net, peer, key);
+            if (i % step == 0 && i % 100 != 0)
+                assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        }
+        net_run(net, 100);
+        for (unsigned i = 0; i < 900; i += step) {
+            (void)snprintf(key, sizeof(key), "k%03u", i);
+            plant(net, 0, key);
+        }
+        net->delay_ms = 4;
+        assert_int_equal(net_do(net, 0, &list)->status, STATUS_OK);
+        assert_int_equal(net->reply.items, 900 - 900 / step + 9);
+        net_delete(net);
+    }
+}
