@@ -20,13 +20,15 @@ struct result_copies {
 struct result_space_outage {
     struct slice ns; /* "_default" stands for all namespaces without settings of their own */
     uint32_t partitions, unreadable, unwritable;
+    uint32_t unrepairable; /* readable, unless a read needs a Paxos round */
 };
 
 /* Partitions in which requests with the default consistency fail, in at least one namespace. */
 struct result_outage {
     uint32_t unreadable, unwritable;
-    uint32_t ownerless;  /* those of which no replica can be read */
-    uint32_t recovering; /* peers that do not count in reads of some partitions */
+    uint32_t unrepairable; /* those that are readable unless a read needs a Paxos round */
+    uint32_t ownerless;    /* those of which no replica can be read */
+    uint32_t recovering;   /* peers that do not count in reads of some partitions */
     uint32_t space_count;
     const struct result_space_outage *spaces;
 };

@@ -54,7 +54,9 @@ export function sentence({ cluster, peers, groups }) {
   if (!cluster.ready && !cluster.partitions.unavailable)
     return ["warn", "This peer is not ready yet.", "The other peers serve all keys."];
   const failing = (cluster.outages ?? []).map((one) => {
-    const [reads, writes] = [one.unreadable, one.unwritable].map((n) => percent(n, one.partitions));
+    const unreadable = percent(one.unreadable + (one.unrepairable ?? 0), one.partitions);
+    const reads = one.unrepairable ? `up to ${unreadable}` : unreadable;
+    const writes = percent(one.unwritable, one.partitions);
     return `${one.namespace}: ${reads} of the reads and ${writes} of the writes fail${rest(away)}.`;
   });
   if (failing.length)

@@ -168,16 +168,13 @@ static void check_no_false_alarm(struct sim *sim, struct sim_node *peer)
                  check_peers(sim, peers));
 }
 
-/* Returns whether a peer reports that an action works for all keys. Gossip does not say how full a
- * full disk is: when its reserve is used up, reads may fail too although only writes are named. */
+/* Returns whether a peer reports that an action works for all keys. */
 static bool check_is_promised(struct sim_node *peer, enum upkeep_action action)
 {
     struct result_cluster report = check_report(peer);
-    uint32_t failing = action == ACTION_READ ? report.outage.unreadable : report.outage.unwritable;
+    uint32_t failing = action == ACTION_READ ? report.outage.unreadable + report.outage.unrepairable
+                                             : report.outage.unwritable;
 
-    for (uint32_t i = 0; i < peer->sim->node_count; i++)
-        if (sim_disk_level(&peer->sim->nodes[i]) > SPACE_RESERVE)
-            failing = report.partitions_unavailable;
     return failing == 0 || report.partitions_unavailable == 0 ||
            upkeep_call(peer, &(struct op){.kind = OP_READY}, NULL, NULL) == STATUS_OK;
 }

@@ -143,9 +143,8 @@ static void status_keys(const json_t *json)
 }
 
 /* A percentage that is 0 or 100 only if it is exactly so. */
-static long long status_percent(const json_t *outage, const char *name)
+static long long status_percent(const json_t *outage, long long part)
 {
-    long long part = json_integer_value(json_object_get(outage, name));
     long long all = json_integer_value(json_object_get(outage, "partitions"));
     long long percent = all > 0 ? (200 * part + all) / (2 * all) : 0;
 
@@ -162,10 +161,15 @@ static void status_outages(const json_t *json)
     json_array_foreach(json_object_get(json, "outages"), at, outage)
     {
         const char *name = cli_text(outage, "namespace", text);
+        long long reads = json_integer_value(json_object_get(outage, "unreadable"));
+        long long writes = json_integer_value(json_object_get(outage, "unwritable"));
+        long long unrepairable = json_integer_value(json_object_get(outage, "unrepairable"));
 
-        cli_print("failing     %s: %lld %% of the keys cannot be read, %lld %% cannot be written\n",
-                  strcmp(name, "_default") == 0 ? "namespaces without settings" : name,
-                  status_percent(outage, "unreadable"), status_percent(outage, "unwritable"));
+        cli_print(
+            "failing     %s: %s%lld %% of the keys cannot be read, %lld %% cannot be written\n",
+            strcmp(name, "_default") == 0 ? "namespaces without settings" : name,
+            unrepairable > 0 ? "up to " : "", status_percent(outage, reads + unrepairable),
+            status_percent(outage, writes));
     }
 }
 

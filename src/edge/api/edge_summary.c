@@ -22,6 +22,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
     if (edge_summary_is_parted(cluster))
         return "this peer cannot reach most of its cluster: the network is partitioned, or those "
                "peers are down";
+    if (cluster->outage.unrepairable && !cluster->outage.unreadable)
+        return "some keys cannot reach their quorum for writes, and strong reads can fail";
     if (cluster->outage.unwritable && !cluster->outage.unreadable)
         return "some keys cannot reach their quorum for writes";
     if (cluster->partitions_unavailable)
@@ -111,6 +113,10 @@ static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
                    ": less disk is free than storage.min_free, so new values are refused");
     edge_warn(warnings, c->full_count > 0, "disk-full", text,
               "free disk space on those peers; they accept new values again within 10 s");
+    edge_warn(warnings, c->outage.unrepairable > 0, "reserve-used-up",
+              "the full disks have used up their reserve: deletes can fail, and so can reads of "
+              "strong keys that have expired, are locked or differ between their replicas",
+              "remove other files from those disks, or enlarge them");
 }
 
 /* Consul's keys are linearizable only in a strong namespace, which older clusters do not have. */
@@ -358,6 +364,7 @@ static json_t *edge_summary_outages(const struct result_outage *outage)
         edge_json_put(space, "partitions", json_integer(outage->spaces[i].partitions));
         edge_json_put(space, "unreadable", json_integer(outage->spaces[i].unreadable));
         edge_json_put(space, "unwritable", json_integer(outage->spaces[i].unwritable));
+        edge_json_put(space, "unrepairable", json_integer(outage->spaces[i].unrepairable));
         (void)json_array_append_new(spaces, space);
     }
     return spaces;

@@ -37,6 +37,7 @@
 #define NODE_BLOCKED_MAX 64             /* peers on the block list: a test cluster */
 #define NODE_SEED_ADDRESSES_MAX 64      /* resolved seeds */
 #define NODE_LINK_QUEUE_MAX (64u << 20) /* bytes waiting for a handshake; a few large values */
+#define NODE_TRIAL_RESERVE 0xFFFFFFFEu  /* like NODE_TRIAL, but it may use the reserve */
 #define NODE_TRIAL UINT32_MAX           /* partition of a write that looks for room: none has it */
 #define NODE_LOOKUP_JOIN 1ull           /* number of the lookup for ourselves: no task has it */
 #define NODE_SYS_CELL "founding/parted" /* behind the founding, before the lists */
@@ -138,9 +139,10 @@ struct node {
     uint64_t boot_counter, actor, epoch;
     instant woke; /* after it last stood still; 0: it never did */
     bool is_recovering, is_read_only, is_reopening, is_trailing,
-        is_cut;      /* last two: node_trail.c */
-    bool is_full;    /* the disk refuses new values (node_full.c) */
-    bool is_lacking; /* of some partitions, or all: node_lack.c */
+        is_cut;             /* last two: node_trail.c */
+    bool is_full;           /* the disk refuses new values (node_full.c) */
+    bool is_out_of_reserve; /* it refuses repairs too */
+    bool is_lacking;        /* of some partitions, or all: node_lack.c */
     uint8_t lacks[(1u << PARTITION_BITS_MAX) / 8];
     bool is_life_due;    /* it lost promises, and its place on the list does not say so yet */
     uint64_t life_write; /* the last write when it did */

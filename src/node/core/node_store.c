@@ -256,16 +256,23 @@ struct node_write *node_write_next(struct node *node, uint64_t write_ticket, str
     return next;
 }
 
-void node_full_try(struct node *node, const struct store_row *row)
+static void write_probe(struct node *node, const struct store_row *row, bool is_repair)
 {
     struct store_row *again = effects_alloc(node->fx, sizeof(*again));
     struct node_write *write = node->is_read_only ? NULL : node_write_start(node, again, 1);
 
-    ensure(row->family == STORE_SYS);
     *again = *row;
-    again->may_use_reserve = false;
+    again->may_use_reserve = again->adds_data = is_repair;
     if (write)
-        write->partition = NODE_TRIAL;
+        write->partition = is_repair ? NODE_TRIAL_RESERVE : NODE_TRIAL;
+}
+
+void node_full_try(struct node *node, const struct store_row *row)
+{
+    ensure(row->family == STORE_SYS);
+    if (node->is_full)
+        write_probe(node, row, true);
+    write_probe(node, row, false);
 }
 
 bool node_object_is_split(const struct crdt_object *object)

@@ -5,7 +5,9 @@
  * write. So whenever the clock's limit is written, it is written once more the way a client's value
  * would be: refused, the disk is full; taken, it has room again. The last outcome is kept in
  * node->is_full and gossiped in this peer's record. Proposers of strong keys refuse new data
- * when too many replicas report a full disk (strong/node_strong_space.c). */
+ * when too many replicas report a full disk (strong/node_strong_space.c). While the disk is
+ * full, a second probe is written the way a repair would be, to find out if the reserve is used up.
+ */
 #include "node_repair_impl.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
@@ -19,9 +21,14 @@ void node_full_learn(struct node *node, const struct node_write *done, enum stat
 {
     bool was_full = node_full_is(node), is_full = status == STATUS_NO_SPACE;
 
+    if (done->partition == NODE_TRIAL_RESERVE && was_full && is_full != node->is_out_of_reserve) {
+        node->is_out_of_reserve = is_full;
+        swim_renew(node->swim, node->now);
+    }
     if (is_full == was_full || (!is_full && (status != STATUS_OK || done->partition != NODE_TRIAL)))
         return;
     node->is_full = is_full;
+    node->is_out_of_reserve = false;
     node_trace(node, is_full ? TRACE_STORE_FULL : TRACE_STORE_ROOM, 0, 0, 0);
     swim_renew(node->swim, node->now);
 }
@@ -32,7 +39,8 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
         done->is_object ? node_write_next(node, done->ticket, blob_slice(done->row_key)) : NULL;
 
     ensure(!next || next->is_object);
-    if (!done->is_object && done->partition != NODE_TRIAL) {
+    if (!done->is_object && done->partition != NODE_TRIAL &&
+        done->partition != NODE_TRIAL_RESERVE) {
         node->is_dirty = true;
         node->hlc_limit_ms = 0;
         node_hints_unsave(node);

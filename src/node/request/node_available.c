@@ -6,9 +6,10 @@
  *   recovering    no     yes     no
  *   disk full     yes    no      no
  *
- * A full disk is a flag in the peer's gossiped record. A recovering peer sends the others a bitmap
- * of the partitions that it lacks, when that changes and at intervals. A peer that is stuck at an
- * old GC epoch reports itself in the same way. */
+ * A strong read may need a Paxos round, for which a replica needs the reserve of its full disk. A
+ * full disk and a used-up reserve are flags in the peer's gossiped record. A recovering peer sends
+ * the others a bitmap of the partitions that it lacks, when that changes and at intervals. A peer
+ * that is stuck at an old GC epoch reports itself in the same way. */
 #include "node_request_impl.h"
 #include "repair/node_repair.h"
 
@@ -162,6 +163,14 @@ static bool available_has_space(struct node *node, uint64_t id8)
     return available_is_up(node, id8) && !(swim_find(node->swim, id8)->record->flags & SELF_FULL);
 }
 
+static bool available_has_reserve(struct node *node, uint64_t id8)
+{
+    if (id8 == node->self)
+        return !node->is_read_only && !node->is_out_of_reserve;
+    return available_is_up(node, id8) &&
+           !(swim_find(node->swim, id8)->record->flags & SELF_NO_RESERVE);
+}
+
 bool node_available_lacks(const struct node *node, uint64_t id8, uint32_t partition)
 {
     if (id8 == node->self)
@@ -184,7 +193,7 @@ bool node_available_reads(struct node *node, uint64_t id8, uint32_t partition)
 /* The owners of a partition that count, in the present and in the future set of owners. */
 struct available_tally {
     struct available_set {
-        uint8_t size, reading, writing, voting;
+        uint8_t size, reading, writing, voting, repairing;
     } sets[2];
     uint32_t fallbacks; /* peers of the cell that could take a sloppy write */
 };
@@ -198,12 +207,14 @@ static void available_tally(struct node *node, uint32_t partition,
         uint64_t id8 = owners->peers[i].id8;
         bool reads = node_available_reads(node, id8, partition);
         bool writes = available_has_space(node, id8);
+        bool repairs = reads && (writes || available_has_reserve(node, id8));
 
         for (unsigned k = 0; k < 2; k++) {
             if (!(k == 0 ? owners->peers[i].is_base : owners->peers[i].is_target))
                 continue;
             tally->sets[k].reading += reads;
             tally->sets[k].writing += writes;
+            tally->sets[k].repairing += repairs;
             if (reads && writes)
                 tally->sets[k].voting++;
         }
@@ -220,6 +231,7 @@ static struct node_failing available_judge(const struct available_tally *tally, 
         uint8_t required = quorum_required((enum consistency)(policy / 3 + 1), set->size);
 
         failing.unreadable |= set->reading < required;
+        failing.unrepairable |= policy % 3 == WRITE_STRONG && set->repairing < required;
         if (policy % 3 == WRITE_STRONG)
             failing.unwritable |= set->voting < quorum_required(CONSISTENCY_QUORUM, set->size);
         else if (policy % 3 == WRITE_STRICT || set->writing == 0)
@@ -227,6 +239,7 @@ static struct node_failing available_judge(const struct available_tally *tally, 
         else
             failing.unwritable |= tally->fallbacks < required;
     }
+    failing.unrepairable &= !failing.unreadable;
     return failing;
 }
 
@@ -290,12 +303,15 @@ static void available_count(struct node *node, struct node_availability *state)
 
             state->failing[class][policy].unreadable += one.unreadable;
             state->failing[class][policy].unwritable += one.unwritable;
+            state->failing[class][policy].unrepairable += one.unrepairable;
             state->unavailable[class][policy] += one.unreadable | one.unwritable;
             any.unreadable |= one.unreadable;
             any.unwritable |= one.unwritable;
+            any.unrepairable |= one.unrepairable;
         }
         state->any.unreadable += any.unreadable;
         state->any.unwritable += any.unwritable;
+        state->any.unrepairable += any.unrepairable;
         state->counts.unavailable += any.unreadable | any.unwritable;
         state->ownerless += tally.sets[0].reading == 0 && owners.base_count + owners.gone_count > 0;
         node_view_count(node, p, &owners, &state->counts);
@@ -310,6 +326,7 @@ static uint32_t available_update(struct node *node)
     uint64_t basis =
         node_view_basis(node, node_peer_is_reachable) + 3 * node_view_basis(node, available_is_up) +
         5 * node_view_basis(node, available_has_space) + available_has_space(node, node->self) +
+        9 * node_view_basis(node, available_has_reserve) + (node->is_out_of_reserve ? 2 : 0) +
         node_available_recovery(node) + node_available_missing(node) +
         (node->spaces ? place_spaces_digest(node->spaces) : 0);
     uint32_t recovering = node->is_lacking || state->lagging_digest != 0;
@@ -359,6 +376,7 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
     outage->ownerless = state->ownerless;
     outage->unreadable = state->any.unreadable;
     outage->unwritable = state->any.unwritable;
+    outage->unrepairable = state->any.unrepairable;
     if (state->counts.unavailable == 0)
         return;
     outage->spaces = spaces =
@@ -378,7 +396,8 @@ void node_available_show(struct node *node, struct result_cluster *cluster)
             (struct result_space_outage){.ns = effects_copy(node->fx, ns),
                                          .partitions = partitions[class],
                                          .unreadable = failing.unreadable,
-                                         .unwritable = failing.unwritable};
+                                         .unwritable = failing.unwritable,
+                                         .unrepairable = failing.unrepairable};
     }
 }
 

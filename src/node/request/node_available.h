@@ -17,7 +17,7 @@ struct node_counts {
 
 /* Partitions in which reads and writes fail. */
 struct node_failing {
-    uint32_t unreadable, unwritable;
+    uint32_t unreadable, unwritable, unrepairable;
 };
 
 /* The partitions that another peer reported to be recovering. */

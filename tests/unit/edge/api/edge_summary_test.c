@@ -66,14 +66,17 @@ TEST(test_summary)
     assert_lacks(ask("GET /v1/cluster", &result), "their keys and locks");
     cluster.has_strong = true;
     assert_has(ask("GET /v1/cluster", &result), "their keys and locks");
-    cluster.outage =
-        (struct result_outage){.unwritable = 1,
-                               .space_count = 1,
-                               .spaces = &(struct result_space_outage){slice_text("app"), 8, 0, 1}};
+    cluster.outage = (struct result_outage){
+        .unwritable = 1,
+        .space_count = 1,
+        .spaces = &(struct result_space_outage){slice_text("app"), 8, 0, 1, 0}};
     assert_has(ask("GET /v1/cluster", &result), "cannot reach their quorum for writes");
     assert_has(ask("GET /v1/cluster", &result),
                "\"outages\":[{\"namespace\":\"app\",\"partitions\":8,\"unreadable\":0,"
-               "\"unwritable\":1}]");
+               "\"unwritable\":1,\"unrepairable\":0}]");
+    cluster.outage.unrepairable = 1;
+    assert_has(ask("GET /v1/cluster", &result), "strong reads can fail");
+    assert_has(ask("GET /v1/cluster", &result), "\"code\":\"reserve-used-up\"");
     client_close(&client);
 }
 

@@ -137,3 +137,53 @@ TEST(test_full_disks_do_not_count_for_writes)
     assert_true(is_ready(net, 0));
     net_delete(net);
 }
+
+/* Reading an expired key takes a Paxos round. */
+TEST(test_a_used_up_reserve_is_reported_when_strong_reads_fail)
+{
+    struct net *net = strong_net(3);
+    struct op put = strong_op(OP_PUT, "v");
+
+    put.kv.ttl_ms = 30000;
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].is_full = true;
+    net->peers[1].commit = STATUS_NO_SPACE;
+    net_run(net, 15000);
+    assert_true(reported(net, LOCKS).unwritable > 0);
+    assert_int_equal(reported(net, LOCKS).unrepairable, 0);
+    net->peers[2].commit = STATUS_NO_SPACE;
+    net_run(net, 16000);
+    assert_int_equal(reported(net, LOCKS).unrepairable, reported(net, LOCKS).partitions);
+    assert_int_equal(reported(net, "_default").unrepairable, 0);
+    assert_int_equal(strong_do(net, 0, OP_GET, NULL)->status, STATUS_NO_SPACE);
+    net->peers[2].commit = STATUS_OK;
+    net_run(net, 3000);
+    assert_int_equal(reported(net, LOCKS).unrepairable, 0);
+    assert_int_equal(strong_do(net, 0, OP_GET, NULL)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+static uint32_t under_replicated(struct net *net, unsigned peer)
+{
+    assert_int_equal(net_do(net, peer, &(struct op){.kind = OP_CLUSTER})->status, STATUS_OK);
+    return net->reply.cluster.partitions_under;
+}
+
+TEST(test_two_full_replicas_count_as_missing_copies_once_they_miss_a_write)
+{
+    struct net *net = net_formed(3, 3);
+    struct op put = net_op(OP_PUT, "k", "v");
+
+    net_run(net, 30000);
+    net->peers[1].commit = net->peers[2].commit = STATUS_NO_SPACE;
+    net_run(net, 15000);
+    assert_int_equal(under_replicated(net, 0), 0);
+    put.consistency = CONSISTENCY_ONE;
+    assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    for (unsigned i = 0; i < 30; i++) {
+        net_run(net, 3000);
+        assert_true(under_replicated(net, i % 3) > 0);
+    }
+    net_delete(net);
+}
