@@ -53,6 +53,16 @@ bool node_peer_is_silent(struct node *node, uint64_t id8)
     return peer && peer->missed_at > peer->heard_at;
 }
 
+bool node_peer_is_full(struct node *node, uint64_t id8)
+{
+    const struct swim_view *view;
+
+    if (id8 == node->self)
+        return node->is_full;
+    view = swim_find(node->swim, id8);
+    return view && view->rank == RANK_ALIVE && (view->record->flags & SELF_FULL);
+}
+
 bool node_peer_address(struct node *node, uint64_t id8, struct address *address)
 {
     const struct swim_view *view = swim_find(node->swim, id8);

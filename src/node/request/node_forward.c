@@ -107,6 +107,14 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
     return node->above->proposer(node, task);
 }
 
+/* Returns whether an owner should be asked after all others: it is silent, or its disk is full and
+ * the request is an increment, which the coordinator must store itself. */
+static bool forward_is_last(struct node *node, const struct node_task *task, uint64_t id8)
+{
+    return node_peer_is_silent(node, id8) ||
+           (node_update_is_sequenced(node, &task->op) && node_peer_is_full(node, id8));
+}
+
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
                             const struct place_owners *owners, uint64_t *ordered)
 {
@@ -127,7 +135,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
     /* One owner has all rounds on a key, so none are refused: writer, list, who is silent. */
     for (int place = 0; at < count; place++)
         for (uint8_t i = 0; i < count; i++)
-            if (place == (node_peer_is_silent(node, ids[i]) ? 2 : ids[i] != writer))
+            if (place == (forward_is_last(node, task, ids[i]) ? 2 : ids[i] != writer))
                 ordered[at++] = ids[i];
     return count;
 }
@@ -135,7 +143,7 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
 static bool forward_is_there(struct node *node, const struct node_task *task, uint64_t id8)
 {
     return !node_forward_was_tried(task, id8) && node_peer_is_reachable(node, id8) &&
-           !node_peer_is_silent(node, id8);
+           !forward_is_last(node, task, id8);
 }
 
 /* Tells whether a change of ours should go to an owner before us, the `rank`th. */
@@ -149,6 +157,8 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
         return false;
     if (writer && forward_is_there(node, task, writer) && place_owners_find(owners, writer) >= 0)
         return true;
+    if (forward_is_last(node, task, node->self))
+        rank = owners->count;
     for (uint8_t i = 0; i < rank; i++)
         if (owners->peers[i].is_base && forward_is_there(node, task, owners->peers[i].id8))
             return true;

@@ -33,16 +33,6 @@ static bool space_adds_data(const struct node *node, const struct crdt_object *b
            !(slice_equal(new->body, old->body) && slice_equal(new->meta, old->meta));
 }
 
-static bool space_is_full(struct node *node, uint64_t id8)
-{
-    const struct swim_view *view;
-
-    if (id8 == node->self)
-        return node->is_full;
-    view = swim_find(node->swim, id8);
-    return view && view->rank == RANK_ALIVE && (view->record->flags & SELF_FULL);
-}
-
 /* Returns whether gossip reports so many full replicas that the others are no majority. */
 static bool space_lacks_quorum(struct node *node, const struct node_task *task)
 {
@@ -53,7 +43,7 @@ static bool space_lacks_quorum(struct node *node, const struct node_task *task)
     for (uint8_t i = 0; i < owners.count; i++) {
         uint64_t id8 = owners.peers[i].id8;
 
-        if (space_is_full(node, id8)) {
+        if (node_peer_is_full(node, id8)) {
             full++;
         } else if (id8 == node->self || node_peer_is_reachable(node, id8)) {
             base += owners.peers[i].is_base;
@@ -118,6 +108,6 @@ void node_strong_name_full(struct node *node, const struct node_task *task,
     outcome->acks = outcome->absent_count = 0;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
     for (uint8_t i = 0; i < owners.count; i++)
-        if (space_is_full(node, owners.peers[i].id8))
+        if (node_peer_is_full(node, owners.peers[i].id8))
             node_outcome_lacks(outcome, owners.peers[i].id8);
 }

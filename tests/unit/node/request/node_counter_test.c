@@ -101,6 +101,34 @@ TEST(test_a_counter_field_is_not_removed_with_an_old_context)
     net_delete(net);
 }
 
+TEST(test_increments_are_sequenced_by_a_replica_that_has_space)
+{
+    struct net *net = net_formed(4, 3);
+    struct op op = net_op(OP_UPDATE, "c", NULL);
+    uint8_t one[8];
+    int64_t expected = 0;
+
+    bytes_store_u64(one, 1);
+    op.kv.update = UPDATE_COUNTER;
+    op.kv.body = slice_of(one, sizeof(one));
+    op.kv.returns_value = true;
+    for (unsigned full = 0; full < 4; full++) {
+        for (unsigned i = 0; i < 4; i++)
+            net->peers[i].is_full = i == full;
+        net_run(net, 15000);
+        for (unsigned i = 0; i < 4; i++) {
+            assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+            assert_int_equal(net->reply.number, ++expected);
+        }
+    }
+    for (unsigned i = 0; i < 4; i++)
+        net->peers[i].is_full = true;
+    net_run(net, 15000);
+    for (unsigned i = 0; i < 4; i++)
+        assert_int_equal(net_do(net, i, &op)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}
+
 static void expire(struct net *net, uint32_t ttl_ms)
 {
     struct op op = net_op(OP_UPDATE, "c", NULL);
