@@ -210,23 +210,39 @@ enum status node_update_removal(struct node *node, const struct op *op,
     return STATUS_OK;
 }
 
-/* Writes a removal beside a counter: a pending one, or else one of the totals that have expired. */
-static enum status update_remove_expired(struct node *node, struct node_task *task,
-                                         struct crdt_object *object, bool is_pending)
+/* Writes a tombstone with a removal beside a counter, unless the removal is empty. */
+static enum status update_write_removal(struct node *node, struct node_task *task,
+                                        struct crdt_object *object, const struct writer *removal)
 {
-    struct writer out = effects_writer(node->fx, CRDT_REMOVAL_SIZE(object));
-    struct crdt_value tombstone;
+    struct crdt_value tombstone = crdt_value_of_removal(update_if_supported(node, removal));
     struct dot dot;
 
-    if (is_pending)
-        crdt_counter_pending(object, &out);
-    else if (crdt_counter_has_expired(object, node_wall_ms(node)))
-        (void)crdt_counter_removal(object, &UPDATE_NOTHING, node_wall_ms(node), &out);
-    tombstone = crdt_value_of_removal(update_if_supported(node, &out));
     if (tombstone.body.size == 0)
         return STATUS_OK;
     dot = update_dot(node, task, object, 0);
     return crdt_object_write(object, &UPDATE_NOTHING, dot.actor, dot.stamp, &tombstone);
+}
+
+static enum status update_remove_expired(struct node *node, struct node_task *task,
+                                         struct crdt_object *object)
+{
+    struct writer out;
+
+    if (!crdt_counter_has_expired(object, node_wall_ms(node)))
+        return STATUS_OK;
+    out = effects_writer(node->fx, CRDT_REMOVAL_SIZE(object));
+    (void)crdt_counter_removal(object, &UPDATE_NOTHING, node_wall_ms(node), &out);
+    return update_write_removal(node, task, object, &out);
+}
+
+/* Lists the present totals in a removal that takes effect when the counter expires. */
+static enum status update_remove_at_expiry(struct node *node, struct node_task *task,
+                                           struct crdt_object *object)
+{
+    struct writer out = effects_writer(node->fx, CRDT_REMOVAL_SIZE(object));
+
+    crdt_counter_pending(object, &out);
+    return update_write_removal(node, task, object, &out);
 }
 
 /* What the change left lives as long as the op says. */
@@ -236,8 +252,7 @@ static enum status update_end(struct node *node, struct node_task *task, struct 
     struct crdt_update update = {.type = CRDT_END,
                                  .wall_ms = node_wall_ms(node),
                                  .expires = task->coord.expires = node_expiry(node, &task->op)};
-    enum status status =
-        update.expires ? update_remove_expired(node, task, object, true) : STATUS_OK;
+    enum status status = update.expires ? update_remove_at_expiry(node, task, object) : STATUS_OK;
 
     if (status != STATUS_OK)
         return status;
@@ -273,7 +288,7 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
     enum status status = STATUS_OK;
 
     if (op->kind == OP_UPDATE && (update.type == CRDT_COUNTER || update.type == CRDT_END))
-        status = update_remove_expired(node, task, object, false);
+        status = update_remove_expired(node, task, object);
     if (status != STATUS_OK)
         return status;
     if (update.type == CRDT_END)
