@@ -57,7 +57,7 @@ static void counter_on_drain(struct front_client *client, uint32_t tag,
     state->is_drain_unknown |= reply->outcome == FRONT_UNKNOWN;
     state->drained += front_number(reply->value);
     /* GETDEL is refused while the counter keeps changing, which F12 does not count. */
-    client->front->errors -= reply->outcome == FRONT_REFUSED && reply->value != NULL;
+    client->front->errors -= reply->outcome == FRONT_REFUSED && reply->value;
 }
 
 static void counter_next(struct front_client *client)
