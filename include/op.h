@@ -276,7 +276,7 @@ enum publish_mode {
     PUBLISH_SEND,      /* sends the message, unless the peer is overloaded */
     PUBLISH_CHECK,     /* before the commit: only checks for overload */
     PUBLISH_COUNT,     /* before the commit: also counts the subscribers */
-    PUBLISH_COMMITTED, /* after the commit: sends the message, and is never refused */
+    PUBLISH_COMMITTED, /* after the commit: sends the message even if it may not be confirmed */
 };
 
 struct op_publish {

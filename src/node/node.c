@@ -23,6 +23,7 @@
 static void node_second(struct node *node)
 {
     heap_set(&node->timers, &node->forget_timer.in_timers, node->now + INSTANT_S(1));
+    node_witness_tick(node);
     if (!node->place || node->phase != NODE_OPEN || node->is_leaving)
         return;
     node_forget_watch(node);

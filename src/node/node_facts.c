@@ -1,6 +1,7 @@
 /* node_facts.c: what the rooms say, and who else must hear of it. Sends leave at once; everything
  * else is queued while the room that said it is still at work, and handled when it has returned. */
 #include "node_room.h"
+#include "channel/node_channel.h"
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 #include "move/node_move.h"
@@ -113,6 +114,8 @@ static void member_changed(struct node *node, const struct swim_output *fact)
             node_trail_begin(node, fact->id8);
         heap_set(&node->timers, &node->sync_timer.in_timers, node->now);
     }
+    if (fact->rank == RANK_ALIVE)
+        node_witness_query(node); /* in a rolling restart, the next peer may stop at once */
     node_watchers_member(node, fact->id8);
     node_services_member(node, fact->id8);
     node_spent_member(node, fact->id8, fact->old_rank);

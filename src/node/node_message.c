@@ -143,6 +143,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_notify_message(node, peer, message);
     else if (message->kind == MESSAGE_PUBLISH)
         node_publish_message(node, peer, frame, &message->publish);
+    else if (message->kind == MESSAGE_WITNESS)
+        node_witness_message(node, peer, &message->witness);
     else if (message->kind == MESSAGE_HINT_ASK)
         node_lag_asked(node, peer, frame, &message->hint_ask);
     else if (message->kind == MESSAGE_HINT_KEPT)

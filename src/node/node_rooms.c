@@ -41,7 +41,7 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .zone = node->config.zone,
         .tags = node->config.tags,
         .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG | FEATURE_MESH |
-                    FEATURE_CHANNELS | FEATURE_NOTIFY | FEATURE_TXN_REPLICAS};
+                    FEATURE_CHANNELS | FEATURE_NOTIFY | FEATURE_TXN_REPLICAS | FEATURE_WITNESS};
     record->features |=
         FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK | FEATURE_REPLICAS | node->config.features;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);

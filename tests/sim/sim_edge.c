@@ -53,7 +53,11 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
         plan->peers = plan->hosts = 1;
         plan->elastic = 0;
     }
-    plan->has_group_commit = seed % 8 == 1; /* the transactions of pipelines rely on it */
+    plan->has_group_commit = seed % 8 == 1;  /* the transactions of pipelines rely on it */
+    if (seed % 64 == 11 && !plan->is_calm) { /* partitions that outlast the detection of a loss */
+        plan->safety_s *= 5;
+        plan->fault_every_ms *= 3;
+    }
     if (plan->is_calm)
         plan->loss = plan->duplicate = plan->corrupt = plan->reset = plan->slow = plan->sync_fail =
             plan->crash = plan->pause = plan->cut = plan->skew = plan->elastic = 0;
@@ -158,6 +162,10 @@ static void front_start(struct sim *sim)
         kinds = 0; /* FLUSHALL would delete the keys of other workloads */
         front_add_clients(front, &FRONT_KEYS, 5);
         front_add_clients(front, &FRONT_FLUSH, 5);
+    }
+    if (sim->seed % 32 == 11) {
+        kinds = 0;
+        front_add_clients(front, sim->seed % 64 == 11 ? &FRONT_PUBSUB : &FRONT_EXPIRY, 8);
     }
     if (sim->seed % 32 == 19) {
         kinds = 0;

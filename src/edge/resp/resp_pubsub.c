@@ -52,6 +52,9 @@ RESP_BUILD(resp_publish)
 
 RESP_RENDER(resp_published)
 {
+    if (result->status == STATUS_UNREACHABLE || result->status == STATUS_DEADLINE)
+        return resp_fault(call, PROBLEM_QUORUM_UNREACHABLE,
+                          "a message must reach a majority of the peers");
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     resp_put_number(call->out, result->publish.receivers);

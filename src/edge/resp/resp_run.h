@@ -75,9 +75,10 @@ struct resp_run {
     uint64_t expiry, default_expiry; /* wall ms: of the key that is being copied; of a new key */
     struct buffer here;              /* a reply that needed nobody */
     struct buffer said;              /* messages to publish (resp_run_publish.c) */
-    size_t fed;        /* bytes of replies that the outermost script has received in this pass */
-    size_t counted;    /* bytes of the reply of EXEC that `reply` has, with subscriber counts */
-    uint64_t count_at; /* `fed` at the PUBLISH that is out */
+    size_t fed;          /* bytes of replies that the outermost script has received in this pass */
+    size_t counted;      /* bytes of the reply of EXEC that `reply` has, with subscriber counts */
+    bool is_unconfirmed; /* a message of a script may not have reached a majority */
+    uint64_t count_at;   /* `fed` at the PUBLISH that is out */
     uint32_t joined, over; /* scripts behind this one that run with it; of all, those that have */
     bool is_settled; /* it is one of such, and `reply` is the last word; empty: there was no memory
                       */

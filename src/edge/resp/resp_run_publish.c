@@ -3,7 +3,8 @@
  *
  * A script needs its reply at once. So the subscribers at all peers are counted first, unless the
  * script discards the reply. If the peer is overloaded then, the whole script is refused; after the
- * commit its messages never are. In the reply of EXEC, the count replaces a provisional 0.
+ * commit its messages never are. If one of them then reaches no majority, an error replaces the
+ * script's reply. In the reply of EXEC, the count replaces a provisional 0.
  *
  * `run->said` holds, for each message, its command as a step and a u64: `run->fed` before its
  * reply, or IN_SCRIPT. The reply of EXEC ends with the replies to its commands, byte for byte, so
@@ -12,6 +13,7 @@
 
 #define IN_SCRIPT UINT64_MAX
 #define PROVISIONAL ":0\r\n"
+#define NO_MAJORITY "a message must reach a majority of the peers\r\n"
 
 /* Keeps a message. Returns an error reply, or NULL. */
 static const char *publish_keep(const struct resp_call *call, struct resp_run *run, bool is_exec)
@@ -98,14 +100,19 @@ enum resp_verdict resp_run_publish(struct resp_call *call, struct resp_run *run)
 void resp_run_published(struct resp_run *run, const struct result *result)
 {
     struct slice reply = script_reply(run->stack[0]);
-    char text[64] = "-OVERLOADED the message was not published\r\n";
+    char text[96] = "-OVERLOADED the message was not published\r\n";
     size_t at, before = run->reply.size;
 
+    run->is_unconfirmed |= run->count_at == IN_SCRIPT && result->status != STATUS_OK;
     if (run->count_at == IN_SCRIPT || reply.data[0] != '*' || run->fed - run->count_at > reply.size)
         return;
     at = reply.size - (run->fed - run->count_at);
     if (result->status == STATUS_OK)
         (void)snprintf(text, sizeof text, ":%lld\r\n", (long long)result->publish.receivers);
+    else if (result->status == STATUS_UNREACHABLE || result->status == STATUS_DEADLINE)
+        (void)snprintf(text, sizeof text, "-NOQUORUM %s %u/%u " NO_MAJORITY,
+                       result->outcome == OUTCOME_UNKNOWN ? "unknown" : "not-stored", result->acks,
+                       result->required);
     if (buffer_append(&run->reply, reply.data + run->counted, at - run->counted) &&
         buffer_append(&run->reply, text, strlen(text)))
         run->counted = at + strlen(PROVISIONAL);
@@ -115,6 +122,10 @@ void resp_run_published(struct resp_run *run, const struct result *result)
 
 void resp_run_put_reply(const struct resp_run *run, struct slice reply, struct edge_out *out)
 {
+    if (run->is_unconfirmed) {
+        EDGE_PUT(out, "-NOQUORUM unknown 0/0 the script has run, but " NO_MAJORITY);
+        return;
+    }
     if (run->counted > 0)
         edge_put(out, run->reply.data, run->reply.size);
     edge_put(out, reply.data + run->counted, reply.size - run->counted);

@@ -36,6 +36,11 @@ struct node_channels {
     struct list receivers;  /* other peers that want this peer's events */
     bool is_ticking;        /* keyspace events have subscribers, and the timer is set */
     struct node_timer timer;
+    struct map streams;   /* id -> the last messages of a publishing process (node_witness.c) */
+    uint64_t published;   /* the number of this process's last message */
+    instant published_at; /* and its time */
+    instant verified;     /* the witnesses have reported all that was published before */
+    uint64_t forwarders[CELL_DEPTH_MAX]; /* that pass messages on to other cells; 0: none yet */
 };
 
 /* --- node_listen.c */
@@ -79,10 +84,19 @@ void node_notify_message(struct node *node, uint64_t id8, const struct message *
 
 /* A client says something (OP_PUBLISH). */
 void node_publish(struct node *node, const struct op *op, ticket asker);
-/* Nobody who has not answered is waited for any more. */
+/* Ends the wait for the answers, or prolongs it once if a majority is still missing. */
 void node_publish_end(struct node *node, struct node_task *task);
 /* Another peer passes on what was said, or has told its listeners. */
 void node_publish_message(struct node *node, uint64_t peer, const struct frame *frame,
                           const struct message_publish *publish);
+
+/* --- node_witness.c */
+
+/* Asks the other peers which messages they have received, if this peer has subscribers. */
+void node_witness_query(struct node *node);
+/* Disconnects the subscribers that may have missed a message. It must be called every second. */
+void node_witness_tick(struct node *node);
+/* Handles WITNESS. */
+void node_witness_message(struct node *node, uint64_t id8, const struct message_witness *message);
 
 #endif

@@ -4,7 +4,13 @@
 
 #include "node_channel.h"
 
-#define NOTIFY_RECENT_MAX (1u << 20) /* keys whose last events are remembered */
+#define NOTIFY_RECENT_MAX (1u << 20)        /* keys whose last events are remembered */
+#define WITNESS_STREAMS_MAX (4u * CELL_MAX) /* publishing processes, including past ones */
+
+/* The peers whose acknowledgements of a published message count. */
+struct node_witnesses {
+    uint32_t total, majority, reachable;
+};
 
 /* node_listen_tell tells the clients of this peer that listen, and returns how many times. */
 uint32_t node_listen_tell(struct node *node, enum listen_kind kind, struct slice channel,
@@ -14,6 +20,10 @@ uint32_t node_listen_reach(struct node *node, enum listen_kind kind, struct slic
 /* node_listen_fail disconnects the clients whose channel or pattern may cover a name that begins
  * with `prefix`, because they have missed messages. */
 void node_listen_fail(struct node *node, struct slice prefix);
+/* node_listen_missed disconnects the subscribers that were subscribed at the time `sent`. */
+void node_listen_missed(struct node *node, instant sent);
+/* node_listen_has_subscribers returns whether any client has a channel or pattern. */
+bool node_listen_has_subscribers(const struct node *node);
 /* node_notes_want publishes the keyspace events of `databases`, which are numbers separated by
  * spaces. `first` is the namespace of database 0. False: too many namespaces or watches. */
 bool node_notes_want(struct node *node, struct slice first, struct slice databases);
@@ -49,5 +59,17 @@ void node_notify_close(struct node *node);
 bool node_notify_is_in_order(struct node *node, const struct message_notify *notify);
 /* node_notify_forget_order forgets the keys whose last events arrived before `before`. */
 void node_notify_forget_order(struct node *node, instant before);
+
+/* node_witness_number gives a message the next number of this process. */
+void node_witness_number(struct node *node, struct message_publish *publish);
+/* node_witness_receive records the number of a message, and handles a gap before it. The message
+ * may be delivered only with OK. STALE: it was already treated as lost. MEMORY: not recorded. */
+enum status node_witness_receive(struct node *node, const struct message_publish *publish);
+/* node_witness_counts returns whether the peer of a placement record (or NULL) is a witness. */
+bool node_witness_counts(const struct place_record *record);
+/* node_witness_lacks returns whether a peer is reachable, but too old for a feature. */
+bool node_witness_lacks(struct node *node, uint64_t id8, uint32_t feature);
+struct node_witnesses node_witnesses(struct node *node);
+void node_witness_close(struct node *node);
 
 #endif

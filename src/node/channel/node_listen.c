@@ -26,6 +26,7 @@ struct node_listener {
     ticket ticket;
     struct list taps;
     uint32_t counts[LISTEN_KINDS]; /* of them */
+    instant since;                 /* it has had a channel or pattern without interruption */
 };
 
 struct node_tap {
@@ -51,6 +52,7 @@ void node_channels_open(struct node *node, const uint8_t seed[HASH_SEED_SIZE])
     map_init(&channels->by_client, LISTENERS_MAX, seed);
     map_init(&channels->by_ticket, LISTENERS_MAX, seed);
     map_init(&channels->recent, NOTIFY_RECENT_MAX, seed);
+    map_init(&channels->streams, WITNESS_STREAMS_MAX, seed);
     list_init(&channels->delayed);
     list_init(&channels->receivers);
     channels->timer.kind = TIMER_NOTIFY;
@@ -72,6 +74,19 @@ static uint32_t listen_total(const struct node_listener *listener, enum listen_k
     return kind == LISTEN_SHARD || kind == LISTEN_KEYS
                ? listener->counts[kind]
                : listener->counts[LISTEN_CHANNEL] + listener->counts[LISTEN_PATTERN];
+}
+
+static bool listen_is_subscriber(const struct node_listener *listener)
+{
+    return listen_total(listener, LISTEN_CHANNEL) + listen_total(listener, LISTEN_SHARD) > 0;
+}
+
+bool node_listen_has_subscribers(const struct node *node)
+{
+    const struct map *names = node->channels->names;
+
+    return names[LISTEN_CHANNEL].count + names[LISTEN_PATTERN].count + names[LISTEN_SHARD].count >
+           0;
 }
 
 /* --- names */
@@ -239,6 +254,7 @@ void node_channels_close(struct node *node)
         listen_delayed_free(channels,
                             list_entry(channels->delayed.next, struct listen_delayed, in_delayed));
     node_notify_close(node);
+    node_witness_close(node);
     for (unsigned kind = 0; kind < LISTEN_KINDS; kind++)
         map_close(&channels->names[kind]);
     map_close(&channels->by_client);
@@ -324,6 +340,10 @@ static void listen_serve(struct node *node, const struct op *op, ticket asker, b
         listener = listener_new(node->channels, op->subscribe.subscriber, asker);
         result->is_more = listener != NULL;
     }
+    if (listener && !listen_is_subscriber(listener))
+        listener->since = node->now;
+    if (!node_listen_has_subscribers(node))
+        node->channels->verified = node->now;
     if (op->subscribe.is_subscribe && (!listener || !is_watched))
         result->status = listener && op->subscribe.databases.size > 0 && node_cell_depth(node) > 0
                              ? STATUS_NO_ORDER
@@ -452,6 +472,28 @@ void node_listen_fail(struct node *node, struct slice prefix)
                 (void)listen_hear(node, channel,
                                   &(struct result_heard){.channel = listen_name(channel)},
                                   STATUS_OVERLOAD);
+    }
+}
+
+void node_listen_missed(struct node *node, instant sent)
+{
+    static const struct result_heard nothing = {.kind = LISTEN_CHANNEL};
+    static const struct result failure = {.kind = OP_PUBLISH,
+                                          .status = STATUS_UNREACHABLE,
+                                          .is_more = true,
+                                          .publish.heard = &nothing};
+    const struct map_entry *entry = NULL;
+    void *value;
+
+    while ((entry = map_next(&node->channels->by_client, entry, NULL, &value))) {
+        const struct node_listener *listener = value;
+        struct effect *effect;
+
+        if (!listen_is_subscriber(listener) || listener->since > sent)
+            continue;
+        effect = effects_push(node->fx, EFFECT_REPLY);
+        effect->reply.ticket = listener->ticket;
+        effect->reply.result = &failure;
     }
 }
 

@@ -91,9 +91,11 @@ struct node_peer {
     struct node_notify_peer notify;
     struct node_copies_told copies;
     struct node_flows flows;
-    size_t told;      /* bytes for listeners there that it has not answered: node_publish.c */
-    uint64_t told_by; /* over this link */
-    uint64_t accuser; /* of its last change of rank; 0: unknown */
+    size_t told;           /* bytes for listeners there that it has not answered: node_publish.c */
+    uint64_t told_by;      /* over this link */
+    instant witness_asked; /* the time of the last WITNESS query that it has answered */
+    instant witness_since; /* when its process restarted, by our clock; 0: never */
+    uint64_t accuser;      /* of its last change of rank; 0: unknown */
 };
 
 #endif

@@ -180,6 +180,8 @@ struct node_task {
     /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
     struct blob *events;
     uint64_t events_revision; /* of the last attempt that had events; TASK_ROUND: of an expiry */
+    uint64_t
+        events_expired; /* the revision of the expiry that this attempt has overwritten, or 0 */
     union {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;
@@ -220,6 +222,9 @@ struct node_task {
                 } mesh;                    /* what node_mesh_asks_all */
                 struct {
                     uint32_t open, heard, size; /* as above; listeners; bytes of what was said */
+                    uint32_t acks, required;    /* witnesses that have the message; a majority */
+                    uint32_t cells;             /* other cells that have not confirmed it */
+                    bool is_late;               /* it only waits for those, and not for the count */
                 } publish;                      /* OP_PUBLISH */
                 struct {
                     uint32_t round;  /* of questions */
