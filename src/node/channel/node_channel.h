@@ -70,8 +70,12 @@ void node_notes_tick(struct node *node);
 unsigned node_notify_classes(struct node *node, struct slice ns);
 /* Keeps the events of the steps that a task has just applied to a strong key. */
 void node_notify_keep(struct node *node, struct node_task *task, struct slice events);
-/* Completes the events of a task whose verdict a proposer has just computed. */
-void node_notify_applied(struct node *node, struct node_task *task, bool is_changed);
+/* Completes the events of a task whose verdict a proposer has just computed. `expired` is the
+ * revision that the task has found, if that may be an expiry, or else 0. */
+void node_notify_applied(struct node *node, struct node_task *task, bool is_changed,
+                         uint64_t expired);
+/* Announces that a round is about to propose the expiry of its key with that revision. */
+void node_notify_expiring(struct node *node, struct node_task *round, uint64_t revision);
 /* Sends the events of a finished task, or reports that they are lost. */
 void node_notify_finished(struct node *node, struct node_task *task,
                           const struct node_outcome *outcome);

@@ -54,9 +54,17 @@ void node_notify_renew(struct node *node);
 /* node_notify_close frees the requests of this peer and of the others. */
 void node_notify_close(struct node *node);
 
-/* node_notify_is_in_order records the events of a change. False: subscribers have already received
- * different events of a later revision of that key, or too many keys are changing. */
-bool node_notify_is_in_order(struct node *node, const struct message_notify *notify);
+/* What a NOTIFY with the event `expired` means (node_notify_order.c). This is transmitted. */
+enum notify_expiry {
+    EXPIRY_CHOSEN = 0,   /* it has happened, like any other event */
+    EXPIRY_PROPOSED = 1, /* the revision is an expiry, and may be chosen */
+    EXPIRY_REPLACED = 2, /* the revision was chosen and overwritten, and may be an expiry */
+};
+
+/* node_notify_order records the events of a change, and returns those to deliver. That is LOST if
+ * subscribers have already received different events of a later revision of that key, or if too
+ * many keys are changing. */
+struct slice node_notify_order(struct node *node, const struct message_notify *notify);
 /* node_notify_forget_order forgets the keys whose last events arrived before `before`. */
 void node_notify_forget_order(struct node *node, instant before);
 

@@ -62,18 +62,18 @@ static void notify_send_one(struct node *node, struct node_peer *peer, struct me
 /* Passes the events of a change to the subscribers at this peer. */
 static void notify_deliver(struct node *node, const struct message_notify *notify)
 {
-    static const uint8_t lost = KEY_EVENT_LOST;
-    bool is_in_order = notify->revision == 0 || node_notify_is_in_order(node, notify);
-
     node_notes_publish(node, notify->ns, notify->key,
-                       is_in_order ? notify->events : slice_of(&lost, 1));
+                       notify->revision == 0 ? notify->events : node_notify_order(node, notify));
 }
 
 static void notify_send(struct node *node, const struct op *op, struct slice events,
-                        uint64_t revision)
+                        uint64_t revision, enum notify_expiry expiry)
 {
-    struct message_notify notify = {
-        .ns = op->ns, .key = store_name_key(op->key), .events = events, .revision = revision};
+    struct message_notify notify = {.ns = op->ns,
+                                    .key = store_name_key(op->key),
+                                    .events = events,
+                                    .revision = revision,
+                                    .expiry = (uint8_t)expiry};
     unsigned classes = 0;
 
     for (size_t i = 0; i < events.size; i++)
@@ -90,7 +90,13 @@ static void notify_send(struct node *node, const struct op *op, struct slice eve
 
 static void notify_send_lost(struct node *node, const struct op *op)
 {
-    notify_send(node, op, slice_of(&(uint8_t){KEY_EVENT_LOST}, 1), 0);
+    notify_send(node, op, slice_of(&(uint8_t){KEY_EVENT_LOST}, 1), 0, EXPIRY_CHOSEN);
+}
+
+static void notify_send_expiry(struct node *node, const struct op *op, uint64_t revision,
+                               enum notify_expiry expiry)
+{
+    notify_send(node, op, slice_of(&(uint8_t){KEY_EVENT_EXPIRED}, 1), revision, expiry);
 }
 
 /* Returns the event of an update of a set or map. `path` is that of the element. */
@@ -146,19 +152,26 @@ void node_notify_keep(struct node *node, struct node_task *task, struct slice ev
         notify_send_lost(node, &task->op);
 }
 
-void node_notify_applied(struct node *node, struct node_task *task, bool is_changed)
+void node_notify_applied(struct node *node, struct node_task *task, bool is_changed,
+                         uint64_t expired)
 {
     const struct op *op = &task->op;
     bool has_steps =
         op->kind == OP_UPDATE && (op->kv.update == UPDATE_EDIT || op->kv.update == UPDATE_TXN);
+    bool is_visible = is_changed && !task->coord.is_quiet;
     uint8_t buffer[2];
 
     if (task->coord.verdict != STATUS_OK)
         blob_drop(&task->events);
-    else if (is_changed && !has_steps && !task->coord.is_quiet && node_notify_classes(node, op->ns))
+    else if (is_visible && !has_steps && node_notify_classes(node, op->ns))
         node_notify_keep(node, task, notify_events(op, buffer));
-    if (task->events)
+    task->events_expired = 0;
+    if (expired != 0 && is_visible && node_notify_classes(node, op->ns) & NOTIFY_EXPIRED)
+        task->events_expired = expired;
+    if (task->events || task->events_expired != 0)
         task->events_revision = task->coord.dot.stamp;
+    if (task->events_first == 0)
+        task->events_first = task->events_revision;
 }
 
 /* Returns whether a successful eventual write has changed what clients see. */
@@ -184,6 +197,22 @@ static bool notify_is_eventual(const struct node_task *task)
            !(op->kind == OP_DELETE && task->step == STEP_GROUP);
 }
 
+/* Returns whether an attempt of a strong write may have been chosen although its events are no
+ * longer known. A write that succeeded at a revision outside its attempts here was refused, or was
+ * applied by another proposer, which sends the events. */
+static bool notify_is_lost(const struct node_task *task, const struct node_outcome *outcome)
+{
+    bool has_events = task->events || task->events_expired != 0;
+
+    if (outcome->status != STATUS_OK)
+        return true;
+    if (outcome->revision == 0)
+        return has_events;
+    if (outcome->revision == task->events_revision)
+        return !has_events;
+    return outcome->revision >= task->events_first && outcome->revision < task->events_revision;
+}
+
 void node_notify_finished(struct node *node, struct node_task *task,
                           const struct node_outcome *outcome)
 {
@@ -193,23 +222,34 @@ void node_notify_finished(struct node *node, struct node_task *task,
     if (task->events_revision != 0) {
         bool is_ours = is_ok && outcome->revision == task->events_revision;
 
+        if (is_ours && task->events_expired != 0)
+            notify_send_expiry(node, &task->op, task->events_expired, EXPIRY_REPLACED);
         if (is_ours && task->events)
-            notify_send(node, &task->op, blob_slice(task->events), outcome->revision);
-        else if (task->coord.is_sent && (is_ours || task->events || !is_ok))
-            notify_send_lost(node, &task->op); /* an attempt may have been chosen */
+            notify_send(node, &task->op, blob_slice(task->events), outcome->revision,
+                        EXPIRY_CHOSEN);
+        if (task->coord.is_sent && notify_is_lost(task, outcome))
+            notify_send_lost(node, &task->op);
     } else if (node_notify_classes(node, task->op.ns) && notify_is_eventual(task)) {
         if (is_ok && notify_has_effect(&task->op, outcome))
-            notify_send(node, &task->op, notify_events(&task->op, buffer), 0);
+            notify_send(node, &task->op, notify_events(&task->op, buffer), 0, EXPIRY_CHOSEN);
         else if (outcome->outcome == OUTCOME_UNKNOWN || outcome->outcome == OUTCOME_PARTIAL)
             notify_send_lost(node, &task->op);
     }
+}
+
+void node_notify_expiring(struct node *node, struct node_task *round, uint64_t revision)
+{
+    round->events_revision =
+        node_notify_classes(node, round->op.ns) & NOTIFY_EXPIRED ? revision : 0;
+    if (round->events_revision != 0)
+        notify_send_expiry(node, &round->op, revision, EXPIRY_PROPOSED);
 }
 
 void node_notify_round(struct node *node, struct node_task *round, enum key_event event)
 {
     if (round->events_revision != 0)
         notify_send(node, &round->op, slice_of(&(uint8_t){(uint8_t)event}, 1),
-                    round->events_revision);
+                    round->events_revision, EXPIRY_CHOSEN);
     round->events_revision = 0;
 }
 

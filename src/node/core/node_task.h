@@ -180,8 +180,8 @@ struct node_task {
     /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */
     struct blob *events;
     uint64_t events_revision; /* of the last attempt that had events; TASK_ROUND: of an expiry */
-    uint64_t
-        events_expired; /* the revision of the expiry that this attempt has overwritten, or 0 */
+    uint64_t events_first;    /* the revision of the first attempt that had events */
+    uint64_t events_expired;  /* the revision of the expiry that this attempt replaces, or 0 */
     union {
         struct { /* TASK_CLIENT, TASK_OP, TASK_RECORD, TASK_SPAN: an operation */
             ticket ticket;

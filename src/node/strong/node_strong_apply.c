@@ -215,6 +215,8 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
     const struct crdt_once *known = is_read ? NULL : crdt_order_find(order, &task->op.kv.once);
     struct crdt_once once = {.revision = version};
     bool is_changed = false;
+    bool was_expired = object->value_count > 0 && object->values[0].kind == CRDT_TOMBSTONE &&
+                       object->values[0].expires != 0;
 
     task->coord.adds_data = false;
     if (known) {
@@ -244,7 +246,7 @@ static bool apply_one(struct node *node, struct node_task *task, struct crdt_obj
         task->coord.dot = (struct dot){CRDT_ORDER_ACTOR, version};
         is_changed = true;
     }
-    node_notify_applied(node, task, is_changed);
+    node_notify_applied(node, task, is_changed, was_expired ? order->revision : 0);
     if (!is_changed)
         return !is_read && apply_remember_refusal(task, order);
     if (node_op_is_edit(&task->op))
@@ -276,19 +278,18 @@ static bool apply_expiry(struct node *node, struct crdt_object *object, struct c
     return crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, version, &gone) == STATUS_OK;
 }
 
-/* Keeps the event of an expiry with the round. If a retry finds a later version, and no other
- * proposer has visibly deleted the value, it is unknown whose expiry was chosen. */
-static void apply_note_expiry(struct node *node, struct node_task *round,
-                              const struct crdt_object *object, uint64_t revision, bool is_expired)
+/* Keeps the event of an expiry with the round. If a retry finds another revision, the expiry was
+ * either not chosen or is reported by the write that replaced it, unless it was collected first. */
+static void apply_note_expiry(struct node *node, struct node_task *round, uint64_t revision,
+                              bool is_expired)
 {
-    if (is_expired) {
-        round->events_revision = node_notify_classes(node, round->op.ns) ? revision : 0;
-    } else if (round->events_revision != 0 && round->events_revision != revision) {
-        if (object->value_count == 0 || object->values[0].kind != CRDT_TOMBSTONE ||
-            object->values[0].expires == 0)
+    if (round->events_revision != 0 && round->events_revision != revision) {
+        if (node_strong_collected(node, round) >= round->events_revision)
             node_notify_round(node, round, KEY_EVENT_LOST);
         round->events_revision = 0;
     }
+    if (is_expired)
+        node_notify_expiring(node, round, revision);
 }
 
 /* What was written before the namespace became strong becomes the key's first version. */
@@ -432,7 +433,7 @@ bool node_strong_apply(struct node *node, struct node_task *round)
         order.forgotten = node_strong_collected(node, round); /* some acceptors may have no row */
     is_expired =
         order.lock.stamp == 0 && apply_expiry(node, object, &order, round->round.version + 1);
-    apply_note_expiry(node, round, object, order.revision, is_expired);
+    apply_note_expiry(node, round, order.revision, is_expired);
     if (is_expired) {
         round->round.version++;
         is_new = true;

@@ -1,6 +1,6 @@
 /* node_notes_test.c: changes of keys are told as Redis tells them, at the peers that want it. */
 #include "cell_net.h"
-#include "channel/node_channel.h"
+#include "channel/node_channel_impl.h"
 #include "channel_net.h"
 #include "edit.h"
 #include "gc_net.h"
@@ -409,7 +409,7 @@ TEST(test_an_expiry_is_reported_once)
 }
 
 /* Delivers an event of the key "k" from the second peer to the first. */
-static void arrive(struct net *net, uint64_t revision, enum key_event event)
+static void arrive_as(struct net *net, uint64_t revision, enum key_event event, uint8_t expiry)
 {
     struct node *node = net->peers[0].node;
     const struct node_peer *from = node_peer(node, net->peers[1].node->self);
@@ -420,11 +420,63 @@ static void arrive(struct net *net, uint64_t revision, enum key_event event)
                                          .ns = slice_text("n"),
                                          .key = slice_text("k"),
                                          .events = slice_of(events, 1),
-                                         .revision = revision}};
+                                         .revision = revision,
+                                         .expiry = expiry}};
 
     node->fx = &net->fx;
     node_notify_message(node, from->id8, &message);
     net_step(net, &net->peers[0], &(struct event){.kind = EVENT_CANCEL});
+}
+
+static void arrive(struct net *net, uint64_t revision, enum key_event event)
+{
+    arrive_as(net, revision, event, EXPIRY_CHOSEN);
+}
+
+TEST(test_the_write_that_replaces_an_expiry_reports_it_if_its_proposer_is_late)
+{
+    struct net *net = net_formed(2, 2);
+    ticket listener = listen(net, 0, 1, "__keyspace@0__:*", ALL);
+
+    net_run(net, 3000);
+    arrive_as(net, 10, KEY_EVENT_EXPIRED, EXPIRY_REPLACED); /* it was reported long ago */
+    arrive(net, 20, KEY_EVENT_SET);
+    arrive_as(net, 30, KEY_EVENT_EXPIRED, EXPIRY_PROPOSED); /* it is not chosen */
+    arrive_as(net, 31, KEY_EVENT_EXPIRED, EXPIRY_PROPOSED);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "expired"), 0);
+    arrive_as(net, 31, KEY_EVENT_EXPIRED, EXPIRY_REPLACED);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "expired"), 1);
+    arrive(net, 40, KEY_EVENT_SET);
+    arrive(net, 31, KEY_EVENT_EXPIRED);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", "expired"), 1);
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), 0);
+    arrive_as(net, 50, KEY_EVENT_EXPIRED, EXPIRY_REPLACED);
+    arrive(net, 60, KEY_EVENT_SET);
+    arrive_as(net, 50, KEY_EVENT_EXPIRED, EXPIRY_PROPOSED); /* even this was overtaken */
+    assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), 1);
+    net_delete(net);
+}
+
+TEST(test_a_retried_write_disconnects_only_if_an_earlier_attempt_may_have_been_chosen)
+{
+    struct net *net = net_formed(2, 2);
+    ticket listener = listen(net, 0, 1, "__keyspace@0__:*", ALL);
+    struct node *node = net->peers[0].node;
+    struct node_task task = {.op = {.ns = slice_text("n"), .key = slice_text("k")},
+                             .coord.is_sent = true,
+                             .events_first = 20,
+                             .events_revision = 30,
+                             .events_expired = 5};
+    static const uint64_t revisions[] = {19, 31, 20};
+
+    net_run(net, 3000);
+    for (unsigned i = 0; i < 3; i++) {
+        node->fx = &net->fx;
+        node_notify_finished(node, &task, &(struct node_outcome){.revision = revisions[i]});
+        net_step(net, &net->peers[0], &(struct event){.kind = EVENT_CANCEL});
+        assert_int_equal(channel_heard(net, listener, "__keyspace@0__:*", ""), i == 2);
+    }
+    net_delete(net);
 }
 
 TEST(test_events_of_a_key_that_overtake_each_other_disconnect_unless_they_are_equal)
