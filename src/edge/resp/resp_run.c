@@ -571,7 +571,7 @@ RESP_RENDER(resp_ran)
         if (run_was_refused(run, result))
             return run_otherwise(call, run, result);
         if (result->status != STATUS_OK || result->value_count == 0) {
-            (void)resp_refused(call, result);
+            (void)(run->asked == RUN_COUNT ? resp_published : resp_refused)(call, result);
             if (is_end)
                 resp_run_settle(call, run, run_fault(call, run, result));
             return RESP_FAULT;
