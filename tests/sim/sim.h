@@ -204,8 +204,9 @@ struct sim_plan {
     bool keeps_disks;                        /* a crash never wipes the disk */
     bool has_rot;                            /* sim_rot.c */
     bool has_group_commit;                   /* batches that wait for the disk share a sync */
-    bool has_exact_delay; /* no write joins an earlier delivery; only without faults */
-    bool is_immediate;    /* stores may take a write within a step */
+    bool has_exact_delay;  /* no write joins an earlier delivery; only without faults */
+    bool has_equal_clocks; /* otherwise they differ by up to 2 s from the start */
+    bool is_immediate;     /* stores may take a write within a step */
     uint32_t fault_every_ms;
     uint32_t safety_s;
     bool has_reader;        /* profile rows: somebody reads all rows */

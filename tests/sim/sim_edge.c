@@ -53,7 +53,9 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
         plan->peers = plan->hosts = 1;
         plan->elastic = 0;
     }
-    plan->has_group_commit = seed % 8 == 1;  /* the transactions of pipelines rely on it */
+    plan->has_group_commit = seed % 8 == 1; /* the transactions of pipelines rely on it */
+    /* In the workload `expiry`, a clock ahead by a TTL lets an expiry overtake its own SET. */
+    plan->has_equal_clocks = seed % 64 == 43 && plan->is_calm;
     if (seed % 64 == 11 && !plan->is_calm) { /* partitions that outlast the detection of a loss */
         plan->safety_s *= 5;
         plan->fault_every_ms *= 3;

@@ -2,14 +2,12 @@
  * proposers find a key expired at the same time, and others that subscribe to its events.
  *
  *   F22 a subscriber that stays connected receives one `expired` between two values of a key that
- *       is only set with NX. A key's first event is not compared, because its change may predate
- *       the subscription. In a LAN without faults the subscriber stays connected, unless a SET took
- *       most of its TTL, so that the expiry could overtake its event. */
+ *       is only set with NX. In a LAN without faults it stays connected. A key's first event is
+ *       not compared, because its change may predate the subscription. */
 #include "sim_edge.h"
 
 #define EXPIRY_SUBSCRIBERS 2u
 #define EXPIRY_KEYS 3u
-#define EXPIRY_SLOW_US INSTANT_MS(80) /* of a TTL of 100 ms */
 #define EXPIRY_DETECT_US INSTANT_S(7)
 
 struct expiry_state {
@@ -19,8 +17,6 @@ struct expiry_state {
         instant repeated;       /* when an event was that of its predecessor; 0: never */
     } subscribers[EXPIRY_SUBSCRIBERS];
     uint32_t missing[FRONT_CLIENTS_MAX]; /* the key that each client has not found */
-    instant sent[FRONT_CLIENTS_MAX];     /* the time of each client's last SET */
-    uint32_t slow_sets;
 };
 
 static void expiry_on_event(struct front_client *client, uint32_t tag,
@@ -60,19 +56,9 @@ static void expiry_on_get(struct front_client *client, uint32_t key,
     client->successes += reply->outcome == FRONT_DONE;
 }
 
-static void expiry_on_set(struct front_client *client, uint32_t tag,
-                          const struct front_reply *reply)
-{
-    struct expiry_state *state = client->state;
-
-    (void)tag;
-    state->slow_sets += !json_is_null(reply->value) &&
-                        client->front->sim->now > state->sent[client->rank] + EXPIRY_SLOW_US;
-}
-
 static void expiry_next(struct front_client *client)
 {
-    struct expiry_state *state = client->state;
+    const struct expiry_state *state = client->state;
     uint32_t key = (uint32_t)prng_below(&client->front->rng, EXPIRY_KEYS);
 
     if (client->rank < EXPIRY_SUBSCRIBERS) {
@@ -81,8 +67,7 @@ static void expiry_next(struct front_client *client)
         front_resp(client, FRONT_IGNORE, "CONFIG SET notify-keyspace-events K$x");
         front_resp(client, FRONT_ON(expiry_on_subscribe, 0), "PSUBSCRIBE __keyspace@0__:*");
     } else if (client->step || client->rank == EXPIRY_SUBSCRIBERS) {
-        state->sent[client->rank] = client->front->sim->now;
-        front_resp(client, FRONT_ON(expiry_on_set, 0), "SET k%u 1 NX PX 100",
+        front_resp(client, FRONT_IGNORE, "SET k%u 1 NX PX 100",
                    client->step ? state->missing[client->rank] : key);
         client->step = 0;
     } else {
@@ -93,18 +78,18 @@ static void expiry_next(struct front_client *client)
 static void expiry_audit(struct front_client *first)
 {
     struct sim *sim = first->front->sim;
-    const struct expiry_state *state = first->state;
     instant end = sim->now;
 
     sim_samples(sim, end + EXPIRY_DETECT_US);
     for (const struct front_client *client = first; client < first + EXPIRY_SUBSCRIBERS; client++) {
-        const struct expiry_subscriber *subscriber = &state->subscribers[client->rank];
+        const struct expiry_subscriber *subscriber =
+            &((const struct expiry_state *)client->state)->subscribers[client->rank];
 
         if (client->on_push && subscriber->repeated > 0 && subscriber->repeated <= end)
             sim_fail(sim, "F22: client-%u has received the same event twice in a row at %.6f",
                      client->index, (double)subscriber->repeated / 1e6);
         if (sim->plan.is_calm && sim->plan.network != PROFILE_WAN && first->front->hang_ups == 0 &&
-            subscriber->subscriptions - (client->on_push != NULL) > state->slow_sets)
+            (!client->on_push || subscriber->subscriptions > 1))
             sim_fail(sim, "F22: client-%u was disconnected although nothing has failed",
                      client->index);
     }

@@ -50,6 +50,8 @@ static void swarm_warm_up(struct sim *sim)
 
         peer->drift = sim->plan.skew ? (int32_t)prng_between(&sim->rng, 0, 200) - 100 : 0;
         peer->wall_offset_ms = (int64_t)prng_below(&sim->rng, 2000) - 1000;
+        if (sim->plan.has_equal_clocks)
+            peer->wall_offset_ms = 0;
         if (i + sim->plan.late < sim->node_count)
             sim_after(sim, i ? prng_below(&sim->rng, INSTANT_S(1)) : 0, SIM_BOOT, SLICE_NONE)
                 ->node = i;
