@@ -39,6 +39,8 @@ void node_stored(struct node *node, const struct event *event)
         node->is_read_only = true;
     if (status == STATUS_OK && done.promised > node->promised_synced)
         node->promised_synced = done.promised;
+    if (status == STATUS_OK && done.places > node->places_synced)
+        node->places_synced = done.places;
     node_sequence_stored(node, done.ticket, status);
     node_full_learn(node, &done, status);
     if (status == STATUS_NO_SPACE)

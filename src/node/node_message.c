@@ -78,7 +78,8 @@ void node_peer_message(struct node *node, const struct swim_from *sender,
         (void)node_record_received(node, sender, message->self.record, &subject);
         break;
     case MESSAGE_PLACE:
-        node_place_received(node, message->place.record);
+        if (node->phase != NODE_READING) /* or it would pass for a record from the disk */
+            node_place_received(node, message->place.record);
         break;
     case MESSAGE_NAMESPACE:
         node_space_received(node, message->namespace.record);

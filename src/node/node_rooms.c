@@ -156,9 +156,11 @@ bool node_rooms_found(struct node *node)
     node->sync = sync_new(&sync);
     node->pulled = calloc(sync.partitions, sizeof(*node->pulled));
     node->given = calloc(sync.partitions, sizeof(*node->given));
+    free(node->owed->owners);
+    node->owed->owners = calloc(sync.partitions, sizeof(*node->owed->owners));
     node->marks_layout = 0;
-    if (!node->spaces || !node->sync || !node->pulled || !node->given || !node_gc_new(node) ||
-        !node_hints_new(node))
+    if (!node->spaces || !node->sync || !node->pulled || !node->given || !node->owed->owners ||
+        !node_gc_new(node) || !node_hints_new(node))
         return false;
     sync_use(node->sync, place_partition_count(node->place));
     node->classes = 0;
@@ -379,6 +381,7 @@ void node_delete(struct node *node)
     heap_close(&node->timers);
     free(node->pulled);
     free(node->given);
+    free(node->owed->owners);
     free(node->spent);
     blob_drop(&node->handoffs->drop_after);
     blob_drop(&node->handoffs->later);

@@ -256,6 +256,8 @@ uint32_t node_load(struct node *node);
 
 /* --- node_persist.c */
 
+/* Fills in the row of node_owed.c. */
+void node_persist_owed(struct node *node, struct store_row *row);
 /* One row of `sys`; the name and the body are copied. */
 void node_persist_row(struct node *node, struct store_row *row, struct slice key,
                       struct slice body);

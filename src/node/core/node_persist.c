@@ -36,26 +36,37 @@ static void persist_number(struct node *node, struct store_row *row, const char 
     node_persist_row(node, row, slice_text(name), slice_of(number, sizeof(number)));
 }
 
-/* Every batch with placement records marks the store if older versions would misread them. Returns
- * the number of rows. */
-static uint32_t persist_resized(struct node *node, struct store_row *row)
+void node_persist_owed(struct node *node, struct store_row *row)
 {
-    if (!node->place || place_factors(node->place) == 0)
-        return 0;
-    persist_number(node, row, STORE_RESIZED_KEY, 1);
-    return 1;
+    uint8_t bits = (uint8_t)((node->awaits_handoff ? NODE_OWED_ROWS : 0) |
+                             (node->is_life_due ? NODE_OWED_LIFE : 0));
+
+    node_persist_row(node, row, slice_text(NODE_SYS_OWED), slice_of(&bits, 1));
+}
+
+/* Every batch with placement records also stores that garbage collection waits for a handoff, and
+ * marks the store if older versions would misread the records. Returns the number of rows. */
+static uint32_t persist_with_places(struct node *node, struct store_row *rows)
+{
+    uint32_t count = 0;
+
+    if (node->awaits_handoff)
+        node_persist_owed(node, &rows[count++]);
+    if (node->place && place_factors(node->place) != 0)
+        persist_number(node, &rows[count++], STORE_RESIZED_KEY, 1);
+    return count;
 }
 
 void node_persist_place(struct node *node, const struct place_record *record)
 {
-    struct store_row *row = effects_alloc(node->fx, 2 * sizeof(*row));
+    struct store_row *row = effects_alloc(node->fx, 3 * sizeof(*row));
     uint8_t room[PLACE_RECORD_SIZE_MAX];
     struct writer out = writer_over(room, sizeof(room));
 
     if (node->phase == NODE_READING || wire_place_encode(record, &out) != STATUS_OK)
         return;
     persist_named(node, row, NODE_SYS_PLACE, &record->id, writer_done(&out));
-    node_write_rows(node, row, 1 + persist_resized(node, row + 1));
+    node_write_rows(node, row, 1 + persist_with_places(node, row + 1));
 }
 
 void node_persist_cell(struct node *node)
@@ -104,7 +115,7 @@ static uint32_t persist_lists(struct node *node, struct store_row *rows)
         if (wire_place_encode(place, &out) == STATUS_OK)
             persist_named(node, &rows[count++], NODE_SYS_PLACE, &place->id, writer_done(&out));
     }
-    count += persist_resized(node, rows + count);
+    count += persist_with_places(node, rows + count);
     count += persist_spaces(node, rows + count);
     return count + node_tokens_persist(node, rows + count);
 }
@@ -142,7 +153,7 @@ void node_persist(struct node *node)
     const struct node_clock *clock = &node->clocks;
     struct store_row *rows;
     struct node_write *write;
-    uint64_t promised = 0;
+    uint64_t promised = 0, places_changed = node->is_dirty ? node->places_changed : 0;
     uint8_t founding[256];
     struct writer out = writer_over(founding, sizeof(founding));
     /* A full disk is probed at every tick: strong keys take no new data until it has space. */
@@ -152,7 +163,7 @@ void node_persist(struct node *node)
     heap_set(&node->timers, &node->persist_timer.in_timers, node->now + PERSIST_US);
     if (node->phase != NODE_OPEN || (!node->is_dirty && !is_clock_due))
         return;
-    rows = effects_alloc(node->fx, (lists + 8) * sizeof(*rows));
+    rows = effects_alloc(node->fx, (lists + 9) * sizeof(*rows));
     if (is_clock_due) {
         node->hlc_limit_ms = crdt_stamp_ms(node->clock.last) + HLC_AHEAD_MS;
         persist_number(node, &rows[count++], "hlc", crdt_stamp_of(node->hlc_limit_ms));
@@ -170,13 +181,15 @@ void node_persist(struct node *node)
                        (uint64_t)(clock->is_known ? clock->ahead_ms : clock->kept_ms));
         count += persist_lists(node, rows + count);
     }
-    ensure(count <= lists + 8);
+    ensure(count <= lists + 9);
     node->is_dirty = false;
     write = node->is_read_only ? NULL : node_write_start(node, rows, count);
-    if (write)
+    if (write) {
         write->promised = promised;
-    else
+        write->places = places_changed;
+    } else {
         node->is_dirty = !node->is_read_only; /* again at the next tick */
+    }
     if (is_clock_due)
         node_full_try(node, &rows[0]);
 }

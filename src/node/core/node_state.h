@@ -37,6 +37,8 @@
 #define NODE_BLOCKED_MAX 64             /* peers on the block list: a test cluster */
 #define NODE_SEED_ADDRESSES_MAX 64      /* resolved seeds */
 #define NODE_LINK_QUEUE_MAX (64u << 20) /* bytes waiting for a handshake; a few large values */
+#define NODE_OWED_ROWS 1u               /* bits of the row NODE_SYS_OWED */
+#define NODE_OWED_LIFE 2u
 #define NODE_TRIAL_RESERVE 0xFFFFFFFEu  /* like NODE_TRIAL, but it may use the reserve */
 #define NODE_TRIAL UINT32_MAX           /* partition of a write that looks for room: none has it */
 #define NODE_LOOKUP_JOIN 1ull           /* number of the lookup for ourselves: no task has it */
@@ -76,6 +78,7 @@ struct node_write {
     uint32_t gc, partition;                                  /* gc: a round's, 0: none */
     struct hash16 before, after;
     uint64_t promised;       /* what it says of promises; 0: nothing */
+    uint64_t places;         /* node->places_changed, if it stores the whole placement list */
     uint64_t newest;         /* largest stamp in the object, if somebody watches */
     uint64_t gc_due;         /* wall ms at which the object will need a GC round; 0: never */
     size_t bytes, had_bytes; /* of the row; of the one before, 0: none */
@@ -154,6 +157,8 @@ struct node {
     /* Stamps above all that was promised for rows that are not there: by earlier starts, and as far
      * as the disk knows it (node_strong_absent.c). */
     uint64_t promised_before, promised_synced;
+    uint64_t places_changed, places_synced;  /* changes of the placement list: applied, durable */
+    bool awaits_handoff;                     /* of some partition (node_owed.c) */
     struct chunk_deletions *chunk_deletions; /* owned; NULL until it is used */
     struct chunk_cache *chunk_cache;         /* owned; NULL until it is used */
     struct strong_absent *absent;            /* owned; NULL: none was promised yet */

@@ -60,10 +60,12 @@ struct node_take {
 /* The partitions whose garbage collection waits for the rows of other peers (node_owed.c). */
 struct node_owed {
     uint8_t partitions[(1u << PARTITION_BITS_MAX) / 8];
-    bool is_waiting; /* some bit is set */
-    bool is_asking;  /* some peer has not replied to `round` */
-    uint64_t round;  /* identifies the request to the peers */
-    instant ask_at;  /* it is not repeated earlier */
+    uint32_t *owners; /* a hash of each partition's owners; 0: this peer is not one of them */
+    uint32_t known;   /* partitions for which that hash has been computed */
+    bool is_changed;  /* the placement list has changed since then, or since the start */
+    bool is_asking;   /* some peer has not replied to `round` */
+    uint64_t round;   /* identifies the request to the peers */
+    instant ask_at;   /* it is not repeated earlier */
 };
 
 /* This peer's commit sequence (node_sequence.c). */

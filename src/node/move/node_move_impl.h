@@ -50,6 +50,8 @@ void node_marks_add(struct node *node, uint32_t partition, uint64_t id8, bool is
 void node_owed_begin(struct node *node);
 /* The layout has changed. */
 void node_owed_moved(struct node *node);
+/* Call this before a changed placement record is stored. */
+void node_owed_changed(struct node *node);
 void node_owed_write(struct node *node);
 
 /* node_resize.c */

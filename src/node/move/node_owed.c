@@ -3,55 +3,63 @@
  * be on a former replica that accepted it with consistency=one, or on the fallback replica of a
  * sloppy write (docs/internals/absence.md#sloppy-quorums).
  *
- * So a replica withholds its vote for each partition that it has seen moving, and for all after the
- * loss of its disk, until every peer of the placement list has handed off its rows:
+ * So a replica withholds its vote for each partition whose owners have changed, and for all after
+ * the loss of its disk, until every peer of the placement list has handed off its rows:
  *
  *   a replica                                     any peer of the placement list
  *     |--- HAND_ASK layout, round -------------------->|  no rows of the replica's partitions
  *     |<-- HAND_NONE round ----------------------------|  otherwise it does not reply
  *
- * A row of `sys` records that some partition waits, so all of them wait after a restart. The row
- * also records lost Paxos promises that were not announced yet (node_lack.c). */
+ * A row of `sys` records that some partition waits, so all of them wait after a restart. It is
+ * committed together with the changed placement record. The row also records lost Paxos promises
+ * that were not announced yet (node_lack.c). */
 #include "node_move_impl.h"
-
-#define OWED_ROWS 1u /* bits of the row */
-#define OWED_LIFE 2u
 
 void node_owed_write(struct node *node)
 {
     struct store_row *row = effects_alloc(node->fx, sizeof(*row));
-    uint8_t bits =
-        (uint8_t)((node->owed->is_waiting ? OWED_ROWS : 0) | (node->is_life_due ? OWED_LIFE : 0));
 
-    node_persist_row(node, row, slice_text(NODE_SYS_OWED), slice_of(&bits, 1));
+    node_persist_owed(node, row);
     node_write_rows(node, row, 1);
 }
 
-static void owed_mark_all(struct node_owed *owed)
+static void owed_mark_all(struct node *node)
 {
-    memset(owed->partitions, 0xFF, sizeof(owed->partitions));
-    owed->is_waiting = true;
-    owed->is_asking = true;
-    owed->round++;
+    memset(node->owed->partitions, 0xFF, sizeof(node->owed->partitions));
+    node->awaits_handoff = node->owed->is_asking = true;
+    node->owed->round++;
 }
 
-/* Marks this peer's partitions that are moving, and returns whether there are any. */
-static bool owed_mark_moving(struct node *node)
+static uint32_t owed_hash_owners(struct node *node, uint32_t partition)
 {
-    uint32_t count = place_is_moving(node->place) ? place_partition_count(node->place) : 0;
+    struct place_owners owners;
+    uint32_t hash = 0;
+
+    if (!place_owns(node->place, partition, node->self))
+        return 0;
+    place_owners(node->place, partition, &owners);
+    for (uint8_t i = 0; i < owners.count; i++)
+        hash += (uint32_t)owners.peers[i].id8; /* ids are random */
+    return hash | 1;
+}
+
+/* Marks this peer's partitions whose owners have changed, and returns whether any partition waits.
+ * Checking for a move in progress is not enough, because one that copies nothing ends at once. */
+static bool owed_mark_changed(struct node *node)
+{
+    struct node_owed *owed = node->owed;
     bool is_any = false;
 
-    for (uint32_t p = 0; p < count; p++) {
-        struct place_owners owners;
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        uint32_t hash = owed_hash_owners(node, p);
 
-        if (!place_owns(node->place, p, node->self))
-            continue;
-        place_owners(node->place, p, &owners);
-        if (owners.count == owners.base_count && owners.count == owners.target_count)
-            continue;
-        node->owed->partitions[p / 8] |= (uint8_t)(1u << p % 8);
-        is_any = true;
+        if (hash != 0 && hash != owed->owners[p] && (p < owed->known || owed->is_changed))
+            owed->partitions[p / 8] |= (uint8_t)(1u << p % 8);
+        owed->owners[p] = hash;
+        is_any |= owed->partitions[p / 8] != 0;
     }
+    owed->known = place_partition_count(node->place);
+    owed->is_changed = false;
     return is_any;
 }
 
@@ -59,34 +67,42 @@ static bool owed_mark_moving(struct node *node)
 void node_owed_begin(struct node *node)
 {
     if (node->config.gc_interval_ms) /* else nothing is ever dropped */
-        owed_mark_all(node->owed);
+        owed_mark_all(node);
     node_owed_write(node);
+}
+
+/* All partitions wait until node_owed_moved has found out which of them are affected. */
+void node_owed_changed(struct node *node)
+{
+    if (node->phase == NODE_READING)
+        return;
+    node->places_changed++;
+    if (node->config.gc_interval_ms)
+        node->awaits_handoff = node->owed->is_changed = true;
 }
 
 void node_owed_moved(struct node *node)
 {
-    struct node_owed *owed = node->owed;
-
-    if (node->config.gc_interval_ms && owed_mark_moving(node) && !owed->is_waiting) {
-        owed->is_waiting = true;
+    if (node->config.gc_interval_ms && owed_mark_changed(node) != node->awaits_handoff) {
+        node->awaits_handoff = !node->awaits_handoff;
         node_owed_write(node);
     }
-    owed->is_asking = owed->is_waiting;
-    owed->round++; /* replies for the previous layout do not count */
+    node->owed->is_asking = node->awaits_handoff;
+    node->owed->round++; /* replies for the previous layout do not count */
 }
 
 void node_owed_row(struct node *node, struct slice body)
 {
     uint8_t bits = body.size == 1 ? body.data[0] : 0;
 
-    if (bits & OWED_ROWS)
-        owed_mark_all(node->owed);
-    node->is_life_due |= (bits & OWED_LIFE) != 0;
+    if (bits & NODE_OWED_ROWS)
+        owed_mark_all(node);
+    node->is_life_due |= (bits & NODE_OWED_LIFE) != 0;
 }
 
 bool node_owed_is_settled(struct node *node, uint32_t partition)
 {
-    return !(node->owed->partitions[partition / 8] >> partition % 8 & 1);
+    return !node->owed->is_changed && !(node->owed->partitions[partition / 8] >> partition % 8 & 1);
 }
 
 void node_owed_tick(struct node *node)
@@ -95,14 +111,12 @@ void node_owed_tick(struct node *node)
     struct message ask = {.kind = MESSAGE_HAND_ASK,
                           .hand_ask = {.layout = place_layout(node->place), .round = owed->round}};
 
-    if (!owed->is_asking || node->is_move_new ||
+    if (!owed->is_asking || node->is_move_new || owed->is_changed ||
         !node_all_said(node, SAID_OWED, owed->round, &ask, &owed->ask_at))
         return;
     memset(owed->partitions, 0, sizeof(owed->partitions));
-    owed->is_asking = false;
-    owed->is_waiting = owed_mark_moving(node); /* those wait for the layout after the move */
-    if (!owed->is_waiting)
-        node_owed_write(node);
+    node->awaits_handoff = owed->is_asking = false;
+    node_owed_write(node);
 }
 
 static bool owed_is_left(struct node *node, uint64_t peer)
@@ -138,6 +152,7 @@ void node_owed_message(struct node *node, uint64_t peer, const struct message *m
         return;
     }
     none.hand_none.round = message->hand_ask.round;
-    if (!owed_is_left(node, peer))
+    /* With the old layout on its disk, this peer could accept writes again after a power loss. */
+    if (node->places_synced == node->places_changed && !owed_is_left(node, peer))
         (void)node_send_plain(node, peer, &none);
 }

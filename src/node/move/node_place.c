@@ -15,6 +15,7 @@ static void place_changed(struct node *node, const struct place_record *record, 
     if (!peer || place_factors(node->place) != node->marks_factors)
         node_marks_reset(node);
     node_lists_digest(node);
+    node_owed_changed(node);
     node_persist_place(node, record);
     node_persist_soon(node);
     node_trace(node, TRACE_LAYOUT_CHANGED, id8, layout, 0);

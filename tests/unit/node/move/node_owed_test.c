@@ -51,7 +51,7 @@ TEST(test_D1_no_word_while_a_peer_was_not_heard)
     net_boot(net, other);
     net_run(net, 20000);
     assert_int_equal(left(net), 0);
-    assert_false(net->peers[owner].node->owed->is_waiting);
+    assert_false(net->peers[owner].node->awaits_handoff);
     net_delete(net);
 }
 
@@ -102,8 +102,14 @@ static void delete_others(struct net *net)
     net_run(net, 20000);
 }
 
-/* Five peers, of which peer 3 owns almost nothing. Peer 4 is cut off. Peer 5 has not joined yet. */
-static struct net *one_cut_off(void)
+static void cut_off(struct net *net, unsigned peer)
+{
+    for (unsigned i = 0; i < net->count; i++)
+        net->cut[i][peer] = net->cut[peer][i] = i != peer;
+}
+
+/* Five peers, of which peer 3 owns almost nothing. Peer 5 has not joined yet. */
+static struct net *one_light(void)
 {
     static const char *const seeds[] = {"", "0", "0", "0", "0", "0"};
     struct net *net = net_new(6, 3, seeds);
@@ -114,14 +120,20 @@ static struct net *one_cut_off(void)
     gc_on_all(net);
     weigh(net, 1);
     net_run(net, 20000);
-    for (unsigned i = 0; i < 6; i++)
-        net->cut[i][4] = net->cut[4][i] = i != 4;
+    return net;
+}
+
+static struct net *one_cut_off(void)
+{
+    struct net *net = one_light();
+
+    cut_off(net, 4);
     net_run(net, 20000);
     return net;
 }
 
-/* Peer 4 accepts writes for its partitions. Returns a bit for each key that it acknowledged. */
-static uint32_t write_alone(struct net *net)
+/* A peer accepts writes for its partitions. Returns a bit for each key that it acknowledged. */
+static uint32_t write_alone(struct net *net, unsigned peer)
 {
     uint32_t acknowledged = 0;
     char key[16];
@@ -132,12 +144,12 @@ static uint32_t write_alone(struct net *net)
         (void)snprintf(key, sizeof(key), "k%u", i);
         put = net_op(OP_PUT, key, "v");
         put.consistency = CONSISTENCY_ONE;
-        acknowledged |= (uint32_t)(net_do(net, 4, &put)->status == STATUS_OK) << i;
+        acknowledged |= (uint32_t)(net_do(net, peer, &put)->status == STATUS_OK) << i;
     }
     return acknowledged;
 }
 
-static void expect_handed_off(struct net *net, uint32_t acknowledged)
+static void expect_handed_off(struct net *net, unsigned peer, uint32_t acknowledged)
 {
     unsigned moved = 0;
     char key[16];
@@ -148,7 +160,7 @@ static void expect_handed_off(struct net *net, uint32_t acknowledged)
         if (!(acknowledged >> i & 1))
             continue;
         (void)snprintf(key, sizeof(key), "k%u", i);
-        moved += !place_owns(net->peers[0].node->place, gc_partition(net, key), gc_id(net, 4));
+        moved += !place_owns(net->peers[0].node->place, gc_partition(net, key), gc_id(net, peer));
         assert_int_equal(net_value(net, 0, key)->status, STATUS_OK);
     }
     assert_true(moved > 0);
@@ -158,7 +170,7 @@ static void expect_handed_off(struct net *net, uint32_t acknowledged)
 TEST(test_D1_a_write_of_an_unreachable_peer_survives_a_change_of_weight)
 {
     struct net *net = one_cut_off();
-    uint32_t acknowledged = write_alone(net);
+    uint32_t acknowledged = write_alone(net, 4);
 
     weigh(net, 16384);
     net_run(net, 20000);
@@ -170,14 +182,14 @@ TEST(test_D1_a_write_of_an_unreachable_peer_survives_a_change_of_weight)
     }
     gc_on_all(net);
     delete_others(net);
-    expect_handed_off(net, acknowledged);
+    expect_handed_off(net, 4, acknowledged);
     net_delete(net);
 }
 
 TEST(test_D1_a_write_of_an_unreachable_peer_survives_a_join)
 {
     struct net *net = one_cut_off();
-    uint32_t acknowledged = write_alone(net);
+    uint32_t acknowledged = write_alone(net, 4);
     uint64_t absent;
 
     net->peers[5].node->config.weight = 16384;
@@ -188,6 +200,86 @@ TEST(test_D1_a_write_of_an_unreachable_peer_survives_a_join)
     delete_others(net);
     assert_true(node_tombstones(net->peers[5].node, &absent) > 0);
     assert_int_equal(absent, gc_id(net, 4));
-    expect_handed_off(net, acknowledged);
+    expect_handed_off(net, 4, acknowledged);
+    net_delete(net);
+}
+
+/* Peer 4 has learned of the move, but its disk has not. */
+TEST(test_D1_a_write_survives_when_a_power_loss_restores_the_old_placement)
+{
+    struct net *net = one_light();
+    uint32_t acknowledged;
+
+    net->peers[4].is_held = true;
+    weigh(net, 16384);
+    net_run(net, 20000);
+    assert_int_equal(net_place(net, 4, 3), PLACE_ACTIVE);
+    net_kill(net, 4);
+    net->peers[4].is_held = false;
+    cut_off(net, 4);
+    net_boot(net, 4);
+    net_run(net, 20000);
+    acknowledged = write_alone(net, 4);
+    delete_others(net);
+    expect_handed_off(net, 4, acknowledged);
+    net_delete(net);
+}
+
+/* With weight 0, one of three peers has nothing to copy. The others learn only how its move ended,
+ * and may lose power as soon as they have stored that. */
+TEST(test_D1_a_write_survives_a_move_that_the_other_replicas_did_not_see)
+{
+    for (unsigned has_power_loss = 0; has_power_loss < 2; has_power_loss++) {
+        struct net *net = gc_formed(3);
+        struct node *former = net->peers[2].node;
+        uint32_t acknowledged;
+
+        gc_on_all(net);
+        cut_off(net, 2); /* as if just after it got permission to rebalance */
+        acknowledged = write_alone(net, 2);
+        former->fx = &net->fx;
+        node_place_weigh(former, 0);
+        node_place_begin(former);
+        gc_flush(net, 2);
+        net_run(net, 5000);
+        assert_int_equal(net_place(net, 2, 2), PLACE_ACTIVE);
+        for (unsigned i = 0; i < 2; i++) {
+            struct node *node = net->peers[i].node;
+
+            assert_false(place_is_moving(node->place));
+            node->fx = &net->fx;
+            node_place_received(
+                node,
+                node_place_message(node, place_find(former->place, former->self)).place.record);
+            if (has_power_loss) /* before it has computed the new owners */
+                heap_remove(&node->timers, &node->move_timer.in_timers);
+            gc_flush(net, i);
+        }
+        net_run(net, 5);
+        for (unsigned i = 0; i < 2 && has_power_loss; i++) {
+            net_kill(net, i);
+            net_boot(net, i);
+        }
+        net_run(net, 20000);
+        gc_on_all(net);
+        delete_others(net);
+        expect_handed_off(net, 2, acknowledged);
+        net_delete(net);
+    }
+}
+
+TEST(test_partitions_that_did_not_move_do_not_wait)
+{
+    struct net *net = one_cut_off();
+    struct node *node = net->peers[0].node;
+    unsigned settled = 0, waiting = 0;
+
+    weigh(net, 1000);
+    net_run(net, 20000);
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++)
+        if (place_owns(node->place, p, node->self))
+            *(node_owed_is_settled(node, p) ? &settled : &waiting) += 1;
+    assert_true(settled > 0);
+    assert_true(waiting > 0);
     net_delete(net);
 }
