@@ -17,6 +17,15 @@ void node_gc_release(struct node *node, const struct gc_round *round);
 void node_gc_collected(struct node *node, struct gc_round *round);
 void node_gc_answered(struct node *node, uint64_t peer, const struct message_gc_answer *answer);
 
+/* node_gc_doubt.c */
+void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
+                         const struct sync_ballot *theirs);
+/* Returns whether a replica whose vote was needed has not voted in the newer rounds of `theirs`. */
+bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
+                              const struct sync_ballot *theirs);
+/* Returns whether the ballot of a reachable replica is still missing, and asks for it. */
+bool node_gc_doubt_waits(struct node *node, uint32_t partition);
+
 /* node_gc_drop.c */
 void node_gc_ballot_row(struct node *node, uint32_t partition, const struct sync_ballot *ballot,
                         bool is_purging, struct store_row *row);

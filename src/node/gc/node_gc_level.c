@@ -132,6 +132,8 @@ static bool level_may_purge(struct node *node, uint32_t partition)
 
         up += owners.peers[i].is_base && view && view->rank == RANK_ALIVE;
     }
+    if (node_gc_doubt_waits(node, partition))
+        return false;
     replicas = owners.base_count + owners.gone_count;
     if (up > replicas - replicas / 2) /* `up` includes this peer */
         return !node->is_read_only;
@@ -170,17 +172,20 @@ void node_gc_heard(struct node *node, uint64_t peer, uint32_t partition, struct 
     struct sync_ballot theirs, ours;
     enum sync_verdict verdict;
     uint32_t rows;
-    bool is_owner;
+    bool is_owner, is_trusted;
 
     if (!node->gc || node->phase != NODE_OPEN || partition >= place_partition_count(node->place) ||
         !sync_ballot_read(bytes, &theirs))
         return;
     is_owner = place_owns(node->place, partition, node->self);
     ours = *sync_ballot(node->sync, partition); /* our rows are of this time, whatever we learn */
-    if (is_owner && place_owns(node->place, partition, peer))
+    if (is_owner && place_owns(node->place, partition, peer)) {
         node_gc_anew_heard(node, peer, partition, theirs.begun);
+        node_gc_doubt_heard(node, peer, partition, &theirs);
+    }
     /* An older disk has forgotten votes; of partitions that were pulled since, too. */
-    verdict = sync_ballot_judge(&ours, &theirs, node->self, is_owner && !node->is_torn);
+    is_trusted = !node->is_torn || node_gc_doubt_is_refuted(node, partition, &theirs);
+    verdict = sync_ballot_judge(&ours, &theirs, node->self, is_owner && is_trusted);
     /* An owner that counts has all there was: what a former owner is ahead by are rounds that
      * failed, or that no owner is left of. */
     if (verdict == SYNC_BEHIND && !place_owns(node->place, partition, peer) &&

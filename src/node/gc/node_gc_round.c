@@ -74,9 +74,13 @@ struct gc_round *node_gc_begin(struct node *node, uint32_t partition, uint64_t p
 
 void node_gc_reset(struct node *node)
 {
-    for (unsigned i = 0; node->gc && i < GC_ROUNDS_MAX; i++)
+    if (!node->gc)
+        return;
+    for (unsigned i = 0; i < GC_ROUNDS_MAX; i++)
         if (node->gc->rounds[i].ref != 0)
             node_gc_end(node, &node->gc->rounds[i]);
+    free(node->gc->voters);
+    node->gc->voters = NULL;
 }
 
 void node_gc_end(struct node *node, struct gc_round *round)

@@ -90,7 +90,14 @@ struct gc_round {
     uint8_t bits[(GC_ITEMS_MAX + GC_MARKS_MAX + 7) / 8];
 };
 
+/* The first ballot that a replica has reported to a peer in doubt (node_gc_doubt.c). */
+struct gc_voter {
+    uint64_t id8;
+    uint32_t confirmed;
+};
+
 struct node_gc {
+    struct gc_voter *voters; /* SET_MAX for each partition; NULL until they are needed */
     struct gc_round rounds[GC_ROUNDS_MAX];
     uint32_t open; /* rounds that are not free: every write asks, and mostly there are none */
     uint32_t serial;

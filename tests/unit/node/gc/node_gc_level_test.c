@@ -212,7 +212,9 @@ static void tell_drop(struct net *net, unsigned index, uint32_t partition, uint3
         ballot.owners[i].id8 = gc_id(net, i);
     sync_ballot_write(&ballot, &out);
     level.gc_level.ballot = writer_done(&out);
-    gc_hand(net, index, 0, &level);
+    for (unsigned i = 0; i < 3; i++)
+        if (i != index)
+            gc_hand(net, index, i, &level);
 }
 
 static void tell_number(struct net *net, unsigned index, uint32_t partition, uint32_t number)
@@ -279,6 +281,36 @@ TEST(test_D4_an_older_disk_purges_a_partition_that_it_has_already_pulled)
     for (unsigned i = 0; i < 3; i++)
         assert_int_equal(net_value(net, i, "k0")->status, STATUS_MISSING);
     net_delete(net);
+}
+
+/* Two replicas have voted in a round that failed. The others have the only copies of a write, and
+ * restart with damaged logs. With three replicas, the round's initiator is one of the latter. */
+TEST(test_D1_peers_in_doubt_keep_their_rows_after_a_failed_round)
+{
+    for (unsigned count = 3; count <= 5; count += 2) {
+        struct net *net = net_formed(count, (uint8_t)count);
+        struct sync_ballot vote = {.number = 512, .confirmed = 512, .count = (uint8_t)count};
+
+        net_run(net, 2000);
+        vote.stamp = net->peers[0].node->clock.last;
+        for (unsigned i = 0; i < count; i++)
+            vote.owners[i].id8 = gc_id(net, i);
+        for (unsigned i = 0; i < count; i++) {
+            if (i < count / 2) {
+                sync_ballot_set(net->peers[i].node->sync, gc_partition(net, "k0"), &vote);
+                continue;
+            }
+            hand_old(net, i, 0);
+            node_lack_all(net->peers[i].node);
+        }
+        net_run(net, 30000);
+        assert_int_equal(net->traces[TRACE_GC_PURGED], 0);
+        for (unsigned i = 0; i < count; i++) {
+            assert_false(net->peers[i].node->is_recovering);
+            assert_int_equal(net_value(net, i, "k0")->status, STATUS_OK);
+        }
+        net_delete(net);
+    }
 }
 
 TEST(test_D1_nothing_is_purged_while_an_owner_is_suspect)

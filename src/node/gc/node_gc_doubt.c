@@ -1,0 +1,75 @@
+/* node_gc_doubt.c: whether a peer with a damaged or older store has forgotten a vote
+ * (docs/internals/deletion.md#forgotten-votes).
+ *
+ * Another replica's newer vote does not prove it, because that round may have failed. If two such
+ * peers discarded their rows for a failed round, they would lose the writes that only they hold. So
+ * a peer in doubt first collects the ballots of the other replicas. One that has not voted in the
+ * round either shows that nothing was dropped. */
+#include <stdlib.h>
+
+#include "node_gc_impl.h"
+
+/* Returns the entry of the replica with this rank; NULL if there is no memory. */
+static struct gc_voter *doubt_voter(struct node *node, uint32_t partition, unsigned rank)
+{
+    struct node_gc *gc = node->gc;
+
+    if (!gc->voters)
+        gc->voters =
+            calloc((size_t)place_partition_max(node->place) * SET_MAX, sizeof(*gc->voters));
+    return gc->voters ? &gc->voters[partition * SET_MAX + rank] : NULL;
+}
+
+void node_gc_doubt_heard(struct node *node, uint64_t peer, uint32_t partition,
+                         const struct sync_ballot *theirs)
+{
+    struct place_owners owners;
+    struct gc_voter *voter;
+    int rank;
+
+    if (!node->is_torn || theirs->begun != sync_ballot(node->sync, partition)->begun)
+        return;
+    place_owners(node->place, partition, &owners);
+    rank = place_owners_find(&owners, peer);
+    voter = rank < 0 ? NULL : doubt_voter(node, partition, (unsigned)rank);
+    /* The first ballot is kept, because a later one may only be copied from a third replica. */
+    if (!voter || voter->id8 == peer)
+        return;
+    *voter = (struct gc_voter){.id8 = peer, .confirmed = theirs->confirmed};
+    if (theirs->number > sync_number(node->sync, partition))
+        node_gc_level_send(node, peer, partition); /* it may be in doubt too */
+}
+
+bool node_gc_doubt_is_refuted(struct node *node, uint32_t partition,
+                              const struct sync_ballot *theirs)
+{
+    const struct sync_ballot *ours = sync_ballot(node->sync, partition);
+
+    for (unsigned i = 0; node->gc->voters && i < SET_MAX; i++) {
+        const struct gc_voter *voter = doubt_voter(node, partition, i);
+
+        if (voter->id8 != 0 && voter->confirmed <= ours->number &&
+            sync_ballot_judge(ours, theirs, voter->id8, true) != SYNC_BEHIND)
+            return true;
+    }
+    return false;
+}
+
+bool node_gc_doubt_waits(struct node *node, uint32_t partition)
+{
+    struct place_owners owners;
+    bool waits = false;
+
+    place_owners(node->place, partition, &owners);
+    for (uint8_t i = 0; node->is_torn && i < owners.count; i++) {
+        uint64_t id8 = owners.peers[i].id8;
+        const struct gc_voter *voter = doubt_voter(node, partition, i);
+
+        if (id8 == node->self || !owners.peers[i].is_base || !node_peer_is_reachable(node, id8) ||
+            (voter && voter->id8 == id8))
+            continue;
+        node_gc_level_send(node, id8, partition); /* it replies if it is ahead */
+        waits = true;
+    }
+    return waits;
+}
