@@ -211,9 +211,6 @@ struct op_kv {
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */
     bool is_fresh;      /* OP_GET: it bypasses the cache of hot keys */
     bool is_verify;     /* OP_LOOKUP: it asks each owner what it holds */
-    /* OP_PUT: a result with `is_more` may precede the real one. It means that no write which is
-     * requested from then on can become visible before this one. */
-    bool reports_queued;
 };
 
 /* Paths are described in docs/internals/types.md#collections. */

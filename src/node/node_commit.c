@@ -33,8 +33,6 @@ void node_stored(struct node *node, const struct event *event)
     write->ticket = 0;
     write->row_key = write->record = NULL;
     pool_give(&node->writes, write);
-    if (done.ticket >> 32 >= node->reported_write)
-        node->reported_write = 0;
     if (status != STATUS_OK && status != STATUS_NO_SPACE)
         node->is_read_only = true;
     if (status == STATUS_OK && done.promised > node->promised_synced)

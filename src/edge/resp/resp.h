@@ -167,7 +167,6 @@ struct resp {
     uint32_t unbatched;              /* commands that run one by one, because their batch failed */
     uint32_t txn_pause;              /* commands that pass before one may begin a batch over keys */
     uint32_t txn_backoff;            /* what the next failure of such a batch adds to that */
-    bool may_overlap;                /* the newest command is a write in the commit queue */
     bool is_unblocked;               /* CLIENT UNBLOCK has answered the command in flight */
     bool is_database_uncreated;      /* SELECT lacked the scope to create its database */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */

@@ -3,7 +3,7 @@
  *
  * Pipelined commands must take effect in the order in which they were sent, across keys too. So a
  * command begins only when all earlier ones are answered. Pipelines are fast where consecutive
- * commands can run as one op (resp_batch.c, resp_run_batch.c), or can overlap (resp_may_begin). */
+ * commands can run as one op (resp_batch.c, resp_run_batch.c). */
 #include "ensure.h"
 #include "hash.h"
 #include "resp.h"
@@ -134,10 +134,6 @@ static void resp_reply(struct edge_conn *conn, uint32_t number, const struct res
 {
     struct resp_call call = resp_call_of(conn, number);
 
-    if (result->kind == OP_PUT && result->is_more) {
-        resp_of(conn)->may_overlap = true;
-        return;
-    }
     conn->ring.open--;
     conn->since = conn->now; /* idle time, and that of the next command, count from the answer */
     if (resp_of(conn)->is_unblocked)
@@ -325,31 +321,13 @@ static void resp_wait_for_exec(struct resp_call *call)
     edge_reply_end(call->conn, &answer, false);
 }
 
-/* Returns whether the command that was just parsed is a write of an eventual key that reads
- * nothing. A read would not wait for the commit of earlier writes. */
-static bool resp_is_blind_write(const struct edge_conn *conn, const struct resp_command *command)
-{
-    const struct resp *resp = resp_of(conn);
-    const struct slice *args = resp_peer(conn->edge)->args;
-
-    if (!command || command->build != resp_set ||
-        edge_is_strong(conn->edge, slice_of(resp->ns, resp->ns_size)))
-        return false;
-    if (strcmp(command->name, "set") != 0)
-        return strcmp(command->name, "setnx") != 0;
-    return resp->parser.count == 3 || (resp->parser.count == 5 && (resp_is_word(args[3], "ex") ||
-                                                                   resp_is_word(args[3], "px")));
-}
-
-/* Returns whether a command (NULL: an unknown one) may begin. A blind write may follow writes that
- * are in the commit queue, and can then share their commit. A PUBLISH may follow another PUBLISH,
- * because messages are delivered in the order in which they were handed to the core. */
+/* Returns whether a command (NULL: an unknown one) may begin. Only a PUBLISH need not wait, and
+ * only for another PUBLISH: messages are delivered in the order in which they were handed to the
+ * core. */
 static bool resp_may_begin(const struct edge_conn *conn, const struct resp_command *command)
 {
     const struct edge_ring *ring = &conn->ring;
 
-    if (edge_ring_count(ring) > 0 && resp_of(conn)->may_overlap)
-        return resp_is_blind_write(conn, command);
     return edge_ring_count(ring) == 0 ||
            (command && command->render == resp_published &&
             resp_slot_at(ring, ring->head)->resp.command->render == resp_published);
@@ -481,7 +459,6 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     call.slot->asked = conn->now;
     resp->atomic.way = WAY_PARTS;
     resp->atomic.lock = 0;
-    resp->may_overlap = false;
     resp_args_at(&call, resp->parser.count);
     conn->start += resp->parser.at;
     resp->parser = (struct resp_parser){0};

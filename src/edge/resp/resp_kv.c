@@ -222,8 +222,6 @@ RESP_BUILD(resp_set)
         call->op->condition = CONDITION_ABSENT | resp_exclusive(call);
     call->op->kind = OP_PUT;
     call->op->kv.body = call->args[is_setex ? 3 : 2];
-    call->op->kv.reports_queued =
-        !call->op->condition && !call->resp->track && edge_conn_unread(call->conn).size > 0;
     return RESP_OP;
 }
 

@@ -50,12 +50,6 @@ bool host_admit_is_laden(size_t size)
     return size > LADEN_SIZE;
 }
 
-bool host_admit_may_overlap(const struct host_admit *admit)
-{
-    return admit->working < admit->limit / 2 && admit->load < LOAD_MAX / 2 &&
-           list_is_empty(&admit->waiting);
-}
-
 void host_admit_begin(struct host_admit *admit, size_t size)
 {
     admit->working++;

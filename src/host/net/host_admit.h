@@ -40,9 +40,6 @@ void host_admit_init(struct host_admit *admit, uint64_t wait_max_ms);
 bool host_admit_counts(const struct op *op);
 /* host_admit_is_laden: so many bytes take longer than the work on any request without. */
 bool host_admit_is_laden(size_t size);
-/* Returns whether an admitted client may have one more write in flight (op_kv.reports_queued). Half
- * of the capacity is kept for other clients, which would otherwise wait until they are refused. */
-bool host_admit_may_overlap(const struct host_admit *admit);
 /* host_admit_begin and host_admit_end tell of a request in work that brought `size` bytes, and that
  * it is answered. */
 void host_admit_begin(struct host_admit *admit, size_t size);

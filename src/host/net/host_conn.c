@@ -292,8 +292,6 @@ bool host_conn_next(struct host_conn *conn, bool is_refusing, struct event *even
         conn->waiter.size = 0;
         if (conn_is_scripted(&event->request.op))
             host_conn_pace(conn, &event->request.op);
-        if (event->request.op.kind == OP_PUT && !host_admit_may_overlap(&conn->http->admit))
-            event->request.op.kv.reports_queued = false;
         if (!is_refusing || !host_admit_counts(&event->request.op))
             request = host_request_new(conn, slot, &event->request.op);
         if (request) {

@@ -92,8 +92,6 @@ bool node_row_wait(struct node *node, struct node_task *task, struct slice row_k
         read->row_key = blob_keep(row_key);
         if (map_put(&node->read_by_key, row_key, read) != STATUS_OK)
             ensure_unreachable(); /* as many places as reads */
-    } else if (node->reported_write != 0 && store_pending_get(node->pending, row_key)) {
-        read->is_stale = true; /* the write may be visible already (node_local_queued) */
     }
     ensure(read->kind == READ_ROW);
     list_push_back(&read->tasks, &task->in_load);

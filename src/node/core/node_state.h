@@ -210,7 +210,6 @@ struct node {
     struct node_peer *near[NODE_NEAR]; /* of those whose id8 ends alike, the one asked for last */
     struct list group_queue;           /* tasks that wait for a group */
     uint64_t write_ticket, read_ticket, serial; /* serial: of the last request number */
-    uint64_t reported_write; /* write_ticket at the last node_local_queued; 0: it has finished */
     link_id link_next;
     struct list packed;                          /* links with frames that wait for node_flush */
     struct list relayed;                         /* links that others pass on */

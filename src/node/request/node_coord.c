@@ -181,18 +181,14 @@ bool node_coord_put(struct node *node, struct node_task *task)
     return status == STATUS_OK;
 }
 
-static void coord_send(struct node *node, struct node_task *task, struct slice row_key,
-                       const struct hash16 *before)
+static void coord_send(struct node *node, struct node_task *task, const struct hash16 *before)
 {
-    bool is_reported = node_local_keeps_order(node, task, row_key);
     enum status status;
 
     if (!node_coord_put(node, task))
         return;
     task->coord.is_sent = true;
     status = node_write_object(node, task, blob_slice(task->object), &node->object_a, before);
-    if (status == STATUS_OK && is_reported)
-        node_local_queued(node, task, row_key);
     if (status == STATUS_OK)
         return;
     /* Others may hold what this row lacks. */
@@ -216,17 +212,14 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     struct crdt_object *object = &node->object_a, *more = &node->object_b;
     struct hash16 before;
     SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
 
     if (node_gc_is_purging(node, task->hash_prefix)) {
         node_task_pause(node, task); /* it would go with the rows of before */
         return;
     }
-    if (node_local_would_overtake(node, task)) {
-        node_task_pause(node, task);
-        return;
-    }
-    if (!node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before))
+    if (!node_coord_found(node, task,
+                          store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room),
+                          status == STATUS_OK ? &row : NULL, &before))
         status = STATUS_CORRUPT;
     if (status == STATUS_CORRUPT && node_update_commits_first(task)) {
         node_task_fail(node, task, status); /* our own totals are in it */
@@ -261,7 +254,7 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     if (node_update_commits_first(task))
         node_update_commit(node, task, &before);
     else
-        coord_send(node, task, row_key, &before);
+        coord_send(node, task, &before);
 }
 
 void node_coord_row(struct node *node, struct node_task *task, enum status status,

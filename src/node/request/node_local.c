@@ -160,43 +160,6 @@ bool node_local_put(struct node *node, struct node_task *task)
     return task->coord.is_alone;
 }
 
-/* A peer that is alone in its cell still sends writes to other cells. */
-static bool local_is_only_peer(const struct node *node)
-{
-    return place_count(node->place) == 1 && node_cell_depth(node) == 0;
-}
-
-/* A single peer commits its writes in the order in which they were queued. With replicas that is
- * not enough: a reader could find a later write at the replica that committed first, and then miss
- * an earlier one at the other two. With the memory engine, a later write may bypass the queue. And
- * the end of another queued write of the row would put an outdated value into the cache. */
-bool node_local_keeps_order(const struct node *node, const struct node_task *task,
-                            struct slice row_key)
-{
-    return task->op.kv.reports_queued && !task->is_cancelled && local_is_only_peer(node) &&
-           !node->ports.store.is_immediate && !store_pending_get(node->pending, row_key);
-}
-
-/* The store shows a commit before the node receives its completion. Until then a reader could get a
- * later write from the store and this row's old value from the cache, so the cache entry is
- * dropped. node_row_wait closes the same gap for reads from the disk. */
-void node_local_queued(struct node *node, struct node_task *task, struct slice row_key)
-{
-    struct node_outcome outcome = {.status = STATUS_OK};
-
-    ensure(task->kind == TASK_CLIENT && !task->done);
-    task->op.kv.reports_queued = false;
-    node->reported_write = node->write_ticket;
-    store_recent_drop(node->recent, row_key);
-    node_reply_client(node, &task->op, task->ticket, &outcome)->is_more = true;
-}
-
-bool node_local_would_overtake(const struct node *node, const struct node_task *task)
-{
-    return node->reported_write != 0 && !local_is_only_peer(node) && task->kind == TASK_CLIENT &&
-           task->op.kind == OP_PUT && !task->coord.is_written;
-}
-
 /* Lets quorum say what it means that the only owner could not store a row. */
 static void local_failed(struct node *node, struct node_task *task, enum status status)
 {

@@ -63,14 +63,6 @@ bool node_local_is_enough(const struct node *node, const struct op *op);
 void node_local_owners(struct node *node, struct node_task *task,
                        const struct place_owners *owners);
 bool node_local_put(struct node *node, struct node_task *task);
-/* Returns whether a write that is about to be queued should be reported (op_kv.reports_queued). */
-bool node_local_keeps_order(const struct node *node, const struct node_task *task,
-                            struct slice row_key);
-/* Reports to the client that this write is in the commit queue. */
-void node_local_queued(struct node *node, struct node_task *task, struct slice row_key);
-/* Returns whether a write must wait because a second peer has joined, and could commit it before
- * this peer has committed a write that it reported as queued. */
-bool node_local_would_overtake(const struct node *node, const struct node_task *task);
 
 /* node_locate.c */
 bool node_locate_is_over(struct node *node, struct node_task *task, struct place_owners *owners);

@@ -65,9 +65,7 @@ void node_request_route(struct node *node, struct node_task *task)
         (void)node_coord_put(node, task);
         return;
     }
-    if (node_local_would_overtake(node, task))
-        node_task_pause(node, task);
-    else if (task->kind == TASK_CLIENT)
+    if (task->kind == TASK_CLIENT)
         node_forward(node, task, &owners);
     else
         node_task_fail(node, task, node->is_read_only ? STATUS_READ_ONLY : STATUS_NOT_OWNER);

@@ -182,18 +182,3 @@ TEST(test_counts)
     assert_false(host_admit_counts(&(struct op){.kind = OP_READY}));
     assert_false(host_admit_counts(&(struct op){.kind = OP_FORGET}));
 }
-
-TEST(test_overlapping_writes_leave_half_of_the_capacity_to_others)
-{
-    struct host_admit admit;
-
-    host_admit_init(&admit, 250);
-    while (host_admit_may_overlap(&admit))
-        host_admit_begin(&admit, 100);
-    assert_int_equal(admit.working, admit.limit / 2);
-
-    host_admit_init(&admit, 250);
-    while (host_admit_may_overlap(&admit))
-        host_admit_begin(&admit, 1u << 20);
-    assert_int_equal(admit.working, 2);
-}
