@@ -108,6 +108,20 @@ void node_value_show(const struct crdt_value *value, struct result_value *shown)
     }
 }
 
+/* Returns the time at which a reply shows an object. A value that an update has just written is
+ * shown even if it has expired on the way. */
+static uint64_t reply_time(struct node *node, const struct op *op, const struct crdt_object *object,
+                           enum status status)
+{
+    uint64_t now = node_wall_ms(node), gone;
+
+    if (status != STATUS_OK || op->kind != OP_UPDATE || op->kv.update < UPDATE_COUNTER ||
+        op->kv.update > UPDATE_HLL)
+        return now;
+    gone = crdt_object_gone(object);
+    return gone <= now ? gone - 1 : now;
+}
+
 /* Lists what a client may see, winner first, and the context that covers exactly that. */
 void node_reply_values(struct node *node, const struct op *op, struct slice bytes,
                        struct result *result)
@@ -126,7 +140,7 @@ void node_reply_values(struct node *node, const struct op *op, struct slice byte
         return;
     }
     node_space_resolve(node, op, object);
-    count = crdt_object_expire(object, node_wall_ms(node));
+    count = crdt_object_expire(object, reply_time(node, op, object, result->status));
     if (count > 0)
         node_trace(node, TRACE_VALUE_EXPIRED, count, 0, 0);
     node_update_show(object, result);

@@ -233,18 +233,25 @@ static bool forward_stays(struct node *node, struct node_task *task)
     return true;
 }
 
+bool node_forward_note_silence(struct node *node, const struct node_task *task)
+{
+    struct node_peer *peer = node_peer(node, task->away.to);
+
+    if (!peer || !forward_is_ordered(node, &task->op) || node_peer_is_silent(node, task->away.to) ||
+        node->now < peer->heard_at + ORDER_US / 2 || node->now < task->away.sent + ORDER_US)
+        return false;
+    peer->missed_at = node->now;
+    return true;
+}
+
 void node_forward_expired(struct node *node, struct node_task *task)
 {
     uint64_t id8 = task->away.to;
-    struct node_peer *peer = node_peer(node, id8);
-    bool is_news = peer && forward_is_ordered(node, &task->op) && !node_peer_is_silent(node, id8) &&
-                   node->now >= peer->heard_at + ORDER_US / 2 &&
-                   node->now >= task->away.sent + ORDER_US;
+    bool is_news;
 
     if (forward_stays(node, task))
         return;
-    if (is_news)
-        peer->missed_at = node->now;
+    is_news = node_forward_note_silence(node, task);
     forward_again(node, task);
     for (uint32_t i = 0; is_news && i < node->tasks.capacity; i++) {
         struct node_task *other = pool_at(&node->tasks, i);

@@ -38,6 +38,8 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to);
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
                             const struct place_owners *owners, uint64_t *ordered);
 void node_forward(struct node *node, struct node_task *task, const struct place_owners *owners);
+/* Marks the owner of a waiting task as silent if nothing has come from it. False: no change. */
+bool node_forward_note_silence(struct node *node, const struct node_task *task);
 void node_forward_expired(struct node *node, struct node_task *task);
 
 /* node_hot.c */

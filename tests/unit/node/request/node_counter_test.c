@@ -101,17 +101,68 @@ TEST(test_a_counter_field_is_not_removed_with_an_old_context)
     net_delete(net);
 }
 
-TEST(test_increments_are_sequenced_by_a_replica_that_has_space)
+static struct op increment(void)
 {
-    struct net *net = net_formed(4, 3);
+    static const uint8_t one[8] = {[7] = 1};
     struct op op = net_op(OP_UPDATE, "c", NULL);
-    uint8_t one[8];
-    int64_t expected = 0;
 
-    bytes_store_u64(one, 1);
     op.kv.update = UPDATE_COUNTER;
     op.kv.body = slice_of(one, sizeof(one));
     op.kv.returns_value = true;
+    return op;
+}
+
+TEST(test_an_increment_returns_its_value_although_the_counter_expires_meanwhile)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = increment();
+
+    op.kv.ttl_ms = 1;
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+        assert_int_equal(net->reply.number, 1);
+        net_run(net, 50);
+    }
+    net_delete(net);
+}
+
+TEST(test_a_draining_peer_does_not_start_a_second_sequence)
+{
+    for (unsigned draining = 0; draining < 3; draining++) {
+        struct net *net = net_formed(3, 3);
+        const struct op op = increment();
+        unsigned coordinators = 0;
+
+        net->peers[draining].node->is_draining = true;
+        for (unsigned i = 0; i < 3; i++) {
+            assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+            coordinators += (net->reply.route[0] & ROLE_COORD) != 0;
+        }
+        assert_int_equal(coordinators, 1);
+        net_delete(net);
+    }
+}
+
+TEST(test_a_frozen_replica_fails_only_one_increment_of_a_peer)
+{
+    for (unsigned frozen = 0; frozen < 3; frozen++) {
+        struct net *net = net_formed(3, 3);
+        const struct op op = increment();
+
+        assert_int_equal(net_do(net, (frozen + 1) % 3, &op)->status, STATUS_OK);
+        net->peers[frozen].sleeps_until = net->now + INSTANT_S(60);
+        (void)net_do(net, (frozen + 1) % 3, &op);
+        assert_int_equal(net_do(net, (frozen + 1) % 3, &op)->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
+TEST(test_increments_are_sequenced_by_a_replica_that_has_space)
+{
+    struct net *net = net_formed(4, 3);
+    const struct op op = increment();
+    int64_t expected = 0;
+
     for (unsigned full = 0; full < 4; full++) {
         for (unsigned i = 0; i < 4; i++)
             net->peers[i].is_full = i == full;
