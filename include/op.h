@@ -634,6 +634,7 @@ struct result {
     bool is_more;      /* further results follow under this request id, until it is cancelled */
     bool is_created;   /* what the request names did not exist before */
     bool is_unchanged; /* an update of a HyperLogLog has raised no register */
+    bool is_repeat;    /* after a failover: those two may reflect the write's own first attempt */
     bool is_final;     /* the outcome is unknown, and no retry can learn it */
     bool is_nslock;    /* a namespace lock was lost (UNREACHABLE), or delayed it (OVERLOAD) */
     uint8_t acks, required, total; /* the owners that replied, that had to, and that exist */

@@ -50,10 +50,12 @@ enum resp_verdict resp_other_type(struct resp_call *call, const struct result *r
 
 enum resp_verdict resp_no_reply(struct resp_call *call)
 {
-    return resp_fault(call, PROBLEM_QUORUM_TIMEOUT,
-                      call->command->scope == SCOPE_READ
-                          ? "the read did not finish in time: retry it"
-                          : "the write may have been applied: check before you retry it");
+    if (call->command->scope == SCOPE_READ)
+        return resp_fault(call, PROBLEM_QUORUM_TIMEOUT,
+                          "the read did not finish in time: retry it");
+    /* The last result may be a success, so the error cannot take its outcome from there. */
+    return resp_fault(call, PROBLEM_BAD_REQUEST, "-NOQUORUM unknown 0/0 ",
+                      "the write may have been applied: check before you retry it");
 }
 
 enum resp_verdict resp_refused(struct resp_call *call, const struct result *result)
@@ -261,14 +263,23 @@ RESP_BUILD(resp_del)
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
 
+enum resp_verdict resp_count_change(struct resp_call *call, const struct result *result,
+                                    bool has_changed)
+{
+    if (!has_changed && result->is_repeat)
+        return resp_no_reply(call);
+    call->slot->resp.number += has_changed;
+    return RESP_DONE;
+}
+
 /* Counts what was there and is no more. Where nothing was, no owner was asked to store anything. */
 RESP_RENDER(resp_gone)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
     /* A large set or map that took longer than a request was a job. */
-    call->slot->resp.number += result->jobs.count > 0 || (result->total > 0 && !result->is_created);
-    return RESP_DONE;
+    return resp_count_change(call, result,
+                             result->jobs.count > 0 || (result->total > 0 && !result->is_created));
 }
 
 /* --- commands that read a value and write it again, or another one, or delete it. The

@@ -77,6 +77,8 @@ RESP_RENDER(resp_hll_added)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
+    if (result->is_unchanged && result->is_repeat)
+        return resp_no_reply(call);
     resp_put_number(call->out, !result->is_unchanged);
     return RESP_DONE;
 }
@@ -159,8 +161,7 @@ RESP_RENDER(resp_new_one)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    call->slot->resp.number = result->is_created;
-    return RESP_DONE;
+    return resp_count_change(call, result, result->is_created);
 }
 
 /* A reader that finds no element reads the key itself, which may have another type. */
@@ -220,8 +221,7 @@ RESP_RENDER(resp_field_new)
         return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    call->slot->resp.number = result->status == STATUS_MISSING;
-    return RESP_DONE;
+    return resp_count_change(call, result, result->status == STATUS_MISSING);
 }
 
 #define FIELD_STEP_KEY 2 /* the step that reads the type of the key, if the field is missing */

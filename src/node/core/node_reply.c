@@ -185,6 +185,7 @@ struct result *node_reply_client(struct node *node, const struct op *op, ticket 
     result->outcome = node_idempotency_outcome(op, outcome);
     result->is_created = outcome->is_created;
     result->is_unchanged = outcome->is_unchanged;
+    result->is_repeat = outcome->is_repeat;
     result->is_final = outcome->is_final;
     result->acks = outcome->acks;
     result->required = outcome->required;

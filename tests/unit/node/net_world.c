@@ -350,6 +350,7 @@ static void net_replied(struct net *net, const struct effect *effect)
                                 .status = result->status,
                                 .outcome = result->outcome,
                                 .is_created = result->is_created,
+                                .is_repeat = result->is_repeat,
                                 .is_nslock = result->is_nslock,
                                 .is_truncated = result->has_more_elements,
                                 .is_true = result->is_true,

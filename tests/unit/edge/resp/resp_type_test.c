@@ -64,6 +64,29 @@ TEST(test_members_are_rows)
     client_close(&client);
 }
 
+TEST(test_no_change_is_not_reported_after_a_failover)
+{
+    static const struct {
+        const char *command;
+        bool is_created;
+    } cases[] = {{"SADD s a", false}, {"HSET h f v", false}, {"PFADD u a", false},
+                 {"SREM s a", true},  {"HDEL h f", true},    {"DEL k", true}};
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        struct client client;
+
+        redis_open(&client);
+        assert_true(redis_ask(&client, cases[i].command));
+        assert_false(redis_reply(&client, &(struct result){.kind = client.op.kind,
+                                                           .total = 3,
+                                                           .is_created = cases[i].is_created,
+                                                           .is_unchanged = true,
+                                                           .is_repeat = true}));
+        assert_has(client_take(&client), "-NOQUORUM unknown");
+        client_close(&client);
+    }
+}
+
 TEST(test_estimates)
 {
     struct client client;

@@ -114,6 +114,22 @@ TEST(test_a_write_does_not_fail_on_its_own_first_attempt)
     assert_int_equal(unknown, 1);
 }
 
+TEST(test_a_write_reports_that_it_was_repeated)
+{
+    unsigned repeats = 0;
+
+    for (unsigned chosen = 0; chosen < 2; chosen++) {
+        struct net *net = net_formed(3, 2);
+        unsigned owner, edge = edge_of_two(net, chosen, &owner);
+
+        net->cut[owner][edge] = true;
+        assert_int_equal(net_put(net, edge, "k", "v")->status, STATUS_OK);
+        repeats += net->reply.is_repeat;
+        net_delete(net);
+    }
+    assert_int_equal(repeats, 1);
+}
+
 /* The edge is heard by one of the two owners only. Returns how many the route calls failed. */
 static unsigned put_heard_by(unsigned chosen)
 {
