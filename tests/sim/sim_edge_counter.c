@@ -1,8 +1,10 @@
 /* sim_edge_counter.c: Redis clients that increment counters in an eventual namespace. Two counters,
- * a key and a field of a hash, generate ids. Two clients drain a third one with GETDEL.
+ * a key and a field of a hash, generate ids. Two clients drain a third one with GETDEL. All
+ * clients also claim members of a set with SADD.
  *
  *   F21 an increment's reply includes all increments that were acknowledged before it was sent, and
- *       without faults no two replies are equal; draining neither loses nor doubles an increment */
+ *       without faults no two replies are equal; draining neither loses nor doubles an increment;
+ *       likewise, only one SADD reports a member as new */
 #include "sim_edge.h"
 
 #define COUNTER_SELECT "SELECT counters"
@@ -19,6 +21,8 @@ struct counter {
 
 struct counter_state {
     struct counter counters[COUNTER_KINDS];
+    uint32_t member;               /* the next one to claim */
+    bool was_added[FRONT_IDS_MAX]; /* a SADD has returned 1 */
     int64_t drained;
     bool is_drain_unknown; /* a GETDEL may have removed an amount that no client has seen */
 };
@@ -60,6 +64,34 @@ static void counter_on_drain(struct front_client *client, uint32_t tag,
     client->front->errors -= reply->outcome == FRONT_REFUSED && reply->value;
 }
 
+/* The tag holds the member, and whether it had been added when the request was sent. */
+static void counter_on_claim(struct front_client *client, uint32_t tag,
+                             const struct front_reply *reply)
+{
+    struct counter_state *state = client->state;
+    struct sim *sim = client->front->sim;
+    uint32_t member = tag / 2;
+
+    if (reply->outcome != FRONT_DONE)
+        return;
+    state->member += member == state->member;
+    if (front_number(reply->value) == 0)
+        return;
+    if (tag % 2 || (state->was_added[member] && sim->plan.is_calm))
+        sim_fail(sim, "F21: two SADD commands report member %u as new", member);
+    state->was_added[member] = true;
+}
+
+static void counter_claim(struct front_client *client)
+{
+    const struct counter_state *state = client->state;
+    uint32_t member = state->member - (state->member > 0 && prng_below(&client->front->rng, 2));
+
+    ensure(member < FRONT_IDS_MAX);
+    front_resp(client, FRONT_ON(counter_on_claim, 2 * member + state->was_added[member]),
+               "SADD claims %u", member);
+}
+
 static void counter_next(struct front_client *client)
 {
     uint32_t kind = (uint32_t)prng_below(&client->front->rng, COUNTER_KINDS);
@@ -70,6 +102,8 @@ static void counter_next(struct front_client *client)
         front_resp(client, FRONT_ON(counter_on_drain, 0), "GETDEL hits");
         return;
     }
+    if (kind == COUNTER_KEY)
+        counter_claim(client);
     for (uint64_t i = prng_between(&client->front->rng, 1, 2); i > 0; i--) {
         counter->possible++;
         ensure(counter->possible < FRONT_IDS_MAX);

@@ -148,6 +148,7 @@ static enum resp_verdict type_member(struct resp_call *call, enum value_type cha
 
 RESP_BUILD(resp_member_add)
 {
+    call->op->kv.returns_value = true; /* so that `is_created` reflects all earlier writes */
     return type_member(call, TYPE_VALUE);
 }
 
@@ -212,7 +213,10 @@ RESP_BUILD(resp_field_set)
 /* A new text may take the place of a number. */
 RESP_BUILD(resp_field_put)
 {
-    return call->slot->resp.step == 0 ? resp_field_set(call) : hash_row(call, call->part[0]);
+    if (call->slot->resp.step > 0)
+        return hash_row(call, call->part[0]);
+    call->op->kv.returns_value = true; /* so that `is_created` reflects all earlier writes */
+    return resp_field_set(call);
 }
 
 RESP_RENDER(resp_field_new)

@@ -43,6 +43,7 @@ static bool group_start(struct node *node, struct node_task *parent)
     parent->leads = (uint8_t)(group - node->groups + 1);
     if (parent->op.kind == OP_UPDATE && parent->op.idempotency.size > 0)
         node_idempotency_name(node, parent);
+    group->sum.is_created = parent->op.kind == OP_DELETE; /* absent, until an element is removed */
     group->stage = parent->op.kind == OP_COLLECTION ? GROUP_HEAD
                    : parent->op.kind == OP_DELETE   ? GROUP_SWEEP
                    : parent->op.kind == OP_ERASE    ? GROUP_ERASE
@@ -139,7 +140,10 @@ static void group_sum(struct node_group *group, enum op_kind kind,
 {
     struct node_outcome *sum = &group->sum;
 
+    sum->is_repeat |= outcome->is_repeat;
     if (outcome->status == STATUS_OK) {
+        if (group->stage == GROUP_SWEEP && kind != OP_SCAN && outcome->total > 0)
+            sum->is_created &= outcome->is_created;
         group->oks += kind == OP_UPDATE || kind == OP_DELETE;
         if (outcome->total > 0) {
             if (sum->total == 0 || outcome->acks < sum->acks)

@@ -65,7 +65,7 @@ struct task_away {
 
 /* How far this peer is with an operation that it coordinates (node_coord.c). */
 struct task_coord {
-    bool is_behind_others; /* a write reads first: node_trail.c, or a sequenced increment */
+    bool is_behind_others; /* a write reads first: node_trail.c, or a sequenced update */
     bool is_read_done;     /* the quorum read before a conditional write is over */
     bool is_settled;       /* and quorums held exactly `object` */
     bool is_written;       /* `object` holds our own new dot: a retry sends the same */

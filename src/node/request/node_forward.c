@@ -108,7 +108,7 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
 }
 
 /* Returns whether an owner should be asked after all others: it is silent, or its disk is full and
- * the request is an increment, which the coordinator must store itself. */
+ * the request is a sequenced update, which the coordinator must store itself. */
 static bool forward_is_last(struct node *node, const struct node_task *task, uint64_t id8)
 {
     return node_peer_is_silent(node, id8) ||

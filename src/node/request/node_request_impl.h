@@ -134,8 +134,8 @@ enum node_update_next {
 };
 
 bool node_update_is_repeatable(const struct op *op);
-/* Returns whether an operation is an increment that must return a value of its own. The key's first
- * owner coordinates all of them, and reads a quorum first. */
+/* Returns whether an operation is a CRDT update whose result depends on all earlier ones, such as
+ * INCR or SADD. The row's first owner coordinates all of them, and reads a quorum first. */
 bool node_update_is_sequenced(const struct node *node, const struct op *op);
 void node_update_reset(struct node_task *task);
 void node_update_begin(struct node_task *task);

@@ -199,8 +199,8 @@ void node_request_finish(struct node *node, struct node_task *task,
 
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
-    kept.is_repeat = task->away.tries > task->away.declines && node_op_is_write(&task->op) &&
-                     task->op.kv.once.stamp == 0 && task->op.idempotency.size == 0;
+    kept.is_repeat |= task->away.tries > task->away.declines && node_op_is_write(&task->op) &&
+                      task->op.kv.once.stamp == 0 && task->op.idempotency.size == 0;
     /* After a failover, the request's own first attempt may have made its condition fail. */
     if (kept.status == STATUS_PRECONDITION && kept.is_repeat)
         kept = (struct node_outcome){

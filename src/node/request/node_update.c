@@ -140,7 +140,7 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
         return UPDATE_WRITE; /* which will say why not */
     (void)crdt_object_expire(object, node_wall_ms(node));
     types = crdt_object_types(object);
-    if (types == 0 && !task->coord.is_read_done)
+    if ((types == 0 || task->coord.is_behind_others) && !task->coord.is_read_done)
         return UPDATE_READ;
     if (task->coord.path_size == 0)
         return UPDATE_WRITE;
@@ -336,18 +336,20 @@ struct slice node_update_head_of(struct node *node, struct crdt_object *object)
     return writer_done(&out);
 }
 
-/* --- counters */
-
 bool node_update_is_sequenced(const struct node *node, const struct op *op)
 {
     struct op settings;
 
-    if (!op_is_update(op, UPDATE_COUNTER) || !op->kv.returns_value)
+    /* A HyperLogLog update copies the sketch that it finds, even one that was deleted elsewhere. */
+    if (op->kind != OP_UPDATE || op->kv.update > UPDATE_HLL ||
+        (!op->kv.returns_value && op->kv.update != UPDATE_HLL))
         return false;
     settings = *op;
     node_space_complete(node, &settings);
     return settings.sloppy != SLOPPY_YES && !node_local_is_enough(node, op);
 }
+
+/* --- counters */
 
 bool node_update_commits_first(const struct node_task *task)
 {

@@ -126,6 +126,52 @@ TEST(test_an_increment_returns_its_value_although_the_counter_expires_meanwhile)
     net_delete(net);
 }
 
+/* Peer 2 misses the delete. Each name is tried, so that peer 2 is the first owner of some. */
+TEST(test_an_update_sees_a_delete_that_its_coordinator_has_missed)
+{
+    struct net *net = net_formed(3, 3);
+    uint8_t name[] = "a\0\3m";
+
+    for (unsigned i = 0; i < 16; i++, name[0]++) {
+        struct op op = net_op(OP_UPDATE, "", NULL), delete = net_op(OP_DELETE, "", NULL);
+        bool is_hll = i % 2;
+
+        delete.key = slice_of(name, 1);
+        op.key = slice_of(name, is_hll ? 1 : 4);
+        op.kv.update = is_hll ? UPDATE_HLL : UPDATE_ADD;
+        op.kv.body = is_hll ? slice_of("\0\1x", 3) : SLICE_NONE;
+        op.kv.returns_value = !is_hll;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        isolate_last(net, true);
+        assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+        for (unsigned peer = 0; peer < 2; peer++)
+            net->cut[2][peer] = net->cut[peer][2] = false;
+        while (net_do(net, 2, &op)->status != STATUS_OK)
+            net_run(net, 10);
+        assert_true(net->reply.is_created);
+        assert_int_equal(get(net, delete.key)->types, 1u << (is_hll ? TYPE_HLL : TYPE_SET));
+    }
+    net_delete(net);
+}
+
+TEST(test_a_delete_reports_an_emptied_set_as_absent)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = net_op(OP_UPDATE, "", NULL), delete = net_op(OP_DELETE, "s", NULL);
+
+    op.key = slice_of("s\0\3m", 4);
+    for (unsigned is_emptied = 0; is_emptied < 2; is_emptied++) {
+        op.kv.update = UPDATE_ADD;
+        assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+        op.kv.update = UPDATE_REMOVE;
+        if (is_emptied)
+            assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 2, &delete)->status, STATUS_OK);
+        assert_int_equal(net->reply.is_created, is_emptied);
+    }
+    net_delete(net);
+}
+
 TEST(test_a_draining_peer_does_not_start_a_second_sequence)
 {
     for (unsigned draining = 0; draining < 3; draining++) {
