@@ -61,9 +61,7 @@ void node_trail_end(struct node *node, struct node_peer *peer, instant compared)
 static bool trail_replaces(const struct op *op)
 {
     return op->kv.context.size == 0 && op->consistency != CONSISTENCY_ONE &&
-           op->sloppy != SLOPPY_YES &&
-           (op->kind == OP_PUT || (op->kind == OP_UPDATE && (op->kv.update == UPDATE_FLAG ||
-                                                             op->kv.update == UPDATE_MVREGISTER)));
+           op->sloppy != SLOPPY_YES && (op->kind == OP_PUT || op->kind == OP_UPDATE);
 }
 
 bool node_trail_is_behind(struct node *node, const struct node_task *task)

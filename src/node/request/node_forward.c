@@ -107,12 +107,19 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
     return node->above->proposer(node, task);
 }
 
-/* Returns whether an owner should be asked after all others: it is silent, or its disk is full and
- * the request is a sequenced update, which the coordinator must store itself. */
+/* Returns whether the request is an eventual write and the owner's disk is full. As coordinator,
+ * that owner would base each write on a row that it can no longer update. */
+static bool forward_is_full(struct node *node, const struct node_task *task, uint64_t id8)
+{
+    return node_op_is_write(&task->op) && task->op.kv.once.stamp == 0 &&
+           node_peer_is_full(node, id8);
+}
+
+/* Returns whether an owner should be asked after all others. */
 static bool forward_is_last(struct node *node, const struct node_task *task, uint64_t id8)
 {
-    return node_peer_is_silent(node, id8) ||
-           (node_update_is_sequenced(node, &task->op) && node_peer_is_full(node, id8));
+    return (forward_is_ordered(node, &task->op) && node_peer_is_silent(node, id8)) ||
+           forward_is_full(node, task, id8);
 }
 
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
@@ -130,13 +137,15 @@ uint8_t node_forward_owners(struct node *node, const struct node_task *task,
             ids[count++] = id8;
     }
     node_balance_rank(node, task, ids, count, order);
-    for (uint8_t i = 0; i < count && !is_ordered; i++)
-        ordered[at++] = ids[order[i]];
-    /* One owner has all rounds on a key, so none are refused: writer, list, who is silent. */
-    for (int place = 0; at < count; place++)
-        for (uint8_t i = 0; i < count; i++)
-            if (place == (forward_is_last(node, task, ids[i]) ? 2 : ids[i] != writer))
-                ordered[at++] = ids[i];
+    /* The last proposer of a strong key comes first, so that one owner runs all its rounds. */
+    for (int place = 0; at < count; place++) {
+        for (uint8_t i = 0; i < count; i++) {
+            uint64_t id8 = ids[is_ordered ? i : order[i]];
+
+            if (place == (forward_is_last(node, task, id8) ? 2 : id8 != writer))
+                ordered[at++] = id8;
+        }
+    }
     return count;
 }
 
@@ -152,7 +161,8 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
 {
     uint64_t writer = forward_writer(node, task, owners);
 
-    if (task->kind != TASK_CLIENT || !forward_is_ordered(node, &task->op) || writer == node->self ||
+    if (task->kind != TASK_CLIENT || writer == node->self ||
+        (!forward_is_ordered(node, &task->op) && !forward_is_full(node, task, node->self)) ||
         (task->coord.is_written && task->op.kv.once.stamp == 0))
         return false;
     if (writer && forward_is_there(node, task, writer) && place_owners_find(owners, writer) >= 0)

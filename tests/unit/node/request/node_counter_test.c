@@ -140,7 +140,7 @@ TEST(test_an_update_sees_a_delete_that_its_coordinator_has_missed)
         op.key = slice_of(name, is_hll ? 1 : 4);
         op.kv.update = is_hll ? UPDATE_HLL : UPDATE_ADD;
         op.kv.body = is_hll ? slice_of("\0\1x", 3) : SLICE_NONE;
-        op.kv.returns_value = !is_hll;
+        op.kv.returns_value = i % 4 == 0;
         assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
         isolate_last(net, true);
         assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
@@ -223,6 +223,25 @@ TEST(test_increments_are_sequenced_by_a_replica_that_has_space)
     net_run(net, 15000);
     for (unsigned i = 0; i < 4; i++)
         assert_int_equal(net_do(net, i, &op)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}
+
+TEST(test_a_full_replica_coordinates_no_write)
+{
+    struct net *net = net_formed(4, 3);
+
+    for (unsigned full = 0; full < 4; full++) {
+        for (unsigned i = 0; i < 4; i++)
+            net->peers[i].is_full = i == full;
+        net_run(net, 15000);
+        for (unsigned i = 0; i < 16; i++) {
+            assert_int_equal(net_put(net, i % 4, "k", "v")->status, STATUS_OK);
+            for (unsigned hop = 0; hop < net->reply.route_count; hop++)
+                assert_false(
+                    net->reply.route[hop] & ROLE_COORD &&
+                    label_equal(&net->reply.hops[hop].name, &net->peers[full].node->config.name));
+        }
+    }
     net_delete(net);
 }
 
