@@ -135,6 +135,7 @@ enum etcd_error {
     ETCD_TTL_LARGE,
     ETCD_KEY_MISSING,
     ETCD_FULL,
+    ETCD_NO_SPACE,
     ETCD_OTHER_KEYS,
     ETCD_OTHER_TYPE,
     ETCD_NO_AUTH,

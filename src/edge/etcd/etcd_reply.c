@@ -28,6 +28,8 @@ static const struct {
     [ETCD_FULL] = {429, CODE_EXHAUSTED,
                    "etcdserver: mvcc: database space exceeded: Gossamer keeps at most 1000 keys, "
                    "1000 leases and 256 KiB for clients of etcd"},
+    [ETCD_NO_SPACE] = {429, CODE_EXHAUSTED,
+                       "etcdserver: mvcc: database space exceeded: the disks are full"},
     [ETCD_OTHER_KEYS] = {412, CODE_PRECONDITION,
                          "the namespace for etcd clients holds other keys: delete them, or choose "
                          "another namespace with etcd.namespace"},
@@ -185,6 +187,8 @@ bool etcd_failure(const struct http_slot *slot, const struct result *result, enu
         *error = ETCD_OTHER_TYPE;
     else if (result->status == STATUS_OK)
         *error = ETCD_FULL; /* even the mark has no place */
+    else if (result->status == STATUS_NO_SPACE && !is_lost)
+        *error = ETCD_NO_SPACE;
     else
         *error = is_lost ? ETCD_LOST : ETCD_UNAVAILABLE;
     return true;

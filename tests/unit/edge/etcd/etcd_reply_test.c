@@ -27,6 +27,12 @@ TEST_ANEW(test_what_cannot_be_done_now)
                       "\"message\":\"etcdserver: no leader\",\"code\":14}");
 }
 
+TEST_ANEW(test_full_disks)
+{
+    etcd.status = STATUS_NO_SPACE;
+    assert_has(etcd_post(&etcd, "/v3/kv/txn", "{}"), "database space exceeded: the disks are full");
+}
+
 /* The connection ends: clients then ask another peer, which may see more owners. */
 TEST_ANEW(test_too_few_owners)
 {
