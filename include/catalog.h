@@ -184,6 +184,9 @@ void catalog_number(struct catalog *catalog, uint64_t first);
 /* catalog_take takes in what is told of an instance. OK: it is news; STALE; BAD: no registration;
  * FULL; MEMORY. */
 enum status catalog_take(struct catalog *catalog, const struct message_service *service) MUST_USE;
+/* catalog_restore does the same with a registration from the disk. Its TTL checks may have failed
+ * since, so they are critical until their state is reported. */
+enum status catalog_restore(struct catalog *catalog, const struct message_service *stored) MUST_USE;
 /* catalog_hear takes in what a checker says of an instance. OK: it is news; STALE; MISSING: of an
  * instance nobody told of; BAD; MEMORY. */
 enum status catalog_hear(struct catalog *catalog, const struct message_health *health) MUST_USE;

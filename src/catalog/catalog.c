@@ -192,6 +192,7 @@ static enum status entry_replace(struct catalog *catalog, struct catalog_entry *
         entry_unlink(catalog, known);
         memcpy(entry->said, known->said, sizeof(entry->said));
         entry->said_count = known->said_count;
+        entry->is_restored = known->is_restored && entry->shown.stamp == known->shown.stamp;
         entry->shown.load = known->shown.load;
         entry->shown.load_until = known->shown.load_until;
         entry->shown.created = known->shown.flags & SERVICE_GONE ? 0 : known->shown.created;
@@ -231,6 +232,15 @@ enum status catalog_take(struct catalog *catalog, const struct message_service *
         return STATUS_FULL;
     entry = entry_make(&merged);
     return entry ? entry_replace(catalog, known, entry) : STATUS_MEMORY;
+}
+
+enum status catalog_restore(struct catalog *catalog, const struct message_service *stored)
+{
+    enum status status = catalog_take(catalog, stored);
+
+    if (status == STATUS_OK)
+        entry_find(catalog, stored->home, stored->id)->is_restored = true;
+    return status;
 }
 
 /* --- how busy they are */

@@ -297,6 +297,8 @@ enum health catalog_check_health(const struct catalog *catalog,
     uint64_t checkers[CATALOG_CHECKERS];
     unsigned count = catalog_checkers(catalog, instance, checkers), needed = count < 2 ? count : 2;
 
+    if (check->kind == CHECK_TTL && entry->is_restored)
+        home.health = HEALTH_CRITICAL;
     (void)word_of(word_find(entry, instance->home), check->id, &home);
     *output = home.output;
     if (home_lives(catalog, instance->home))

@@ -19,6 +19,7 @@ struct catalog_entry {
     struct blob *bytes; /* owned: id, reason and record */
     struct catalog_word said[SAID_MAX];
     unsigned said_count;
+    bool is_restored; /* it was read from the disk, which does not keep the states of checks */
 };
 
 /* Entries by name, home and id. */

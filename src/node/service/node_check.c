@@ -95,7 +95,11 @@ static bool check_read(const struct catalog_instance *instance, struct slice id,
 
 /* --- which are ours */
 
-static void check_add(struct node *node, const struct catalog_instance *instance,
+static void checks_tell(struct node *node, const struct catalog_instance *instance);
+
+/* Returns whether the check is a new TTL check that is not critical. Its state must be reported,
+ * or a peer that restarts would take it for critical. */
+static bool check_add(struct node *node, const struct catalog_instance *instance,
                       const struct service_check *said)
 {
     struct node_check *check = check_find(node, instance, said->id);
@@ -107,11 +111,11 @@ static void check_add(struct node *node, const struct catalog_instance *instance
 
     if (check) {
         check->turn = node->services->turn;
-        return;
+        return false;
     }
     check = calloc(1, sizeof(*check));
     if (!check)
-        return; /* it is looked for again with the next change */
+        return false; /* it is looked for again with the next change */
     check->home = instance->home;
     check->id = blob_copy(instance->id);
     check->check = blob_copy(said->id);
@@ -127,9 +131,10 @@ static void check_add(struct node *node, const struct catalog_instance *instance
         blob_drop(&check->check);
         blob_drop(&check->output);
         free(check);
-        return;
+        return false;
     }
     heap_set(&node->services->due, &check->in_due, node->now + wait);
+    return said->kind == CHECK_TTL && check->health != HEALTH_CRITICAL;
 }
 
 static void checks_find(struct node *node)
@@ -146,13 +151,15 @@ static void checks_find(struct node *node)
         uint64_t checkers[CATALOG_CHECKERS];
         unsigned count = catalog_checkers(node->catalog, instance, checkers);
         struct service_check said;
-        bool is_ours = false;
+        bool is_ours = false, is_news = false;
 
         for (unsigned k = 0; k < count; k++)
             is_ours |= checkers[k] == node->self;
         while (is_ours && service_check_next(&in, &said))
             if (said.kind != CHECK_TTL || instance->home == node->self)
-                check_add(node, instance, &said);
+                is_news |= check_add(node, instance, &said);
+        if (is_news)
+            checks_tell(node, instance);
     }
     at = map_next(&services->checks, NULL, NULL, &value);
     while (at) {

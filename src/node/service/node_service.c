@@ -81,7 +81,7 @@ void node_services_row(struct node *node, struct slice body)
     struct message message;
 
     if (wire_stream_decode(MESSAGE_SERVICE, body, &message) == STATUS_OK &&
-        catalog_take(node->catalog, &message.service) == STATUS_OK)
+        catalog_restore(node->catalog, &message.service) == STATUS_OK)
         node_services_wake(node);
 }
 

@@ -17,28 +17,33 @@ NET_MAYBE enum status service_do(struct net *net, unsigned index, enum service_s
 }
 
 /* Registers an instance of `web` with a check. */
-NET_MAYBE void service_put_every(struct net *net, unsigned index, const char *id,
-                                 enum check_kind kind, uint32_t interval_ms)
+NET_MAYBE void service_put_check(struct net *net, unsigned index, const char *id,
+                                 struct service_check check)
 {
-    struct service_check check = {.kind = kind,
-                                  .id = slice_text("up"),
-                                  .interval_ms = interval_ms,
-                                  .timeout_ms = 500,
-                                  .passes = 1,
-                                  .fails = 2};
     struct service service = {.name = slice_text("web"), .port = 80, .weight = 1};
     struct op op = {.kind = OP_SERVICE, .service.step = SERVICE_PUT, .service.id = slice_text(id)};
     uint8_t checks[256], record[512];
     struct writer list = writer_over(checks, sizeof(checks));
     struct writer out = writer_over(record, sizeof(record));
 
-    if (kind == CHECK_HTTP)
+    check.id = slice_text("up");
+    check.timeout_ms = 500;
+    check.passes = 1;
+    check.fails = 2;
+    if (check.kind == CHECK_HTTP)
         check.target = slice_text("/health");
     service_check_write(&check, &list);
     service.checks = writer_done(&list);
     service_write(&service, &out);
     op.service.record = writer_done(&out);
     assert_int_equal(net_do(net, index, &op)->status, STATUS_OK);
+}
+
+NET_MAYBE void service_put_every(struct net *net, unsigned index, const char *id,
+                                 enum check_kind kind, uint32_t interval_ms)
+{
+    service_put_check(net, index, id,
+                      (struct service_check){.kind = kind, .interval_ms = interval_ms});
 }
 
 /* Same, each second. */

@@ -69,6 +69,29 @@ TEST(test_heartbeats_have_to_come)
     net_delete(net);
 }
 
+TEST(test_a_restart_does_not_bring_back_the_initial_state)
+{
+    struct net *net = net_formed(3, 3);
+
+    service_put_check(
+        net, 0, "web-1",
+        (struct service_check){.kind = CHECK_TTL, .interval_ms = 60000, .first = HEALTH_PASSING});
+    net_run(net, 1000);
+    net_kill(net, 1);
+    net_boot(net, 1);
+    net_run(net, 10000);
+    assert_int_equal(service_health(net, 1, "web-1"), HEALTH_PASSING);
+    net_run(net, 60000);
+    for (unsigned i = 0; i < 3; i++)
+        net_kill(net, i);
+    for (unsigned i = 0; i < 3; i++)
+        net_boot(net, i);
+    net_run(net, 10000);
+    for (unsigned i = 0; i < 3; i++)
+        assert_int_equal(service_health(net, i, "web-1"), HEALTH_CRITICAL);
+    net_delete(net);
+}
+
 TEST(test_the_answer_to_a_heartbeat_shows_its_effect)
 {
     struct net *net = net_formed(3, 3);
