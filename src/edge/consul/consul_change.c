@@ -32,11 +32,13 @@ static bool instance_has_default_id(const struct catalog_instance *instance)
 }
 
 /* Returns the instance that has the id, or the check with the id; NULL if there is none. Sets
- * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. */
+ * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. As
+ * in Consul, a check id that this peer has twice belongs to the later registration. */
 static const struct catalog_instance *change_find(const struct edge_config *own, struct slice id,
                                                   bool is_check, bool *is_doubtful)
 {
-    const struct catalog_instance *found = NULL, *removed = NULL;
+    const struct catalog_instance *found = NULL, *local = NULL, *removed = NULL;
+    bool has_several = false;
 
     *is_doubtful = false;
     if (!own->catalog)
@@ -59,13 +61,16 @@ static const struct catalog_instance *change_find(const struct edge_config *own,
             removed = instance;
             continue;
         }
-        *is_doubtful = found && !is_own;
+        if (is_own) {
+            local = local && local->stamp > instance->stamp ? local : instance;
+            continue;
+        }
+        has_several = found;
         found = instance;
-        if (is_own)
-            return found;
     }
-    *is_doubtful |= found && removed && !edge_instance_has_moved(removed, found);
-    return found;
+    *is_doubtful =
+        !local && found && (has_several || (removed && !edge_instance_has_moved(removed, found)));
+    return local ? local : found;
 }
 
 /* --- deregistration and maintenance */

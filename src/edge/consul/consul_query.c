@@ -144,7 +144,13 @@ struct consul_ask *consul_ask_read(struct edge_call *call)
         (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory");
         return NULL;
     }
-    ask->name = edge_call_copy(call, call->parts[0]);
+    if (!strstr(call->slot->route->pattern, "{id...}")) {
+        ask->name = edge_call_copy(call, call->parts[0]);
+    } else if (call->parts[0].size == 0 ||
+               !edge_percent_decode(&call->slot->base.text, call->parts[0], '+', &ask->name)) {
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST, "the ID is missing or badly encoded");
+        return NULL;
+    }
     while (left.size > 0) {
         const uint8_t *mark = memchr(left.data, '&', left.size);
         size_t size = mark ? (size_t)(mark - left.data) : left.size;

@@ -29,7 +29,7 @@ static void refused(const char *line, const char *body, const char *status, cons
     assert_has(reply, why);
 }
 
-TEST(test_heartbeats)
+TEST_ANEW(test_heartbeats)
 {
     const struct op *op = &consul.client.op;
 
@@ -58,7 +58,28 @@ TEST(test_heartbeats)
     refused("PUT /v1/agent/check/update/beat", "{\"Status\":\"fine\"}", " 400 ", "Status");
 }
 
-TEST(test_maintenance)
+TEST_ANEW(test_a_check_id_belongs_to_the_later_registration)
+{
+    static const char *const ids[] = {"m", "z/1", "a/1"};
+
+    for (unsigned i = 0; i < 3; i++) {
+        char text[128];
+
+        (void)snprintf(
+            text, sizeof text,
+            "{\"Name\":\"x\",\"ID\":\"%s\",\"Check\":{\"CheckID\":\"c/1\",\"TTL\":\"9s\"}}",
+            ids[i]);
+        consul_add(&consul, HOME, 0, text);
+        assert_true(consul_send(&consul, "PUT /v1/agent/check/pass/c/1", ""));
+        assert_slice(consul.client.op.service.id, ids[i]);
+        (void)consul_done(&consul, STATUS_OK);
+    }
+    assert_true(consul_send(&consul, "PUT /v1/agent/service/deregister/a/1", ""));
+    assert_slice(consul.client.op.service.id, "a/1");
+    (void)consul_done(&consul, STATUS_OK);
+}
+
+TEST_ANEW(test_maintenance)
 {
     const struct op *op = &consul.client.op;
 
@@ -75,7 +96,7 @@ TEST(test_maintenance)
     refused("PUT /v1/agent/service/maintenance/web-1", "", " 400 ", "enable");
 }
 
-TEST(test_the_end)
+TEST_ANEW(test_the_end)
 {
     assert_true(consul_send(&consul, "PUT /v1/agent/service/deregister/box%2Fapp:80", ""));
     assert_int_equal(consul.client.op.service.step, SERVICE_REMOVE);
@@ -132,5 +153,3 @@ TEST_ANEW(test_a_cleanup_at_startup_spares_other_machines)
     refused("PUT /v1/agent/service/deregister/db", "", " 404 ", "peer-2");
     refused("PUT /v1/agent/service/deregister/db:80", "", " 404 ", "peer-2");
 }
-
-TEST_FILE(setup, teardown);

@@ -41,7 +41,7 @@ static size_t checks_after(const char *query, const char *id)
     return count;
 }
 
-TEST(test_earlier_checks_stay_unless_they_are_replaced)
+TEST_ANEW(test_earlier_checks_stay_unless_they_are_replaced)
 {
     assert_int_equal(checks_after("", "a"), 1);
     assert_int_equal(checks_after("", "a"), 1);
@@ -49,7 +49,7 @@ TEST(test_earlier_checks_stay_unless_they_are_replaced)
     assert_int_equal(checks_after("?replace-existing-checks=true", "c"), 1);
 }
 
-TEST(test_weights_and_tagged_addresses_are_read_back)
+TEST_ANEW(test_weights_and_tagged_addresses_are_read_back)
 {
     json_t *json;
 
@@ -67,7 +67,7 @@ TEST(test_weights_and_tagged_addresses_are_read_back)
 }
 
 /* registrator: everything is there, and empty. */
-TEST(test_registrator)
+TEST_ANEW(test_registrator)
 {
     struct service_check check;
     struct service service = consul_registered(
@@ -94,7 +94,7 @@ TEST(test_registrator)
 }
 
 /* registrator, of a container without a check. */
-TEST(test_an_empty_check_is_none)
+TEST_ANEW(test_an_empty_check_is_none)
 {
     struct service_check check;
     struct service service = consul_registered(
@@ -107,7 +107,7 @@ TEST(test_an_empty_check_is_none)
 }
 
 /* Spring Cloud Consul. */
-TEST(test_spring)
+TEST_ANEW(test_spring)
 {
     struct service_check check;
     struct service service = consul_registered(
@@ -127,7 +127,7 @@ TEST(test_spring)
     answered();
 }
 
-TEST(test_redirects_can_be_disabled)
+TEST_ANEW(test_redirects_can_be_disabled)
 {
     struct service_check check;
 
@@ -139,7 +139,7 @@ TEST(test_redirects_can_be_disabled)
     answered();
 }
 
-TEST(test_grpc)
+TEST_ANEW(test_grpc)
 {
     struct service_check check;
 
@@ -152,7 +152,7 @@ TEST(test_grpc)
     answered();
 }
 
-TEST(test_what_is_refused)
+TEST_ANEW(test_what_is_refused)
 {
     static const char *const bad[][2] = {
         {"{\"Port\":1}", "Missing service name"},
@@ -202,7 +202,7 @@ TEST(test_what_is_refused)
 }
 
 /* A registration with more than the catalog takes is refused, however its size is spread. */
-TEST(test_too_much)
+TEST_ANEW(test_too_much)
 {
     static char body[60000];
     size_t at = (size_t)snprintf(body, sizeof body, "{\"Name\":\"a\",\"Tags\":[\"x\"");
@@ -249,5 +249,3 @@ TEST_ANEW(test_notes_and_tagged_addresses_are_read_back)
     consul_counts(&consul, "/v1/health/node/PEER-1", 2);
     consul_counts(&consul, "/v1/health/state/any?node-meta=a:b", 0);
 }
-
-TEST_FILE(setup, teardown);
