@@ -65,6 +65,9 @@ enum notify_expiry {
  * subscribers have already received different events of a later revision of that key, or if too
  * many keys are changing. */
 struct slice node_notify_order(struct node *node, const struct message_notify *notify);
+/* node_notify_is_new_expiry records a change that a watch has found in an eventual namespace, and
+ * returns whether it is an expiry. A watch may repeat an expiry; that does not count. */
+bool node_notify_is_new_expiry(struct node *node, struct slice ns, const struct result *change);
 /* node_notify_forget_order forgets the keys whose last events arrived before `before`. */
 void node_notify_forget_order(struct node *node, instant before);
 

@@ -315,7 +315,8 @@ void node_notes_tell(struct node *node, uint64_t watch, const struct result *res
         else if (result->watch.event == WATCH_RESET)
             notes_fail(node, note);
         else if (result->watch.key.size > 0 &&
-                 (!channels->has_streams || event == KEY_EVENT_EXPIRED))
+                 (!channels->has_streams ||
+                  node_notify_is_new_expiry(node, notes_ns(note), result)))
             notes_publish(node, note, result->watch.key, (uint8_t)event);
     }
 }

@@ -20,7 +20,8 @@ struct recent_key {
     uint64_t events;                    /* the hash of those events */
     uint64_t different;                 /* the highest revision that had other events */
     uint64_t expiries[RECENT_EXPIRIES]; /* the highest revisions that were reported as expiries */
-    uint8_t reports[RECENT_EXPIRIES];   /* of each: a bit for each enum notify_expiry */
+    uint64_t expired_ms; /* of an eventual key: the expiry that was reported last; 0: none */
+    uint8_t reports[RECENT_EXPIRIES]; /* of each: a bit for each enum notify_expiry */
 };
 
 /* Finds or adds the record of a key. NULL: there is no memory. */
@@ -95,6 +96,22 @@ struct slice node_notify_order(struct node *node, const struct message_notify *n
             return SLICE_NONE;
     }
     return key && order_is_kept(key, notify) ? notify->events : slice_of(&lost, 1);
+}
+
+bool node_notify_is_new_expiry(struct node *node, struct slice ns, const struct result *change)
+{
+    struct recent_key *key =
+        order_key(node, &(struct message_notify){.ns = ns, .key = change->watch.key});
+    uint64_t expires_ms = change->value_count > 0 ? change->values[0].expires_ms : 0;
+    bool is_expiry = change->watch.event == WATCH_DELETE && change->watch.reason == REASON_EXPIRED;
+
+    if (!key)
+        return is_expiry;
+    /* A row that was collected before the watch read it no longer has an expiry time. */
+    if (is_expiry && key->expired_ms != 0 && (expires_ms == 0 || expires_ms == key->expired_ms))
+        return false;
+    key->expired_ms = !is_expiry ? 0 : expires_ms != 0 ? expires_ms : UINT64_MAX;
+    return is_expiry;
 }
 
 void node_notify_forget_order(struct node *node, instant before)

@@ -243,6 +243,27 @@ TEST(test_a_key_that_is_collected_before_it_is_read_has_still_expired)
     net_delete(net);
 }
 
+/* A watch itself remembers only some of the keys that it has reported. */
+TEST(test_each_of_many_expiries_is_reported_once)
+{
+    struct net *net = net_formed(1, 1);
+    ticket events = listen(net, 0, 1, "__keyspace@0__:*", ALL);
+    struct node *node = net->peers[0].node;
+
+    net_run(net, 2000);
+    for (unsigned i = 0; i < 2 * 300; i++) {
+        char key[16];
+
+        (void)snprintf(key, sizeof(key), "k%u", i % 300);
+        node_watch_note_one(node, node->watches->items[0], slice_text(key),
+                            &(struct node_watch_row){0});
+        net_run(net, 5);
+    }
+    net_run(net, 2000);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), 300);
+    net_delete(net);
+}
+
 /* Both leave a tombstone in a strong namespace. */
 TEST(test_reading_or_watching_an_absent_key_is_no_event)
 {
