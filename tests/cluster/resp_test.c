@@ -293,6 +293,26 @@ TEST(test_a_batch_is_as_one_after_the_other)
     close(fd);
 }
 
+static bool has_counted_all(void *context)
+{
+    return strstr(redis_ask(*(int *)context, "GET unread"), "\r\n100\r\n");
+}
+
+TEST(test_commands_run_although_their_client_has_closed)
+{
+    int fd = redis_connect(ports[0]);
+    char text[100 * 32];
+    size_t size = 0;
+
+    for (unsigned i = 0; i < 100; i++)
+        size += (size_t)snprintf(text + size, sizeof text - size, "INCR unread\r\nGET other\r\n");
+    redis_send(fd, text, size);
+    close(fd);
+    fd = redis_connect(ports[1]);
+    cluster_await(has_counted_all, &fd, 30, "all increments");
+    close(fd);
+}
+
 TEST(test_commands_as_lines)
 {
     static const char lines[] = "SET typed 'a b'\r\n\nGET typed\n";

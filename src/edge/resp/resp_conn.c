@@ -517,7 +517,8 @@ static bool resp_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 
 static void resp_end(struct edge_conn *conn)
 {
-    resp_of(conn)->ended = conn->now;
+    if (!resp_of(conn)->is_ended)
+        resp_of(conn)->ended = conn->now;
     resp_of(conn)->is_ended = true; /* what is here already is still answered */
     if (conn->is_subscriber && edge_ring_count(&conn->ring) == 0 && conn->start == conn->input.size)
         edge_conn_close(conn); /* nothing is, and others would talk to it for ever */

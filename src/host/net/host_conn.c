@@ -396,6 +396,21 @@ static void host_conn_take(struct host_conn *conn, struct slice bytes)
     host_http_hear(conn->http, conn);
 }
 
+/* Handles a failed read or write. A Redis client may close without waiting for its replies, so the
+ * commands that have arrived still run. False: the connection is gone. */
+static bool host_conn_broken(struct host_conn *conn)
+{
+    if (!conn->is_long_lived || conn->is_lingering) {
+        host_conn_free(conn);
+        return false;
+    }
+    conn->is_ended = true;
+    edge_conn_end(conn->edge);
+    host_conn_touch(conn);
+    conn->http->host->is_restless = true;
+    return true;
+}
+
 static void host_conn_read(struct host_conn *conn)
 {
     struct host_http *http = conn->http;
@@ -404,7 +419,7 @@ static void host_conn_read(struct host_conn *conn)
     if (size < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
         return;
     if (size < 0 || (size == 0 && conn->is_lingering)) {
-        host_conn_free(conn);
+        (void)host_conn_broken(conn);
         return;
     }
     if (!conn->is_lingering)
@@ -450,8 +465,9 @@ static bool host_conn_write(struct host_conn *conn)
         return true;
     size = host_sys_write(&conn->http->host->metrics, conn->io.fd, output.data, output.size);
     if (size < 0 && errno != EAGAIN && errno != EWOULDBLOCK) {
-        host_conn_free(conn);
-        return false;
+        if (!host_conn_broken(conn))
+            return false;
+        size = (ssize_t)output.size; /* discard the replies */
     }
     if (size <= 0)
         return true;
@@ -551,7 +567,8 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     }
     setsockopt(fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
     setsockopt(fd, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &unsent, sizeof unsent);
-    if (edge_listener(listener->id)->is_long_lived) {
+    conn->is_long_lived = edge_listener(listener->id)->is_long_lived;
+    if (conn->is_long_lived) {
         setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &silent_s, sizeof silent_s);
         host_conn_reached(conn->edge, fd, from);

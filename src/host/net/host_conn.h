@@ -52,9 +52,10 @@ struct host_conn {
     bool is_paused;           /* it gives out no ops until its deadline, which is due */
     const char *refusal;      /* NULL, or the limit_error to send when the TLS handshake ends */
     bool is_tls;
-    bool is_lane;      /* a stream of HTTP/2: its connection is counted */
-    bool is_ended;     /* the client sends no more */
-    bool is_lingering; /* we have said everything and only drain */
+    bool is_long_lived; /* as its listener */
+    bool is_lane;       /* a stream of HTTP/2: its connection is counted */
+    bool is_ended;      /* the client sends no more */
+    bool is_lingering;  /* we have said everything and only drain */
 };
 
 struct host_http_listener {
