@@ -33,6 +33,7 @@ return KEYS[1] == 'msetnx' and 1 or redis.status_reply('OK')
 local from, to, takes = ARGV[1], ARGV[2], KEYS[1] ~= 'copy'
 local replaces = KEYS[1] == 'rename'
 for i = 3, #ARGV do
+  if ARGV[i]:lower() == 'db' then return redis.error_reply('ERR COPY with DB is not supported') end
   if ARGV[i]:lower() ~= 'replace' then return redis.error_reply('ERR syntax error') end
   replaces = true
 end
