@@ -1,8 +1,9 @@
 /* sim_edge.c: the plan and the phases of the profile `frontend` (sim_edge.h). A seed chooses one to
  * three workloads, so that each has enough clients to race with each other. Every eighth
- * seed adds large deletions, and the next one long pipelines. Every sixteenth runs only commands on
- * whole databases, every 32nd only keyspace notifications, and another only eventual counters. A
- * third one in 32 runs only eventual pipelines, in every second case on a single peer.
+ * seed adds large deletions, the next one long pipelines, and another Consul trees. Every sixteenth
+ * runs only commands on whole databases, every 32nd only keyspace notifications, and another only
+ * eventual counters. A third one in 32 runs only eventual pipelines, in every second case on a
+ * single peer.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -189,6 +190,8 @@ static void front_start(struct sim *sim)
     }
     if (sim->seed % 8 == 0 && front->client_count + 3 <= FRONT_CLIENTS_MAX)
         front_add_clients(front, &FRONT_DROP, 3);
+    if (sim->seed % 8 == 4 && front->client_count + 4 <= FRONT_CLIENTS_MAX)
+        front_add_clients(front, &FRONT_TREE, 4);
     if (sim->seed % 8 == 1)
         front_add_clients(front, &FRONT_PIPELINE, 4);
     front_make_strong(front);

@@ -32,6 +32,8 @@ struct consul_keys {
     struct op read;             /* asked first, and again behind a wait */
     struct watch_cursor cursor; /* from before the first page of a listing */
     uint64_t newest, print;     /* of what was listed: the last change; a sum over all of it */
+    uint64_t previous;          /* `print` of an earlier pass over the same keys */
+    unsigned repeats;           /* passes that differed from the one before */
     bool is_full;               /* it has no place in one answer */
     size_t last_size;
     uint8_t last[KEY_SIZE_MAX + 1]; /* the last key that was listed */
@@ -189,6 +191,17 @@ uint64_t consul_kv_index(const struct result_value *value);
 json_t *consul_kv_row(struct slice key, const struct result_value *value);
 /* consul_kv_missing answers that there is no such key. */
 void consul_kv_missing(struct edge_answer *answer, uint64_t index);
+/* consul_lock returns the op that locks all keys with a prefix, or releases the lock `held`. */
+static inline struct op consul_lock(struct slice ns, struct slice prefix, uint64_t held)
+{
+    return (struct op){.kind = OP_NSLOCK, .lock = held, .ns = ns, .nslock = {ns, prefix}};
+}
+/* consul_lock_has_failed returns false also if such a lock does not exist in this cluster. */
+static inline bool consul_lock_has_failed(const struct result *result)
+{
+    return result->status != STATUS_OK && result->status != STATUS_UNSUPPORTED &&
+           result->status != STATUS_NO_ORDER;
+}
 /* consul_list begins a listing of all keys with a prefix. */
 enum edge_verdict consul_list(struct edge_call *call, struct slice prefix);
 void consul_list_reply(struct edge_answer *answer, const struct result *result);

@@ -6,6 +6,7 @@
  *                       '--> it is not: answer
  *   PUT ?cas=N      read --> it is N --> write If-Match: etag --> true, or false
  *                       '--> it is not: false
+ *   DELETE ?recurse lock the prefix --> delete its keys --> release the lock
  *
  * Outside a strong namespace, CONDITION_EXCLUSIVE makes the condition of the write atomic. */
 #include "consul_impl.h"
@@ -252,6 +253,23 @@ enum edge_verdict consul_kv_body(struct edge_call *call, struct slice body)
     return VERDICT_OP;
 }
 
+static bool kv_delete_tree(struct flow *flow, const struct result *result)
+{
+    const struct op *tree = &consul_ask_of(flow->context)->keys.read;
+    struct op op = consul_lock(tree->ns, tree->key, flow->op.lock);
+
+    if (flow->op.kind == OP_ERASE)
+        return result->status == STATUS_OK && op.lock != 0 && flow_continue(flow, &op);
+    if (op.lock != 0 || consul_lock_has_failed(result))
+        return false;
+    op = (struct op){.kind = OP_ERASE,
+                     .awaits_job = true, /* its end is what counts */
+                     .lock = result->status == STATUS_OK ? result->lock : 0,
+                     .ns = tree->ns,
+                     .erase.prefix = tree->key};
+    return flow_continue(flow, &op);
+}
+
 enum edge_verdict consul_kv_delete(struct edge_call *call)
 {
     struct consul_ask *ask = kv_begin(call, OP_DELETE);
@@ -262,12 +280,9 @@ enum edge_verdict consul_kv_delete(struct edge_call *call)
         return kv_write(call, ask);
     if (ask->has_cas)
         return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Conflicting flags: recurse and cas");
-    *call->op = (struct op){.kind = OP_ERASE,
-                            .awaits_job = true, /* its end is what counts */
-                            .ns = ask->keys.read.ns,
-                            .erase.prefix = ask->keys.read.key};
+    *call->op = consul_lock(ask->keys.read.ns, ask->keys.read.key, 0);
     call->slot->kind = OP_ERASE;
-    return VERDICT_OP;
+    return edge_call_steps(call, &ask->keys.flow, kv_delete_tree);
 }
 
 /* Replies "false" if the condition failed. As in Consul, deleting an absent key succeeds. */

@@ -1,11 +1,17 @@
 /* consul_list.c: all keys with a prefix, in one answer: pages are asked for until there are no
  * more, and gathered as text. A held query then waits for any change behind the first page, and
- * lists anew. */
+ * lists anew.
+ *
+ * In a strong namespace, the answer is a snapshot: the keys are listed until two passes agree. The
+ * first of the two may be that of an earlier request. If the keys keep changing, they are listed
+ * under a namespace lock on their prefix. */
 #include <stdlib.h>
 
 #include "consul_impl.h"
 
 #include "hash.h"
+
+#define REPEATS_MAX 3u /* passes before the lock is taken */
 
 /* The op of the next page; the first if nothing was listed yet. */
 static void list_page(struct consul_ask *ask, struct op *op)
@@ -120,12 +126,41 @@ static void list_gather(struct http_slot *slot, struct consul_ask *ask, const st
         ask->keys.cursor = result->list.cursor;
 }
 
+/* Continues after a complete pass, unless that pass is the answer. */
+static bool list_confirm(struct flow *flow, struct consul_ask *ask)
+{
+    struct consul_keys *keys = &ask->keys;
+    struct op lock = consul_lock(keys->read.ns, keys->read.list.prefix, keys->read.lock);
+
+    if (lock.lock != 0)
+        return flow_continue(flow, &lock);
+    if (keys->is_full || keys->print == keys->previous || keys->repeats == REPEATS_MAX ||
+        !edge_is_strong(keys->edge, keys->read.ns))
+        return false;
+    keys->turn = TURN_LAST;
+    keys->previous = keys->print;
+    list_anew(flow->context, ask);
+    return flow_continue(flow, ++keys->repeats == REPEATS_MAX ? &lock : &keys->read);
+}
+
+/* Continues after the lock was taken or released. */
+static bool list_locked(struct flow *flow, struct op *read, const struct result *result)
+{
+    if (read->lock != 0 || consul_lock_has_failed(result))
+        return false;
+    read->lock = result->status == STATUS_OK ? result->lock : 0;
+    read->list.with_values |= read->lock != 0; /* else deleted keys would be listed too */
+    return flow_continue(flow, read);
+}
+
 static bool list_again(struct flow *flow, const struct result *result)
 {
     struct http_slot *slot = flow->context;
     struct consul_ask *ask = consul_ask_of(slot);
     struct op op;
 
+    if (flow->op.kind == OP_NSLOCK)
+        return list_locked(flow, &ask->keys.read, result);
     if (result->status != STATUS_OK)
         return false;
     if (ask->keys.turn == TURN_WAIT) {
@@ -139,7 +174,7 @@ static bool list_again(struct flow *flow, const struct result *result)
         return flow_continue(flow, &op);
     }
     if (ask->keys.turn == TURN_LAST || ask->keys.is_full || ask->index != list_index(ask))
-        return false;
+        return list_confirm(flow, ask);
     ask->keys.turn = TURN_WAIT;
     op = (struct op){.kind = OP_WATCH,
                      .wait_ms = ask->wait_ms,
@@ -152,6 +187,7 @@ static bool list_again(struct flow *flow, const struct result *result)
 enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
 {
     struct consul_ask *ask = consul_ask_of(call->slot);
+    const struct edge_listing *known;
 
     ask->keys.read = (struct op){.kind = OP_LIST,
                                  .list.limit = LIST_LIMIT_DEFAULT,
@@ -159,6 +195,8 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
                                  .ns = ask->keys.read.ns,
                                  .list.prefix = prefix};
     ask->keys.edge = call->edge;
+    known = list_entry_of(call->edge, &ask->keys.read);
+    ask->keys.previous = known->index != 0 ? known->content : UINT64_MAX;
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;
     return edge_call_steps(call, &ask->keys.flow, list_again);

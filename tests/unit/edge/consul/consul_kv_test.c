@@ -117,6 +117,9 @@ TEST_ANEW(test_writing)
     assert_int_equal(consul.client.op.kind, OP_DELETE);
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
     assert_true(client_ask(&consul.client, "DELETE /v1/kv/a/?recurse", ""));
+    assert_slice(consul.client.op.nslock.prefix, "a/");
+    client_reply(&consul.client, &(struct result){.kind = OP_NSLOCK, .status = STATUS_UNSUPPORTED});
+    assert_true(edge_conn_next(consul.client.conn, &consul.client.op, &consul.client.slot));
     assert_int_equal(consul.client.op.kind, OP_ERASE);
     assert_slice(consul.client.op.erase.prefix, "a/");
     assert_has(consul_done(&consul, STATUS_OK), "\r\n\r\ntrue\n");
