@@ -212,7 +212,7 @@ void node_locate_forget(struct node *node, uint64_t prefix);
 
 /* --- node_peer.c */
 
-/* What we keep of a peer, from its first mention on; NULL: no room. */
+/* Finds or adds the record of another peer. NULL: `id8` is this peer, or the pool is full. */
 struct node_peer *node_peer(struct node *node, uint64_t id8);
 /* Where a peer is reached; false: nobody has told. */
 bool node_peer_address(struct node *node, uint64_t id8, struct address *address);

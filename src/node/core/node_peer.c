@@ -24,7 +24,7 @@ struct node_peer *node_peer(struct node *node, uint64_t id8)
     struct slice key = slice_of(&id8, sizeof(id8));
     struct node_peer *peer = peer_find(node, id8);
 
-    if (peer || id8 == 0)
+    if (peer || id8 == 0 || id8 == node->self)
         return peer;
     peer = pool_take(&node->peers);
     if (!peer)
