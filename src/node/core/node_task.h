@@ -174,7 +174,7 @@ struct node_task {
     uint32_t gc;          /* number of the partition when `object` was read */
     instant started, deadline;
     uint8_t pauses;       /* because layouts differed */
-    uint8_t locates;      /* STEP_LOCATE: lookups that ended */
+    uint8_t locates;      /* STEP_LOCATE: the state of its lookup */
     bool may_use_reserve; /* replicas store what it writes although their disks are nearly full */
     struct task_old old;
     /* The keyspace events of a change of a strong key, which are sent when it has been chosen. */

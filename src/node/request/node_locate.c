@@ -11,7 +11,10 @@
 
 #define LOCATE_US INSTANT_MS(500) /* then the one that was asked is silent */
 #define FOUND_US INSTANT_S(60)
-#define NEAR_MAX 3u /* contacts looked at before a lookup begins */
+#define NEAR_MAX 3u   /* contacts looked at before a lookup begins */
+#define OTHERS_MAX 8u /* contacts that are asked beside the lookup */
+
+enum { LOOKUP_NONE, LOOKUP_RUNNING, LOOKUP_DONE }; /* task->locates */
 
 /* --- what was found */
 
@@ -82,6 +85,7 @@ static void locate_look(struct node *node, struct node_task *task)
 {
     struct kad_request request = {.lookup = task->id << 1, .target = locate_target(node, task)};
 
+    task->locates = LOOKUP_RUNNING;
     heap_set(&node->timers, &task->timer.in_timers, task->deadline);
     if (kad_lookup(node->kad, node->now, &request) != STATUS_OK)
         node_task_pause(node, task); /* too many at once, or nobody is known yet */
@@ -102,7 +106,7 @@ static void locate_begin(struct node *node, struct node_task *task)
     if (found)
         found->until = 0;
     node_task_go(task, STEP_LOCATE);
-    task->locates = 0;
+    task->locates = LOOKUP_NONE;
     if (!locate_ask_near(node, task))
         locate_look(node, task);
 }
@@ -120,21 +124,35 @@ bool node_locate_is_over(struct node *node, struct node_task *task, struct place
     return false;
 }
 
-/* The one that was asked is silent, or of another cell. */
+/* Continues after a contact has not named the owners. */
+static void locate_missed(struct node *node, struct node_task *task)
+{
+    if (task->locates == LOOKUP_DONE)
+        node_task_pause(node, task);
+    else if (task->locates == LOOKUP_NONE)
+        locate_look(node, task);
+}
+
+/* The contact was silent. The lookup will wait for it too, so other contacts are asked meanwhile.
+ */
 void node_locate_again(struct node *node, struct node_task *task)
 {
+    struct node_id target = locate_target(node, task);
+    struct contact others[OTHERS_MAX];
+    unsigned count =
+        task->locates == LOOKUP_NONE ? kad_nearest(node->kad, &target, others, OTHERS_MAX) : 0;
+
     ensure(task->step == STEP_LOCATE);
-    if (task->locates == 0)
-        locate_look(node, task);
-    else
-        node_task_pause(node, task);
+    for (unsigned i = 1; i < count; i++)
+        (void)locate_ask(node, task, &others[i]);
+    locate_missed(node, task);
 }
 
 void node_locate_found(struct node *node, struct node_task *task, const struct kad_output *done)
 {
     if (task->step != STEP_LOCATE)
         return;
-    task->locates = 1;
+    task->locates = LOOKUP_DONE;
     for (unsigned i = 0; i < done->count; i++)
         if (locate_ask(node, task, &done->contacts[(i + task->pauses) % done->count]))
             return;
@@ -223,7 +241,7 @@ static void locate_answered(struct node *node, uint64_t request,
     if (!task || task->step != STEP_LOCATE || task->hash_prefix != located->hash)
         return;
     if (!locate_read(node, located, &found)) {
-        node_locate_again(node, task);
+        locate_missed(node, task);
         return;
     }
     *locate_room(node) = found;
