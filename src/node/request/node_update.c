@@ -85,15 +85,22 @@ bool node_update_is_repeatable(const struct op *op)
 
 /* --- an element and its head: while the head is looked at, the path is cut off op.key */
 
-/* A new try: perhaps at another owner, so it needs the whole name again. */
-void node_update_reset(struct node_task *task)
+static void update_leave_root(struct node_task *task)
 {
-    if (task->op.kind != OP_UPDATE || task->coord.path_size == 0)
-        return;
     task->op.key.size += task->coord.path_size;
     task->coord.path_size = 0;
     task->coord.is_written = task->coord.is_read_done = task->coord.is_sent = false;
     blob_drop(&task->object);
+}
+
+/* Prepares a new attempt, which may be at another owner and needs the whole name again. A root that
+ * was written here may not have reached a quorum. */
+void node_update_reset(struct node_task *task)
+{
+    if (task->op.kind != OP_UPDATE || task->coord.path_size == 0)
+        return;
+    task->coord.is_behind_others |= task->coord.is_written;
+    update_leave_root(task);
 }
 
 /* We coordinate: an element's collection is looked at first, once. */
@@ -111,7 +118,7 @@ void node_update_begin(struct node_task *task)
 void node_update_element(struct node *node, struct node_task *task)
 {
     ensure(task->op.kind == OP_UPDATE && task->coord.path_size > 0);
-    node_update_reset(task);
+    update_leave_root(task);
     node_task_number(node, task); /* late answers about the head are none about the element */
     task->coord.is_head_checked = true;
     node_task_load(node, task);
@@ -147,6 +154,9 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
     /* Elements can also be removed if the root was deleted meanwhile, or the key has two types. */
     if (task->op.kv.update == UPDATE_REMOVE && (types == 0 || types & 1u << update_type(task)))
         return UPDATE_ELEMENT;
+    /* A root that only this peer is known to have is written again, or a delete would miss it. */
+    if (task->coord.is_read_done && (!task->coord.is_settled || crdt_object_types(more) != types))
+        return UPDATE_WRITE;
     return types == 1u << update_type(task) ? UPDATE_ELEMENT : UPDATE_WRITE;
 }
 

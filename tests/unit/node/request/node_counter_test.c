@@ -154,6 +154,37 @@ TEST(test_an_update_sees_a_delete_that_its_coordinator_has_missed)
     net_delete(net);
 }
 
+/* The first add leaves the root at its coordinator only. */
+TEST(test_an_add_writes_a_root_that_no_quorum_has)
+{
+    struct net *net = net_formed(3, 3);
+    uint8_t name[] = "a\0\3m";
+
+    for (unsigned i = 0; i < 9; i++, name[0]++) {
+        struct op op = net_op(OP_UPDATE, "", NULL);
+        unsigned copies = 0;
+
+        op.key = slice_of(name, 4);
+        op.kv.update = UPDATE_ADD;
+        op.consistency = CONSISTENCY_ONE;
+        isolate_last(net, true);
+        assert_int_equal(net_do(net, 2, &op)->status, STATUS_OK);
+        for (unsigned peer = 0; peer < 2; peer++)
+            net->cut[2][peer] = net->cut[peer][2] = false;
+        op.consistency = CONSISTENCY_QUORUM;
+        op.kv.returns_value = true;
+        while (net_do(net, 2, &op)->status != STATUS_OK)
+            net_run(net, 10);
+        op = net_op(OP_GET, "", NULL);
+        op.key = slice_of(name, 1);
+        op.consistency = CONSISTENCY_ONE;
+        for (unsigned peer = 0; peer < 3; peer++)
+            copies += net_do(net, peer, &op)->status == STATUS_OK;
+        assert_in_range(copies, 2, 3);
+    }
+    net_delete(net);
+}
+
 TEST(test_a_delete_reports_an_emptied_set_as_absent)
 {
     struct net *net = net_formed(3, 3);
