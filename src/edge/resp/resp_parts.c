@@ -124,8 +124,11 @@ void resp_end_part(struct resp_call *call, struct edge_reply *answer, bool is_go
 
     if (result)
         resp_atomic_note(call, result);
-    call->resp->atomic.has_written |=
-        is_good && call->command->scope == SCOPE_WRITE && call->resp->atomic.way != WAY_SIZES;
+    /* A later part that may have been applied overrides the `not-stored` of an earlier one. */
+    if (call->command->scope == SCOPE_WRITE && call->resp->atomic.way != WAY_SIZES)
+        call->resp->atomic.has_written |=
+            is_good || (aggregate->resp.is_failed && result &&
+                        (result->outcome != OUTCOME_NOT_STORED || call->slot->resp.step > 0));
     aggregate->resp.number += call->slot->resp.number;
     aggregate->resp.size += edge_out_size(&answer->out) - answer->start;
     if (is_good &&

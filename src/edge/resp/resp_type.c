@@ -224,7 +224,7 @@ RESP_RENDER(resp_field_new)
     if (call->slot->resp.step == 0 && result->status == STATUS_OK && result->is_created)
         return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        return resp_refused(call, result);
+        return call->slot->resp.step > 0 ? resp_no_reply(call) : resp_refused(call, result);
     return resp_count_change(call, result, result->status == STATUS_MISSING);
 }
 
@@ -343,6 +343,8 @@ RESP_RENDER(resp_field_gone)
 {
     enum resp_verdict verdict = resp_gone(call, result);
 
+    if (verdict == RESP_FAULT && call->slot->resp.number > 0)
+        return resp_no_reply(call); /* the first of the field's two rows is removed */
     if (verdict == RESP_DONE && call->slot->resp.step == 0)
         return RESP_OP;
     if (verdict == RESP_DONE && call->slot->resp.number > 1)

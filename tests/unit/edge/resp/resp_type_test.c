@@ -87,6 +87,19 @@ TEST(test_no_change_is_not_reported_after_a_failover)
     }
 }
 
+TEST(test_a_field_that_was_written_is_not_reported_as_refused)
+{
+    struct client client;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "HSET h f v"));
+    assert_true(redis_reply(&client, &CREATED));
+    assert_false(
+        redis_reply(&client, &(struct result){.kind = OP_GET, .status = STATUS_UNREACHABLE}));
+    assert_has(client_take(&client), "-NOQUORUM unknown");
+    client_close(&client);
+}
+
 TEST(test_estimates)
 {
     struct client client;
