@@ -248,6 +248,8 @@ enum status edge_conn_receive(struct edge_conn *conn, instant now, struct slice 
 struct slice edge_conn_unread(const struct edge_conn *conn);
 /* edge_conn_end reports the end of the input. Complete requests are still answered. */
 void edge_conn_end(struct edge_conn *conn);
+/* edge_conn_break does the same for a client that can no longer receive replies either. */
+void edge_conn_break(struct edge_conn *conn);
 /* edge_conn_next returns the next op and its slot, or false if there is none now. On the way it
  * answers the requests that do not need the core. The slices of the op may point into the input, so
  * they are valid only until the next edge_conn_next or edge_conn_receive. */

@@ -94,6 +94,12 @@ void edge_conn_end(struct edge_conn *conn)
         conn->protocol->end(conn);
 }
 
+void edge_conn_break(struct edge_conn *conn)
+{
+    conn->is_broken = true;
+    edge_conn_end(conn);
+}
+
 /* --- Most connections are idle most of the time, so they share a pool of allocations. */
 
 static void conn_take_spare(struct edge_conn *conn)

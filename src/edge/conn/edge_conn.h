@@ -78,6 +78,7 @@ struct edge_conn {
     bool is_fresh;      /* no byte has arrived yet */
     bool has_progress;  /* the client has read something since stall_since */
     bool is_stream;     /* the newest reply is a stream, so no request can follow */
+    bool is_broken;     /* replies no longer reach the client */
     bool is_subscriber; /* counted in edge->subscribers */
     bool is_urgent;     /* the driver must not pause the present request */
     struct buffer input, output;

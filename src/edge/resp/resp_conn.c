@@ -30,6 +30,13 @@ static bool resp_is_alone(const struct edge_conn *conn)
            conn->now > instant_add(resp_of(conn)->ended, conn->edge->config.header_timeout_us);
 }
 
+/* Returns whether a command (NULL: an unknown one) is a blocking pop, such as BLMOVE or BZPOPMIN.
+ */
+static bool resp_is_blocking(const struct resp_command *command)
+{
+    return command && command->name && command->name[0] == 'b' && strchr("lrz", command->name[1]);
+}
+
 void resp_again(struct resp_call *call)
 {
     call->slot->base.state = SLOT_READING;
@@ -64,6 +71,10 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
     } else if (join == JOIN_OK) {
         EDGE_PUT(call->out, "+OK\r\n");
     }
+    /* As in Redis, the commands behind a blocked one do not run if the client has gone. */
+    if (call->resp->is_ended && resp_is_blocking(call->command) &&
+        (verdict == RESP_FAULT || edge_out_size(&answer->out) - answer->start <= strlen("*-1\r\n")))
+        edge_conn_close(call->conn);
     edge_reply_end(call->conn, answer, false);
 }
 
@@ -446,7 +457,9 @@ static enum edge_step resp_step_command(struct edge_conn *conn)
     }
     if (!resp->last || !resp_is_word(resp_peer(edge)->args[0], resp->last->name))
         resp->last = resp_command_find(resp_peer(edge)->args[0]);
-    if (!resp_may_begin(conn, resp->last))
+    if (conn->is_broken && resp_is_blocking(resp->last))
+        edge_conn_close(conn); /* the element would be lost */
+    if (conn->phase == PHASE_CLOSED || !resp_may_begin(conn, resp->last))
         return STEP_WAIT;
     if (!edge_ring_push(&conn->ring, &conn->number)) {
         edge_conn_abort(conn);
@@ -522,6 +535,9 @@ static void resp_end(struct edge_conn *conn)
     resp_of(conn)->is_ended = true; /* what is here already is still answered */
     if (conn->is_subscriber && edge_ring_count(&conn->ring) == 0 && conn->start == conn->input.size)
         edge_conn_close(conn); /* nothing is, and others would talk to it for ever */
+    if (conn->is_broken && edge_ring_count(&conn->ring) > 0 &&
+        resp_is_blocking(resp_slot_at(&conn->ring, conn->ring.head)->resp.command))
+        edge_conn_abort(conn);
 }
 
 static bool resp_wants_read(const struct edge_conn *conn)

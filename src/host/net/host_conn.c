@@ -405,7 +405,7 @@ static bool host_conn_broken(struct host_conn *conn)
         return false;
     }
     conn->is_ended = true;
-    edge_conn_end(conn->edge);
+    edge_conn_break(conn->edge);
     host_conn_touch(conn);
     conn->http->host->is_restless = true;
     return true;

@@ -39,6 +39,23 @@ TEST(test_nothing_is_waited_for)
     }
 }
 
+TEST(test_a_pipeline_of_a_closed_client_ends_at_a_blocking_pop)
+{
+    for (unsigned is_broken = 0; is_broken < 2; is_broken++) {
+        struct owner *owner = owner_open();
+        bool is_open =
+            client_send(&owner->client, is_broken ? "RPUSH b 1\r\nBLPOP b 0\r\n"
+                                                  : "RPUSH b 1\r\nBLPOP a 0\r\nBLPOP b 0\r\n");
+
+        (is_broken ? edge_conn_break : edge_conn_end)(owner->client.conn);
+        while (is_open)
+            is_open = owner_answer(owner);
+        redis_hears(&owner->client, is_broken ? ":1\r\n" : ":1\r\n*-1\r\n");
+        assert_true(edge_conn_wants_close(owner->client.conn));
+        owner_close(owner);
+    }
+}
+
 /* He closes his connection while he waits: what comes then stays. */
 TEST(test_nothing_is_taken_for_who_has_gone)
 {
