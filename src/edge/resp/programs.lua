@@ -47,6 +47,7 @@ if from ~= to then
   local ends = redis.call('PEXPIRETIME', from)
   if takes then redis.call('DEL', from) end
   redis.call('RESTORE', to, ends > 0 and ends or 0, value, 'REPLACE', 'ABSTTL')
+  if ends < 0 then redis.call('PERSIST', to) end -- the namespace may have a default TTL
 end
 return KEYS[1] == 'rename' and redis.status_reply('OK') or 1
 
