@@ -31,6 +31,20 @@ static bool instance_has_default_id(const struct catalog_instance *instance)
                        slice_text(edge_text_number(port, instance->service.port)));
 }
 
+/* Returns whether a different machine has recently deregistered the id of an instance. */
+static bool instance_has_namesake(const struct catalog *catalog,
+                                  const struct catalog_instance *live)
+{
+    for (uint32_t i = 0; i < catalog_all(catalog); i++) {
+        const struct catalog_instance *other = catalog_any(catalog, i);
+
+        if (other->flags & SERVICE_GONE && other->home != ROUTE_HOME &&
+            slice_equal(other->id, live->id) && !edge_instance_has_moved(other, live))
+            return true;
+    }
+    return false;
+}
+
 /* Returns the instance that has the id, or the check with the id; NULL if there is none. Sets
  * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. As
  * in Consul, a check id that this peer has twice belongs to the later registration. */
@@ -100,7 +114,8 @@ static enum edge_verdict change_instance(struct edge_call *call, enum service_st
     found = change_find(own, call->op->service.id, false, &is_doubtful);
     if (!found || found->home == own->id8) {
         edge_call_home(call, own->id8);
-    } else if (is_doubtful || instance_has_default_id(found)) {
+    } else if (is_doubtful || instance_has_default_id(found) ||
+               instance_has_namesake(own->catalog, found)) {
         edge_instance_missing(call, "service", call->op->service.id, found);
         return VERDICT_FAULT;
     }

@@ -32,8 +32,9 @@ struct consul_keys {
     struct op read;             /* asked first, and again behind a wait */
     struct watch_cursor cursor; /* from before the first page of a listing */
     uint64_t newest, print;     /* of what was listed: the last change; a sum over all of it */
-    uint64_t previous;          /* `print` of an earlier pass over the same keys */
-    unsigned repeats;           /* passes that differed from the one before */
+    uint64_t previous;          /* `print` of the previous pass over the keys */
+    uint32_t listed, counted;   /* the keys of this pass, and those of a snapshot before it */
+    unsigned repeats;           /* passes before this one */
     bool is_full;               /* it has no place in one answer */
     size_t last_size;
     uint8_t last[KEY_SIZE_MAX + 1]; /* the last key that was listed */

@@ -2,16 +2,20 @@
  * more, and gathered as text. A held query then waits for any change behind the first page, and
  * lists anew.
  *
- * In a strong namespace, the answer is a snapshot: the keys are listed until two passes agree. The
- * first of the two may be that of an earlier request. If the keys keep changing, they are listed
- * under a namespace lock on their prefix. */
+ * In a strong namespace, the answer is a snapshot:
+ *
+ *   list the keys --> count them at one instant (node_snapshot.c) --> list them again
+ *
+ * If both passes agree, their keys had these values at that instant, and the count shows that there
+ * were no others. If the keys keep changing, they are listed under a lock on their prefix. */
 #include <stdlib.h>
 
 #include "consul_impl.h"
 
 #include "hash.h"
 
-#define REPEATS_MAX 3u /* passes before the lock is taken */
+#define REPEATS_MAX 3u       /* passes before the lock is taken */
+#define UNCOUNTED UINT32_MAX /* a cluster with cells or older peers cannot count at one instant */
 
 /* The op of the next page; the first if nothing was listed yet. */
 static void list_page(struct consul_ask *ask, struct op *op)
@@ -29,6 +33,7 @@ static void list_anew(struct http_slot *slot, struct consul_ask *ask)
     ask->keys.cursor = (struct watch_cursor){.stamp = 0};
     ask->keys.last_size = 0;
     ask->keys.newest = ask->keys.print = 0;
+    ask->keys.listed = 0;
     ask->keys.is_full = false;
 }
 
@@ -116,9 +121,13 @@ static void list_gather(struct http_slot *slot, struct consul_ask *ask, const st
 {
     for (uint32_t i = 0; i < result->list.item_count; i++) {
         const struct result_item *item = &result->list.items[i];
+        /* A key that was deleted before its value was read has a size, but no body. */
+        bool is_gone = !ask->is_keys && item->value.body.size != item->value.size &&
+                       item->value.size <= WATCH_VALUE_MAX;
 
-        if (item->value.type == TYPE_VALUE)
+        if (item->value.type == TYPE_VALUE && !is_gone)
             list_take(slot, ask, item);
+        ask->keys.listed += item->value.type != TYPE_VALUE || !is_gone;
         ask->keys.last_size = item->key.size <= KEY_SIZE_MAX ? item->key.size : 0;
         memcpy(ask->keys.last, item->key.data, ask->keys.last_size);
     }
@@ -131,16 +140,33 @@ static bool list_confirm(struct flow *flow, struct consul_ask *ask)
 {
     struct consul_keys *keys = &ask->keys;
     struct op lock = consul_lock(keys->read.ns, keys->read.list.prefix, keys->read.lock);
+    struct op count = {
+        .kind = OP_LIST,
+        .ns = lock.ns,
+        .list = {.prefix = lock.nslock.prefix, .limit = 1, .is_snapshot = true, .is_count = true}};
+    bool is_confirmed = keys->repeats > 0 && keys->print == keys->previous &&
+                        (keys->counted == keys->listed || keys->counted == UNCOUNTED);
 
     if (lock.lock != 0)
         return flow_continue(flow, &lock);
-    if (keys->is_full || keys->print == keys->previous || keys->repeats == REPEATS_MAX ||
+    if (is_confirmed || keys->is_full || keys->repeats == REPEATS_MAX ||
         !edge_is_strong(keys->edge, keys->read.ns))
         return false;
     keys->turn = TURN_LAST;
     keys->previous = keys->print;
     list_anew(flow->context, ask);
-    return flow_continue(flow, ++keys->repeats == REPEATS_MAX ? &lock : &keys->read);
+    return flow_continue(flow, ++keys->repeats == REPEATS_MAX ? &lock : &count);
+}
+
+/* Continues after the keys were counted. */
+static bool list_counted(struct flow *flow, struct consul_keys *keys, const struct result *result)
+{
+    if (consul_lock_has_failed(result))
+        return false;
+    keys->counted = result->status == STATUS_OK && result->list.item_count == 0
+                        ? result->list.counted
+                        : UNCOUNTED;
+    return flow_continue(flow, &keys->read);
 }
 
 /* Continues after the lock was taken or released. */
@@ -161,6 +187,8 @@ static bool list_again(struct flow *flow, const struct result *result)
 
     if (flow->op.kind == OP_NSLOCK)
         return list_locked(flow, &ask->keys.read, result);
+    if (flow->op.kind == OP_LIST && flow->op.list.is_count)
+        return list_counted(flow, &ask->keys, result);
     if (result->status != STATUS_OK)
         return false;
     if (ask->keys.turn == TURN_WAIT) {
@@ -187,7 +215,6 @@ static bool list_again(struct flow *flow, const struct result *result)
 enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
 {
     struct consul_ask *ask = consul_ask_of(call->slot);
-    const struct edge_listing *known;
 
     ask->keys.read = (struct op){.kind = OP_LIST,
                                  .list.limit = LIST_LIMIT_DEFAULT,
@@ -195,8 +222,6 @@ enum edge_verdict consul_list(struct edge_call *call, struct slice prefix)
                                  .ns = ask->keys.read.ns,
                                  .list.prefix = prefix};
     ask->keys.edge = call->edge;
-    known = list_entry_of(call->edge, &ask->keys.read);
-    ask->keys.previous = known->index != 0 ? known->content : UINT64_MAX;
     *call->op = ask->keys.read;
     call->slot->kind = OP_LIST;
     return edge_call_steps(call, &ask->keys.flow, list_again);

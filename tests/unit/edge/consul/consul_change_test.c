@@ -132,6 +132,13 @@ TEST_ANEW(test_a_retry_spares_the_instance_of_another_machine)
     refused("PUT /v1/agent/check/pass/service:a", "", " 404 ", "peer-2");
 }
 
+TEST_ANEW(test_a_retry_at_a_third_peer_spares_it_too)
+{
+    consul_add(&consul, OTHER, 0, API("10.9.0.2"));
+    consul_add(&consul, OTHER + 1, SERVICE_GONE, API("10.9.0.3"));
+    refused("PUT /v1/agent/service/deregister/a", "", " 404 ", "peer-2");
+}
+
 TEST_ANEW(test_a_client_behind_a_load_balancer_may_use_any_peer)
 {
     consul_add(&consul, OTHER, 0, API("10.9.0.2"));
