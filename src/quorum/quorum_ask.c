@@ -42,10 +42,20 @@ void quorum_ask_hedge(struct quorum *quorum, instant now, struct quorum_op *op)
     quorum_timer_set(quorum, op);
 }
 
+/* Returns whether the next question is a retry. A recovering owner refuses every read at no cost,
+ * so asking another in its place must not depend on the retry budget. */
+static bool ask_is_retry(const struct quorum_op *op)
+{
+    for (unsigned i = 0; i < op->part_count; i++)
+        if (!op->parts[i].owner.is_self && op->parts[i].status == STATUS_RECOVERING)
+            return false;
+    return op->is_begun;
+}
+
 void quorum_ask(struct quorum *quorum, instant now, struct quorum_op *op)
 {
     const unsigned counted = 1u << PART_ANSWERED | 1u << PART_ASKED;
-    enum quorum_why why = op->is_begun ? QUORUM_RETRY : QUORUM_FIRST;
+    enum quorum_why why = ask_is_retry(op) ? QUORUM_RETRY : QUORUM_FIRST;
     bool is_asked = false;
 
     for (unsigned i = 0; i < op->part_count; i++) {

@@ -82,6 +82,18 @@ TEST_ANEW(test_B5_no_budget_no_questions)
     assert_string_equal(bench.whys, "Fhrr");
 }
 
+TEST_ANEW(test_a_recovering_owner_costs_no_budget)
+{
+    struct quorum_request request = bench_request(1, 3, owners);
+
+    bench.is_poor = true;
+    assert_int_equal(quorum_get(bench.quorum, 0, &request), STATUS_OK);
+    bench_expect(&bench, "get:2");
+    quorum_get_answer(bench.quorum, 1000, 1,
+                      &(struct quorum_answer){.from = 2, .status = STATUS_RECOVERING});
+    bench_expect(&bench, "get:3");
+}
+
 /* Every question ends once: answered, failed, or no longer needed. */
 TEST_ANEW(test_every_question_ends_once)
 {
