@@ -465,9 +465,8 @@ static bool host_conn_write(struct host_conn *conn)
         return true;
     size = host_sys_write(&conn->http->host->metrics, conn->io.fd, output.data, output.size);
     if (size < 0 && errno != EAGAIN && errno != EWOULDBLOCK) {
-        if (!host_conn_broken(conn))
-            return false;
-        size = (ssize_t)output.size; /* discard the replies */
+        host_conn_sent(conn, output.size); /* discard the replies */
+        return host_conn_broken(conn);
     }
     if (size <= 0)
         return true;
