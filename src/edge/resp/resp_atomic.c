@@ -164,7 +164,9 @@ enum resp_verdict resp_atomic_size_done(struct resp_call *part, const struct res
 {
     if (!result || part->resp->atomic.bytes > RESP_DELETE_TXN_BYTES)
         return RESP_DONE;
-    if (result->status != STATUS_OK && !atomic_is_impossible(result))
+    /* A store is read-only just while it reopens, which is no reason to give up atomicity. */
+    if (result->status == STATUS_READ_ONLY ||
+        (result->status != STATUS_OK && !atomic_is_impossible(result)))
         return resp_refused(part, result);
     if (!part->resp->atomic.is_slow)
         part->resp->atomic.bytes += atomic_size(result);

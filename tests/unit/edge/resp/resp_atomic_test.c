@@ -117,6 +117,17 @@ TEST(test_keys_are_deleted_without_a_record_if_that_is_the_only_way)
     owner_close(owner);
 }
 
+TEST(test_a_reopening_store_does_not_make_a_deletion_partial)
+{
+    struct owner *owner = owner_open();
+
+    assert_true(redis_ask(&owner->client, "DEL a b"));
+    assert_true(redis_reply(&owner->client, &(struct result){.status = STATUS_READ_ONLY,
+                                                             .outcome = OUTCOME_NOT_STORED}));
+    assert_int_equal(finish(owner)[0], '-');
+    owner_close(owner);
+}
+
 TEST(test_large_values_are_deleted_without_a_record)
 {
     struct owner *owner = owner_open();
