@@ -112,6 +112,27 @@ static const char *transaction(int fd, const char *const *words)
     return redis_read(fd, REDIS_END);
 }
 
+/* The reset arrives before, between or after the replies. */
+TEST(test_a_reset_ends_a_blocking_pop)
+{
+    static const char text[] = "PING\r\nINCR resets\r\nGET x\r\nBLPOP jobs 0\r\nPING\r\n";
+    const struct linger reset = {.l_onoff = 1};
+    int fd = redis_connect(ports[0]);
+
+    for (unsigned i = 0; i < 500; i++) {
+        int other = redis_connect(ports[0]);
+
+        redis_send(other, text, sizeof text - 1);
+        for (unsigned k = 0; k < i % 8; k++)
+            assert_string_equal(redis_ask(fd, "PING"), "+PONG\r\n");
+        if (i % 3 == 0)
+            assert_int_equal(setsockopt(other, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+        close(other);
+    }
+    assert_string_equal(redis_ask(fd, "LLEN jobs"), ":0\r\n");
+    close(fd);
+}
+
 TEST(test_transactions)
 {
     static const char *const one[] = {"WATCH k other", "MULTI", "INCR k",

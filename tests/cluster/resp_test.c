@@ -313,28 +313,6 @@ TEST(test_commands_run_although_their_client_has_closed)
     close(fd);
 }
 
-/* The reset arrives before, between or after the replies. */
-TEST(test_a_reset_ends_a_blocking_pop)
-{
-    static const char text[] = "PING\r\nINCR resets\r\nBLPOP jobs 0\r\n";
-    const struct linger reset = {.l_onoff = 1};
-    int fd = redis_connect(ports[0]);
-
-    assert_string_equal(redis_ask(fd, "SELECT 1"), "+OK\r\n");
-    for (unsigned i = 0; i < 500; i++) {
-        int other = redis_connect(ports[0]);
-
-        (void)redis_ask(other, "SELECT 1");
-        redis_send(other, text, sizeof text - 1);
-        for (unsigned k = 0; k < i % 8; k++)
-            assert_string_equal(redis_ask(fd, "PING"), "+PONG\r\n");
-        assert_int_equal(setsockopt(other, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
-        close(other);
-    }
-    assert_string_equal(redis_ask(fd, "LLEN jobs"), ":0\r\n");
-    close(fd);
-}
-
 TEST(test_commands_as_lines)
 {
     static const char lines[] = "SET typed 'a b'\r\n\nGET typed\n";
