@@ -119,7 +119,10 @@ void node_list_begin(struct node *node, struct node_task *task)
     else
         list_ask_all(node, task, &request);
     status = request.peer_count ? quorum_list(node->quorum, node->now, &request) : STATUS_NOT_READY;
-    if (status != STATUS_OK)
+    /* One change can wake more blocking queries than there are slots for listings. */
+    if (status == STATUS_OVERLOAD && task->kind == TASK_CLIENT)
+        node_task_pause(node, task);
+    else if (status != STATUS_OK)
         node_task_fail(node, task, status);
 }
 
