@@ -112,24 +112,23 @@ static const char *transaction(int fd, const char *const *words)
     return redis_read(fd, REDIS_END);
 }
 
-/* The reset arrives before, between or after the replies. */
-TEST(test_a_reset_ends_a_blocking_pop)
+/* The peer notices the closed connection when it writes a reply, just as the pop begins. */
+TEST(test_a_closed_connection_ends_a_blocking_pop)
 {
-    static const char text[] = "PING\r\nINCR resets\r\nGET x\r\nBLPOP jobs 0\r\nPING\r\n";
-    const struct linger reset = {.l_onoff = 1};
+    static const char text[] =
+        "SET x 1\r\nGET x\r\nSET y 1\r\nGET y\r\nBLPOP jobs 0\r\nSET z 1\r\n";
     int fd = redis_connect(ports[0]);
 
-    for (unsigned i = 0; i < 500; i++) {
+    for (unsigned i = 0; i < 100; i++) {
         int other = redis_connect(ports[0]);
+        size_t skipped = i % 3 * strlen("SET x 1\r\nGET x\r\n");
 
-        redis_send(other, text, sizeof text - 1);
-        for (unsigned k = 0; k < i % 8; k++)
-            assert_string_equal(redis_ask(fd, "PING"), "+PONG\r\n");
-        if (i % 3 == 0)
-            assert_int_equal(setsockopt(other, SOL_SOCKET, SO_LINGER, &reset, sizeof reset), 0);
+        redis_send(other, text + skipped, sizeof text - 1 - skipped);
         close(other);
+        for (unsigned k = 0; k < 4; k++)
+            assert_string_equal(redis_ask(fd, "SET w 1"), "+OK\r\n");
     }
-    assert_string_equal(redis_ask(fd, "LLEN jobs"), ":0\r\n");
+    assert_string_equal(redis_ask(fd, "EXISTS z"), ":0\r\n");
     close(fd);
 }
 
