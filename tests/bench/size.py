@@ -6,6 +6,7 @@
     SIZES="1 5"                      GB of values per server; each system grows through all of them
     SYSTEMS="eventual strong etcd redis"    also old-eventual and old-strong, which run $OLD
     OLD=                             the gossamerd of another version, up to 1 GB; adds old-eventual
+    ETCD_SIZE=1                      GB at which the loading of etcd stops, to shorten a run
     MIXES="A B C"                    50 %, 5 % and no updates; W: only updates
     KEYS="uniform zipf"
     PARTS="latency restart join"     what else to measure; the last two apply to Gossamer
@@ -53,6 +54,7 @@ SERVERS, VALUE = int(os.environ.get("SERVERS", "3")), int(os.environ.get("VALUE"
 CONNECTIONS, ROUNDS = int(os.environ.get("CONNECTIONS", "64")), int(os.environ.get("ROUNDS", "3"))
 SECONDS = int(os.environ.get("SECONDS", "5"))
 LATENCY_SECONDS = int(os.environ.get("LATENCY_SECONDS", "30"))
+ETCD_SIZE = float(os.environ.get("ETCD_SIZE", "1"))
 KEEP = os.environ.get("KEEP") == "1"
 UPDATES = {"A": 50, "B": 5, "C": 0, "W": 100}
 PORTS = 2 * SERVERS + 2  # of one system, with those of a peer that joins
@@ -138,8 +140,12 @@ class System:
         ticks = sum(int(field) for stat in stats for field in stat.rsplit(")", 1)[1].split()[11:15])
         return ticks / os.sysconf("SC_CLK_TCK")
 
+    def loaded_size(self, size: float) -> float:
+        """GB that this system holds in the step in which the others hold `size`."""
+        return size
+
     def note(self, size: float, fact: str) -> None:
-        self.notes.append(f"- {self.name}, {size:g} GB: {fact}")
+        self.notes.append(f"- {self.name}, {self.loaded_size(size):g} GB: {fact}")
 
     def written(self) -> float:
         """Bytes per server."""
@@ -271,6 +277,9 @@ class OldGossamer(Gossamer):
 class Etcd(System):
     size_max, options = 1.0, ("--etcd",)
 
+    def loaded_size(self, size: float) -> float:
+        return min(size, ETCD_SIZE)
+
     def command(self, number: int) -> list[str]:
         urls = [f"http://127.0.0.1:{port}" for port in self.free[SERVERS:2 * SERVERS]]
         client = f"http://127.0.0.1:{self.ports[number]}"
@@ -303,9 +312,9 @@ class Redis(System):
             return link.recv(65536).count(b"state=online") == SERVERS - 1
 
 
-def report(system: System, load: str, rows: list[Row], paced: Row | None) -> None:
+def report(system: System, size: float, load: str, rows: list[Row], paced: Row | None) -> None:
     failed = sum(row["failed"] for row in [*rows, *([paced] if paced else [])])
-    print(f"| {system.name} | {load} | "
+    print(f"| {system.name} | {system.loaded_size(size):g} | {load} | "
           f"{statistics.median(row['ops_per_cpu_s'] for row in rows):,.0f} | "
           f"{statistics.median(row['ops_s'] for row in rows):,.0f} | "
           + (f"{paced['p99_us'] / 1000:.1f}" if paced else "") + f" | {failed} |", flush=True)
@@ -321,15 +330,16 @@ def run_mixes(systems: list[System], size: float, label: str = "") -> None:
             rate = int(0.7 * statistics.median(row["ops_s"] for row in rows))
             paced = (system.load(*options, "--seconds", LATENCY_SECONDS, "--rate", rate)
                      if "latency" in PARTS else None)
-            report(system, f"{size:g} | {mix}, {keys}{label}", rows, paced)
+            report(system, size, f"{mix}, {keys}{label}", rows, paced)
 
 
 def run_loading(systems: list[System], size: float) -> None:
-    keys = int(size * GB / VALUE)
+    keys = {system: int(system.loaded_size(size) * GB / VALUE) for system in systems}
     before = {system: (system.keys, system.written()) for system in systems}
-    rounds = {system: [system.fill(keys * 3 // 4, "--connections", FILL_CONNECTIONS)]
+    rounds = {system: [system.fill(keys[system] * 3 // 4, "--connections", FILL_CONNECTIONS)]
               for system in systems}
-    steps = {system: max(keys - system.keys, keys // 10) // ROUNDS for system in systems}
+    steps = {system: max(keys[system] - system.keys, keys[system] // 10) // ROUNDS
+             for system in systems}
     for system in systems * ROUNDS:
         rounds[system].append(system.fill(system.keys + steps[system]))
     for system, rows in rounds.items():
@@ -344,7 +354,7 @@ def run_loading(systems: list[System], size: float) -> None:
         rate = int(0.7 * total["ops_s"])
         paced = (system.fill(system.keys + rate * LATENCY_SECONDS, "--rate", rate)
                  if "latency" in PARTS else None)
-        report(system, f"{size:g} | PUT", [total], paced)
+        report(system, size, "PUT", [total], paced)
         sample = system.load("--verb", "get", "--count", READ_BACK)
         system.note(size, f"{sample['failed']} of {sample['ops']:,} random keys did not read back")
 
