@@ -196,17 +196,20 @@ void node_request_finish(struct node *node, struct node_task *task,
                          const struct node_outcome *outcome)
 {
     struct node_outcome kept = *outcome;
+    /* An owner has not replied to an earlier attempt of this eventual write. */
+    bool was_forwarded = task->away.tries > task->away.declines && node_op_is_write(&task->op) &&
+                         task->op.kv.once.stamp == 0;
 
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */
-    kept.is_repeat |= task->away.tries > task->away.declines && node_op_is_write(&task->op) &&
-                      task->op.kv.once.stamp == 0 && task->op.idempotency.size == 0;
+    kept.is_repeat |= was_forwarded && task->op.idempotency.size == 0;
     /* After a failover, the request's own first attempt may have made its condition fail. */
     if (kept.status == STATUS_PRECONDITION && kept.is_repeat)
         kept = (struct node_outcome){
             .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
-    /* An earlier try, under another layout, was sent: what the last one knows is not all. */
-    if (task->coord.was_sent && kept.status != STATUS_OK && kept.outcome == OUTCOME_NOT_STORED)
+    /* An earlier attempt, here or at another owner, may have been stored. */
+    if ((task->coord.was_sent || was_forwarded) && kept.status != STATUS_OK &&
+        kept.outcome == OUTCOME_NOT_STORED)
         kept.outcome = OUTCOME_UNKNOWN;
     if (task->kind == TASK_RECORD) {
         task->done(node, task, &kept);

@@ -130,6 +130,29 @@ TEST(test_a_write_reports_that_it_was_repeated)
     assert_int_equal(repeats, 1);
 }
 
+/* The entry peer gets no replies, so it ends up coordinating the update itself, and fails. */
+TEST(test_a_forwarded_write_is_not_reported_as_refused)
+{
+    unsigned stored = 0;
+
+    for (unsigned entry = 0; entry < 3; entry++) {
+        struct net *net = net_formed(3, 3);
+        struct op op = net_op(OP_UPDATE, "k", "v");
+        enum outcome outcome;
+
+        op.kv.update = UPDATE_REGISTER;
+        op.kv.returns_value = true;
+        net->cut[(entry + 1) % 3][entry] = net->cut[(entry + 2) % 3][entry] = true;
+        outcome = net_do(net, entry, &op)->outcome;
+        if (net_value(net, (entry + 1) % 3, "k")->status == STATUS_OK) {
+            assert_int_equal(outcome, OUTCOME_UNKNOWN);
+            stored++;
+        }
+        net_delete(net);
+    }
+    assert_int_equal(stored, 2);
+}
+
 /* The edge is heard by one of the two owners only. Returns how many the route calls failed. */
 static unsigned put_heard_by(unsigned chosen)
 {
