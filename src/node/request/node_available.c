@@ -19,6 +19,7 @@
 
 /* A policy is 3 * (consistency - 1) + one of these. */
 enum write_kind { WRITE_STRICT, WRITE_SLOPPY, WRITE_STRONG };
+#define POLICY_STRONG (3u * (CONSISTENCY_QUORUM - 1u) + WRITE_STRONG)
 
 /* --- reports of recovering peers */
 
@@ -278,12 +279,17 @@ static void available_count(struct node *node, struct node_availability *state)
 {
     unsigned used[REPLICAS_MAX + 1] = {0}; /* a bit for each policy of a class */
     struct available_tally tally = {0};
+    bool has_records = false; /* transactions keep their records in the default class */
 
     for (uint32_t i = 0; i < available_space_count(node); i++) {
         struct slice ns = available_space_at(node, i);
+        unsigned class = i > 0 && ns.size > 0 ? node_class(node, ns) : 0;
 
-        if (ns.size > 0)
-            used[i > 0 ? node_class(node, ns) : 0] |= 1u << available_policy(node, ns);
+        if (ns.size == 0)
+            continue;
+        used[class] |= 1u << available_policy(node, ns);
+        has_records |= node_is_ordered(node, ns) &&
+                       place_replicas(node->place, class) < place_replicas(node->place, 0);
     }
     for (uint32_t i = 0; i < place_count(node->place); i++)
         tally.fallbacks += place_is_in_base(place_at(node->place, i)->state) &&
@@ -309,6 +315,8 @@ static void available_count(struct node *node, struct node_availability *state)
             any.unwritable |= one.unwritable;
             any.unrepairable |= one.unrepairable;
         }
+        if (class == 0 && has_records) /* a locked key cannot be read without its record */
+            any.unrepairable |= available_judge(&tally, POLICY_STRONG).unrepairable;
         state->any.unreadable += any.unreadable;
         state->any.unwritable += any.unwritable;
         state->any.unrepairable += any.unrepairable;
