@@ -60,8 +60,10 @@ static void boot_finish(struct node *node)
     node_quota_follow(node);
     heap_set(&node->timers, &node->quarantine->timer.in_timers, node->now);
     heap_set(&node->timers, &node->recount->timer.in_timers, node->now);
-    if (!was_first)
+    if (!was_first) {
+        node_persist(node); /* the failed commit may have held an incarnation that is in use */
         return;
+    }
     boot_swim(node);
     node_gone_boot(node);
     node_trail_all(node);
