@@ -328,6 +328,7 @@ static void rooms_release(struct node *node)
         blob_drop(&read->row_key);
         blob_drop(&read->until);
         buffer_close(&read->rows);
+        buffer_close(&read->epochs);
     }
     for (unsigned i = 0; i < NODE_BATCHES_MAX; i++)
         buffer_close(&node->batches[i].items);
