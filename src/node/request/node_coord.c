@@ -155,7 +155,8 @@ static void coord_encode(struct node *node, struct node_task *task, struct crdt_
 
     struct blob *bytes = node_object_blob(object);
 
-    blob_drop(&task->object);
+    if (task->object)
+        effects_hold_blob(node->fx, task->object); /* values of `object` may point into it */
     task->object = bytes;
 }
 
