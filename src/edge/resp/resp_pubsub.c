@@ -149,6 +149,12 @@ RESP_RENDER(resp_subscribed)
         pubsub_put_none(call);
         return RESP_DONE;
     }
+    /* Redis never refuses a subscription while it loads. Libraries that subscribe again after a
+     * restart therefore crash on that error, but they retry after a closed connection. */
+    if (result->status == STATUS_NOT_READY) {
+        edge_conn_close(call->conn);
+        return RESP_DONE;
+    }
     *(is_shard ? &resp->shards : &resp->listens) = total;
     if (result->is_more && !call->conn->is_subscriber) {
         call->conn->is_subscriber = true;

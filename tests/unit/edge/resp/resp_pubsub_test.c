@@ -191,6 +191,19 @@ TEST(test_who_only_listens_is_let_go)
     client_close(&client);
 }
 
+TEST(test_a_peer_that_starts_closes_instead_of_refusing_a_subscription)
+{
+    struct client client;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "SUBSCRIBE a"));
+    assert_false(
+        redis_reply(&client, &(struct result){.kind = OP_SUBSCRIBE, .status = STATUS_NOT_READY}));
+    redis_hears(&client, "");
+    assert_true(edge_conn_wants_close(client.conn));
+    client_close(&client);
+}
+
 TEST(test_who_listens_is_told)
 {
     struct client client;
