@@ -45,6 +45,19 @@ static bool instance_has_namesake(const struct catalog *catalog,
     return false;
 }
 
+/* Returns whether the client uses the agent on its own machine, as is usual with Consul, and an
+ * instance was registered on a different machine. */
+static bool instance_is_of_other_agent(const struct edge_call *call,
+                                       const struct catalog_instance *instance)
+{
+    const struct edge_config *own = &call->edge->config;
+    const struct catalog_peer *home = catalog_peer(own->catalog, instance->home);
+    const struct catalog_peer *self = catalog_peer(own->catalog, own->id8);
+
+    return call->is_loopback && home && self && !address_is_loopback(&home->address) &&
+           memcmp(home->address.ip, self->address.ip, sizeof(home->address.ip)) != 0;
+}
+
 /* Returns the instance that has the id, or the check with the id; NULL if there is none. Sets
  * `is_doubtful` if it is at another peer, and a third peer has the id too or this peer had it. As
  * in Consul, a check id that this peer has twice belongs to the later registration. */
@@ -115,7 +128,8 @@ static enum edge_verdict change_instance(struct edge_call *call, enum service_st
     if (!found || found->home == own->id8) {
         edge_call_home(call, own->id8);
     } else if (is_doubtful || instance_has_default_id(found) ||
-               instance_has_namesake(own->catalog, found)) {
+               instance_has_namesake(own->catalog, found) ||
+               instance_is_of_other_agent(call, found)) {
         edge_instance_missing(call, "service", call->op->service.id, found);
         return VERDICT_FAULT;
     }

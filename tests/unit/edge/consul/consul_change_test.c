@@ -5,7 +5,13 @@ static struct consul consul;
 
 FIXTURE(setup)
 {
+    struct catalog_peer other;
+
     consul_open(&consul);
+    other = *catalog_peer(consul.catalog, OTHER);
+    other.address = catalog_peer(consul.catalog, HOME)->address; /* both run on one machine */
+    other.address.port++;
+    assert_true(catalog_meet(consul.catalog, &other));
     consul_add(&consul, HOME, 0, WEB1);
     consul_add(&consul, HOME, 0,
                "{\"Name\":\"job\",\"Check\":{\"CheckID\":\"beat\",\"TTL\":\"15s\"}}");
@@ -159,4 +165,13 @@ TEST_ANEW(test_a_cleanup_at_startup_spares_other_machines)
     (void)accepted("PUT /v1/agent/service/deregister/web-2");
     refused("PUT /v1/agent/service/deregister/db", "", " 404 ", "peer-2");
     refused("PUT /v1/agent/service/deregister/db:80", "", " 404 ", "peer-2");
+}
+
+TEST_ANEW(test_a_client_of_the_local_agent_spares_other_machines)
+{
+    (void)accepted("PUT /v1/agent/service/deregister/web-2");
+    consul_meet(&consul, OTHER, true); /* at an address of its own */
+    refused("PUT /v1/agent/service/deregister/web-2", "", " 404 ", "peer-2");
+    refused("PUT /v1/agent/service/maintenance/web-2?enable=true", "", " 404 ", "peer-2");
+    (void)accepted("PUT /v1/agent/check/pass/service:web-2");
 }
