@@ -76,6 +76,23 @@ TEST(test_other_databases_are_strong_as_well)
     close(fd);
 }
 
+TEST(test_a_renamed_key_gets_no_default_ttl)
+{
+    static const char settings[] = "{\"conflict\":\"strong\",\"ttl\":\"1h\"}";
+    struct client_request request = {"PUT", "/v1/namespaces/brief",
+                                     "Content-Type: application/json\r\n", settings,
+                                     sizeof(settings) - 1};
+    int fd = redis_connect(ports[0]);
+
+    assert_int_equal(client_ask(&cluster.peers[0].client, &request).status / 100, 2);
+    assert_string_equal(redis_ask(fd, "SELECT brief"), "+OK\r\n");
+    assert_string_equal(redis_ask(fd, "SET a 1"), "+OK\r\n");
+    assert_string_equal(redis_ask(fd, "PERSIST a"), ":1\r\n");
+    assert_string_equal(redis_ask(fd, "RENAME a b"), "+OK\r\n");
+    assert_string_equal(redis_ask(fd, "TTL b"), ":-1\r\n");
+    close(fd);
+}
+
 static bool has_said(void *context)
 {
     char line[1024];
