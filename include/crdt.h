@@ -259,6 +259,7 @@ struct crdt_update {
     enum crdt_kind type;
     struct slice arg;
     const uint8_t *seed;  /* HLL: HASH_SEED_SIZE bytes, the cluster's hash seed; borrowed */
+    bool is_portable;     /* HLL: a new sketch is portable */
     uint64_t wall_ms;     /* what has expired by then is gone */
     uint64_t expires;     /* END: wall ms, 0: never */
     struct slice removal; /* TOMBSTONE: from crdt_counter_removal, or empty */
@@ -331,7 +332,10 @@ struct crdt_hll {
 };
 /* crdt_hll_clear makes the empty set. */
 void crdt_hll_clear(struct crdt_hll *hll);
-/* crdt_hll_add adds an element; `seed` keys the hash, so nobody can choose colliding elements. */
+/* crdt_hll_make_portable makes an empty set whose hashes do not depend on the cluster. */
+void crdt_hll_make_portable(struct crdt_hll *hll);
+bool crdt_hll_is_portable(const struct crdt_hll *hll);
+/* crdt_hll_add adds an element. `seed` keys the hash unless the sketch is portable. */
 void crdt_hll_add(struct crdt_hll *hll, const uint8_t seed[HASH_SEED_SIZE], struct slice element);
 /* crdt_hll_join takes the maximum with an encoded one. OK; BAD: it is none. */
 enum status crdt_hll_join(struct crdt_hll *hll, struct slice body) MUST_USE;

@@ -89,15 +89,16 @@ struct self_record {
 #define FEATURE_TXN_REPLICAS 256u /* finds transaction records in _txn1 to _txn7 */
 #define FEATURE_BULK 2048u        /* accepts a second link for large messages */
 #define FEATURE_GC_STAMP 512u /* votes to drop no row that is newer than the GC round proposes */
-#define FEATURE_COUNTS FEATURE_TXN_REPLICAS /* counts subscribers for scripts; same release */
-#define FEATURE_NOTIFY 8192u                /* answers NOTIFY_ASK */
-#define FEATURE_REMOVALS FEATURE_NOTIFY     /* reads the tombstones of counters; same release */
-#define FEATURE_NSLOCK 4096u                /* answers NSLOCK */
-#define FEATURE_REPLICAS 16384u             /* changes replication factors online: gos-place-7 */
-#define FEATURE_WITNESS 32768u              /* answers WITNESS */
-#define SELF_LEFT 1u                        /* the subject left: the only source of RANK_LEFT */
-#define SELF_FULL 2u                        /* its disk takes no new values */
-#define SELF_NO_RESERVE 4u                  /* its disk takes no repairs either */
+#define FEATURE_COUNTS FEATURE_TXN_REPLICAS  /* counts subscribers for scripts; same release */
+#define FEATURE_NOTIFY 8192u                 /* answers NOTIFY_ASK */
+#define FEATURE_REMOVALS FEATURE_NOTIFY      /* reads the tombstones of counters; same release */
+#define FEATURE_NSLOCK 4096u                 /* answers NSLOCK */
+#define FEATURE_REPLICAS 16384u              /* changes replication factors online: gos-place-7 */
+#define FEATURE_WITNESS 32768u               /* answers WITNESS */
+#define FEATURE_PORTABLE_HLL FEATURE_WITNESS /* adds to portable HyperLogLogs; same release */
+#define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
+#define SELF_FULL 2u                         /* its disk takes no new values */
+#define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */
 
 enum place_state {
     PLACE_JOINING = 1,

@@ -206,8 +206,9 @@ struct op_kv {
      * n x (path length u16 | path | update_kind u8 | argument length u32 | argument). */
     bool is_multi_row;
     bool is_emptied;    /* OP_DELETE: the elements of a collection have been removed already */
+    bool has_removed;   /* with is_emptied: this request has removed some of them */
     bool is_again;      /* another owner may already have applied the write `once` */
-    bool returns_value; /* OP_UPDATE: the result holds the new value */
+    bool returns_value; /* the result reflects all earlier writes, and holds the new value */
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */
     bool is_fresh;      /* OP_GET: it bypasses the cache of hot keys */
     bool is_verify;     /* OP_LOOKUP: it asks each owner what it holds */

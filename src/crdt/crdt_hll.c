@@ -6,13 +6,18 @@
  * Where we differ from the paper: its estimate needs a logarithm below 2.5 m and corrections by
  * measured tables above. The estimator of Ertl ("New cardinality estimation algorithms for
  * HyperLogLog sketches", 2017) needs neither. It is a sum over the counts of ranks and one series,
- * so it is computed here by integers: peers must not differ in the last digit of a double. */
+ * so it is computed here by integers: peers must not differ in the last digit of a double.
+ *
+ * A portable sketch hashes with a fixed seed, so it stays valid in any cluster. Older releases use
+ * the cluster's seed. To tell the two apart in the same encoding, a portable sketch adds HLL_MARK
+ * to register 0. No other sketch reaches that rank in practice, and a join keeps it. */
 #include "crdt_room.h"
 #include "ensure.h"
 #include "hash.h"
 
 #define HLL_REST (64 - CRDT_HLL_BITS) /* bits of the hash behind the register's number */
 #define HLL_RANK_MAX (HLL_REST + 1)
+#define HLL_MARK 35
 #define HLL_SPARSE 1
 #define HLL_DENSE 2
 #define HLL_PAIR 3 /* bytes of a register in the sparse form */
@@ -26,13 +31,28 @@ void crdt_hll_clear(struct crdt_hll *hll)
     memset(hll->ranks, 0, sizeof(hll->ranks));
 }
 
+void crdt_hll_make_portable(struct crdt_hll *hll)
+{
+    crdt_hll_clear(hll);
+    hll->ranks[0] = HLL_MARK;
+}
+
+bool crdt_hll_is_portable(const struct crdt_hll *hll)
+{
+    return hll->ranks[0] >= HLL_MARK;
+}
+
 void crdt_hll_add(struct crdt_hll *hll, const uint8_t seed[HASH_SEED_SIZE], struct slice element)
 {
-    uint64_t hash = hash_sip64(seed, element.data, element.size);
+    static const uint8_t fixed_seed[HASH_SEED_SIZE];
+    bool is_portable = crdt_hll_is_portable(hll);
+    uint64_t hash = hash_sip64(is_portable ? fixed_seed : seed, element.data, element.size);
     uint64_t rest = hash << CRDT_HLL_BITS;
     unsigned at = (unsigned)(hash >> HLL_REST);
     unsigned rank = rest == 0 ? HLL_RANK_MAX : (unsigned)__builtin_clzll(rest) + 1;
 
+    if (at == 0 && is_portable)
+        rank = rank + HLL_MARK < HLL_RANK_MAX ? rank + HLL_MARK : HLL_RANK_MAX;
     if (rank > hll->ranks[at])
         hll->ranks[at] = (uint8_t)rank;
 }
@@ -129,9 +149,11 @@ uint64_t crdt_hll_estimate(const struct crdt_hll *hll)
     /* m^2 / (2 ln 2), Q24 */
     static const uint64_t numerator = 203041276517400u;
     unsigned counts[HLL_RANK_MAX + 1] = {0};
-    hll_wide z = 0; /* Q60 */
+    hll_wide z = 0;                                                             /* Q60 */
+    bool is_marked = crdt_hll_is_portable(hll) && hll->ranks[0] < HLL_RANK_MAX; /* not saturated */
 
-    for (unsigned i = 0; i < CRDT_HLL_REGISTERS; i++)
+    counts[hll->ranks[0] - (is_marked ? HLL_MARK : 0)]++;
+    for (unsigned i = 1; i < CRDT_HLL_REGISTERS; i++)
         counts[hll->ranks[i]]++;
     if (counts[0] == CRDT_HLL_REGISTERS)
         return 0;

@@ -204,7 +204,10 @@ static void type_hll(const struct crdt_object *object, const struct crdt_update 
     CRDT_SCRATCH struct crdt_hll hll;
     struct reader in = reader_over(update->arg);
 
-    crdt_hll_of_object(&hll, object);
+    if (update->is_portable && crdt_object_types(object) == 0)
+        crdt_hll_make_portable(&hll);
+    else
+        crdt_hll_of_object(&hll, object);
     while (reader_left(&in) > 0)
         crdt_hll_add(&hll, update->seed, read_slice(&in, read_u16(&in)));
     crdt_hll_encode(&hll, out);

@@ -348,6 +348,7 @@ void node_delete(struct node *node)
     node_watches_delete(node);
     node_channels_close(node);
     node_hot_close(node->hot);
+    free(node->sequencers);
     node_sizes_reset(node, false);
     node_erase_forget(node);
     node_roots_close(node);

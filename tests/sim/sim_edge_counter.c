@@ -1,10 +1,10 @@
 /* sim_edge_counter.c: Redis clients that increment counters in an eventual namespace. Two counters,
  * a key and a field of a hash, generate ids. Two clients drain a third one with GETDEL. All
- * clients also claim members of a set with SADD.
+ * clients also claim members of a set with SADD, and race to remove tokens.
  *
  *   F21 an increment's reply includes all increments that were acknowledged before it was sent, and
- *       without faults no two replies are equal; draining neither loses nor doubles an increment;
- *       likewise, only one SADD reports a member as new */
+ *       no two replies are equal; draining neither loses nor doubles an increment; likewise, only
+ *       one SADD reports a member as new; without faults, exactly one removal counts a token */
 #include "sim_edge.h"
 
 #define COUNTER_SELECT "SELECT counters"
@@ -13,6 +13,15 @@ enum counter_kind { COUNTER_KEY, COUNTER_FIELD, COUNTER_DRAINED, COUNTER_KINDS }
 
 static const char *const counter_increments[COUNTER_KINDS] = {"INCR id", "HINCRBY ids f 1",
                                                               "INCR hits"};
+
+/* A token is a member, a field, a string or a whole set. Each has a number. */
+static const struct {
+    const char *create, *with, *remove;
+} counter_tokens[] = {{"SADD tokens ", "", "SREM tokens "},
+                      {"HSET fields ", " x", "HDEL fields "},
+                      {"SET string", " x", "DEL string"},
+                      {"SADD set", " a b c", "DEL set"}};
+#define TOKEN_KINDS (sizeof(counter_tokens) / sizeof(counter_tokens[0]))
 
 struct counter {
     uint32_t possible, acknowledged; /* increments that were not refused; that have succeeded */
@@ -23,6 +32,10 @@ struct counter_state {
     struct counter counters[COUNTER_KINDS];
     uint32_t member;               /* the next one to claim */
     bool was_added[FRONT_IDS_MAX]; /* a SADD has returned 1 */
+    uint32_t tokens_sent, tokens;  /* being created or created; the latest that exists */
+    struct {
+        uint32_t open, counted; /* removals without a reply; with the reply 1 */
+    } removals[FRONT_IDS_MAX];
     int64_t drained;
     bool is_drain_unknown; /* a GETDEL may have removed an amount that no client has seen */
 };
@@ -46,7 +59,7 @@ static void counter_on_increment(struct front_client *client, uint32_t tag,
     if (value <= tag / COUNTER_KINDS || value > counter->possible)
         sim_fail(sim, "F21: an increment returns %lld, expected %u to %u", value,
                  tag / COUNTER_KINDS + 1, counter->possible);
-    else if (counter->was_returned[value] && sim->plan.is_calm)
+    else if (counter->was_returned[value])
         sim_fail(sim, "F21: two increments return %lld", value);
     else
         counter->was_returned[value] = true;
@@ -64,20 +77,18 @@ static void counter_on_drain(struct front_client *client, uint32_t tag,
     client->front->errors -= reply->outcome == FRONT_REFUSED && reply->value;
 }
 
-/* The tag holds the member, and whether it had been added when the request was sent. */
-static void counter_on_claim(struct front_client *client, uint32_t tag,
+static void counter_on_claim(struct front_client *client, uint32_t member,
                              const struct front_reply *reply)
 {
     struct counter_state *state = client->state;
     struct sim *sim = client->front->sim;
-    uint32_t member = tag / 2;
 
     if (reply->outcome != FRONT_DONE)
         return;
     state->member += member == state->member;
     if (front_number(reply->value) == 0)
         return;
-    if (tag % 2 || (state->was_added[member] && sim->plan.is_calm))
+    if (state->was_added[member])
         sim_fail(sim, "F21: two SADD commands report member %u as new", member);
     state->was_added[member] = true;
 }
@@ -88,8 +99,47 @@ static void counter_claim(struct front_client *client)
     uint32_t member = state->member - (state->member > 0 && prng_below(&client->front->rng, 2));
 
     ensure(member < FRONT_IDS_MAX);
-    front_resp(client, FRONT_ON(counter_on_claim, 2 * member + state->was_added[member]),
-               "SADD claims %u", member);
+    front_resp(client, FRONT_ON(counter_on_claim, member), "SADD claims %u", member);
+}
+
+static void counter_on_token(struct front_client *client, uint32_t token,
+                             const struct front_reply *reply)
+{
+    if (reply->outcome == FRONT_DONE)
+        ((struct counter_state *)client->state)->tokens = token;
+}
+
+/* After a failover, the first attempt to create a token may reach the replicas after a removal. */
+static void counter_on_removal(struct front_client *client, uint32_t token,
+                               const struct front_reply *reply)
+{
+    struct counter_state *state = client->state;
+    struct sim *sim = client->front->sim;
+
+    if (reply->outcome != FRONT_DONE || !sim->plan.is_calm)
+        return;
+    state->removals[token].counted += (uint32_t)front_number(reply->value);
+    if (--state->removals[token].open == 0 && state->removals[token].counted != 1)
+        sim_fail(sim, "F21: %u removals count token %u", state->removals[token].counted, token);
+}
+
+static void counter_take_token(struct front_client *client)
+{
+    struct counter_state *state = client->state;
+    uint32_t token = state->tokens;
+
+    if (token > 0) {
+        state->removals[token].open++;
+        front_resp(client, FRONT_ON(counter_on_removal, token), "%s%u",
+                   counter_tokens[token % TOKEN_KINDS].remove, token);
+    }
+    if (client->rank != 0)
+        return;
+    token = ++state->tokens_sent;
+    ensure(token < FRONT_IDS_MAX);
+    front_resp(client, FRONT_ON(counter_on_token, token), "%s%u%s",
+               counter_tokens[token % TOKEN_KINDS].create, token,
+               counter_tokens[token % TOKEN_KINDS].with);
 }
 
 static void counter_next(struct front_client *client)
@@ -98,6 +148,7 @@ static void counter_next(struct front_client *client)
     struct counter *counter = &((struct counter_state *)client->state)->counters[kind];
 
     front_resp(client, FRONT_IGNORE, COUNTER_SELECT);
+    counter_take_token(client);
     if (client->rank < 2 && kind == COUNTER_DRAINED) {
         front_resp(client, FRONT_ON(counter_on_drain, 0), "GETDEL hits");
         return;

@@ -30,6 +30,7 @@ struct restore {
     /* What the verification found: */
     json_t *namespaces;
     uint64_t selected, live; /* rows; of them those with a value */
+    uint64_t seeded;         /* HyperLogLogs that hash with the seed of their cluster */
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
     /* Progress: */
@@ -120,6 +121,16 @@ static void restore_survey_settings(struct restore *restore, struct slice bytes)
     json_decref(list);
 }
 
+static bool restore_is_seeded(const struct crdt_object *object)
+{
+    struct crdt_hll hll;
+
+    if (!(crdt_object_types(object) & 1u << CRDT_HLL))
+        return false;
+    crdt_hll_of_object(&hll, object);
+    return !crdt_hll_is_portable(&hll);
+}
+
 static void restore_survey(void *context, enum archive_kind kind, struct slice bytes)
 {
     static struct crdt_object object;
@@ -142,6 +153,7 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         restore->live += !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000) &&
                          (row.name.size <= restore_key(row.name).size + 1 ||
                           row.name.data[restore_key(row.name).size + 1] != 0);
+        restore->seeded += restore_is_seeded(&object);
         if (cli_large_body(row.object).size > 0)
             restore_note_large(restore, &row,
                                json_integer((json_int_t)crdt_order_revision(&object)));
@@ -384,6 +396,19 @@ static void restore_report_kept(const struct restore *restore)
           stderr);
 }
 
+static void restore_report_seeded(const struct restore *restore, const json_t *header)
+{
+    json_t *self = cli_ask_peer(restore->cli, "", "/v1/self");
+
+    if (!json_equal(json_object_get(self, "cluster_id"), json_object_get(header, "cluster_id")))
+        fprintf(stderr,
+                "warning: %llu HyperLogLogs were created by an older version in another cluster. "
+                "Their counts are correct, but an element that is added again counts twice. "
+                "Delete and rebuild those that still receive elements.\n",
+                (unsigned long long)restore->seeded);
+    json_decref(self);
+}
+
 static int restore_report(const struct restore *restore)
 {
     const struct cli *cli = restore->cli;
@@ -419,6 +444,7 @@ int cli_restore(struct cli *cli)
     struct archive *archive = calloc(1, sizeof(*archive));
     struct restore restore = {.cli = cli, .is_replacing = cli->options[OPTION_REPLACE] != NULL};
     struct archive_totals totals = {0};
+    json_t *header = NULL;
     int code;
 
     if (!archive)
@@ -429,7 +455,7 @@ int cli_restore(struct cli *cli)
     buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
     code = restore_select(&restore);
     if (code == CLI_DONE)
-        code = cli_archive_verify(cli->arguments[0], &totals, NULL, restore_survey, &restore);
+        code = cli_archive_verify(cli->arguments[0], &totals, &header, restore_survey, &restore);
     if (code == CLI_DONE)
         code = restore_confirm(&restore);
     if (code == CLI_DONE && !archive_open(archive, cli->arguments[0]))
@@ -441,6 +467,9 @@ int cli_restore(struct cli *cli)
                 (unsigned long long)restore.done.rows);
     if (code == CLI_DONE)
         code = restore_report(&restore);
+    if (restore.done.rows > 0 && restore.seeded > 0)
+        restore_report_seeded(&restore, header);
+    json_decref(header);
     buffer_close(&restore.request);
     json_decref(restore.kept_keys);
     json_decref(restore.large);

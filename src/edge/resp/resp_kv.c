@@ -112,7 +112,8 @@ RESP_RENDER(resp_value)
     return RESP_DONE;
 }
 
-/* MGET has no error for one of many. */
+/* MGET returns nil for a key that is not a string. Nil for a string would mean that it is absent.
+ */
 RESP_RENDER(resp_value_or_null)
 {
     char number[EDGE_NUMBER_TEXT];
@@ -122,6 +123,9 @@ RESP_RENDER(resp_value_or_null)
         return resp_refused(call, result);
     if (result->status == STATUS_OK && resp_value_text(result, number, &text))
         resp_put_bulk(call->out, text);
+    else if (result->status == STATUS_OK &&
+             result->types & (1u << TYPE_VALUE | 1u << TYPE_COUNTER | 1u << TYPE_HLL))
+        return resp_other_type(call, result);
     else
         resp_put_null(call->out, call->resp);
     return RESP_DONE;
@@ -259,6 +263,7 @@ RESP_BUILD(resp_del)
 {
     call->op->kind = OP_DELETE;
     call->op->awaits_job = true; /* a large set may outlive the request: its end is what counts */
+    call->op->kv.returns_value = !edge_is_strong(call->conn->edge, call->op->ns);
     edge_protect_locks(call->op);
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
@@ -275,7 +280,7 @@ enum resp_verdict resp_count_change(struct resp_call *call, const struct result 
 /* Counts what was there and is no more. Where nothing was, no owner was asked to store anything. */
 RESP_RENDER(resp_gone)
 {
-    if (result->status != STATUS_OK)
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
     /* A large set or map that took longer than a request was a job. */
     return resp_count_change(call, result,
@@ -563,6 +568,10 @@ RESP_RENDER(resp_modified)
         return resp_fault(call, PROBLEM_OVERLOADED,
                           "other clients keep changing this key: try again");
     }
+    if (result->status == STATUS_ONE_ORDER && !is_read &&
+        modify_load(&call->slot->base.text).is_typed)
+        return resp_fault(call, PROBLEM_ONE_ORDER, "the key holds a CRDT, a table or a lock, ",
+                          "which cannot be given a TTL in a strong namespace");
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
     plan = modify_load(&call->slot->base.text);

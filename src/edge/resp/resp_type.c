@@ -143,12 +143,12 @@ static enum resp_verdict type_member(struct resp_call *call, enum value_type cha
 {
     call->op->kind = OP_UPDATE;
     call->op->kv.update = (uint8_t)change;
+    call->op->kv.returns_value = true; /* so that `is_created` reflects all earlier writes */
     return resp_element(call, TYPE_SET, call->part[0], 0) ? RESP_OP : RESP_FAULT;
 }
 
 RESP_BUILD(resp_member_add)
 {
-    call->op->kv.returns_value = true; /* so that `is_created` reflects all earlier writes */
     return type_member(call, TYPE_VALUE);
 }
 
@@ -336,6 +336,7 @@ RESP_BUILD(resp_field_del)
 {
     call->op->kind = OP_UPDATE;
     call->op->kv.update = UPDATE_REMOVE;
+    call->op->kv.returns_value = true;
     return hash_row(call, call->part[0]);
 }
 

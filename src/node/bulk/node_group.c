@@ -113,6 +113,8 @@ struct op node_group_op(const struct node_group *group, enum op_kind kind)
 
     if (node_op_is_write(&op))
         op.kv.context = parent->kind == OP_ERASE ? parent->erase.context : parent->kv.context;
+    if (kind == OP_DELETE && parent->kind == OP_DELETE)
+        op.kv.returns_value = parent->kv.returns_value;
     return op;
 }
 
@@ -144,6 +146,9 @@ static void group_sum(struct node_group *group, enum op_kind kind,
     if (outcome->status == STATUS_OK) {
         if (group->stage == GROUP_SWEEP && kind != OP_SCAN && outcome->total > 0)
             sum->is_created &= outcome->is_created;
+        if (group->stage != GROUP_SWEEP && kind == OP_DELETE &&
+            group->parent->op.kind == OP_DELETE && group->parent->op.kv.returns_value)
+            sum->is_created |= outcome->is_created; /* a concurrent delete counts the key */
         group->oks += kind == OP_UPDATE || kind == OP_DELETE;
         if (outcome->total > 0) {
             if (sum->total == 0 || outcome->acks < sum->acks)
@@ -266,6 +271,7 @@ static bool group_step(struct node *node, struct node_group *group)
         last = node_group_op(group, OP_DELETE);
         last.kv.only_type = group->parent->op.kv.only_type;
         last.kv.is_emptied = !last.kv.only_type;
+        last.kv.has_removed = !group->sum.is_created;
         if (!node_group_child(node, group, &last))
             return false;
         group->stage = GROUP_DONE;

@@ -184,6 +184,8 @@ uint8_t node_op_type_byte(const struct op *op);
 void node_idempotency_name(struct node *node, struct node_task *task);
 /* Tells whether an operation writes: it has an outcome, and may have an idempotency key. */
 bool node_op_is_write(const struct op *op);
+/* Returns whether a write has no id for a Paxos round. */
+bool node_op_is_eventual_write(const struct op *op);
 /* Tells whether it is steps that change a string (edit.h) or a request to a table (table.h): only
  * keys with one order take them, and the answer is one of its own. */
 bool node_op_is_edit(const struct op *op);

@@ -93,6 +93,11 @@ bool node_op_is_write(const struct op *op)
     return op->kind == OP_PUT || op->kind == OP_DELETE || op->kind == OP_UPDATE;
 }
 
+bool node_op_is_eventual_write(const struct op *op)
+{
+    return node_op_is_write(op) && op->kv.once.stamp == 0;
+}
+
 bool node_condition_holds(const struct op *op, const struct crdt_object *object)
 {
     uint16_t index;

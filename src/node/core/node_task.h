@@ -63,6 +63,12 @@ struct task_away {
     bool is_out;                  /* a link stood when it was sent, so it may have arrived */
 };
 
+/* The value of a write that replicas check for a second sequencer (node_sequencer.c). */
+struct sequenced {
+    uint64_t actor;
+    uint8_t kind; /* enum crdt_kind; 0: the write is not checked */
+};
+
 /* How far this peer is with an operation that it coordinates (node_coord.c). */
 struct task_coord {
     bool is_behind_others; /* a write reads first: node_trail.c, or a sequenced update */
@@ -76,6 +82,7 @@ struct task_coord {
     struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */
     uint64_t expires;      /* of the value written: wall ms, 0 never */
     bool is_created, is_unchanged; /* as in struct node_outcome */
+    struct sequenced sequenced;
     /* The following fields are for strong keys. */
     struct dot next;     /* the version that a round gives this change; timestamp 0: no round */
     enum status verdict; /* the result, which is final when a quorum has accepted that version */
@@ -252,7 +259,10 @@ struct node_task {
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;
         struct hash16 digest; /* TASK_GET: the asker's copy */
-        bool is_fallback;     /* TASK_PUT: we own no copy, but stand in for an owner */
+        struct {              /* TASK_PUT */
+            bool is_fallback; /* this peer stores the write for an unreachable owner */
+            struct sequenced sequenced;
+        };
         struct task_round round;
         uint64_t ballot; /* TASK_PROMISE */
     };

@@ -45,6 +45,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .key = op->key,
                .type = node_op_type_byte(op),
                .shows = op->kv.returns_value || op->kv.is_verify,
+               .has_removed = op->kv.has_removed,
                .context = op->kv.context,
                .meta = op->kv.meta,
                .body = op->kv.body,

@@ -5,6 +5,10 @@
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
 
+/* Of a sequenced write that is concurrent with another sequencer's. It may still spread. */
+static const struct node_outcome OUTCOME_CONTESTED = {
+    .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
+
 /* A wrong clock would make the value expire at once, and the write may be applied even if it fails.
  * A write that needs no other peer goes ahead, unless the clock was wrong before the restart. */
 static bool coord_may_misdate(const struct node *node, const struct node_task *task)
@@ -28,7 +32,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
     }
     node_update_begin(task);
     task->coord.is_behind_others |=
-        node_trail_is_behind(node, task) || node_update_is_sequenced(node, &task->op);
+        node_trail_is_behind(node, task) || node_is_sequenced(node, &task->op);
     node_task_load(node, task);
 }
 
@@ -97,6 +101,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (!node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
+    if (op->kv.is_emptied && op->kv.returns_value)
+        task->coord.is_created = !node_sequencer_counts_delete(node, task, !task->coord.is_created);
     if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
         (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
         return STATUS_TYPE; /* the edge removes what is in it first */
@@ -106,8 +112,10 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_TYPE;
     if (op->kv.context.size) {
         context = &node->context;
+        /* The context of a record is this peer's own, from a quorum read that `object` may lack. */
         if (crdt_context_decode(op->kv.context, &scope, context) != STATUS_OK ||
-            crdt_context_guard(context, object, node->clock.last) != STATUS_OK)
+            (task->kind != TASK_RECORD &&
+             crdt_context_guard(context, object, node->clock.last) != STATUS_OK))
             return STATUS_CONTEXT;
         if (crdt_context_stamp_max(context) > above)
             above = crdt_context_stamp_max(context);
@@ -230,6 +238,10 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         node_task_fail(node, task, status);
         return;
     }
+    if (!node_sequencer_may_resend(node, task, object)) {
+        node_finish(node, task, &OUTCOME_CONTESTED);
+        return;
+    }
     if (!node_gc_forgets(node, task, object))
         return;
     /* What a quorum showed, or what an earlier try of this very write made. */
@@ -241,6 +253,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
             return;
         status = coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;
+        if (task->coord.is_written)
+            node_sequencer_wrote(node, task);
         if (status == STATUS_MISSING && !coord_is_gone(task, object, more)) {
             task->coord.dot = (struct dot){0};
             task->coord.is_settled = false; /* of what was read, not of what is written now */
@@ -285,6 +299,10 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
     if (done->status == STATUS_LAYOUT ||
         (done->status == STATUS_UNREACHABLE && task->step == STEP_READ && task->pauses == 0)) {
         node_task_pause(node, task);
+        return;
+    }
+    if (done->status == STATUS_CONFLICT && task->coord.sequenced.kind != 0) {
+        node_finish(node, task, &OUTCOME_CONTESTED);
         return;
     }
     if (task->step == STEP_READ && node_session_waits(node, task, done->status))

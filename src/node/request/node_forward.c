@@ -23,14 +23,14 @@
 /* Tells whether an owner that was silent must be done before the next is asked. */
 static bool forward_takes_turns(const struct op *op)
 {
-    return node_op_is_write(op) && op->kv.context.size == 0 && op->kv.once.stamp == 0 &&
+    return node_op_is_eventual_write(op) && op->kv.context.size == 0 &&
            node_idempotency_may_repeat(op);
 }
 
 /* Returns whether all peers send such a request to the same owner. */
 static bool forward_is_ordered(const struct node *node, const struct op *op)
 {
-    return op->kv.once.stamp != 0 || node_update_is_sequenced(node, op);
+    return op->kv.once.stamp != 0 || node_is_sequenced(node, op);
 }
 
 /* Tells whether an owner that is silent may be one where others stand in line before this. */
@@ -111,8 +111,7 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
  * that owner would base each write on a row that it can no longer update. */
 static bool forward_is_full(struct node *node, const struct node_task *task, uint64_t id8)
 {
-    return node_op_is_write(&task->op) && task->op.kv.once.stamp == 0 &&
-           node_peer_is_full(node, id8);
+    return node_op_is_eventual_write(&task->op) && node_peer_is_full(node, id8);
 }
 
 /* Returns whether an owner should be asked after all others. */
@@ -282,7 +281,7 @@ void node_forward_lost(struct node *node, uint64_t peer, bool was_ready)
         if (task->away.is_out || was_ready) {
             if (forward_takes_turns(&task->op))
                 continue;
-        } else if (node_op_is_write(&task->op) && task->op.kv.once.stamp == 0) { /* never sent */
+        } else if (node_op_is_eventual_write(&task->op)) { /* never sent */
             node_away_failed(node, task);
             task->away.declines++;
         }

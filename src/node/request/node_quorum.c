@@ -4,11 +4,16 @@
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 
-static bool quorum_may_use_reserve(struct node *node, uint64_t request)
+/* Adds the fields of a write that come from its task. A repair has no task. */
+static void quorum_describe(struct node *node, uint64_t request, struct message_put_obj *put)
 {
     const struct node_task *task = node_task_find(node, request);
 
-    return task && task->may_use_reserve;
+    put->reserve = task && task->may_use_reserve;
+    if (task && node_task_runs(task)) {
+        put->sequenced_by = task->coord.sequenced.actor;
+        put->sequenced_kind = task->coord.sequenced.kind;
+    }
 }
 
 void node_quorum_send(struct node *node, const struct quorum_output *ask)
@@ -34,7 +39,6 @@ void node_quorum_send(struct node *node, const struct quorum_output *ask)
                                                .object = ask->object,
                                                .gc = ask->gc,
                                                .ballot = node_sloppy_ballot(node, ask, room),
-                                               .reserve = quorum_may_use_reserve(node, ask->id),
                                                .trace = node_trace_of(node, ask->id)}};
     else if (ask->ballot)
         message = (struct message){.kind = MESSAGE_PREPARE,
@@ -50,6 +54,8 @@ void node_quorum_send(struct node *node, const struct quorum_output *ask)
                                                .ns = ask->ns,
                                                .key = ask->key,
                                                .trace = node_trace_of(node, ask->id)}};
+    if (ask->kind == QUORUM_SEND_PUT)
+        quorum_describe(node, ask->id, &message.put_obj);
     if (ask->kind == QUORUM_SEND_PUT && ask->id == 0) {
         metric_add(&node->metrics, METRIC_READ_REPAIRS, 1);
         node_trace(node, TRACE_READ_REPAIR, ask->to, 0, 0);

@@ -109,6 +109,7 @@ static void replica_put(struct node *node, uint64_t peer, uint64_t request,
     task->gc = put->gc;
     task->may_use_reserve = put->reserve;
     task->is_fallback = is_fallback;
+    task->sequenced = (struct sequenced){put->sequenced_by, put->sequenced_kind};
     node_task_hash(node, task);
     node_task_load(node, task);
 }
@@ -242,6 +243,8 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_OK;
     if (status == STATUS_OK && crdt_object_decode(replica_object(task), theirs) != STATUS_OK)
         status = STATUS_BAD;
+    if (status == STATUS_OK && !node_sequencer_admits(node, task, ours, theirs))
+        status = STATUS_CONFLICT;
     if (status == STATUS_OK && crdt_object_dominates(ours, theirs) &&
         !store_pending_get(node->pending, row_key)) {
         replica_knew(node, task);

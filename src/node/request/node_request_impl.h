@@ -125,6 +125,23 @@ bool node_is_traced(const struct hash16 *trace);
 void node_traced_done(struct node *node, const struct hash16 *trace, instant started,
                       struct node_outcome *outcome);
 
+/* node_sequencer.c */
+/* Returns whether an operation is an eventual write whose reply depends on all earlier ones. */
+bool node_is_sequenced(const struct node *node, const struct op *op);
+/* The coordinator has made a write. Sets coord.sequenced if another sequencer could give a client
+ * the same reply. */
+void node_sequencer_wrote(struct node *node, struct node_task *task);
+/* Returns whether a retry may merge the coordinator's `row` into the object that it has written.
+ * That must not hide a conflict from the replicas. Uses object_b. */
+bool node_sequencer_may_resend(struct node *node, const struct node_task *task,
+                               const struct crdt_object *row);
+/* Returns whether a replica that holds `row` may acknowledge a write. */
+bool node_sequencer_admits(struct node *node, const struct node_task *task,
+                           const struct crdt_object *row, const struct crdt_object *written);
+/* Returns whether the delete of a collection's root counts as the deletion of the key. Of
+ * concurrent deletes that have removed elements, this is true for the first to get here. */
+bool node_sequencer_counts_delete(struct node *node, const struct node_task *task, bool had_root);
+
 /* node_update.c */
 /* What the row at hand means for an update (node_update.c). */
 enum node_update_next {
@@ -134,9 +151,6 @@ enum node_update_next {
 };
 
 bool node_update_is_repeatable(const struct op *op);
-/* Returns whether an operation is a CRDT update whose result depends on all earlier ones, such as
- * INCR or SADD. The row's first owner coordinates all of them, and reads a quorum first. */
-bool node_update_is_sequenced(const struct node *node, const struct op *op);
 void node_update_reset(struct node_task *task);
 void node_update_begin(struct node_task *task);
 void node_update_element(struct node *node, struct node_task *task);

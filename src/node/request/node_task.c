@@ -55,8 +55,7 @@ void node_request_route(struct node *node, struct node_task *task)
             node_forward_is_first(node, task, &owners, i))
             continue;
         if (task->kind == TASK_CLIENT && !task->coord.is_written &&
-            ((node->is_draining && owners.base_count > 1 &&
-              !node_update_is_sequenced(node, &task->op)) ||
+            ((node->is_draining && owners.base_count > 1 && !node_is_sequenced(node, &task->op)) ||
              (node->is_read_only && node_op_is_write(&task->op))))
             break;
         node_coord_begin(node, task);
@@ -197,8 +196,8 @@ void node_request_finish(struct node *node, struct node_task *task,
 {
     struct node_outcome kept = *outcome;
     /* An owner has not replied to an earlier attempt of this eventual write. */
-    bool was_forwarded = task->away.tries > task->away.declines && node_op_is_write(&task->op) &&
-                         task->op.kv.once.stamp == 0;
+    bool was_forwarded =
+        task->away.tries > task->away.declines && node_op_is_eventual_write(&task->op);
 
     if (kept.status == STATUS_DEADLINE && task->was_unreachable)
         kept.status = STATUS_UNREACHABLE; /* the cause, rather than the end of the last attempt */

@@ -317,6 +317,7 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
         status = node_update_removal(node, op, object, context, &update.removal);
     if (status != STATUS_OK)
         return status;
+    update.is_portable = update.type == CRDT_HLL && node_all_have(node, FEATURE_PORTABLE_HLL);
     task->coord.is_unchanged = update.type == CRDT_HLL && update_is_counted(node, task, object);
     task->coord.dot = update_dot(node, task, object, above);
     /* A root that node_roots.c restores was concurrent with any value that the key has now. */
@@ -344,19 +345,6 @@ struct slice node_update_head_of(struct node *node, struct crdt_object *object)
     if (crdt_object_encode(object, &out) != STATUS_OK)
         ensure_unreachable();
     return writer_done(&out);
-}
-
-bool node_update_is_sequenced(const struct node *node, const struct op *op)
-{
-    struct op settings;
-
-    /* A HyperLogLog update copies the sketch that it finds, even one that was deleted elsewhere. */
-    if (op->kind != OP_UPDATE || op->kv.update > UPDATE_HLL ||
-        (!op->kv.returns_value && op->kv.update != UPDATE_HLL))
-        return false;
-    settings = *op;
-    node_space_complete(node, &settings);
-    return settings.sloppy != SLOPPY_YES && !node_local_is_enough(node, op);
 }
 
 /* --- counters */

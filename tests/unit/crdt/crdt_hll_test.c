@@ -107,3 +107,32 @@ TEST(test_bytes_have_one_spelling)
     assert_false(crdt_hll_is_sound(slice_of("\3", 1)));
     assert_true(crdt_hll_is_sound(slice_of("\1\0\1\5", 4)));
 }
+
+TEST(test_a_portable_sketch_is_valid_under_any_seed)
+{
+    static const uint8_t other_seed[HASH_SEED_SIZE] = "another cluster";
+    uint8_t buffer[CRDT_UPDATE_ROOM];
+    struct crdt_hll hll, copy;
+
+    crdt_hll_make_portable(&hll);
+    assert_int_equal(crdt_hll_estimate(&hll), 0);
+    for (uint64_t count = 10; count <= 100000; count *= 10) {
+        struct writer out = writer_over(buffer, sizeof(buffer));
+
+        add_range(&hll, 0, count);
+        assert_in_range(crdt_hll_estimate(&hll), count - count / 20, count + count / 20);
+        crdt_hll_encode(&hll, &out);
+        crdt_hll_clear(&copy);
+        assert_int_equal(crdt_hll_join(&copy, writer_done(&out)), STATUS_OK);
+        for (uint64_t i = 0; i < count; i++) {
+            uint8_t element[8];
+
+            bytes_store_u64(element, i);
+            crdt_hll_add(&copy, other_seed, slice_of(element, sizeof(element)));
+        }
+        assert_memory_equal(&copy, &hll, sizeof(hll));
+    }
+    crdt_hll_clear(&hll);
+    add_range(&hll, 0, 100000);
+    assert_false(crdt_hll_is_portable(&hll));
+}

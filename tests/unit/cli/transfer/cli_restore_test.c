@@ -112,6 +112,29 @@ static const char *received_keys(void)
     return text;
 }
 
+TEST(test_a_sketch_with_the_seed_of_another_cluster_is_reported)
+{
+    for (unsigned is_portable = 0; is_portable < 2; is_portable++) {
+        uint8_t bytes[1000];
+        struct writer rows = writer_over(bytes, sizeof(bytes));
+        struct stub stub;
+        struct told told;
+
+        put_row(&rows, slice_text("h"), CRDT_HLL,
+                slice_of(is_portable ? "\1\0\0\43" : "\1\0\0\1", 4));
+        archive_of(writer_done(&rows));
+        stub_restored = receive;
+        stub_open(&stub);
+        tool(&told, "restore", name, "--addr", stub.addr, NULL);
+        assert_int_equal(told.code, CLI_DONE);
+        assert_string_equal(received_keys(), "h ");
+        assert_int_equal(strstr(told.err, "warning: 1 HyperLogLogs") == NULL, is_portable);
+        stub_close(&stub);
+        stub_restored = NULL;
+        unlink(name);
+    }
+}
+
 TEST(test_one_key_or_prefix)
 {
     uint8_t bytes[1000];

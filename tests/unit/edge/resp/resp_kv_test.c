@@ -96,7 +96,7 @@ TEST(test_readings)
         const char *words, *missing, *text, *counter, *hll;
     } rows[] = {
         {"GET k", "$-1\r\n", "$3\r\nabc\r\n", "$2\r\n-7\r\n", "-WRONGTYPE "},
-        {"MGET k", "*1\r\n$-1\r\n", "*1\r\n$3\r\nabc\r\n", "*1\r\n$2\r\n-7\r\n", "*1\r\n$-1\r\n"},
+        {"MGET k", "*1\r\n$-1\r\n", "*1\r\n$3\r\nabc\r\n", "*1\r\n$2\r\n-7\r\n", "-WRONGTYPE "},
         {"STRLEN k", ":0\r\n", ":3\r\n", ":2\r\n", "-WRONGTYPE "},
         {"TYPE k", "+none\r\n", "+string\r\n", "+string\r\n", "+string\r\n"},
         {"EXISTS k", ":0\r\n", ":1\r\n", ":1\r\n", ":1\r\n"},
