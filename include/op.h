@@ -206,7 +206,7 @@ struct op_kv {
      * n x (path length u16 | path | update_kind u8 | argument length u32 | argument). */
     bool is_multi_row;
     bool is_emptied;    /* OP_DELETE: the elements of a collection have been removed already */
-    bool has_removed;   /* with is_emptied: this request has removed some of them */
+    bool has_removed;   /* OP_DELETE: and this request has removed some of them */
     bool is_again;      /* another owner may already have applied the write `once` */
     bool returns_value; /* the result reflects all earlier writes, and holds the new value */
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */
@@ -248,6 +248,7 @@ struct op_erase {
     struct slice prefix;
     struct slice context;      /* of that OP_DELETE */
     enum value_type only_type; /* of that OP_DELETE */
+    bool returns_value;        /* of that OP_DELETE */
 };
 
 /* With a key, it reads the elements of that collection. Without one, it reads the rows of

@@ -241,6 +241,12 @@ static void serve_answered(struct edge_conn *conn, const struct edge_head *head,
         edge_conn_abort(conn);
 }
 
+static bool serve_is_local(const struct edge_conn *conn)
+{
+    return conn->is_loopback || (conn->remote.family != 0 && memcmp(conn->remote.ip, conn->local.ip,
+                                                                    sizeof(conn->local.ip)) == 0);
+}
+
 static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
 {
     struct edge_head *head = &http_peer(conn->edge)->head;
@@ -253,6 +259,7 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
                              .fault = fault,
                              .limit_reason = conn->limit_reason,
                              .is_loopback = conn->is_loopback,
+                             .is_local = serve_is_local(conn),
                              .is_trusted = conn->is_trusted};
     enum edge_verdict verdict;
 

@@ -20,7 +20,10 @@ static const struct {
 } counter_tokens[] = {{"SADD tokens ", "", "SREM tokens "},
                       {"HSET fields ", " x", "HDEL fields "},
                       {"SET string", " x", "DEL string"},
-                      {"SADD set", " a b c", "DEL set"}};
+                      {"SADD set", " a b c", "DEL set"},
+                      {"SADD single", " a", "DEL single"}};
+#define TOKEN_FIELD 1  /* the field is a counter first, so that it has two rows */
+#define TOKEN_SINGLE 4 /* some clients remove its only member instead */
 #define TOKEN_KINDS (sizeof(counter_tokens) / sizeof(counter_tokens[0]))
 
 struct counter {
@@ -130,13 +133,18 @@ static void counter_take_token(struct front_client *client)
 
     if (token > 0) {
         state->removals[token].open++;
-        front_resp(client, FRONT_ON(counter_on_removal, token), "%s%u",
-                   counter_tokens[token % TOKEN_KINDS].remove, token);
+        if (token % TOKEN_KINDS == TOKEN_SINGLE && client->rank % 2)
+            front_resp(client, FRONT_ON(counter_on_removal, token), "SREM single%u a", token);
+        else
+            front_resp(client, FRONT_ON(counter_on_removal, token), "%s%u",
+                       counter_tokens[token % TOKEN_KINDS].remove, token);
     }
     if (client->rank != 0)
         return;
     token = ++state->tokens_sent;
     ensure(token < FRONT_IDS_MAX);
+    if (token % TOKEN_KINDS == TOKEN_FIELD)
+        front_resp(client, FRONT_IGNORE, "HINCRBY fields %u 1", token);
     front_resp(client, FRONT_ON(counter_on_token, token), "%s%u%s",
                counter_tokens[token % TOKEN_KINDS].create, token,
                counter_tokens[token % TOKEN_KINDS].with);

@@ -30,7 +30,7 @@ struct restore {
     /* What the verification found: */
     json_t *namespaces;
     uint64_t selected, live; /* rows; of them those with a value */
-    uint64_t seeded;         /* HyperLogLogs that hash with the seed of their cluster */
+    struct buffer seeded; /* packed rows: HyperLogLogs that hash with the seed of their cluster */
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
     /* Progress: */
@@ -121,14 +121,23 @@ static void restore_survey_settings(struct restore *restore, struct slice bytes)
     json_decref(list);
 }
 
-static bool restore_is_seeded(const struct crdt_object *object)
+static void restore_note_seeded(struct restore *restore, struct row row,
+                                const struct crdt_object *object)
 {
     struct crdt_hll hll;
+    struct writer out;
 
     if (!(crdt_object_types(object) & 1u << CRDT_HLL))
-        return false;
+        return;
     crdt_hll_of_object(&hll, object);
-    return !crdt_hll_is_portable(&hll);
+    if (crdt_hll_is_portable(&hll))
+        return;
+    row.object.size = 1; /* only the name is needed, but an object is never empty */
+    out = writer_over(buffer_reserve(&restore->seeded, row_size(&row)), row_size(&row));
+    if (!out.data)
+        return;
+    row_write(&out, &row);
+    restore->seeded.size += out.size;
 }
 
 static void restore_survey(void *context, enum archive_kind kind, struct slice bytes)
@@ -153,7 +162,7 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         restore->live += !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000) &&
                          (row.name.size <= restore_key(row.name).size + 1 ||
                           row.name.data[restore_key(row.name).size + 1] != 0);
-        restore->seeded += restore_is_seeded(&object);
+        restore_note_seeded(restore, row, &object);
         if (cli_large_body(row.object).size > 0)
             restore_note_large(restore, &row,
                                json_integer((json_int_t)crdt_order_revision(&object)));
@@ -398,15 +407,23 @@ static void restore_report_kept(const struct restore *restore)
 
 static void restore_report_seeded(const struct restore *restore, const json_t *header)
 {
+    struct reader in = reader_over(slice_of(restore->seeded.data, restore->seeded.size));
     json_t *self = cli_ask_peer(restore->cli, "", "/v1/self");
+    bool is_same =
+        json_equal(json_object_get(self, "cluster_id"), json_object_get(header, "cluster_id"));
 
-    if (!json_equal(json_object_get(self, "cluster_id"), json_object_get(header, "cluster_id")))
-        fprintf(stderr,
-                "warning: %llu HyperLogLogs were created by an older version in another cluster. "
-                "Their counts are correct, but an element that is added again counts twice. "
-                "Delete and rebuild those that still receive elements.\n",
-                (unsigned long long)restore->seeded);
     json_decref(self);
+    if (is_same)
+        return;
+    fputs("warning: an older version created these HyperLogLogs in another cluster. Their counts "
+          "are correct, but an element that is added again counts twice. Delete and rebuild those "
+          "that still receive elements:\n",
+          stderr);
+    for (struct row row; row_read(&in, &row) == STATUS_OK;) {
+        fprintf(stderr, "  %.*s/", (int)row.ns.size, (const char *)row.ns.data);
+        cli_plain(stderr, row.name, false);
+        fputc('\n', stderr);
+    }
 }
 
 static int restore_report(const struct restore *restore)
@@ -453,6 +470,7 @@ int cli_restore(struct cli *cli)
     restore.large = json_object();
     restore.kept_keys = json_array();
     buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
+    buffer_init(&restore.seeded, ARCHIVE_BLOCK_MAX);
     code = restore_select(&restore);
     if (code == CLI_DONE)
         code = cli_archive_verify(cli->arguments[0], &totals, &header, restore_survey, &restore);
@@ -467,10 +485,11 @@ int cli_restore(struct cli *cli)
                 (unsigned long long)restore.done.rows);
     if (code == CLI_DONE)
         code = restore_report(&restore);
-    if (restore.done.rows > 0 && restore.seeded > 0)
+    if (restore.done.rows > restore.unchanged && restore.seeded.size > 0)
         restore_report_seeded(&restore, header);
     json_decref(header);
     buffer_close(&restore.request);
+    buffer_close(&restore.seeded);
     json_decref(restore.kept_keys);
     json_decref(restore.large);
     json_decref(restore.namespaces);

@@ -120,12 +120,20 @@ static void edge_warn_full(json_t *warnings, const struct result_cluster *c)
 }
 
 /* Consul's keys are linearizable only in a strong namespace, which older clusters do not have. */
-static void edge_warn_consul(json_t *warnings, const struct edge *edge)
+static void edge_warn_consul(json_t *warnings, const struct edge *edge,
+                             const struct result_cluster *c)
 {
     const struct edge_config *config = &edge->config;
     struct slice ns = edge_consul_ns(edge);
     char text[NS_SIZE_MAX + 120], next[NS_SIZE_MAX + 240];
 
+    edge_warn(warnings,
+              config->has_consul && !config->consul_ns && c->has_older_peer &&
+                  slice_equal(ns, slice_text(CONSUL_KV_NS)),
+              "consul-keys-split",
+              "a peer runs an older version, which does not use the namespace " CONSUL_KV_NS
+              " for Consul's keys, so its clients may see different keys",
+              "upgrade that peer, or set consul.namespace to " CONSUL_KV_NS " on all peers");
     if (!config->has_consul || ns.size == 0 || config->ordered(config->context, ns))
         return;
     (void)snprintf(
@@ -201,7 +209,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
               "choose one cluster, then move the other one's data and peers into it");
     edge_warn_too_old(warnings, c);
     edge_warn_clock(warnings, c);
-    edge_warn_consul(warnings, edge);
+    edge_warn_consul(warnings, edge, c);
     edge_warn(warnings, c->blocked > 0, "blocked", "mesh traffic with some peers is blocked",
               "unblock it with `DELETE /v1/self/block`");
     edge_warn(warnings, c->is_read_only, "read-only", "the store is read-only",

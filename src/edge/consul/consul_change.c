@@ -54,7 +54,7 @@ static bool instance_is_of_other_agent(const struct edge_call *call,
     const struct catalog_peer *home = catalog_peer(own->catalog, instance->home);
     const struct catalog_peer *self = catalog_peer(own->catalog, own->id8);
 
-    return call->is_loopback && home && self && !address_is_loopback(&home->address) &&
+    return call->is_local && home && self && !address_is_loopback(&home->address) &&
            memcmp(home->address.ip, self->address.ip, sizeof(home->address.ip)) != 0;
 }
 

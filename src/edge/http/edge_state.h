@@ -113,6 +113,7 @@ struct edge_call {
     struct edge_fault *fault;
     const char *limit_reason; /* of the connection: only health checks and metrics are served */
     bool is_loopback, is_trusted;
+    bool is_local;             /* the client runs on this machine */
     const struct token *token; /* of the list, that lets the request in; NULL: another right does */
     struct slice parts[2];     /* of the pattern: a segment decoded, "..." as it came */
     unsigned param_count;

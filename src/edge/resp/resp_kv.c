@@ -284,7 +284,7 @@ RESP_RENDER(resp_gone)
         return resp_refused(call, result);
     /* A large set or map that took longer than a request was a job. */
     return resp_count_change(call, result,
-                             result->jobs.count > 0 || (result->total > 0 && !result->is_created));
+                             (result->jobs.count > 0 || result->total > 0) && !result->is_created);
 }
 
 /* --- commands that read a value and write it again, or another one, or delete it. The
@@ -414,6 +414,7 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
         op->kv.update = UPDATE_EXPIRY;
         return;
     }
+    op->kv.returns_value = !is_put && rule->kind == MODIFY_END && resp_exclusive(call); /* as DEL */
     if (plan.is_typed && rule->kind == MODIFY_END)
         return;                 /* whatever was counted meanwhile: it is over */
     op->kv.has_siblings = true; /* what is written replaces all of them */
@@ -575,5 +576,7 @@ RESP_RENDER(resp_modified)
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
     plan = modify_load(&call->slot->base.text);
-    return modify_end(call, rule, &plan, result->status == STATUS_OK);
+    return modify_end(call, rule, &plan,
+                      result->status == STATUS_OK &&
+                          !(plan.change == PLAN_DELETE && result->is_created));
 }

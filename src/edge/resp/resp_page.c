@@ -211,6 +211,27 @@ static void hollow_show(const struct resp_call *call, bool is_full, struct resul
                                  .values = &none};
 }
 
+static bool hollow_has_xx(struct resp_call *call)
+{
+    struct resp_options options;
+
+    resp_args(call);
+    return strcmp(call->command->name, "set") == 0 && call->count > 3 &&
+           resp_options(call, 3, ~0u, &options) && options.has & OPTION_XX;
+}
+
+/* Returns whether a refused command would write nothing if the key were absent, and sets `shown` to
+ * that result. Deleting the root for it would hide an element that another client is adding. */
+static bool hollow_is_no_obstacle(struct resp_call *call, struct result *shown)
+{
+    bool is_removal =
+        call->command->build == resp_member_del || call->command->build == resp_field_del;
+
+    *shown =
+        (struct result){.kind = OP_UPDATE, .status = is_removal ? STATUS_OK : STATUS_PRECONDITION};
+    return is_removal || hollow_has_xx(call);
+}
+
 bool resp_hollow_hears(struct resp_call *call, const struct result **result, struct result *shown)
 {
     struct edge_resp_work *work = &call->slot->resp;
@@ -228,6 +249,12 @@ bool resp_hollow_hears(struct resp_call *call, const struct result **result, str
         work->hollow = HOLLOW_KNOWN;
         if ((*result)->status != STATUS_OK && (*result)->status != STATUS_MISSING)
             return false;
+        if (is_full && work->status != STATUS_OK && (*result)->types != work->types)
+            return true; /* another client has replaced the empty collection */
+        if (!is_full && work->status != STATUS_OK && hollow_is_no_obstacle(call, shown)) {
+            *result = shown;
+            return false;
+        }
         if (!is_full && work->status != STATUS_OK) {
             work->hollow = HOLLOW_CLEARED;
             return true;

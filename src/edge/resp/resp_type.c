@@ -332,23 +332,42 @@ RESP_RENDER(resp_field_sum)
         "the field holds a string, not a counter: remove it with HDEL before incrementing it");
 }
 
+/* A text may hide a number, and concurrent commands may each remove one of the two rows. So HDEL
+ * reads the text, removes the number, and then removes the text. The number counts only if there
+ * was no text. The slot's `number` holds these flags until the last step. */
+enum { FIELD_HAD_TEXT = 1, FIELD_LOST_NUMBER = 2 };
+
 RESP_BUILD(resp_field_del)
 {
-    call->op->kind = OP_UPDATE;
-    call->op->kv.update = UPDATE_REMOVE;
-    call->op->kv.returns_value = true;
-    return hash_row(call, call->part[0]);
+    unsigned step = call->slot->resp.step;
+
+    if (step > 0) {
+        call->op->kind = OP_UPDATE;
+        call->op->kv.update = UPDATE_REMOVE;
+        call->op->kv.returns_value = true;
+    }
+    return resp_element(call, TYPE_MAP, call->part[0], step == 1 ? FIELD_NUMBER : FIELD_TEXT)
+               ? RESP_OP
+               : RESP_FAULT;
 }
 
 RESP_RENDER(resp_field_gone)
 {
-    enum resp_verdict verdict = resp_gone(call, result);
+    int64_t flags = call->slot->resp.number;
+    bool has_removed = result->total > 0 && !result->is_created;
 
-    if (verdict == RESP_FAULT && call->slot->resp.number > 0)
-        return resp_no_reply(call); /* the first of the field's two rows is removed */
-    if (verdict == RESP_DONE && call->slot->resp.step == 0)
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return flags & FIELD_LOST_NUMBER ? resp_no_reply(call) : resp_refused(call, result);
+    if (call->slot->resp.step == 0) {
+        call->slot->resp.number = result->status == STATUS_OK ? FIELD_HAD_TEXT : 0;
         return RESP_OP;
-    if (verdict == RESP_DONE && call->slot->resp.number > 1)
-        call->slot->resp.number = 1; /* one field, in two rows */
-    return verdict;
+    }
+    if (!has_removed && result->is_repeat)
+        return resp_no_reply(call);
+    if (call->slot->resp.step == 1) {
+        call->slot->resp.number |= has_removed ? FIELD_LOST_NUMBER : 0;
+        return RESP_OP;
+    }
+    call->slot->resp.number = has_removed || flags == FIELD_LOST_NUMBER;
+    return RESP_DONE;
 }

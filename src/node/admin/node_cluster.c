@@ -33,12 +33,14 @@ void node_query_member(struct node *node, const struct swim_view *view,
     node_lag_of(node, id8, &member->hints, &member->lag_ms);
 }
 
-/* Names those who say that their disk is full. */
-static void query_full(struct node *node, struct result_cluster *cluster)
+/* Names the live peers whose disk is full, and notes whether one runs an older release. */
+static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 {
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
         const struct swim_view *view = swim_at(node->swim, i);
 
+        cluster->has_older_peer |=
+            view->rank == RANK_ALIVE && !(view->record->features & FEATURE_NOTIFY);
         if (view->rank == RANK_ALIVE && view->record->flags & SELF_FULL &&
             cluster->full_count < CLUSTER_AWAY_MAX)
             cluster->full[cluster->full_count++] = node_peer_name(node, id_prefix(&view->id));
@@ -129,7 +131,7 @@ void node_query_cluster(struct node *node, struct result *result)
     if (node->place) {
         cluster->partitions = place_partitions_used(node->place);
         query_away(node, cluster);
-        query_full(node, cluster);
+        query_peers_alive(node, cluster);
         node_available_show(node, cluster);
         node_view_convergence(node, &cluster->partitions_differing, &cluster->compared_s);
         node_lag_show(node, cluster);

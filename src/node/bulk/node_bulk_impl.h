@@ -20,7 +20,7 @@ enum status node_erase_start(struct node *node, const struct op *op, ticket aske
 
 /* node_erase_wait.c */
 /* node_erase_tell tells who waits for a deletion how it ended, if somebody does. */
-void node_erase_tell(struct node *node, const struct node_task *task, enum job_state state);
+void node_erase_tell(struct node *node, const struct node_group *group, enum job_state state);
 /* node_erase_goes_on answers a DELETE that outlives its request. */
 void node_erase_goes_on(struct node *node, const struct node_task *task, bool is_later);
 /* node_erase_later notes a deletion for when the present one has ended. False: too many wait. */

@@ -184,8 +184,11 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
         return false;
     }
     op.kind = OP_ERASE;
-    op.erase =
-        (struct op_erase){.context = parent->op.kv.context, .only_type = parent->op.kv.only_type};
+    /* If the request has deleted the root itself, the job must not ask whether that counts. */
+    op.erase = (struct op_erase){.context = parent->op.kv.context,
+                                 .only_type = parent->op.kv.only_type,
+                                 .returns_value = parent->op.kv.returns_value &&
+                                                  (!group->is_root_sent || group->sum.is_created)};
     op.awaits_job &= !parent->is_cancelled;
     asker = op.awaits_job ? parent->ticket : 0;
     if (op.idempotency.size > 0 || !(is_later ? node_erase_later(node, &op, asker)
@@ -213,6 +216,7 @@ bool node_erase_step(struct node *node, struct node_group *group)
     if (group->is_asked) {
         erase_next(node, &in, &op);
         op.kv.only_type = group->parent->op.erase.only_type;
+        op.kv.returns_value = op.kv.has_removed = group->parent->op.erase.returns_value;
         if (!node_group_child(node, group, &op))
             return false;
         group->name_at = in.at;
@@ -250,7 +254,7 @@ static void erase_end(struct node *node, struct node_group *group, enum job_stat
     node->erase->task = 0;
     node->erase->state = state;
     node->erase->ended = node->now;
-    node_erase_tell(node, parent, state);
+    node_erase_tell(node, group, state);
     node_group_end(node, parent);
     node_task_end(node, parent);
 }
@@ -266,7 +270,7 @@ static void erase_turn(struct node_group *group, bool is_good)
     buffer_clear(&group->names, 0);
     group->name_at = 0;
     group->is_asked = false;
-    group->sum = (struct node_outcome){0};
+    group->sum = (struct node_outcome){.is_repeat = !is_good};
 }
 
 /* Nothing of the page is in work any more. False: the group is of another kind. */

@@ -22,12 +22,14 @@ static void wait_show(struct node *node, struct result *result, struct result_jo
     result->jobs.count = 1;
 }
 
-void node_erase_tell(struct node *node, const struct node_task *task, enum job_state state)
+void node_erase_tell(struct node *node, const struct node_group *group, enum job_state state)
 {
+    const struct node_task *task = group->parent;
     struct node_outcome outcome = {.status = state == JOB_DONE        ? STATUS_OK
                                              : state == JOB_CANCELLED ? STATUS_CLOSED
-                                                                      : STATUS_UNREACHABLE};
-
+                                                                      : STATUS_UNREACHABLE,
+                                   .is_created = group->sum.is_created,
+                                   .is_repeat = group->sum.is_repeat};
     struct result_job *job = effects_alloc(node->fx, sizeof(*job));
 
     if (!task->is_cancelled && node_erase_job(node, job))

@@ -4,7 +4,7 @@
  *
  *   OP_UPDATE, many   LIST: a child per change, the first one alone: it makes the head
  *                     \-- a field to remove --> SWEEP --> LIST
- *   OP_DELETE         SWEEP --> LAST: the head
+ *   OP_DELETE         SWEEP --> LAST: the head --> SWEEP again, if it is sequenced
  *   OP_COLLECTION     HEAD --> PAGE ...                                   (node_collect.c)
  *   OP_LIST           VALUES ...                                          (node_values.c)
  *   OP_ERASE          ERASE ...                                           (node_erase.c)
@@ -43,7 +43,8 @@ static bool group_start(struct node *node, struct node_task *parent)
     parent->leads = (uint8_t)(group - node->groups + 1);
     if (parent->op.kind == OP_UPDATE && parent->op.idempotency.size > 0)
         node_idempotency_name(node, parent);
-    group->sum.is_created = parent->op.kind == OP_DELETE; /* absent, until an element is removed */
+    /* A deleted collection counts as absent until an element is removed. */
+    group->sum.is_created = parent->op.kind == OP_DELETE && !parent->op.kv.has_removed;
     group->stage = parent->op.kind == OP_COLLECTION ? GROUP_HEAD
                    : parent->op.kind == OP_DELETE   ? GROUP_SWEEP
                    : parent->op.kind == OP_ERASE    ? GROUP_ERASE
@@ -113,7 +114,7 @@ struct op node_group_op(const struct node_group *group, enum op_kind kind)
 
     if (node_op_is_write(&op))
         op.kv.context = parent->kind == OP_ERASE ? parent->erase.context : parent->kv.context;
-    if (kind == OP_DELETE && parent->kind == OP_DELETE)
+    if (node_op_is_write(&op) && parent->kind == OP_DELETE)
         op.kv.returns_value = parent->kv.returns_value;
     return op;
 }
@@ -137,19 +138,20 @@ static void group_route(struct node_outcome *sum, const struct node_outcome *row
     }
 }
 
-static void group_sum(struct node_group *group, enum op_kind kind,
+static void group_sum(struct node_group *group, const struct op *op,
                       const struct node_outcome *outcome)
 {
     struct node_outcome *sum = &group->sum;
 
     sum->is_repeat |= outcome->is_repeat;
     if (outcome->status == STATUS_OK) {
-        if (group->stage == GROUP_SWEEP && kind != OP_SCAN && outcome->total > 0)
+        if (op->kind == OP_DELETE && op->kv.returns_value &&
+            (op->kv.is_emptied || op->kv.has_removed))
+            sum->is_created =
+                outcome->is_created || !op->kv.has_removed; /* the sequencer decides */
+        else if (group->stage == GROUP_SWEEP && op->kind != OP_SCAN && outcome->total > 0)
             sum->is_created &= outcome->is_created;
-        if (group->stage != GROUP_SWEEP && kind == OP_DELETE &&
-            group->parent->op.kind == OP_DELETE && group->parent->op.kv.returns_value)
-            sum->is_created |= outcome->is_created; /* a concurrent delete counts the key */
-        group->oks += kind == OP_UPDATE || kind == OP_DELETE;
+        group->oks += op->kind == OP_UPDATE || op->kind == OP_DELETE;
         if (outcome->total > 0) {
             if (sum->total == 0 || outcome->acks < sum->acks)
                 sum->acks = outcome->acks;
@@ -245,7 +247,7 @@ void node_group_heard(struct node *node, struct node_task *child,
         return;
     ensure(group->open > 0);
     group->open--;
-    group_sum(group, op.kind, outcome);
+    group_sum(group, &op, outcome);
     if (group->stage == GROUP_VALUES && op.kind == OP_GET)
         node_values_read(node, group, &op, outcome);
     if (group->stage == GROUP_HEAD && outcome->status == STATUS_OK) {
@@ -274,7 +276,10 @@ static bool group_step(struct node *node, struct node_group *group)
         last.kv.has_removed = !group->sum.is_created;
         if (!node_group_child(node, group, &last))
             return false;
-        group->stage = GROUP_DONE;
+        /* An element that was added since the sweep would be left without a root. */
+        group->stage = last.kv.returns_value ? GROUP_SWEEP : GROUP_DONE;
+        group->is_root_sent = true;
+        buffer_clear(&group->after, ROW_NAME_SIZE_MAX);
         return true;
     case GROUP_HEAD:
     case GROUP_PAGE:

@@ -25,6 +25,7 @@ struct node_group {
     bool is_last_row;    /* the rest of the page is behind the prefix */
     bool is_full;        /* PAGE: of bytes */
     bool is_begun;       /* PAGE: the first rows below the prefix were asked for */
+    bool is_root_sent;   /* OP_DELETE: the child that deletes the root has started */
     uint32_t open, oks;  /* children out; that ended well */
     size_t at, name_at;  /* next in the parent's list; in `names` */
     struct slice prefix; /* in the parent's memory: paths begin so */

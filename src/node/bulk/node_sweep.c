@@ -150,7 +150,9 @@ bool node_sweep_step(struct node *node, struct node_group *group)
     if (group->open > 0)
         return false;
     if (group->is_last) {
-        group->stage = group->parent->op.kind == OP_DELETE ? GROUP_LAST : GROUP_LIST;
+        group->stage = group->is_root_sent                   ? GROUP_DONE
+                       : group->parent->op.kind == OP_DELETE ? GROUP_LAST
+                                                             : GROUP_LIST;
         return true;
     }
     group->name_at = 0;

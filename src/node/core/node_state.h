@@ -266,7 +266,7 @@ struct node {
     struct node_channels *channels;
     struct node_events *events;
     struct node_hot *hot;
-    struct node_sequencer *sequencers;  /* owned, one per partition; NULL: none was needed yet */
+    struct node_sequencers *sequencers; /* owned; NULL: there has been no sequenced write */
     const struct value_ops *value_type; /* the state machine of strong keys */
     void *value_cache;                  /* owned: value_call.cache */
     struct node_strong *strong; /* owned: rounds on keys with one order; NULL: there was none */

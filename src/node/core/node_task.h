@@ -98,8 +98,9 @@ struct task_coord {
     } first;          /* OP_GET: what its quorum read found (node_participant_blocks) */
     uint64_t wall_ms; /* the time of the transaction that it is part of; 0: now */
 
-    bool is_head_checked; /* OP_UPDATE of an element: its collection is there */
-    uint16_t path_size;   /* bytes of path cut off op.key while the head is looked at */
+    bool is_head_checked;  /* OP_UPDATE of an element: its collection is there */
+    uint32_t root_deletes; /* node_sequencer_root_deletes before that was checked */
+    uint16_t path_size;    /* bytes of path cut off op.key while the head is looked at */
 };
 
 /* node_strong_proposer.c has a diagram of the phases. */
@@ -124,6 +125,7 @@ struct task_round {
     struct list parked;     /* until the key changes */
     struct dot lock_holder; /* the name of that transaction */
     instant blocked_since;
+    instant expiring_since; /* when the expiry in events_revision was proposed */
     enum round_phase phase;
     uint64_t ballot, version;    /* the last ones that were used */
     uint64_t ballot_floor;       /* the next ballot must be higher */

@@ -30,7 +30,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
         node->above->propose(node, task);
         return;
     }
-    node_update_begin(task);
+    node_update_begin(node, task);
     task->coord.is_behind_others |=
         node_trail_is_behind(node, task) || node_is_sequenced(node, &task->op);
     node_task_load(node, task);
@@ -99,10 +99,15 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_SESSION;
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
-    if (!node_condition_holds(op, seen))
+    if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
-    if (op->kv.is_emptied && op->kv.returns_value)
-        task->coord.is_created = !node_sequencer_counts_delete(node, task, !task->coord.is_created);
+    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed)) {
+        enum status status =
+            node_sequencer_delete_root(node, task, seen->value_count ? &seen->values[at] : NULL);
+
+        if (status != STATUS_OK)
+            return status;
+    }
     if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
         (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
         return STATUS_TYPE; /* the edge removes what is in it first */
@@ -249,7 +254,7 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
     if (status == STATUS_OK)
         status = crdt_object_merge(object, more);
     if (status == STATUS_OK && !task->coord.is_written) {
-        if (node_idempotency_excludes(node, task, object))
+        if (node_update_rechecks_root(node, task) || node_idempotency_excludes(node, task, object))
             return;
         status = coord_change(node, task, object);
         task->coord.is_written = status == STATUS_OK;

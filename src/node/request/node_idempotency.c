@@ -176,12 +176,20 @@ static bool idempotency_is_left(struct node *node, const struct node_record *cla
             !(claim->peer == node->self || node_peer_is_reachable(node, claim->peer)));
 }
 
-static void idempotency_wait(struct node *node, struct node_task *task)
+static void idempotency_wait(struct node *node, struct node_task *task, uint64_t holder)
 {
+    bool is_busy = idempotency_is_mutex(task) &&
+                   (holder == node->self || node_peer_is_reachable(node, holder));
+    uint64_t pause;
+
     node_trace(node, TRACE_ONCE_WAITS, task->hash_prefix, task->waits, 0);
     if (task->waits < 4)
         task->waits++;
-    node_task_pause_for(node, task, IDEMPOTENCY_WAIT_MIN << (task->waits - 1));
+    pause = IDEMPOTENCY_WAIT_MIN << (task->waits - 1);
+    if (is_busy && node->now + 2 * pause >= task->deadline)
+        node_task_fail(node, task, STATUS_OVERLOAD); /* a timeout would blame the replicas */
+    else
+        node_task_pause_for(node, task, pause);
 }
 
 /* Reads what the change of a typed row comes to by now. */
@@ -321,7 +329,7 @@ static void idempotency_contended(struct node *node, struct node_task *task,
     } else if (node_update_is_repeatable(&task->op) && idempotency_is_over(node, &view->other)) {
         idempotency_withdraw(node, task, view->other_dot);
     }
-    idempotency_wait(node, task);
+    idempotency_wait(node, task, view->other.peer);
 }
 
 static void idempotency_looked(struct node *node, struct node_task *task, struct slice object)
@@ -371,6 +379,7 @@ bool node_idempotency_excludes(struct node *node, struct node_task *task,
                                const struct crdt_object *object)
 {
     if (!idempotency_is_mutex(task) || task->idempotency.phase == IDEMPOTENCY_FREE ||
+        node_update_defers_condition(task) ||
         !node_condition_holds(&task->op, node_seen(node, &task->op, object)))
         return false;
     /* The next holder's read must overlap this write. */

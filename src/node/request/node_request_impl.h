@@ -128,8 +128,7 @@ void node_traced_done(struct node *node, const struct hash16 *trace, instant sta
 /* node_sequencer.c */
 /* Returns whether an operation is an eventual write whose reply depends on all earlier ones. */
 bool node_is_sequenced(const struct node *node, const struct op *op);
-/* The coordinator has made a write. Sets coord.sequenced if another sequencer could give a client
- * the same reply. */
+/* The coordinator has made a write. Sets coord.sequenced if replicas must check it. */
 void node_sequencer_wrote(struct node *node, struct node_task *task);
 /* Returns whether a retry may merge the coordinator's `row` into the object that it has written.
  * That must not hide a conflict from the replicas. Uses object_b. */
@@ -138,9 +137,13 @@ bool node_sequencer_may_resend(struct node *node, const struct node_task *task,
 /* Returns whether a replica that holds `row` may acknowledge a write. */
 bool node_sequencer_admits(struct node *node, const struct node_task *task,
                            const struct crdt_object *row, const struct crdt_object *written);
-/* Returns whether the delete of a collection's root counts as the deletion of the key. Of
- * concurrent deletes that have removed elements, this is true for the first to get here. */
-bool node_sequencer_counts_delete(struct node *node, const struct node_task *task, bool had_root);
+/* Returns how many roots of collections this peer has deleted in the task's partition. */
+uint32_t node_sequencer_root_deletes(const struct node *node, const struct node_task *task);
+/* Sets coord.is_created for the delete of a collection's root, where `found` is the row's newest
+ * value or NULL. Of concurrent deletes that have removed elements, the first to get here counts the
+ * key. UNKNOWN_OUTCOME: another peer has deleted the root, and may or may not have counted it. */
+enum status node_sequencer_delete_root(struct node *node, struct node_task *task,
+                                       const struct crdt_value *found);
 
 /* node_update.c */
 /* What the row at hand means for an update (node_update.c). */
@@ -152,7 +155,11 @@ enum node_update_next {
 
 bool node_update_is_repeatable(const struct op *op);
 void node_update_reset(struct node_task *task);
-void node_update_begin(struct node_task *task);
+void node_update_begin(const struct node *node, struct node_task *task);
+/* Returns true if the task starts again, because its element's root may have been deleted. */
+bool node_update_rechecks_root(struct node *node, struct node_task *task);
+/* Returns whether the task is writing a root, while its condition is that the element is absent. */
+bool node_update_defers_condition(const struct node_task *task);
 void node_update_element(struct node *node, struct node_task *task);
 enum node_update_next node_update_next(struct node *node, const struct node_task *task,
                                        enum status status, struct slice row);

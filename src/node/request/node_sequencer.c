@@ -10,22 +10,31 @@
 #include <stdlib.h>
 
 #include "node_request_impl.h"
+#include "gc/node_gc.h"
 
 #define CHECK_US INSTANT_S(10) /* several times as long as a write may take */
+
+#define UNCOUNTED_MAX 256u
 
 struct node_sequencer {
     uint64_t id8; /* the coordinator of the partition's last sequenced write; 0: none yet */
     instant check_until;
-    uint64_t uncounted; /* the hash of a key whose root was deleted without any of its elements */
+    uint32_t root_deletes; /* that this peer has sequenced */
+};
+
+struct node_sequencers {
+    /* A ring with the hashes of keys whose root was deleted without any of their elements. */
+    uint64_t uncounted[UNCOUNTED_MAX];
+    uint32_t next;
+    struct node_sequencer partitions[1u << PARTITION_BITS_MAX];
 };
 
 /* Returns the state of a task's partition. NULL: there is no memory. */
 static struct node_sequencer *sequencer_of(struct node *node, const struct node_task *task)
 {
-    if (!node->sequencers)
-        node->sequencers = calloc(1u << PARTITION_BITS_MAX, sizeof(*node->sequencers));
-    return node->sequencers ? &node->sequencers[place_partition(node->place, task->hash_prefix)]
-                            : NULL;
+    if (!node->sequencers && !(node->sequencers = calloc(1, sizeof(*node->sequencers))))
+        return NULL;
+    return &node->sequencers->partitions[place_partition(node->place, task->hash_prefix)];
 }
 
 bool node_is_sequenced(const struct node *node, const struct op *op)
@@ -59,14 +68,16 @@ static bool sequencer_note(struct node *node, const struct node_task *task, uint
     return node->now < sequencer->check_until;
 }
 
-/* Returns whether `row` has a value like that of a write, which the writer did not know. */
-static bool sequencer_has_rival(const struct crdt_object *row, const struct crdt_object *written,
-                                struct sequenced write)
+/* Returns whether `row` has a value that the writer did not know, and that may come from another
+ * sequencer. The row of a key also holds writes that are never sequenced, such as SET or EXPIRE. */
+static bool sequencer_has_rival(const struct node_task *task, const struct crdt_object *row,
+                                const struct crdt_object *written, struct sequenced write)
 {
     for (uint16_t i = 0; i < row->value_count; i++) {
         const struct crdt_value *value = &row->values[i];
 
-        if (value->kind == write.kind && value->actor != write.actor &&
+        if ((value->kind == write.kind || store_name_is_element(task->op.key)) &&
+            value->actor != write.actor &&
             !crdt_object_covers(written, &(struct dot){value->actor, value->stamp}, 1))
             return true;
     }
@@ -76,14 +87,11 @@ static bool sequencer_has_rival(const struct crdt_object *row, const struct crdt
 void node_sequencer_wrote(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
-    enum crdt_kind kind = op->kind == OP_DELETE ? CRDT_TOMBSTONE : (enum crdt_kind)op->kv.update;
-    bool has_removed = kind == CRDT_TOMBSTONE && !task->coord.is_created;
-    bool has_added = kind != CRDT_TOMBSTONE && kind != CRDT_HLL && task->coord.is_created;
 
-    if (task->coord.path_size > 0 || !(kind == CRDT_COUNTER || has_removed || has_added) ||
-        !node_is_sequenced(node, op))
+    if (task->coord.path_size > 0 || !node_is_sequenced(node, op))
         return;
-    task->coord.sequenced = (struct sequenced){task->coord.dot.actor, (uint8_t)kind};
+    task->coord.sequenced.actor = task->coord.dot.actor;
+    task->coord.sequenced.kind = op->kind == OP_DELETE ? CRDT_TOMBSTONE : (uint8_t)op->kv.update;
     (void)sequencer_note(node, task, node->self);
 }
 
@@ -92,7 +100,7 @@ bool node_sequencer_may_resend(struct node *node, const struct node_task *task,
 {
     return task->coord.sequenced.kind == 0 ||
            (crdt_object_decode(blob_slice(task->object), &node->object_b) == STATUS_OK &&
-            !sequencer_has_rival(row, &node->object_b, task->coord.sequenced));
+            !sequencer_has_rival(task, row, &node->object_b, task->coord.sequenced));
 }
 
 bool node_sequencer_admits(struct node *node, const struct node_task *task,
@@ -100,19 +108,45 @@ bool node_sequencer_admits(struct node *node, const struct node_task *task,
 {
     return task->kind != TASK_PUT || task->sequenced.kind == 0 ||
            !sequencer_note(node, task, task->origin) ||
-           !sequencer_has_rival(row, written, task->sequenced);
+           !sequencer_has_rival(task, row, written, task->sequenced);
 }
 
-/* --- concurrent deletes of a collection */
+/* --- deleting a collection */
 
-bool node_sequencer_counts_delete(struct node *node, const struct node_task *task, bool had_root)
+uint32_t node_sequencer_root_deletes(const struct node *node, const struct node_task *task)
+{
+    uint32_t partition = place_partition(node->place, task->hash_prefix);
+
+    return node->sequencers ? node->sequencers->partitions[partition].root_deletes : 0;
+}
+
+static bool sequencer_take_uncounted(struct node_sequencers *sequencers, uint64_t hash)
+{
+    for (uint32_t i = 0; i < UNCOUNTED_MAX; i++) {
+        if (sequencers->uncounted[i] == hash) {
+            sequencers->uncounted[i] = 0;
+            return true;
+        }
+    }
+    return false;
+}
+
+enum status node_sequencer_delete_root(struct node *node, struct node_task *task,
+                                       const struct crdt_value *found)
 {
     struct node_sequencer *sequencer = sequencer_of(node, task);
-    bool is_uncounted = sequencer && sequencer->uncounted == task->hash_prefix;
+    struct node_sequencers *all = node->sequencers;
+    bool has_root = !task->coord.is_created, is_uncounted;
 
-    if (sequencer && had_root && !task->op.kv.has_removed)
-        sequencer->uncounted = task->hash_prefix;
-    else if (is_uncounted && task->op.kv.has_removed)
-        sequencer->uncounted = 0;
-    return task->op.kv.has_removed && (had_root || is_uncounted);
+    if (!sequencer)
+        return STATUS_MEMORY;
+    sequencer->root_deletes += has_root;
+    is_uncounted = sequencer_take_uncounted(all, task->hash_prefix) || has_root;
+    if (is_uncounted && !task->op.kv.has_removed)
+        all->uncounted[all->next++ % UNCOUNTED_MAX] = task->hash_prefix;
+    task->coord.is_created = !(is_uncounted && task->op.kv.has_removed);
+    if (!is_uncounted && task->op.kv.has_removed && found &&
+        !node_actor_is_ours(node, place_partition(node->place, task->hash_prefix), found->actor))
+        return STATUS_UNKNOWN_OUTCOME;
+    return STATUS_OK;
 }

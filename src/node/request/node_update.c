@@ -104,7 +104,7 @@ void node_update_reset(struct node_task *task)
 }
 
 /* We coordinate: an element's collection is looked at first, once. */
-void node_update_begin(struct node_task *task)
+void node_update_begin(const struct node *node, struct node_task *task)
 {
     size_t size = store_name_key(task->op.key).size;
 
@@ -112,6 +112,24 @@ void node_update_begin(struct node_task *task)
         return;
     task->coord.path_size = (uint16_t)(task->op.key.size - size);
     task->op.key.size = size;
+    task->coord.root_deletes = node_sequencer_root_deletes(node, task);
+}
+
+/* An element that is written before its root is deleted is found by the delete's second sweep. */
+bool node_update_rechecks_root(struct node *node, struct node_task *task)
+{
+    if (!task->coord.is_head_checked || task->op.kv.update == UPDATE_REMOVE ||
+        task->coord.root_deletes == node_sequencer_root_deletes(node, task))
+        return false;
+    task->coord.is_head_checked = task->coord.is_read_done = false;
+    blob_drop(&task->object);
+    node_task_pause_for(node, task, 0);
+    return true;
+}
+
+bool node_update_defers_condition(const struct node_task *task)
+{
+    return task->coord.path_size > 0 && task->op.condition & CONDITION_ABSENT;
 }
 
 /* The head is there: on to the element. */

@@ -279,15 +279,19 @@ static bool apply_expiry(struct node *node, struct crdt_object *object, struct c
 }
 
 /* Keeps the event of an expiry with the round. If a retry finds another revision, the expiry was
- * either not chosen or is reported by the write that replaced it, unless it was collected first. */
+ * either not chosen or is reported by the write that replaced it, unless it was collected first.
+ * A row is not collected within two seconds of a write. */
 static void apply_note_expiry(struct node *node, struct node_task *round, uint64_t revision,
                               bool is_expired)
 {
     if (round->events_revision != 0 && round->events_revision != revision) {
-        if (node_strong_collected(node, round) >= round->events_revision)
+        if (node->now >= round->round.expiring_since + INSTANT_S(1) &&
+            node_strong_collected(node, round) >= round->events_revision)
             node_notify_round(node, round, KEY_EVENT_LOST);
         round->events_revision = 0;
     }
+    if (round->events_revision == 0)
+        round->round.expiring_since = node->now;
     if (is_expired)
         node_notify_expiring(node, round, revision);
 }

@@ -128,7 +128,7 @@ TEST(test_a_sketch_with_the_seed_of_another_cluster_is_reported)
         tool(&told, "restore", name, "--addr", stub.addr, NULL);
         assert_int_equal(told.code, CLI_DONE);
         assert_string_equal(received_keys(), "h ");
-        assert_int_equal(strstr(told.err, "warning: 1 HyperLogLogs") == NULL, is_portable);
+        assert_int_equal(strstr(told.err, "elements:\n  large/h\n") == NULL, is_portable);
         stub_close(&stub);
         stub_restored = NULL;
         unlink(name);

@@ -69,20 +69,37 @@ TEST(test_counting_needs_a_field_without_text)
     client_close(&client);
 }
 
+/* Another HDEL may remove the text first. Then that one counts the field. */
 TEST(test_a_field_goes_with_both_rows)
 {
-    const struct result removed = {.kind = OP_UPDATE, .total = 3};
-    struct client client;
+    static const struct {
+        bool has_text, removes_number, removes_text;
+        const char *reply;
+    } cases[] = {{true, true, true, ":1\r\n"},
+                 {true, true, false, ":0\r\n"},
+                 {true, false, true, ":1\r\n"},
+                 {false, true, false, ":1\r\n"},
+                 {false, false, false, ":0\r\n"}};
 
-    redis_open(&client);
-    assert_true(redis_ask(&client, "HDEL h f f2"));
-    assert_row(&client, TYPE_REGISTER);
-    assert_int_equal(client.op.kv.update, UPDATE_REMOVE);
-    assert_true(redis_reply(&client, &removed));
-    assert_row(&client, TYPE_COUNTER);
-    assert_true(redis_reply(&client, &removed)); /* and now f2 */
-    assert_true(redis_reply(&client, &(struct result){.kind = OP_UPDATE}));
-    assert_false(redis_reply(&client, &(struct result){.kind = OP_UPDATE}));
-    redis_hears(&client, ":1\r\n");
-    client_close(&client);
+    for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+        const struct result read = {.kind = OP_GET,
+                                    .status = cases[i].has_text ? STATUS_OK : STATUS_MISSING};
+        struct client client;
+
+        redis_open(&client);
+        assert_true(redis_ask(&client, "HDEL h f"));
+        assert_row(&client, TYPE_REGISTER);
+        assert_int_equal(client.op.kind, OP_GET);
+        assert_true(redis_reply(&client, &read));
+        assert_row(&client, TYPE_COUNTER);
+        assert_int_equal(client.op.kv.update, UPDATE_REMOVE);
+        assert_true(redis_reply(
+            &client, &(struct result){.kind = OP_UPDATE, .total = cases[i].removes_number}));
+        assert_row(&client, TYPE_REGISTER);
+        assert_int_equal(client.op.kv.update, UPDATE_REMOVE);
+        assert_false(redis_reply(
+            &client, &(struct result){.kind = OP_UPDATE, .total = cases[i].removes_text}));
+        redis_hears(&client, cases[i].reply);
+        client_close(&client);
+    }
 }

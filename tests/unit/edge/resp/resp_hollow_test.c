@@ -60,6 +60,38 @@ TEST(test_writers_take_its_place)
     client_close(&client);
 }
 
+TEST(test_a_command_that_writes_nothing_leaves_the_root)
+{
+    static const struct result hash = {
+        .kind = OP_UPDATE, .status = STATUS_TYPE, .types = 1u << TYPE_MAP};
+    struct client client;
+
+    redis_open(&client);
+    assert_true(redis_ask(&client, "SET s v XX"));
+    assert_true(redis_reply(&client, &refused));
+    assert_false(redis_reply(&client, &nothing));
+    redis_hears(&client, "$-1\r\n");
+    assert_true(redis_ask(&client, "SREM h a"));
+    assert_true(redis_reply(&client, &hash));
+    assert_false(redis_reply(&client, &(struct result){.kind = OP_GET, .types = hash.types}));
+    redis_hears(&client, ":0\r\n");
+    client_close(&client);
+}
+
+TEST(test_a_write_is_retried_if_another_has_replaced_the_empty_set)
+{
+    struct result hash = full;
+    struct client client;
+
+    hash.types = 1u << TYPE_MAP;
+    redis_open(&client);
+    assert_true(redis_ask(&client, "HSET s f v"));
+    assert_true(redis_reply(&client, &refused));
+    assert_true(redis_reply(&client, &hash));
+    assert_int_equal(client.op.kind, OP_UPDATE);
+    client_close(&client);
+}
+
 /* Its arguments are asked for twice more, whatever has come behind it and although no more will. */
 TEST(test_a_writer_is_remembered)
 {

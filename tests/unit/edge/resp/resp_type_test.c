@@ -77,6 +77,8 @@ TEST(test_no_change_is_not_reported_after_a_failover)
 
         redis_open(&client);
         assert_true(redis_ask(&client, cases[i].command));
+        if (client.op.kind == OP_GET) /* HDEL reads first */
+            assert_true(redis_reply(&client, &(struct result){.kind = OP_GET}));
         assert_false(redis_reply(&client, &(struct result){.kind = client.op.kind,
                                                            .total = 3,
                                                            .is_created = cases[i].is_created,

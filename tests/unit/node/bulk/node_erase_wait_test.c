@@ -79,6 +79,32 @@ TEST(test_large_sets_are_deleted_one_after_the_other)
     net_delete(net);
 }
 
+TEST(test_one_of_two_jobs_counts_the_key)
+{
+    struct net *net = net_formed(3, 3);
+    struct op gone = net_op(OP_DELETE, "a", NULL);
+    unsigned counted = 0, replies = 0;
+    ticket first;
+
+    fill(net, "a");
+    gone.kv.is_multi_row = gone.kv.returns_value = gone.awaits_job = true;
+    gone.timeout_ms = 30;
+    first = net_ask(net, 0, &gone);
+    (void)net_ask(net, 1, &gone);
+    for (unsigned ms = 0; replies < 2 && ms < 600000; ms++) {
+        net_run(net, 1);
+        if (net->reply.ticket < first)
+            continue;
+        assert_int_equal(net->reply.jobs[0].state, JOB_DONE);
+        counted += !net->reply.is_created;
+        replies++;
+        net->reply.ticket = 0;
+    }
+    assert_int_equal(replies, 2);
+    assert_int_equal(counted, 1);
+    net_delete(net);
+}
+
 /* Who waits hears of the end, and what it writes after that stays. */
 TEST(test_a_write_after_the_answer_stays)
 {

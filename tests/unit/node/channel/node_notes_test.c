@@ -396,6 +396,43 @@ TEST(test_a_deletion_is_reported_whichever_tombstone_the_watch_finds)
 }
 
 /* Each attempt to collect the row reports its expiry. The last report may be read too late. */
+/* Several peers find the same expired key, while other keys of its partition are collected. */
+TEST(test_a_contested_expiry_disconnects_no_subscriber)
+{
+    struct op space = {.kind = OP_SPACE_PUT,
+                       .ns = slice_text("n"),
+                       .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+    struct net *net = net_formed(3, 3);
+    char keys[200][8];
+    ticket events;
+
+    assert_int_equal(net_do(net, 0, &space)->status, STATUS_OK);
+    events = listen(net, 1, 1, "__keyspace@0__:*", NOTIFY_KEYSPACE | NOTIFY_EXPIRED);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    net_run(net, 3000);
+    for (unsigned i = 0; i < 200; i++) {
+        struct op put;
+
+        (void)snprintf(keys[i], sizeof(keys[i]), "k%u", i);
+        put = net_op(OP_PUT, keys[i], "1");
+        put.kv.ttl_ms = i < 100 ? 1000 : 30000;
+        assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
+    }
+    net_run(net, 30000);
+    for (unsigned i = 100; i < 200; i++) {
+        struct op get = net_op(OP_GET, keys[i], NULL);
+
+        for (unsigned peer = 0; peer < 3; peer++) {
+            (void)net_ask(net, (peer + i) % 3, &get);
+            net_run(net, i / 3 % 4);
+        }
+    }
+    net_run(net, 5000);
+    assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), 200);
+    net_delete(net);
+}
+
 TEST(test_an_expiry_is_reported_once)
 {
     for (unsigned is_strong = 0; is_strong < 2; is_strong++) {

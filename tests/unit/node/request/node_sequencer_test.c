@@ -60,3 +60,55 @@ TEST(test_a_retry_fails_if_the_row_has_gained_the_write_of_another_actor)
     blob_drop(&task.object);
     net_delete(net);
 }
+
+/* The add starts at each moment of the delete, and both go through each peer. */
+TEST(test_a_member_that_survives_a_delete_has_a_root_when_both_have_returned)
+{
+    struct net *net = net_formed(4, 3);
+    uint8_t name[] = "\2\0\3m";
+
+    for (unsigned i = 0; i < 120; i++, name[0]++) {
+        struct op add = net_op(OP_UPDATE, "", NULL), delete = net_op(OP_DELETE, "", NULL);
+        struct op get = net_op(OP_GET, "", NULL);
+        bool has_member;
+
+        name[3] = 'm';
+        add.key = get.key = slice_of(name, 4);
+        add.kv.update = UPDATE_ADD;
+        delete.key = slice_of(name, 1);
+        add.kv.returns_value = delete.kv.returns_value = true;
+        assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+        name[3] = 'n';
+        (void)net_ask(net, i % 4, &delete);
+        net_run(net, i / 4);
+        (void)net_ask(net, i / 2 % 4, &add);
+        net_run(net, 100);
+        has_member = net_do(net, 0, &get)->status == STATUS_OK;
+        get.key = delete.key;
+        assert_true(!has_member || net_do(net, 0, &get)->status == STATUS_OK);
+    }
+    net_delete(net);
+}
+
+/* Peer 2 has missed the root, so it writes that again before the field. */
+TEST(test_a_condition_on_a_field_does_not_apply_to_its_root)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = net_op(OP_UPDATE, "", "v");
+
+    op.kv.update = (enum update_kind)TYPE_REGISTER;
+    op.key = slice_of("h\0\4a\0\7", 6);
+    for (unsigned i = 0; i < 2; i++)
+        net->cut[2][i] = net->cut[i][2] = true;
+    net_run(net, 20000);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    for (unsigned i = 0; i < 2; i++)
+        net->cut[2][i] = net->cut[i][2] = false;
+    op.key = slice_of("h\0\4b\0\7", 6);
+    op.condition = CONDITION_ABSENT | CONDITION_EXCLUSIVE;
+    while (net_do(net, 2, &op)->status == STATUS_UNREACHABLE)
+        net_run(net, 10);
+    assert_int_equal(net->reply.status, STATUS_OK);
+    assert_int_equal(net_do(net, 2, &op)->status, STATUS_PRECONDITION);
+    net_delete(net);
+}
