@@ -290,6 +290,7 @@ RESP_BUILD(resp_field_make)
         call->op->kind = OP_UPDATE;
         call->op->kv.update = (enum update_kind)FIELD_TEXT;
         call->op->condition = CONDITION_ABSENT | resp_exclusive(call);
+        call->op->kv.returns_value = true; /* so that a concurrent DEL has the same sequencer */
         call->op->kv.body = call->args[3];
     }
     return resp_element(call, TYPE_MAP, call->args[2], child) ? RESP_OP : RESP_FAULT;

@@ -404,6 +404,8 @@ TEST(test_a_contested_expiry_disconnects_no_subscriber)
                        .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
     struct net *net = net_formed(3, 3);
     char keys[200][8];
+    instant expiry;
+    uint32_t replies;
     ticket events;
 
     assert_int_equal(net_do(net, 0, &space)->status, STATUS_OK);
@@ -411,16 +413,18 @@ TEST(test_a_contested_expiry_disconnects_no_subscriber)
     for (unsigned i = 0; i < 3; i++)
         gc_on(net, i);
     net_run(net, 3000);
+    expiry = net->now + INSTANT_S(30);
     for (unsigned i = 0; i < 200; i++) {
         struct op put;
 
         (void)snprintf(keys[i], sizeof(keys[i]), "k%u", i);
         put = net_op(OP_PUT, keys[i], "1");
-        put.kv.ttl_ms = i < 100 ? 1000 : 30000;
+        put.kv.ttl_ms = i < 100 ? (expiry - net->now) / 1000 : 1000;
         assert_int_equal(net_do(net, 0, &put)->status, STATUS_OK);
     }
-    net_run(net, 30000);
-    for (unsigned i = 100; i < 200; i++) {
+    replies = net->peers[1].replies;
+    net_run(net, (unsigned)((expiry - net->now) / 1000) + 10);
+    for (unsigned i = 0; i < 100; i++) {
         struct op get = net_op(OP_GET, keys[i], NULL);
 
         for (unsigned peer = 0; peer < 3; peer++) {
@@ -430,6 +434,7 @@ TEST(test_a_contested_expiry_disconnects_no_subscriber)
     }
     net_run(net, 5000);
     assert_int_equal(channel_heard(net, events, "__keyspace@0__:*", "expired"), 200);
+    assert_int_equal(net->peers[1].replies - replies, 100 + 200); /* and no error */
     net_delete(net);
 }
 

@@ -79,6 +79,7 @@ TEST(test_a_member_that_survives_a_delete_has_a_root_when_both_have_returned)
         add.kv.returns_value = delete.kv.returns_value = true;
         assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
         name[3] = 'n';
+        add.condition = i % 3 == 0 ? CONDITION_ABSENT | CONDITION_EXCLUSIVE : 0; /* a slow add */
         (void)net_ask(net, i % 4, &delete);
         net_run(net, i / 4);
         (void)net_ask(net, i / 2 % 4, &add);
