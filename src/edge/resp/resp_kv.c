@@ -425,6 +425,7 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
     op->etag_count = plan.is_there;
     op->kv.context = plan.context;
     if (is_put) {
+        op->kv.is_retimed = rule->kind != MODIFY_STORE;
         op->kv.meta = rule->kind == MODIFY_STORE ? SLICE_NONE : plan.meta;
         op->kv.body = rule->kind == MODIFY_STORE ? call->args[2] : plan.body;
     }

@@ -11,6 +11,8 @@ bool node_collect_show(struct node *node, struct node_group *group);
 
 /* node_erase.c */
 void node_erase_listed(struct node_group *group, const struct quorum_output *done);
+/* Returns whether a DELETE should start no more children, and continue as a job. */
+bool node_erase_is_due(const struct node *node, const struct node_group *group);
 bool node_erase_takes_over(struct node *node, struct node_group *group);
 bool node_erase_step(struct node *node, struct node_group *group);
 bool node_erase_rests(struct node *node, struct node_group *group);

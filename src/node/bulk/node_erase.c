@@ -166,6 +166,16 @@ static void erase_next(struct node *node, struct reader *in, struct op *op)
         op->kv.context = writer_done(&out);
 }
 
+/* A client that waits for the end loses nothing if the job takes over early. Children that started
+ * later would time out at a healthy sequencer, and go on to a second one. */
+bool node_erase_is_due(const struct node *node, const struct node_group *group)
+{
+    const struct node_task *parent = group->parent;
+    uint64_t early = parent->op.awaits_job ? (parent->deadline - parent->started) / 4 : 0;
+
+    return parent->op.kind == OP_DELETE && group->oks > 0 && node->now + early >= parent->deadline;
+}
+
 /* The DELETE of a collection has run out of time and got somewhere: it goes on as a job, now or
  * when the present one has ended. The client is told of that, or of the end (awaits_job): what it
  * writes after that stays. False: it does not go on. */
@@ -177,7 +187,8 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     ticket asker;
 
     ensure(parent->leads > 0);
-    if (op.kind != OP_DELETE || group->oks == 0 || node->now < parent->deadline)
+    if (!node_erase_is_due(node, group) ||
+        (group->sum.status == STATUS_OK && group->stage == GROUP_DONE))
         return false;
     if (parent->done) { /* it is one of a job, which does it again */
         node->erase->moved = node->now;

@@ -4,7 +4,7 @@
  *
  *   OP_UPDATE, many   LIST: a child per change, the first one alone: it makes the head
  *                     \-- a field to remove --> SWEEP --> LIST
- *   OP_DELETE         SWEEP --> LAST: the head --> SWEEP again, if it is sequenced
+ *   OP_DELETE         SWEEP --> LAST: the head --> SWEEP, if sequenced: only looks for survivors
  *   OP_COLLECTION     HEAD --> PAGE ...                                   (node_collect.c)
  *   OP_LIST           VALUES ...                                          (node_values.c)
  *   OP_ERASE          ERASE ...                                           (node_erase.c)
@@ -262,7 +262,7 @@ static bool group_step(struct node *node, struct node_group *group)
 {
     struct op last;
 
-    if (group->sum.status != STATUS_OK)
+    if (group->sum.status != STATUS_OK || (!group->is_root_sent && node_erase_is_due(node, group)))
         return false;
     switch (group->stage) {
     case GROUP_LIST:

@@ -79,7 +79,7 @@ static void sweep_keep(struct node *node, struct node_group *group, const struct
     if (crdt_object_decode(item->object, object) != STATUS_OK)
         return;
     (void)crdt_object_expire(object, node_wall_ms(node));
-    if (crdt_object_types(object) == 0 && !item->is_apart)
+    if (crdt_object_types(object) == 0 && (!item->is_apart || group->is_root_sent))
         return;
     if (!buffer_append(&group->names, size, 2) ||
         !buffer_append(&group->names, item->key.data, item->key.size))
@@ -129,6 +129,18 @@ static bool sweep_begin(struct node_group *group, struct slice prefix)
     return node_group_after(group, prefix);
 }
 
+/* The scan after the delete of the root has found an element that was added meanwhile. It stays. */
+static bool sweep_restore_root(struct node *node, struct node_group *group, struct slice element)
+{
+    struct op op = node_group_op(group, OP_UPDATE);
+
+    op.kv.update = node_group_path(group, element).data[0];
+    group->stage = GROUP_DONE;
+    if (!node_group_child(node, group, &op))
+        group->stage = GROUP_SWEEP;
+    return false;
+}
+
 /* One step of a sweep; false: wait. */
 bool node_sweep_step(struct node *node, struct node_group *group)
 {
@@ -141,6 +153,8 @@ bool node_sweep_step(struct node *node, struct node_group *group)
     if (reader_left(&in) > 0) {
         struct slice name = read_slice(&in, read_u16(&in));
 
+        if (group->is_root_sent)
+            return sweep_restore_root(node, group, name);
         if (group->open >= GROUP_CHILDREN_MAX ||
             !sweep_row(node, group, name, CRDT_TOMBSTONE, SLICE_NONE))
             return false;

@@ -5,6 +5,8 @@
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
 
+#define BACKDATE_MS 1000u
+
 /* Of a sequenced write that is concurrent with another sequencer's. It may still spread. */
 static const struct node_outcome OUTCOME_CONTESTED = {
     .status = STATUS_DEADLINE, .outcome = OUTCOME_UNKNOWN, .is_final = true};
@@ -80,6 +82,15 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     return is_found || !row;
 }
 
+/* Returns the timestamp for a value that only gets a new expiry. A concurrent write must be newer.
+ * This actor's writes that have left the row must be older, and they stay for two seconds. */
+static uint64_t coord_backdate(uint64_t stamp, uint64_t above)
+{
+    uint64_t by = crdt_stamp_of(BACKDATE_MS);
+
+    return stamp - above > by ? stamp - by : above + 1;
+}
+
 /* Puts the task's own write into `object`. OK, or why it is refused. */
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
 {
@@ -148,6 +159,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         value = crdt_value_of_removal(value.body);
     }
     task->coord.dot = node_actor_dot(node, task, above);
+    if (op->kv.is_retimed && op->kv.once.stamp == 0)
+        task->coord.dot.stamp = coord_backdate(task->coord.dot.stamp, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
 }
 

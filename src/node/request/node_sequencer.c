@@ -42,9 +42,10 @@ bool node_is_sequenced(const struct node *node, const struct op *op)
     bool is_update = op->kind == OP_UPDATE && op->kv.update <= UPDATE_HLL;
     struct op settings;
 
-    /* A HyperLogLog update copies the sketch that it finds, even one that was deleted elsewhere. */
-    if ((!is_update && op->kind != OP_DELETE) ||
-        (!op->kv.returns_value && op->kv.update != UPDATE_HLL))
+    /* Two writes copy what they find, even if it was deleted elsewhere: the update of a
+     * HyperLogLog, and a new expiry of a plain value. */
+    if (!((is_update || op->kind == OP_DELETE) && op->kv.returns_value) &&
+        !op_is_update(op, UPDATE_HLL) && !(op->kind == OP_PUT && op->kv.is_retimed))
         return false;
     settings = *op;
     node_space_complete(node, &settings);
@@ -91,7 +92,7 @@ void node_sequencer_wrote(struct node *node, struct node_task *task)
     if (task->coord.path_size > 0 || !node_is_sequenced(node, op))
         return;
     task->coord.sequenced.actor = task->coord.dot.actor;
-    task->coord.sequenced.kind = op->kind == OP_DELETE ? CRDT_TOMBSTONE : (uint8_t)op->kv.update;
+    task->coord.sequenced.kind = op->kind == OP_UPDATE ? (uint8_t)op->kv.update : CRDT_TOMBSTONE;
     (void)sequencer_note(node, task, node->self);
 }
 

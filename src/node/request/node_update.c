@@ -115,7 +115,7 @@ void node_update_begin(const struct node *node, struct node_task *task)
     task->coord.root_deletes = node_sequencer_root_deletes(node, task);
 }
 
-/* An element that is written before its root is deleted is found by the delete's second sweep. */
+/* An element that is written before its root is deleted is found by the scan after that. */
 bool node_update_rechecks_root(struct node *node, struct node_task *task)
 {
     if (!task->coord.is_head_checked || task->op.kv.update == UPDATE_REMOVE ||

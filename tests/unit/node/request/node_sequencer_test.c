@@ -66,6 +66,7 @@ TEST(test_a_member_that_survives_a_delete_has_a_root_when_both_have_returned)
 {
     struct net *net = net_formed(4, 3);
     uint8_t name[] = "\2\0\3m";
+    unsigned survivors = 0;
 
     for (unsigned i = 0; i < 120; i++, name[0]++) {
         struct op add = net_op(OP_UPDATE, "", NULL), delete = net_op(OP_DELETE, "", NULL);
@@ -85,9 +86,11 @@ TEST(test_a_member_that_survives_a_delete_has_a_root_when_both_have_returned)
         (void)net_ask(net, i / 2 % 4, &add);
         net_run(net, 100);
         has_member = net_do(net, 0, &get)->status == STATUS_OK;
+        survivors += has_member;
         get.key = delete.key;
         assert_true(!has_member || net_do(net, 0, &get)->status == STATUS_OK);
     }
+    assert_in_range(survivors, 110, 120); /* all but those that the first scan has seen */
     net_delete(net);
 }
 
@@ -111,5 +114,38 @@ TEST(test_a_condition_on_a_field_does_not_apply_to_its_root)
         net_run(net, 10);
     assert_int_equal(net->reply.status, STATUS_OK);
     assert_int_equal(net_do(net, 2, &op)->status, STATUS_PRECONDITION);
+    net_delete(net);
+}
+
+TEST(test_a_new_expiry_brings_back_no_value_that_is_replaced_or_deleted)
+{
+    struct net *net = net_formed(3, 3);
+    char key[8];
+
+    for (unsigned i = 0; i < 144; i++) {
+        bool is_delete = i % 2;
+        struct op expire, other;
+        struct net_reply read;
+
+        (void)snprintf(key, sizeof(key), "k%u", i);
+        assert_int_equal(net_put(net, 0, key, "old")->status, STATUS_OK);
+        net_run(net, 20);
+        read = *net_value(net, 0, key);
+        expire = net_op(OP_PUT, key, "old");
+        expire.condition = CONDITION_MATCH;
+        expire.etags[expire.etag_count++] = read.etag;
+        expire.kv.context = slice_of(read.context, read.context_size);
+        expire.kv.ttl_ms = 600000;
+        expire.kv.is_retimed = true;
+        other = net_op(is_delete ? OP_DELETE : OP_PUT, key, is_delete ? NULL : "new");
+        other.kv.returns_value = is_delete;
+        (void)net_ask(net, i / 2 % 3, &expire);
+        net_run(net, i / 18 % 4);
+        (void)net_ask(net, i / 6 % 3, &other);
+        net_run(net, 100);
+        assert_int_equal(net_value(net, 0, key)->status, is_delete ? STATUS_MISSING : STATUS_OK);
+        if (!is_delete)
+            assert_string_equal(net->reply.bodies[0], "new");
+    }
     net_delete(net);
 }
