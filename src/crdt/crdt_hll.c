@@ -149,8 +149,9 @@ uint64_t crdt_hll_estimate(const struct crdt_hll *hll)
     /* m^2 / (2 ln 2), Q24 */
     static const uint64_t numerator = 203041276517400u;
     unsigned counts[HLL_RANK_MAX + 1] = {0};
-    hll_wide z = 0;                                                             /* Q60 */
-    bool is_marked = crdt_hll_is_portable(hll) && hll->ranks[0] < HLL_RANK_MAX; /* not saturated */
+    hll_wide z = 0; /* Q60 */
+    /* A saturated register keeps the highest rank. */
+    bool is_marked = crdt_hll_is_portable(hll) && hll->ranks[0] < HLL_RANK_MAX;
 
     counts[hll->ranks[0] - (is_marked ? HLL_MARK : 0)]++;
     for (unsigned i = 1; i < CRDT_HLL_REGISTERS; i++)

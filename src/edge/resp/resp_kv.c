@@ -112,8 +112,7 @@ RESP_RENDER(resp_value)
     return RESP_DONE;
 }
 
-/* MGET returns nil for a key that is not a string. Nil for a string would mean that it is absent.
- */
+/* MGET returns nil for other types, but not for a key that TYPE calls a string. */
 RESP_RENDER(resp_value_or_null)
 {
     char number[EDGE_NUMBER_TEXT];
