@@ -421,8 +421,9 @@ static void restore_report_seeded(const struct restore *restore, const json_t *h
           stderr);
     for (struct row row; row_read(&in, &row) == STATUS_OK;) {
         fprintf(stderr, "  %.*s/", (int)row.ns.size, (const char *)row.ns.data);
-        cli_plain(stderr, row.name, false);
-        fputc('\n', stderr);
+        cli_plain(stderr, restore_key(row.name), false);
+        fputs(restore_key(row.name).size < row.name.size ? " (a field of this map)\n" : "\n",
+              stderr);
     }
 }
 

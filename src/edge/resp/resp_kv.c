@@ -58,6 +58,11 @@ enum resp_verdict resp_no_reply(struct resp_call *call)
                       "the write may have been applied: check before you retry it");
 }
 
+static enum resp_verdict resp_key_is_busy(struct resp_call *call)
+{
+    return resp_fault(call, PROBLEM_OVERLOADED, "other clients keep changing this key: try again");
+}
+
 enum resp_verdict resp_refused(struct resp_call *call, const struct result *result)
 {
     if (result->status == STATUS_TYPE)
@@ -69,6 +74,8 @@ enum resp_verdict resp_refused(struct resp_call *call, const struct result *resu
         return resp_fault(call, PROBLEM_BAD_REQUEST, "'", call->command->name,
                           "' cannot lock the database because the cluster is divided into cells: "
                           "use SCAN, and DEL with at most 10,000 keys");
+    if (result->status == STATUS_BUSY)
+        return resp_key_is_busy(call);
     if (result->status == STATUS_TOO_LARGE)
         return resp_fault(call, PROBLEM_TOO_LARGE, "the value or the reply would exceed 8 MiB");
     if (result->outcome == OUTCOME_UNKNOWN && result->required == 0) /* its owner died with it */
@@ -563,12 +570,8 @@ RESP_RENDER(resp_modified)
     resp_args(call);
     if (is_read && (result->status == STATUS_OK || result->status == STATUS_MISSING))
         return modify_read(call, rule, result);
-    if (result->status == STATUS_PRECONDITION && !is_read) {
-        if (call->slot->resp.step < STEPS_MAX)
-            return RESP_OP;
-        return resp_fault(call, PROBLEM_OVERLOADED,
-                          "other clients keep changing this key: try again");
-    }
+    if (result->status == STATUS_PRECONDITION && !is_read)
+        return call->slot->resp.step < STEPS_MAX ? RESP_OP : resp_key_is_busy(call);
     if (result->status == STATUS_ONE_ORDER && !is_read &&
         modify_load(&call->slot->base.text).is_typed)
         return resp_fault(call, PROBLEM_ONE_ORDER, "the key holds a CRDT, a table or a lock, ",

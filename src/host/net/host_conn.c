@@ -570,8 +570,9 @@ struct host_conn *host_conn_new(struct host_http *http, int fd,
     if (conn->is_long_lived) {
         setsockopt(fd, SOL_SOCKET, SO_KEEPALIVE, &on, sizeof on);
         setsockopt(fd, IPPROTO_TCP, TCP_KEEPIDLE, &silent_s, sizeof silent_s);
-        host_conn_reached(conn->edge, fd, from);
     }
+    if (conn->is_long_lived || listener->id == LISTENER_CONSUL)
+        host_conn_reached(conn->edge, fd, from);
     conn->http = http;
     conn->opened = http->host->now;
     if (!listener->is_unix) {

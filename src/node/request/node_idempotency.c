@@ -187,7 +187,7 @@ static void idempotency_wait(struct node *node, struct node_task *task, uint64_t
         task->waits++;
     pause = IDEMPOTENCY_WAIT_MIN << (task->waits - 1);
     if (is_busy && node->now + 2 * pause >= task->deadline)
-        node_task_fail(node, task, STATUS_OVERLOAD); /* a timeout would blame the replicas */
+        node_task_fail(node, task, STATUS_BUSY); /* a timeout would blame the replicas */
     else
         node_task_pause_for(node, task, pause);
 }
