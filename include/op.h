@@ -172,6 +172,13 @@ enum meta_tag {
 
 /* --- requests */
 
+/* Whether a write of an eventual key only changes the expiry of the value that it has read. */
+enum op_retime {
+    RETIME_NO,
+    RETIME_READ,   /* it fails if that value has been replaced */
+    RETIME_CURRENT /* it then applies to the new value; older peers treat it as RETIME_READ */
+};
+
 struct op_kv {
     struct slice body;    /* the value to write, or the argument of the update */
     struct slice meta;    /* the metadata of the value (enum meta_tag) */
@@ -198,6 +205,7 @@ struct op_kv {
         bool will_take;        /* with wait_ms: the client will consume what it waits for */
     } txn;                     /* an UPDATE_TXN from a client */
     enum update_kind update;   /* OP_UPDATE */
+    enum op_retime retime;     /* OP_PUT */
     enum value_type only_type; /* OP_DELETE: deletes only values of this type; 0: all */
     enum key_event event;      /* of an eventual write; NONE: it follows from the operation */
     uint32_t item_index;       /* OP_GET for a listing with values: the key's index in the page */
@@ -207,7 +215,6 @@ struct op_kv {
     bool is_multi_row;
     bool is_emptied;    /* OP_DELETE: the elements of a collection have been removed already */
     bool has_removed;   /* OP_DELETE: and this request has removed some of them */
-    bool is_retimed;    /* OP_PUT: it writes the value that it has read, with another expiry */
     bool is_again;      /* another owner may already have applied the write `once` */
     bool returns_value; /* the result reflects all earlier writes, and holds the new value */
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */

@@ -420,7 +420,7 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
         op->kv.update = UPDATE_EXPIRY;
         return;
     }
-    op->kv.returns_value = !is_put && rule->kind == MODIFY_END && resp_exclusive(call); /* as DEL */
+    op->kv.returns_value = !is_put && resp_exclusive(call); /* sequenced, like DEL */
     if (plan.is_typed && rule->kind == MODIFY_END)
         return;                 /* whatever was counted meanwhile: it is over */
     op->kv.has_siblings = true; /* what is written replaces all of them */
@@ -431,7 +431,9 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
     op->etag_count = plan.is_there;
     op->kv.context = plan.context;
     if (is_put) {
-        op->kv.is_retimed = rule->kind != MODIFY_STORE;
+        if (rule->kind != MODIFY_STORE)
+            op->kv.retime =
+                rule->kind == MODIFY_END && call->count == 3 ? RETIME_CURRENT : RETIME_READ;
         op->kv.meta = rule->kind == MODIFY_STORE ? SLICE_NONE : plan.meta;
         op->kv.body = rule->kind == MODIFY_STORE ? call->args[2] : plan.body;
     }

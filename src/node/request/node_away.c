@@ -46,7 +46,7 @@ bool node_away_send(struct node *node, struct node_task *task, uint64_t to, inst
                .type = node_op_type_byte(op),
                .shows = op->kv.returns_value || op->kv.is_verify,
                .has_removed = op->kv.has_removed,
-               .retimed = op->kv.is_retimed,
+               .retime = (uint8_t)op->kv.retime,
                .context = op->kv.context,
                .meta = op->kv.meta,
                .body = op->kv.body,

@@ -6,6 +6,7 @@
 #include "gc/node_gc.h"
 
 #define BACKDATE_MS 1000u
+#define RIVAL_PAUSES_MAX 5u /* 15 ms in all */
 
 /* Of a sequenced write that is concurrent with another sequencer's. It may still spread. */
 static const struct node_outcome OUTCOME_CONTESTED = {
@@ -82,13 +83,23 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     return is_found || !row;
 }
 
-/* Returns the timestamp for a value that only gets a new expiry. A concurrent write must be newer.
- * This actor's writes that have left the row must be older, and they stay for two seconds. */
-static uint64_t coord_backdate(uint64_t stamp, uint64_t above)
+/* Writes a value again with the task's expiry. A concurrent write must get the newer timestamp.
+ * This actor's writes that have left the row must have older ones, and they stay for two seconds.
+ */
+static enum status coord_retime(struct node *node, struct node_task *task,
+                                struct crdt_object *object, const struct crdt_value *old,
+                                uint64_t above)
 {
-    uint64_t by = crdt_stamp_of(BACKDATE_MS);
+    struct crdt_value value = {
+        .kind = CRDT_VALUE, .meta = old->meta, .body = old->body, .body_size = old->body_size};
+    struct dot *dot = &task->coord.dot;
+    uint64_t back = crdt_stamp_of(BACKDATE_MS);
 
-    return stamp - above > by ? stamp - by : above + 1;
+    value.expires = task->coord.expires = node_expiry(node, &task->op);
+    node_created_keep(node, old, &value);
+    *dot = node_actor_dot(node, task, above);
+    dot->stamp = dot->stamp - above > back ? dot->stamp - back : above + 1;
+    return crdt_object_write(object, NULL, dot->actor, dot->stamp, &value);
 }
 
 /* Puts the task's own write into `object`. OK, or why it is refused. */
@@ -110,6 +121,11 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_SESSION;
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
+    if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
+        (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
+        return coord_retime(node, task, object, &seen->values[at], above);
+    if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
+        return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
     if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed)) {
@@ -159,8 +175,6 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         value = crdt_value_of_removal(value.body);
     }
     task->coord.dot = node_actor_dot(node, task, above);
-    if (op->kv.is_retimed && op->kv.once.stamp == 0)
-        task->coord.dot.stamp = coord_backdate(task->coord.dot.stamp, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
 }
 
@@ -229,8 +243,22 @@ static void coord_send(struct node *node, struct node_task *task, const struct h
 static bool coord_is_gone(const struct node_task *task, const struct crdt_object *object,
                           const struct crdt_object *read)
 {
-    return object->entry_count == 0 || task->op.kv.update == UPDATE_EXPIRY ||
+    return object->entry_count == 0 || task->op.kv.update == UPDATE_EXPIRY || task->op.kv.retime ||
            (task->coord.is_settled && crdt_object_dominates(read, object));
+}
+
+/* A client whose condition fails reads the key and tries again. That is in vain until a quorum has
+ * the write that was in the way. Returns true if the task waits for that, and starts again. */
+static bool coord_awaits_rival(struct node *node, struct node_task *task,
+                               const struct crdt_object *object, const struct crdt_object *read)
+{
+    if (task->pauses >= RIVAL_PAUSES_MAX || !node_is_sequenced(node, &task->op) ||
+        (task->coord.is_settled && crdt_object_dominates(read, object)))
+        return false;
+    task->coord.is_read_done = false;
+    blob_drop(&task->object);
+    node_task_pause(node, task);
+    return true;
 }
 
 static void coord_write(struct node *node, struct node_task *task, enum status status,
@@ -273,6 +301,8 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         task->coord.is_written = status == STATUS_OK;
         if (task->coord.is_written)
             node_sequencer_wrote(node, task);
+        if (status == STATUS_PRECONDITION && coord_awaits_rival(node, task, object, more))
+            return;
         if (status == STATUS_MISSING && !coord_is_gone(task, object, more)) {
             task->coord.dot = (struct dot){0};
             task->coord.is_settled = false; /* of what was read, not of what is written now */

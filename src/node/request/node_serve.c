@@ -56,7 +56,7 @@ void node_task_asked(struct node *node, uint64_t peer, const struct frame *frame
     struct op op = {.kind = (enum op_kind)asked->kind,
                     .kv.returns_value = asked->shows,
                     .kv.has_removed = asked->has_removed,
-                    .kv.is_retimed = asked->retimed,
+                    .kv.retime = (enum op_retime)asked->retime,
                     .kv.is_verify = asked->kind == OP_LOOKUP && asked->shows,
                     .consistency = (enum consistency)asked->consistency,
                     .sloppy = asked->sloppy,

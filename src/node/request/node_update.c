@@ -367,10 +367,12 @@ struct slice node_update_head_of(struct node *node, struct crdt_object *object)
 
 /* --- counters */
 
+/* The sequenced delete of a root commits first too, so that it overtakes no increment of a field.
+ */
 bool node_update_commits_first(const struct node_task *task)
 {
-    return task->op.kind == OP_UPDATE && task->op.kv.update == UPDATE_COUNTER &&
-           task->coord.path_size == 0;
+    return (op_is_update(&task->op, UPDATE_COUNTER) && task->coord.path_size == 0) ||
+           (task->op.kv.is_emptied && task->op.kv.returns_value);
 }
 
 void node_update_commit(struct node *node, struct node_task *task, const struct hash16 *before)

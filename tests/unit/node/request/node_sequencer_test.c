@@ -136,7 +136,7 @@ TEST(test_a_new_expiry_brings_back_no_value_that_is_replaced_or_deleted)
         expire.etags[expire.etag_count++] = read.etag;
         expire.kv.context = slice_of(read.context, read.context_size);
         expire.kv.ttl_ms = 600000;
-        expire.kv.is_retimed = true;
+        expire.kv.retime = i < 72 ? RETIME_READ : RETIME_CURRENT;
         other = net_op(is_delete ? OP_DELETE : OP_PUT, key, is_delete ? NULL : "new");
         other.kv.returns_value = is_delete;
         (void)net_ask(net, i / 2 % 3, &expire);
@@ -147,5 +147,26 @@ TEST(test_a_new_expiry_brings_back_no_value_that_is_replaced_or_deleted)
         if (!is_delete)
             assert_string_equal(net->reply.bodies[0], "new");
     }
+    net_delete(net);
+}
+
+TEST(test_an_unconditional_expiry_applies_to_the_current_value)
+{
+    struct net *net = net_formed(3, 3);
+    struct op expire = net_op(OP_PUT, "k", "old"), delete = net_op(OP_DELETE, "k", NULL);
+
+    assert_int_equal(net_put(net, 0, "k", "new")->status, STATUS_OK);
+    expire.condition = CONDITION_MATCH;
+    expire.etags[expire.etag_count++] = 1;
+    expire.kv.ttl_ms = 600000;
+    expire.kv.retime = RETIME_READ;
+    assert_int_equal(net_do(net, 1, &expire)->status, STATUS_PRECONDITION);
+    expire.kv.retime = RETIME_CURRENT;
+    assert_int_equal(net_do(net, 1, &expire)->status, STATUS_OK);
+    assert_string_equal(net_value(net, 2, "k")->bodies[0], "new");
+    assert_true(net->reply.expires_ms > 0);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &expire)->status, STATUS_MISSING);
+    assert_int_equal(net_value(net, 2, "k")->status, STATUS_MISSING);
     net_delete(net);
 }
