@@ -249,7 +249,8 @@ bool resp_hollow_hears(struct resp_call *call, const struct result **result, str
         work->hollow = HOLLOW_KNOWN;
         if ((*result)->status != STATUS_OK && (*result)->status != STATUS_MISSING)
             return false;
-        if (is_full && work->status != STATUS_OK && (*result)->types != work->types)
+        if (work->status != STATUS_OK && (*result)->element_count > 0 &&
+            !(work->types & 1u << (*result)->elements[0].path.data[0]))
             return true; /* another client has replaced the empty collection */
         if (!is_full && work->status != STATUS_OK && hollow_is_no_obstacle(call, shown)) {
             *result = shown;

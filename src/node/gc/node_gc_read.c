@@ -298,6 +298,9 @@ static void gc_row_asked(struct node *node, struct gc_round *round, const struct
             node_gc_marks_check(node, round, i);
         else /* the other replicas will remember only the timestamp that was proposed */
             item->is_kept |= crdt_order_latest(&node->object_a) > round->ballot.stamp;
+        /* The proposer may have just started, and not know yet which peers watch. */
+        if (!item->is_kept && item->marks == 0 && !crdt_object_is_dead(&node->object_a, 0))
+            node_watch_expired(node, round->partition, row->key);
         return;
     }
 }

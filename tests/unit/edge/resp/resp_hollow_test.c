@@ -80,10 +80,11 @@ TEST(test_a_command_that_writes_nothing_leaves_the_root)
 
 TEST(test_a_write_is_retried_if_another_has_replaced_the_empty_set)
 {
+    struct result_element field = {.path = slice_of("\4f\0\7", 4)};
     struct result hash = full;
     struct client client;
 
-    hash.types = 1u << TYPE_MAP;
+    hash.elements = &field; /* the root was read before the other client changed it */
     redis_open(&client);
     assert_true(redis_ask(&client, "HSET s f v"));
     assert_true(redis_reply(&client, &refused));

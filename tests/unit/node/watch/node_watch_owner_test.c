@@ -77,3 +77,30 @@ TEST(test_expiry_is_told)
     assert_int_equal(watch_last(net, asker, "a")->reason, REASON_EXPIRED);
     net_delete(net);
 }
+
+/* Peer 2 proposes the collection of some keys as soon as it is back. */
+TEST(test_expiry_is_reported_although_its_collector_has_just_started)
+{
+    struct net *net = net_formed(3, 3);
+    ticket asker = watch_ready(net, 0, &watch_all);
+    char keys[24][8];
+
+    for (unsigned i = 0; i < 24; i++) {
+        struct op op;
+
+        (void)snprintf(keys[i], sizeof(keys[i]), "k%u", i);
+        op = net_op(OP_PUT, keys[i], "1");
+        op.kv.ttl_ms = 5000;
+        assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
+    }
+    watch_run(net, 0, asker, 8000);
+    for (unsigned i = 0; i < 3; i++)
+        gc_on(net, i);
+    for (unsigned ms = 0; ms < 5000; ms++) { /* it has not heard of the watch yet */
+        node_watch_asked(net->peers[2].node, net->peers[0].node->self, &(struct message_watch){0});
+        watch_run(net, 0, asker, 1);
+    }
+    for (unsigned i = 0; i < 24; i++)
+        assert_int_equal(watch_last(net, asker, keys[i])->event, WATCH_DELETE);
+    net_delete(net);
+}
