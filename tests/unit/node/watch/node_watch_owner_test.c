@@ -93,11 +93,15 @@ TEST(test_expiry_is_reported_although_its_collector_has_just_started)
         op.kv.ttl_ms = 5000;
         assert_int_equal(net_do(net, 1, &op)->status, STATUS_OK);
     }
+    net_kill(net, 2);
     watch_run(net, 0, asker, 8000);
+    net_boot(net, 2);
+    watch_run(net, 0, asker, 500);
     for (unsigned i = 0; i < 3; i++)
         gc_on(net, i);
-    for (unsigned ms = 0; ms < 5000; ms++) { /* it has not heard of the watch yet */
-        node_watch_asked(net->peers[2].node, net->peers[0].node->self, &(struct message_watch){0});
+    for (unsigned ms = 0; ms < 10000; ms++) { /* the requests of the watch are late */
+        if (net->peers[2].node->watches)
+            net->peers[2].node->watches->log.until = 0;
         watch_run(net, 0, asker, 1);
     }
     for (unsigned i = 0; i < 24; i++)
