@@ -9,7 +9,7 @@
  * so it is computed here by integers: peers must not differ in the last digit of a double.
  *
  * A portable sketch hashes with a fixed seed, so it stays valid in any cluster. Older releases use
- * the cluster's seed. To tell the two apart in the same encoding, a portable sketch adds HLL_MARK
+ * the cluster's seed. To distinguish the two in the same encoding, a portable sketch adds HLL_MARK
  * to register 0. No other sketch reaches that rank in practice, and a join keeps it. */
 #include "crdt_room.h"
 #include "ensure.h"

@@ -167,7 +167,7 @@ static void erase_next(struct node *node, struct reader *in, struct op *op)
 }
 
 /* A client that waits for the end loses nothing if the job takes over early. Children that started
- * later would time out at a healthy sequencer, and go on to a second one. */
+ * later would time out at a healthy sequencer, and fail over to a second one. */
 bool node_erase_is_due(const struct node *node, const struct node_group *group)
 {
     const struct node_task *parent = group->parent;

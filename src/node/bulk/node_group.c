@@ -145,10 +145,10 @@ static void group_sum(struct node_group *group, const struct op *op,
 
     sum->is_repeat |= outcome->is_repeat;
     if (outcome->status == STATUS_OK) {
+        /* The sequencer of the root decides whether the delete counts the key. */
         if (op->kind == OP_DELETE && op->kv.returns_value &&
             (op->kv.is_emptied || op->kv.has_removed))
-            sum->is_created =
-                outcome->is_created || !op->kv.has_removed; /* the sequencer decides */
+            sum->is_created = outcome->is_created || !op->kv.has_removed;
         else if (group->stage == GROUP_SWEEP && op->kind != OP_SCAN && outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->oks += op->kind == OP_UPDATE || op->kind == OP_DELETE;

@@ -84,8 +84,7 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
 }
 
 /* Writes a value again with the task's expiry. A concurrent write must get the newer timestamp.
- * This actor's writes that have left the row must have older ones, and they stay for two seconds.
- */
+ * This actor's collected writes must have older ones, and are at least two seconds old. */
 static enum status coord_retime(struct node *node, struct node_task *task,
                                 struct crdt_object *object, const struct crdt_value *old,
                                 uint64_t above)
@@ -102,11 +101,22 @@ static enum status coord_retime(struct node *node, struct node_task *task,
     return crdt_object_write(object, NULL, dot->actor, dot->stamp, &value);
 }
 
+/* Decodes the task's causal context into node->context. Returns false if it is not valid. That of a
+ * record is this peer's own, and comes from a quorum read that `object` may lack. */
+static bool coord_read_context(struct node *node, const struct node_task *task,
+                               const struct crdt_object *object)
+{
+    struct crdt_scope scope = {node->founding.hash_seed, task->op.ns, task->op.key};
+
+    return crdt_context_decode(task->op.kv.context, &scope, &node->context) == STATUS_OK &&
+           (task->kind == TASK_RECORD ||
+            crdt_context_guard(&node->context, object, node->clock.last) == STATUS_OK);
+}
+
 /* Puts the task's own write into `object`. OK, or why it is refused. */
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
 {
     const struct op *op = &task->op;
-    struct crdt_scope scope = {node->founding.hash_seed, op->ns, op->key};
     struct crdt_context *context = NULL;
     struct crdt_value value = {.kind = op->kind == OP_PUT ? CRDT_VALUE : CRDT_TOMBSTONE};
     const struct crdt_object *seen;
@@ -144,10 +154,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_TYPE;
     if (op->kv.context.size) {
         context = &node->context;
-        /* The context of a record is this peer's own, from a quorum read that `object` may lack. */
-        if (crdt_context_decode(op->kv.context, &scope, context) != STATUS_OK ||
-            (task->kind != TASK_RECORD &&
-             crdt_context_guard(context, object, node->clock.last) != STATUS_OK))
+        if (!coord_read_context(node, task, object))
             return STATUS_CONTEXT;
         if (crdt_context_stamp_max(context) > above)
             above = crdt_context_stamp_max(context);

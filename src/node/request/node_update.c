@@ -367,12 +367,11 @@ struct slice node_update_head_of(struct node *node, struct crdt_object *object)
 
 /* --- counters */
 
-/* The sequenced delete of a root commits first too, so that it overtakes no increment of a field.
- */
+/* The sequenced delete of a root commits first too, or it could overtake a field's increment. */
 bool node_update_commits_first(const struct node_task *task)
 {
     return (op_is_update(&task->op, UPDATE_COUNTER) && task->coord.path_size == 0) ||
-           (task->op.kv.is_emptied && task->op.kv.returns_value);
+           (task->op.kv.is_emptied && task->op.kv.returns_value && task->coord.is_written);
 }
 
 void node_update_commit(struct node *node, struct node_task *task, const struct hash16 *before)
