@@ -257,6 +257,8 @@ struct op_erase {
     struct slice context;      /* of that OP_DELETE */
     enum value_type only_type; /* of that OP_DELETE */
     bool returns_value;        /* of that OP_DELETE */
+    bool has_removed;          /* that OP_DELETE has removed elements */
+    bool is_repeat;            /* or may have, without knowing it */
 };
 
 /* With a key, it reads the elements of that collection. Without one, it reads the rows of

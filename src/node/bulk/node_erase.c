@@ -198,6 +198,9 @@ bool node_erase_takes_over(struct node *node, struct node_group *group)
     /* If the request has deleted the root itself, the job must not ask whether that counts. */
     op.erase = (struct op_erase){.context = parent->op.kv.context,
                                  .only_type = parent->op.kv.only_type,
+                                 .has_removed = !group->sum.is_created,
+                                 .is_repeat =
+                                     group->sum.is_repeat || group->sum.outcome == OUTCOME_UNKNOWN,
                                  .returns_value = parent->op.kv.returns_value &&
                                                   (!group->is_root_sent || group->sum.is_created)};
     op.awaits_job &= !parent->is_cancelled;
@@ -227,7 +230,8 @@ bool node_erase_step(struct node *node, struct node_group *group)
     if (group->is_asked) {
         erase_next(node, &in, &op);
         op.kv.only_type = group->parent->op.erase.only_type;
-        op.kv.returns_value = op.kv.has_removed = group->parent->op.erase.returns_value;
+        op.kv.returns_value = group->parent->op.erase.returns_value;
+        op.kv.has_removed = op.kv.returns_value && group->parent->op.erase.has_removed;
         if (!node_group_child(node, group, &op))
             return false;
         group->name_at = in.at;

@@ -29,7 +29,7 @@ void node_erase_tell(struct node *node, const struct node_group *group, enum job
                                              : state == JOB_CANCELLED ? STATUS_CLOSED
                                                                       : STATUS_UNREACHABLE,
                                    .is_created = group->sum.is_created,
-                                   .is_repeat = group->sum.is_repeat};
+                                   .is_repeat = group->sum.is_repeat || task->op.erase.is_repeat};
     struct result_job *job = effects_alloc(node->fx, sizeof(*job));
 
     if (!task->is_cancelled && node_erase_job(node, job))

@@ -147,8 +147,9 @@ static void group_sum(struct node_group *group, const struct op *op,
     if (outcome->status == STATUS_OK) {
         /* The sequencer of the root decides whether the delete counts the key. */
         if (op->kind == OP_DELETE && op->kv.returns_value &&
-            (op->kv.is_emptied || op->kv.has_removed))
-            sum->is_created = outcome->is_created || !op->kv.has_removed;
+            (op->kv.is_emptied || group->stage == GROUP_ERASE))
+            sum->is_created = outcome->is_created ||
+                              (!op->kv.has_removed && (op->kv.is_emptied || outcome->total == 0));
         else if (group->stage == GROUP_SWEEP && op->kind != OP_SCAN && outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->oks += op->kind == OP_UPDATE || op->kind == OP_DELETE;

@@ -105,6 +105,29 @@ TEST(test_one_of_two_jobs_counts_the_key)
     net_delete(net);
 }
 
+TEST(test_a_job_does_not_count_a_set_that_has_no_members)
+{
+    struct net *net = net_formed(3, 3);
+    struct op gone = net_op(OP_DELETE, "a", NULL), member = net_op(OP_UPDATE, "", NULL);
+    struct op job = {.kind = OP_ERASE,
+                     .ns = gone.ns,
+                     .key = gone.key,
+                     .awaits_job = true,
+                     .erase.returns_value = true};
+
+    member.key = slice_of("a\0\3m", 4);
+    for (unsigned is_empty = 0; is_empty < 2; is_empty++) {
+        member.kv.update = UPDATE_ADD;
+        assert_int_equal(net_do(net, 0, &member)->status, STATUS_OK);
+        member.kv.update = UPDATE_REMOVE;
+        if (is_empty)
+            assert_int_equal(net_do(net, 0, &member)->status, STATUS_OK);
+        assert_int_equal(net_do(net, 1, &job)->status, STATUS_OK);
+        assert_int_equal(net->reply.is_created, is_empty);
+    }
+    net_delete(net);
+}
+
 /* Who waits hears of the end, and what it writes after that stays. */
 TEST(test_a_write_after_the_answer_stays)
 {
