@@ -205,7 +205,7 @@ struct op_kv {
         bool will_take;        /* with wait_ms: the client will consume what it waits for */
     } txn;                     /* an UPDATE_TXN from a client */
     enum update_kind update;   /* OP_UPDATE */
-    enum op_retime retime;     /* OP_PUT */
+    enum op_retime retime;     /* OP_PUT, UPDATE_EXPIRY */
     enum value_type only_type; /* OP_DELETE: deletes only values of this type; 0: all */
     enum key_event event;      /* of an eventual write; NONE: it follows from the operation */
     uint32_t item_index;       /* OP_GET for a listing with values: the key's index in the page */

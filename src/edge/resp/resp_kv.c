@@ -337,10 +337,10 @@ enum modify_change { PLAN_NOTHING, PLAN_PUT, PLAN_DELETE };
 /* What is to be done to what was read. */
 struct modify_plan {
     enum modify_change change;
-    bool is_there, is_typed; /* a value was read; it is one of a CRDT type */
-    uint64_t etag;
-    int64_t at_ms; /* PUT: when it ends, 0: never */
-    unsigned unit; /* how that was said: an option, 0: it ended then before */
+    bool is_there, is_typed;   /* a value was read; it is one of a CRDT type */
+    uint64_t etag, expires_ms; /* of what was read */
+    int64_t at_ms;             /* PUT: when it ends, 0: never */
+    unsigned unit;             /* how that was said: an option, 0: it ended then before */
     struct slice context, meta, body;
 };
 
@@ -418,6 +418,10 @@ static void modify_write(struct resp_call *call, const struct modify_rule *rule)
     if (plan.is_typed && is_put) {
         op->kind = OP_UPDATE;
         op->kv.update = UPDATE_EXPIRY;
+        if (rule->kind == MODIFY_PERSIST || (rule->kind == MODIFY_END && call->count > 3)) {
+            op->kv.retime = RETIME_READ;
+            op->etags[op->etag_count++] = plan.expires_ms;
+        }
         return;
     }
     op->kv.returns_value = !is_put && resp_exclusive(call); /* sequenced, like DEL */
@@ -543,7 +547,6 @@ static enum resp_verdict modify_read(struct resp_call *call, const struct modify
 {
     struct modify_plan plan = {.is_there = result->status == STATUS_OK, .context = result->context};
     char number[EDGE_NUMBER_TEXT];
-    int64_t ends = 0;
 
     if (plan.is_there) {
         if (!modify_fits(rule, result->types))
@@ -553,9 +556,9 @@ static enum resp_verdict modify_read(struct resp_call *call, const struct modify
         plan.meta = result->values[0].meta;
         plan.body = plan.is_typed ? slice_text(resp_number_text(number, result->number))
                                   : result->values[0].body;
-        ends = (int64_t)result->values[0].expires_ms;
+        plan.expires_ms = result->values[0].expires_ms;
     }
-    modify_decide(call, rule, ends, &plan);
+    modify_decide(call, rule, (int64_t)plan.expires_ms, &plan);
     if (plan.change == PLAN_NOTHING)
         return modify_end(call, rule, &plan, false);
     if (!modify_save(&call->slot->base.text, &plan))

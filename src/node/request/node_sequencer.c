@@ -45,7 +45,7 @@ bool node_is_sequenced(const struct node *node, const struct op *op)
     /* Two writes copy what they find, even if it was deleted elsewhere: the update of a
      * HyperLogLog, and a new expiry of a plain value. */
     if (!((is_update || op->kind == OP_DELETE) && op->kv.returns_value) &&
-        !op_is_update(op, UPDATE_HLL) && !(op->kind == OP_PUT && op->kv.retime))
+        !op_is_update(op, UPDATE_HLL) && !(node_op_is_write(op) && op->kv.retime))
         return false;
     settings = *op;
     node_space_complete(node, &settings);

@@ -303,6 +303,17 @@ static bool update_is_counted(struct node *node, const struct node_task *task,
     return !task->coord.is_created && memcmp(&before, &after, sizeof(before)) == 0;
 }
 
+/* With RETIME_READ, etags[0] is the expiry that the client has read. The entity tag of a counter
+ * would not do as a condition, because each increment changes it. */
+static bool update_expiry_has_changed(struct node *node, const struct op *op,
+                                      const struct crdt_object *object)
+{
+    const struct crdt_object *seen = op->kv.retime ? node_seen(node, op, object) : NULL;
+    uint16_t at;
+
+    return seen && crdt_object_winner(seen, &at) && seen->values[at].expires != op->etags[0];
+}
+
 /* Puts the task's change into `object`, stamped above `above`. OK, or why it is refused. */
 enum status node_update_apply(struct node *node, struct node_task *task, struct crdt_object *object,
                               uint64_t above)
@@ -315,6 +326,8 @@ enum status node_update_apply(struct node *node, struct node_task *task, struct 
     struct crdt_context *context = NULL;
     enum status status = STATUS_OK;
 
+    if (update_expiry_has_changed(node, op, object))
+        return STATUS_PRECONDITION;
     if (op->kind == OP_UPDATE && (update.type == CRDT_COUNTER || update.type == CRDT_END))
         status = update_remove_expired(node, task, object);
     if (status != STATUS_OK)

@@ -170,3 +170,23 @@ TEST(test_an_unconditional_expiry_applies_to_the_current_value)
     assert_int_equal(net_value(net, 2, "k")->status, STATUS_MISSING);
     net_delete(net);
 }
+
+TEST(test_a_conditional_expiry_of_a_counter_succeeds_once)
+{
+    struct net *net = net_formed(3, 3);
+    const struct op add = increment(true);
+    struct op expire = net_op(OP_UPDATE, "c", NULL);
+
+    expire.kv.update = UPDATE_EXPIRY;
+    expire.kv.ttl_ms = 600000;
+    expire.kv.retime = RETIME_READ;
+    expire.etag_count = 1;
+    for (unsigned i = 0; i < 3; i++) {
+        assert_int_equal(net_do(net, i, &add)->status, STATUS_OK);
+        assert_int_equal(net_do(net, i, &expire)->status, i == 0 ? STATUS_OK : STATUS_PRECONDITION);
+    }
+    expire.etags[0] = net_value(net, 1, "c")->expires_ms;
+    assert_int_equal(net_do(net, 2, &add)->status, STATUS_OK);
+    assert_int_equal(net_do(net, 1, &expire)->status, STATUS_OK);
+    net_delete(net);
+}
