@@ -10,8 +10,7 @@
 #include "request/node_request.h"
 #include "strong/node_strong.h"
 
-/* A commit failed or its outcome is unknown: this actor ends. Nothing is written again before the
- * store is reopened under a new one, so no dot can name two values. */
+/* A commit failed or its outcome is unknown. Nothing is stored until the store is reopened. */
 static void write_unknown(struct node *node)
 {
     node_trace(node, TRACE_STORE_FAILED, 0, 0, 0);
@@ -35,6 +34,10 @@ void node_stored(struct node *node, const struct event *event)
     pool_give(&node->writes, write);
     if (status != STATUS_OK && status != STATUS_NO_SPACE)
         node->is_read_only = true;
+    /* Other replicas may have the write that this row lacks. They would discard it for the next
+     * write of the same actor, which a request in flight can make even at a read-only peer. */
+    if (status != STATUS_OK && done.is_object)
+        node_actor_end(node, done.partition);
     if (status == STATUS_OK && done.promised > node->promised_synced)
         node->promised_synced = done.promised;
     if (status == STATUS_OK && done.places > node->places_synced)

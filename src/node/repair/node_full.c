@@ -10,7 +10,6 @@
  */
 #include "node_repair_impl.h"
 #include "hint/node_hint.h"
-#include "gc/node_gc.h"
 
 bool node_full_is(const struct node *node)
 {
@@ -45,10 +44,8 @@ enum status node_write_refused(struct node *node, const struct node_write *done)
         node->hlc_limit_ms = 0;
         node_hints_unsave(node);
     }
-    if (done->is_object) { /* the other replicas may have the write that this row lacks */
-        node_actor_end(node, done->partition);
+    if (done->is_object) /* the other replicas may have the write that this row lacks */
         node_trail_all(node);
-    }
     if (!next)
         return STATUS_NO_SPACE;
     next->before = done->before;

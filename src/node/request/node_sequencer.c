@@ -6,7 +6,8 @@
  * overlap, so some replica receives both writes. It refuses the second if that was made without
  * knowledge of the first, and so at most one of them succeeds. A write that has no such reply may
  * be concurrent with any other, and looks the same in the row. A replica therefore checks only
- * for a while after it has seen the sequencer of the partition change. */
+ * for a while after it has seen the sequencer of the partition change. A sequencer that has lost one
+ * of its own writes, as in a failed commit, has a new actor and counts as another sequencer. */
 #include <stdlib.h>
 
 #include "node_request_impl.h"
@@ -17,7 +18,7 @@
 #define UNCOUNTED_MAX 256u
 
 struct node_sequencer {
-    uint64_t id8; /* the coordinator of the partition's last sequenced write; 0: none yet */
+    uint64_t actor; /* of the partition's last sequenced write; 0: none yet */
     instant check_until;
     uint32_t root_deletes; /* that this peer has sequenced */
 };
@@ -55,22 +56,22 @@ bool node_is_sequenced(const struct node *node, const struct op *op)
 /* --- two sequencers */
 
 /* Notes the sequencer of a write. Returns whether another one may have been active just now. */
-static bool sequencer_note(struct node *node, const struct node_task *task, uint64_t id8)
+static bool sequencer_note(struct node *node, const struct node_task *task, uint64_t actor)
 {
     struct node_sequencer *sequencer = sequencer_of(node, task);
 
     if (!sequencer)
         return true;
-    if (sequencer->id8 == 0 && node->boot_counter > 1)
+    if (sequencer->actor == 0 && node->boot_counter > 1)
         sequencer->check_until = node->started + CHECK_US;
-    else if (sequencer->id8 != 0 && sequencer->id8 != id8)
+    else if (sequencer->actor != 0 && sequencer->actor != actor)
         sequencer->check_until = node->now + CHECK_US;
-    sequencer->id8 = id8;
+    sequencer->actor = actor;
     return node->now < sequencer->check_until;
 }
 
 /* Returns whether `row` has a value that the writer did not know, and that may come from another
- * sequencer. The row of a key also holds writes that are never sequenced, such as SET or EXPIRE. */
+ * sequencer. The row of a key also holds writes that are never sequenced, such as SET. */
 static bool sequencer_has_rival(const struct node_task *task, const struct crdt_object *row,
                                 const struct crdt_object *written, struct sequenced write)
 {
@@ -93,7 +94,7 @@ void node_sequencer_wrote(struct node *node, struct node_task *task)
         return;
     task->coord.sequenced.actor = task->coord.dot.actor;
     task->coord.sequenced.kind = op->kind == OP_UPDATE ? (uint8_t)op->kv.update : CRDT_TOMBSTONE;
-    (void)sequencer_note(node, task, node->self);
+    (void)sequencer_note(node, task, task->coord.dot.actor);
 }
 
 bool node_sequencer_may_resend(struct node *node, const struct node_task *task,
@@ -108,7 +109,7 @@ bool node_sequencer_admits(struct node *node, const struct node_task *task,
                            const struct crdt_object *row, const struct crdt_object *written)
 {
     return task->kind != TASK_PUT || task->sequenced.kind == 0 ||
-           !sequencer_note(node, task, task->origin) ||
+           !sequencer_note(node, task, task->sequenced.actor) ||
            !sequencer_has_rival(task, row, written, task->sequenced);
 }
 
