@@ -212,6 +212,16 @@ uint64_t crdt_object_gone(const struct crdt_object *object);
  * goes through this; rows on disk keep the bytes until they are collected. */
 uint16_t crdt_object_expire(struct crdt_object *object, uint64_t wall_ms);
 
+/* --- values that are written again with another expiry (crdt_copy.c) */
+
+#define CRDT_COPY_MARK_SIZE 27u
+
+/* crdt_copy_mark writes the start of the metadata for a copy that `actor` makes of `source`, a
+ * value of `object`. crdt_copy_meta returns a value's metadata without such a mark. */
+void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
+                    uint64_t actor, struct writer *meta);
+struct slice crdt_copy_meta(const struct crdt_value *value);
+
 /* --- rules (crdt_dvv.c), docs/internals/versions.md#dots */
 
 struct crdt_context;

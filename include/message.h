@@ -96,6 +96,7 @@ struct self_record {
 #define FEATURE_REPLICAS 16384u              /* changes replication factors online: gos-place-7 */
 #define FEATURE_WITNESS 32768u               /* answers WITNESS */
 #define FEATURE_PORTABLE_HLL FEATURE_WITNESS /* adds to portable HyperLogLogs; same release */
+#define FEATURE_COPIES FEATURE_WITNESS       /* reads META_COPY; same release */
 #define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                         /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */

@@ -210,13 +210,17 @@ static void dvv_index(struct crdt_object *object)
     }
 }
 
-/* Discards the sums that pruning has made of totals which were deleted at the same time. */
-static void dvv_drop_deleted(struct crdt_object *object)
+/* Discards the values of `object`, the join of `a` and `b`, that were derived from values which
+ * were deleted at the same time: sums that pruning has made, and copies with another expiry. */
+static void dvv_drop_deleted(struct crdt_object *object, const struct crdt_object *a,
+                             const struct crdt_object *b)
 {
     for (unsigned i = object->value_count; i-- > 0;) {
         struct crdt_value *value = &object->values[i];
 
-        if (value->kind == CRDT_COUNTER && crdt_counter_is_deleted(object, value)) {
+        if (value->kind == CRDT_COUNTER ? crdt_counter_is_deleted(object, value)
+                                        : crdt_copy_is_replaced(value, a, object) ||
+                                              crdt_copy_is_replaced(value, b, object)) {
             memmove(value, value + 1, (--object->value_count - i) * sizeof(*value));
             dvv_index(object);
         }
@@ -234,7 +238,7 @@ enum status crdt_object_merge(struct crdt_object *into, const struct crdt_object
     status = dvv_join(into, other, &out);
     if (status != STATUS_OK)
         return status;
-    dvv_drop_deleted(&out);
+    dvv_drop_deleted(&out, into, other);
     crdt_object_copy(into, &out);
     return STATUS_OK;
 }
@@ -314,8 +318,7 @@ enum status crdt_object_newest(struct crdt_object *object)
 
         if (value->kind != CRDT_VALUE && value->kind != CRDT_TOMBSTONE)
             return STATUS_OK;
-        if (value->stamp > best->stamp ||
-            (value->stamp == best->stamp && value->actor > best->actor))
+        if (crdt_value_is_older(best, value))
             newest = i;
     }
     others.vector_count = others.dot_count = 0;

@@ -23,9 +23,7 @@ static bool register_is_before(const struct crdt_value *a, const struct crdt_val
 
     if (is_live != (b->kind != CRDT_TOMBSTONE))
         return is_live;
-    if (a->stamp != b->stamp)
-        return a->stamp > b->stamp;
-    return a->actor > b->actor;
+    return crdt_value_is_older(b, a);
 }
 
 bool crdt_object_winner(const struct crdt_object *object, uint16_t *index)

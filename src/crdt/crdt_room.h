@@ -24,6 +24,13 @@ bool crdt_entry_is_canonical(const struct crdt_object *object, const struct crdt
 /* crdt_context_covers returns whether a context covers a value's dot; NULL covers everything. */
 bool crdt_context_covers(const struct crdt_context *context, const struct crdt_value *value);
 
+/* crdt_value_is_older orders siblings by timestamp, and then by actor. */
+bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b);
+/* crdt_copy_is_replaced returns whether a value of `merged` is a copy, and `side`, one of the two
+ * objects that were merged, has replaced its original. */
+bool crdt_copy_is_replaced(const struct crdt_value *copy, const struct crdt_object *side,
+                           const struct crdt_object *merged);
+
 /* crdt_object_pass is crdt_object_expire for who will write: ends that are to come stay. */
 uint16_t crdt_object_pass(struct crdt_object *object, uint64_t wall_ms);
 

@@ -191,8 +191,8 @@ static bool notify_is_eventual(const struct node_task *task)
 {
     const struct op *op = &task->op;
 
-    return task->kind == TASK_CLIENT && node_op_is_write(op) && op_is_kv(op) &&
-           op->kv.once.stamp == 0 && !node_op_is_edit(op) &&
+    return task->kind == TASK_CLIENT && op_is_kv(op) && node_op_is_eventual_write(op) &&
+           !node_op_is_edit(op) &&
            !(task->done && (op->kind == OP_UPDATE || store_name_is_element(op->key))) &&
            !(op->kind == OP_DELETE && task->step == STEP_GROUP);
 }

@@ -166,7 +166,7 @@ uint64_t node_quota_data(const struct crdt_object *object)
         const struct crdt_value *value = &object->values[i];
 
         if (value->kind != CRDT_TOMBSTONE && value->kind != CRDT_END)
-            data += 1 + value->meta.size + quota_body(value);
+            data += 1 + crdt_copy_meta(value).size + quota_body(value);
     }
     return data;
 }

@@ -5,7 +5,6 @@
 #include "quota/node_quota.h"
 #include "gc/node_gc.h"
 
-#define BACKDATE_MS 1000u
 #define RIVAL_PAUSES_MAX 5u /* 15 ms in all */
 
 /* Of a sequenced write that is concurrent with another sequencer's. It may still spread. */
@@ -83,21 +82,23 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     return is_found || !row;
 }
 
-/* Writes a value again with the task's expiry. A concurrent write must get the newer timestamp.
- * This actor's collected writes must have older ones, and are at least two seconds old. */
+/* Writes a copy of a value with the task's expiry. Older peers would order a marked copy and its
+ * siblings differently, and last-writer-wins could then discard all of them. */
 static enum status coord_retime(struct node *node, struct node_task *task,
                                 struct crdt_object *object, const struct crdt_value *old,
                                 uint64_t above)
 {
-    struct crdt_value value = {
-        .kind = CRDT_VALUE, .meta = old->meta, .body = old->body, .body_size = old->body_size};
+    struct crdt_value value = {.kind = CRDT_VALUE, .body = old->body, .body_size = old->body_size};
+    struct writer meta = effects_writer(node->fx, CRDT_COPY_MARK_SIZE + old->meta.size);
     struct dot *dot = &task->coord.dot;
-    uint64_t back = crdt_stamp_of(BACKDATE_MS);
 
+    *dot = node_actor_dot(node, task, above);
+    if (node_all_have(node, FEATURE_COPIES))
+        crdt_copy_mark(object, old, dot->actor, &meta);
+    write_slice(&meta, crdt_copy_meta(old));
+    value.meta = writer_done(&meta);
     value.expires = task->coord.expires = node_expiry(node, &task->op);
     node_created_keep(node, old, &value);
-    *dot = node_actor_dot(node, task, above);
-    dot->stamp = dot->stamp - above > back ? dot->stamp - back : above + 1;
     return crdt_object_write(object, NULL, dot->actor, dot->stamp, &value);
 }
 
@@ -244,6 +245,13 @@ static void coord_send(struct node *node, struct node_task *task, const struct h
     node_local_stored(node, task, status);
 }
 
+/* Returns whether a quorum holds all of `object`. `read` is the result of the quorum read. */
+static bool coord_is_settled(const struct node_task *task, const struct crdt_object *object,
+                             const struct crdt_object *read)
+{
+    return task->coord.is_settled && crdt_object_dominates(read, object);
+}
+
 /* Tells whether there is nothing to remove although this peer acknowledges nothing new: what a
  * quorum was found to hold, or nothing at all. A tombstone that lies at fewer owners, of a removal
  * that failed half way or is on its way to the disk, is written once more under its own dot. */
@@ -251,7 +259,7 @@ static bool coord_is_gone(const struct node_task *task, const struct crdt_object
                           const struct crdt_object *read)
 {
     return object->entry_count == 0 || task->op.kv.update == UPDATE_EXPIRY || task->op.kv.retime ||
-           (task->coord.is_settled && crdt_object_dominates(read, object));
+           coord_is_settled(task, object, read);
 }
 
 /* A client whose condition fails reads the key and tries again. That is in vain until a quorum has
@@ -260,7 +268,7 @@ static bool coord_awaits_rival(struct node *node, struct node_task *task,
                                const struct crdt_object *object, const struct crdt_object *read)
 {
     if (task->pauses >= RIVAL_PAUSES_MAX || !node_is_sequenced(node, &task->op) ||
-        (task->coord.is_settled && crdt_object_dominates(read, object)))
+        coord_is_settled(task, object, read))
         return false;
     task->coord.is_read_done = false;
     blob_drop(&task->object);

@@ -40,7 +40,7 @@ void node_order_name(struct node *node, struct node_task *task, uint64_t above)
 
 bool node_order_is_late(const struct node *node, const struct node_task *task)
 {
-    return node_op_is_write(&task->op) && task->op.kv.once.stamp == 0 &&
+    return node_op_is_eventual_write(&task->op) &&
            (task->kind == TASK_CLIENT || task->kind == TASK_OP) &&
            node_space_is_strong(node, task->op.ns, store_name_key(task->op.key));
 }
