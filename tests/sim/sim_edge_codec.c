@@ -140,6 +140,9 @@ static enum front_outcome codec_resp_outcome(struct front_client *client, const 
     for (uint32_t i = 0; i < FRONT_COUNT(refusals); i++)
         if (slice_has_prefix(slice_text(error), slice_text(refusals[i])))
             return FRONT_REFUSED;
+    if (slice_has_prefix(slice_text(error), slice_text("-ERR")) &&
+        strstr(error, "is temporarily read-only"))
+        return FRONT_REFUSED; /* a replica is reopening its store */
     if (!slice_has_prefix(slice_text(error), slice_text("-NOQUORUM")) &&
         strcmp(error, "-ERR the write may or may not take effect") != 0) /* a failed sync */
         sim_fail(client->front->sim, "F8: client-%u got %s", client->index, error);

@@ -4,7 +4,8 @@
  *
  *   F21 an increment's reply includes all increments that were acknowledged before it was sent, and
  *       no two replies are equal; draining neither loses nor doubles an increment; likewise, only
- *       one SADD reports a member as new; without faults, exactly one removal counts a token */
+ *       one SADD reports a member as new; at most one removal counts a token, and without
+ *       faults exactly one; a removed token never returns, even if EXPIRE raced with the removal */
 #include "sim_edge.h"
 
 #define COUNTER_SELECT "SELECT counters"
@@ -16,13 +17,14 @@ static const char *const counter_increments[COUNTER_KINDS] = {"INCR id", "HINCRB
 
 /* A token is a member, a field, a string or a whole set. Each has a number. */
 static const struct {
-    const char *create, *with, *remove;
-} counter_tokens[] = {{"SADD tokens ", "", "SREM tokens "},
-                      {"HSET fields ", " x", "HDEL fields "},
-                      {"SET string", " x", "DEL string"},
-                      {"SADD set", " a b c", "DEL set"},
-                      {"SADD single", " a", "DEL single"}};
+    const char *create, *with, *remove, *exists;
+} counter_tokens[] = {{"SADD tokens ", "", "SREM tokens ", "SISMEMBER tokens "},
+                      {"HSET fields ", " x", "HDEL fields ", "HEXISTS fields "},
+                      {"SET string", " x", "DEL string", "EXISTS string"},
+                      {"SADD set", " a b c", "DEL set", "SCARD set"},
+                      {"SADD single", " a", "DEL single", "SCARD single"}};
 #define TOKEN_FIELD 1  /* the field is a counter first, so that it has two rows */
+#define TOKEN_STRING 2 /* some clients extend its TTL instead */
 #define TOKEN_SINGLE 4 /* some clients remove its only member instead */
 #define TOKEN_KINDS (sizeof(counter_tokens) / sizeof(counter_tokens[0]))
 
@@ -38,6 +40,8 @@ struct counter_state {
     uint32_t tokens_sent, tokens;  /* being created or created; the latest that exists */
     struct {
         uint32_t open, counted; /* removals without a reply; with the reply 1 */
+        bool is_done;           /* one of them has succeeded */
+        bool may_return;        /* an increment with an unknown outcome has created the token too */
     } removals[FRONT_IDS_MAX];
     int64_t drained;
     bool is_drain_unknown; /* a GETDEL may have removed an amount that no client has seen */
@@ -112,17 +116,27 @@ static void counter_on_token(struct front_client *client, uint32_t token,
         ((struct counter_state *)client->state)->tokens = token;
 }
 
-/* After a failover, the first attempt to create a token may reach the replicas after a removal. */
+static void counter_on_token_increment(struct front_client *client, uint32_t token,
+                                       const struct front_reply *reply)
+{
+    struct counter_state *state = client->state;
+
+    state->removals[token].may_return = reply->outcome == FRONT_UNKNOWN;
+}
+
 static void counter_on_removal(struct front_client *client, uint32_t token,
                                const struct front_reply *reply)
 {
     struct counter_state *state = client->state;
     struct sim *sim = client->front->sim;
 
-    if (reply->outcome != FRONT_DONE || !sim->plan.is_calm)
+    if (reply->outcome != FRONT_DONE || state->removals[token].may_return)
         return;
+    state->removals[token].is_done = true;
     state->removals[token].counted += (uint32_t)front_number(reply->value);
-    if (--state->removals[token].open == 0 && state->removals[token].counted != 1)
+    state->removals[token].open--;
+    if (state->removals[token].counted > 1 ||
+        (sim->plan.is_calm && state->removals[token].open + state->removals[token].counted == 0))
         sim_fail(sim, "F21: %u removals count token %u", state->removals[token].counted, token);
 }
 
@@ -131,7 +145,9 @@ static void counter_take_token(struct front_client *client)
     struct counter_state *state = client->state;
     uint32_t token = state->tokens;
 
-    if (token > 0) {
+    if (token % TOKEN_KINDS == TOKEN_STRING && client->rank % 3 > 0) {
+        front_resp(client, FRONT_IGNORE, "EXPIRE string%u 1000000", token);
+    } else if (token > 0) {
         state->removals[token].open++;
         if (token % TOKEN_KINDS == TOKEN_SINGLE && client->rank % 2)
             front_resp(client, FRONT_ON(counter_on_removal, token), "SREM single%u a", token);
@@ -144,7 +160,7 @@ static void counter_take_token(struct front_client *client)
     token = ++state->tokens_sent;
     ensure(token < FRONT_IDS_MAX);
     if (token % TOKEN_KINDS == TOKEN_FIELD)
-        front_resp(client, FRONT_IGNORE, "HINCRBY fields %u 1", token);
+        front_resp(client, FRONT_ON(counter_on_token_increment, token), "HINCRBY fields %u 1", token);
     front_resp(client, FRONT_ON(counter_on_token, token), "%s%u%s",
                counter_tokens[token % TOKEN_KINDS].create, token,
                counter_tokens[token % TOKEN_KINDS].with);
@@ -178,6 +194,13 @@ static void counter_ask_final(struct front_client *client, uint32_t tag)
     front_resp(client, FRONT_ON(front_keep, tag), "GET hits");
 }
 
+static void counter_ask_token(struct front_client *client, uint32_t token)
+{
+    front_resp(client, FRONT_IGNORE, COUNTER_SELECT);
+    front_resp(client, FRONT_ON(front_keep, token), "%s%u",
+               counter_tokens[token % TOKEN_KINDS].exists, token);
+}
+
 static void counter_audit(struct front_client *client)
 {
     const struct counter_state *state = client->state;
@@ -188,6 +211,11 @@ static void counter_audit(struct front_client *client)
     if (reply && (sum > hits->possible || (sum < hits->acknowledged && !state->is_drain_unknown)))
         sim_fail(client->front->sim, "F21: %lld increments were drained or left, expected %u to %u",
                  sum, hits->acknowledged, hits->possible);
+    for (uint32_t token = 1; reply && token <= state->tokens_sent; token++) {
+        if (state->removals[token].is_done &&
+            (reply = front_await(client, counter_ask_token, token)) && front_number(reply->value))
+            sim_fail(client->front->sim, "F21: token %u exists after its removal", token);
+    }
 }
 
 const struct front_workload FRONT_COUNTER = {"counter", FRONT_RESP, sizeof(struct counter_state),

@@ -635,11 +635,6 @@ RESP_BUILD(resp_put);
 RESP_RENDER(resp_done);
 RESP_BUILD(resp_del);
 RESP_RENDER(resp_gone);
-/* Counts a write that has changed something. If it has not, but its first attempt may have before a
- * failover, the count is unknown and the command fails. */
-enum resp_verdict resp_count_change(struct resp_call *call, const struct result *result,
-                                    bool has_changed);
-/* resp_kv.c */
 RESP_BUILD(resp_modify);
 RESP_RENDER(resp_modified);
 /* resp_type.c */

@@ -78,6 +78,14 @@ static void resp_finish(struct resp_call *call, struct edge_reply *answer,
     edge_reply_end(call->conn, answer, false);
 }
 
+/* Returns whether an eventual write was sent to a second replica. The first may have stored it too,
+ * and that copy can outlive a later removal, so the write cannot be reported as finished. */
+static bool resp_has_failed_over(const struct result *result)
+{
+    return result->is_repeat && (result->kind == OP_PUT || result->kind == OP_UPDATE) &&
+           (result->status == STATUS_OK || result->status == STATUS_MISSING);
+}
+
 /* Writes the reply to a command or part, unless a further step comes first. */
 static void resp_render(struct resp_call *call, enum resp_verdict verdict,
                         const struct result *result)
@@ -97,6 +105,8 @@ static void resp_render(struct resp_call *call, enum resp_verdict verdict,
         verdict = resp_atomic_done(call, result);
     else if (verdict != RESP_FAULT && call->resp->atomic.way == WAY_LOCK)
         verdict = resp_atomic_lock_done(call, result);
+    else if (verdict != RESP_FAULT && result && resp_has_failed_over(result))
+        verdict = resp_no_reply(call);
     else if (verdict != RESP_FAULT)
         verdict = (call->slot->resp.is_edit ? resp_edited : call->command->render)(call, result);
     if (verdict == RESP_OP && resp_is_alone(conn))

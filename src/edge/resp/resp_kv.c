@@ -274,23 +274,18 @@ RESP_BUILD(resp_del)
     return resp_key(call, call->part[0]) ? RESP_OP : RESP_FAULT;
 }
 
-enum resp_verdict resp_count_change(struct resp_call *call, const struct result *result,
-                                    bool has_changed)
-{
-    if (!has_changed && result->is_repeat)
-        return resp_no_reply(call);
-    call->slot->resp.number += has_changed;
-    return RESP_DONE;
-}
-
 /* Counts what was there and is no more. Where nothing was, no owner was asked to store anything. */
 RESP_RENDER(resp_gone)
 {
+    /* A large set or map that took longer than a request was a job. */
+    bool has_removed = (result->jobs.count > 0 || result->total > 0) && !result->is_created;
+
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return resp_refused(call, result);
-    /* A large set or map that took longer than a request was a job. */
-    return resp_count_change(call, result,
-                             (result->jobs.count > 0 || result->total > 0) && !result->is_created);
+    if (!has_removed && result->is_repeat) /* the first attempt may have removed it */
+        return resp_no_reply(call);
+    call->slot->resp.number += has_removed;
+    return RESP_DONE;
 }
 
 /* --- commands that read a value and write it again, or another one, or delete it. The

@@ -77,8 +77,6 @@ RESP_RENDER(resp_hll_added)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    if (result->is_unchanged && result->is_repeat)
-        return resp_no_reply(call);
     resp_put_number(call->out, !result->is_unchanged);
     return RESP_DONE;
 }
@@ -162,7 +160,8 @@ RESP_RENDER(resp_new_one)
 {
     if (result->status != STATUS_OK)
         return resp_refused(call, result);
-    return resp_count_change(call, result, result->is_created);
+    call->slot->resp.number += result->is_created;
+    return RESP_DONE;
 }
 
 /* A reader that finds no element reads the key itself, which may have another type. */
@@ -225,7 +224,8 @@ RESP_RENDER(resp_field_new)
         return RESP_OP;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return call->slot->resp.step > 0 ? resp_no_reply(call) : resp_refused(call, result);
-    return resp_count_change(call, result, result->status == STATUS_MISSING);
+    call->slot->resp.number += result->status == STATUS_MISSING;
+    return RESP_DONE;
 }
 
 #define FIELD_STEP_KEY 2 /* the step that reads the type of the key, if the field is missing */
@@ -363,8 +363,6 @@ RESP_RENDER(resp_field_gone)
         call->slot->resp.number = result->status == STATUS_OK ? FIELD_HAD_TEXT : 0;
         return RESP_OP;
     }
-    if (!has_removed && result->is_repeat)
-        return resp_no_reply(call);
     if (call->slot->resp.step == 1) {
         call->slot->resp.number |= has_removed ? FIELD_LOST_NUMBER : 0;
         return RESP_OP;

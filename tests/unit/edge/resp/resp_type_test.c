@@ -64,13 +64,14 @@ TEST(test_members_are_rows)
     client_close(&client);
 }
 
-TEST(test_no_change_is_not_reported_after_a_failover)
+TEST(test_the_outcome_of_a_write_is_unknown_after_a_failover)
 {
     static const struct {
         const char *command;
         bool is_created;
     } cases[] = {{"SADD s a", false}, {"HSET h f v", false}, {"PFADD u a", false},
-                 {"SREM s a", true},  {"HDEL h f", true},    {"DEL k", true}};
+                 {"SREM s a", true},  {"HDEL h f", true},    {"DEL k", true},
+                 {"SADD s a", true},  {"HSET h f v", true},  {"SET k v", true}};
 
     for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
         struct client client;
