@@ -212,15 +212,17 @@ uint64_t crdt_object_gone(const struct crdt_object *object);
  * goes through this; rows on disk keep the bytes until they are collected. */
 uint16_t crdt_object_expire(struct crdt_object *object, uint64_t wall_ms);
 
-/* --- values that are written again with another expiry (crdt_copy.c) */
+/* --- values that are written a second time (crdt_copy.c) */
 
-#define CRDT_COPY_MARK_SIZE 27u
+#define CRDT_COPY_MARK_SIZE 35u
 
 /* crdt_copy_mark writes the start of the metadata for a copy that `actor` makes of `source`, a
  * value of `object`. crdt_copy_meta returns a value's metadata without such a mark. */
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
                     uint64_t actor, struct writer *meta);
 struct slice crdt_copy_meta(const struct crdt_value *value);
+/* crdt_copy_find returns the value with the dot `original`, or a copy of it, or else NULL. */
+const struct crdt_value *crdt_copy_find(const struct crdt_object *object, struct dot original);
 
 /* --- rules (crdt_dvv.c), docs/internals/versions.md#dots */
 

@@ -159,7 +159,7 @@ struct watch_cursor {
 /* The tags of a value's metadata, which is a sequence of (tag u8 | length u16 big-endian | bytes)
  * in ascending order of tags. Only META_USER may repeat. */
 enum meta_tag {
-    META_COPY = 0, /* only the expiry of the value has changed (crdt_copy.c) */
+    META_COPY = 0, /* the value was written a second time (crdt_copy.c) */
     META_CONTENT_TYPE = 1,
     META_CONTENT_ENCODING = 2,
     META_CACHE_CONTROL = 3,

@@ -1,15 +1,16 @@
-/* crdt_copy.c: values that are written again only to change their expiry, as by Redis's EXPIRE
- * (docs/internals/types.md#expiry). Such a **copy** has a new dot, so it would survive a concurrent
- * delete of its **original**, the value that a client wrote. The metadata of a copy therefore
- * starts with a mark. A merge discards the copy if the other side has replaced the original, and
- * among siblings the copy is as old as its original.
+/* crdt_copy.c: values that are written a second time, to change their expiry or to replace their
+ * siblings (docs/internals/versions.md#copies). Such a **copy** has a new dot, so it would survive
+ * a concurrent delete of its **original**, the value that a client wrote. The metadata of a copy
+ * therefore starts with a mark, which names the original and has the copy's **date**:
  *
- *   META_COPY u8 | 24 u16 | the copy's actor u64 | the original's actor u64 | its stamp u64
+ *   META_COPY u8 | 32 u16 | the copy's actor u64 | original actor u64, stamp u64 | date u64
  *
+ * Siblings are ordered by date. That of an original is its stamp, and that of a copy is the latest
+ * date of the values that it replaces. So every value is newer than those that it has replaced.
  * A restore gives a value a new actor. That invalidates the mark, so the value is an original. */
 #include "crdt_room.h"
 
-#define MARK_HEAD "\0\0\30"
+#define MARK_HEAD "\0\0\40"
 #define MARK_HEAD_SIZE 3u
 
 struct slice crdt_copy_meta(const struct crdt_value *value)
@@ -22,38 +23,63 @@ struct slice crdt_copy_meta(const struct crdt_value *value)
     return slice_of(meta.data + CRDT_COPY_MARK_SIZE, meta.size - CRDT_COPY_MARK_SIZE);
 }
 
-/* Returns the dot of a copy's original, and the own dot of any other value. */
-static struct dot copy_original(const struct crdt_value *value)
-{
-    const uint8_t *mark = value->meta.data;
+struct mark {
+    struct dot original;
+    uint64_t date;
+};
 
-    if (crdt_copy_meta(value).size == value->meta.size ||
-        bytes_load_u64(mark + MARK_HEAD_SIZE) != value->actor)
-        return (struct dot){value->actor, value->stamp};
-    return (struct dot){bytes_load_u64(mark + MARK_HEAD_SIZE + 8),
-                        bytes_load_u64(mark + MARK_HEAD_SIZE + 16)};
+/* Reads the mark of a copy. Any other value is its own original. */
+static struct mark copy_mark_of(const struct crdt_value *value)
+{
+    struct mark own = {{value->actor, value->stamp}, value->stamp}, mark;
+    struct reader in = reader_over(value->meta);
+
+    if (crdt_copy_meta(value).size == value->meta.size)
+        return own;
+    (void)read_slice(&in, MARK_HEAD_SIZE);
+    if (read_u64(&in) != value->actor)
+        return own;
+    mark.original.actor = read_u64(&in);
+    mark.original.stamp = read_u64(&in);
+    mark.date = read_u64(&in);
+    return mark;
 }
 
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
                     uint64_t actor, struct writer *meta)
 {
-    struct dot original = copy_original(source);
+    struct mark mark = copy_mark_of(source);
 
-    if (!crdt_object_covers(object, &original, 1)) /* its actor was pruned */
-        original = (struct dot){source->actor, source->stamp};
+    if (!crdt_object_covers(object, &mark.original, 1)) /* its actor was pruned */
+        mark.original = (struct dot){source->actor, source->stamp};
+    for (unsigned i = 0; i < object->value_count; i++)
+        if (copy_mark_of(&object->values[i]).date > mark.date)
+            mark.date = copy_mark_of(&object->values[i]).date;
     write_slice(meta, slice_of((const uint8_t *)MARK_HEAD, MARK_HEAD_SIZE));
     write_u64(meta, actor);
-    write_u64(meta, original.actor);
-    write_u64(meta, original.stamp);
+    write_u64(meta, mark.original.actor);
+    write_u64(meta, mark.original.stamp);
+    write_u64(meta, mark.date);
 }
 
 bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b)
 {
-    uint64_t first = copy_original(a).stamp, second = copy_original(b).stamp;
+    uint64_t first = copy_mark_of(a).date, second = copy_mark_of(b).date;
 
     if (first != second)
         return first < second;
     return a->stamp != b->stamp ? a->stamp < b->stamp : a->actor < b->actor;
+}
+
+const struct crdt_value *crdt_copy_find(const struct crdt_object *object, struct dot original)
+{
+    for (unsigned i = 0; i < object->value_count; i++) {
+        struct dot dot = copy_mark_of(&object->values[i]).original;
+
+        if (dot.actor == original.actor && dot.stamp == original.stamp)
+            return &object->values[i];
+    }
+    return NULL;
 }
 
 static bool copy_is_in(const struct crdt_object *object, const struct crdt_value *value)
@@ -64,24 +90,23 @@ static bool copy_is_in(const struct crdt_object *object, const struct crdt_value
     return false;
 }
 
-/* Like last-writer-wins, this discards a value only for a newer one, so some value always stays. */
+/* Like last-writer-wins, this discards a value only for a newer one, so the newest always stays. */
 bool crdt_copy_is_replaced(const struct crdt_value *copy, const struct crdt_object *side,
                            const struct crdt_object *merged)
 {
-    struct dot original = copy_original(copy);
-    bool is_replaced = false;
+    struct dot original = copy_mark_of(copy).original;
+    const struct crdt_value *version;
 
     if (original.stamp == copy->stamp || !crdt_object_covers(side, &original, 1) ||
         copy_is_in(side, copy))
         return false;
+    version = crdt_copy_find(side, original);
     for (unsigned i = 0; i < side->value_count; i++) {
         const struct crdt_value *value = &side->values[i];
-        struct dot other = copy_original(value);
-        bool is_later = crdt_value_is_older(copy, value) && copy_is_in(merged, value);
 
-        if (other.actor == original.actor && other.stamp == original.stamp)
-            return is_later; /* the original itself, or another copy of it */
-        is_replaced |= is_later;
+        if ((!version || value == version) && crdt_value_is_older(copy, value) &&
+            copy_is_in(merged, value))
+            return true;
     }
-    return is_replaced;
+    return false;
 }

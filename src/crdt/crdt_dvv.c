@@ -211,7 +211,7 @@ static void dvv_index(struct crdt_object *object)
 }
 
 /* Discards the values of `object`, the join of `a` and `b`, that were derived from values which
- * were deleted at the same time: sums that pruning has made, and copies with another expiry. */
+ * were deleted at the same time: sums that pruning has made, and copies. */
 static void dvv_drop_deleted(struct crdt_object *object, const struct crdt_object *a,
                              const struct crdt_object *b)
 {

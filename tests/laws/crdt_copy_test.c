@@ -63,20 +63,27 @@ static void replace(struct replica *replica, uint64_t actor, uint8_t action, boo
     put(replica, actor, is_delete ? &(struct crdt_value){.kind = CRDT_TOMBSTONE} : &value);
 }
 
-/* Siblings are left alone, because a copy replaces them, which the model does not follow. */
-static void copy(struct replica *replica, uint64_t actor)
+/* Replaces all values by a copy of the one at `index`, if that is a value. */
+static void copy_at(struct replica *replica, uint64_t actor, uint64_t index)
 {
     uint8_t mark[CRDT_COPY_MARK_SIZE];
     struct writer meta = writer_over(mark, sizeof(mark));
     struct crdt_value value;
 
-    if (load(replica, &object)->value_count != 1 || object.values[0].kind != CRDT_VALUE)
+    if (index >= load(replica, &object)->value_count || object.values[index].kind != CRDT_VALUE)
         return;
-    crdt_copy_mark(&object, &object.values[0], actor, &meta);
-    value = object.values[0];
+    value = object.values[index];
+    crdt_copy_mark(&object, &value, actor, &meta);
     value.meta = writer_done(&meta);
     value.expires = replica->clock + 1;
     put(replica, actor, &value);
+}
+
+/* Siblings are left alone, because a copy replaces them, which the model does not follow. */
+static void copy(struct replica *replica, uint64_t actor)
+{
+    if (load(replica, &object)->value_count == 1)
+        copy_at(replica, actor, 0);
 }
 
 static void merge(struct replica *into, const struct replica *from)
@@ -107,6 +114,35 @@ TEST(test_a_value_stays_exactly_until_it_is_replaced)
             else
                 merge(replica, &replicas[prng_below(&prng, REPLICAS)]);
             assert_int_equal(values_of(replica), replica->known & ~replica->replaced);
+        }
+    }
+}
+
+TEST(test_copies_of_siblings_never_discard_each_other)
+{
+    for (unsigned seed = 0; seed < HISTORIES; seed++) {
+        static struct replica replicas[REPLICAS];
+        struct prng prng;
+
+        prng_init(&prng, seed);
+        for (unsigned i = 0; i < REPLICAS; i++) {
+            replicas[i] = (struct replica){.clock = prng_below(&prng, 100)};
+            replace(&replicas[i], i + 1, (uint8_t)i, false);
+        }
+        for (uint8_t i = REPLICAS; i < ACTIONS; i++) {
+            uint64_t at = prng_below(&prng, REPLICAS), action = prng_below(&prng, 10);
+
+            if (action < 1)
+                replace(&replicas[at], at + 1, i, false);
+            else if (action < 5)
+                copy_at(&replicas[at], at + 1, action % 2);
+            else
+                merge(&replicas[at], &replicas[prng_below(&prng, REPLICAS)]);
+            if (seed % 2 && action == 9) {
+                assert_int_equal(crdt_object_newest(load(&replicas[at], &object)), STATUS_OK);
+                store(&replicas[at]);
+            }
+            assert_int_not_equal(values_of(&replicas[at]), 0);
         }
     }
 }

@@ -22,10 +22,12 @@ static const struct {
                       {"HSET fields ", " x", "HDEL fields ", "HEXISTS fields "},
                       {"SET string", " x", "DEL string", "EXISTS string"},
                       {"SADD set", " a b c", "DEL set", "SCARD set"},
-                      {"SADD single", " a", "DEL single", "SCARD single"}};
+                      {"SADD single", " a", "DEL single", "SCARD single"},
+                      {"SET short", " 1", NULL, "GET short"}};
 #define TOKEN_FIELD 1  /* the field is a counter first, so that it has two rows */
 #define TOKEN_STRING 2 /* some clients extend its TTL instead */
 #define TOKEN_SINGLE 4 /* some clients remove its only member instead */
+#define TOKEN_SHORT 5  /* one client overwrites it with a 0 that expires at once */
 #define TOKEN_KINDS (sizeof(counter_tokens) / sizeof(counter_tokens[0]))
 
 struct counter {
@@ -140,6 +142,14 @@ static void counter_on_removal(struct front_client *client, uint32_t token,
         sim_fail(sim, "F21: %u removals count token %u", state->removals[token].counted, token);
 }
 
+static void counter_on_overwrite(struct front_client *client, uint32_t token,
+                                 const struct front_reply *reply)
+{
+    struct counter_state *state = client->state;
+
+    state->removals[token].is_done = reply->outcome == FRONT_DONE;
+}
+
 static void counter_take_token(struct front_client *client)
 {
     struct counter_state *state = client->state;
@@ -147,6 +157,9 @@ static void counter_take_token(struct front_client *client)
 
     if (token % TOKEN_KINDS == TOKEN_STRING && client->rank % 3 > 0) {
         front_resp(client, FRONT_IGNORE, "EXPIRE string%u 1000000", token);
+    } else if (token % TOKEN_KINDS == TOKEN_SHORT) {
+        if (state->removals[token].open++ == 0)
+            front_resp(client, FRONT_ON(counter_on_overwrite, token), "SET short%u 0 PX 1", token);
     } else if (token > 0) {
         state->removals[token].open++;
         if (token % TOKEN_KINDS == TOKEN_SINGLE && client->rank % 2)
@@ -160,7 +173,8 @@ static void counter_take_token(struct front_client *client)
     token = ++state->tokens_sent;
     ensure(token < FRONT_IDS_MAX);
     if (token % TOKEN_KINDS == TOKEN_FIELD)
-        front_resp(client, FRONT_ON(counter_on_token_increment, token), "HINCRBY fields %u 1", token);
+        front_resp(client, FRONT_ON(counter_on_token_increment, token), "HINCRBY fields %u 1",
+                   token);
     front_resp(client, FRONT_ON(counter_on_token, token), "%s%u%s",
                counter_tokens[token % TOKEN_KINDS].create, token,
                counter_tokens[token % TOKEN_KINDS].with);

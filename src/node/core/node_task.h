@@ -77,6 +77,8 @@ struct task_coord {
     bool is_written;       /* `object` holds our own new dot: a retry sends the same */
     bool is_sent;          /* and it has left: it may be stored somewhere */
     bool was_sent;         /* in a try before this one */
+    bool has_siblings;     /* a replica has acknowledged it, and has other values too */
+    bool is_second;        /* the value under `dot` is written again, to replace its siblings */
     bool is_alone;         /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
     uint64_t alone;        /* the layout in which nobody else owns the row; 0: somebody does */
     struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */
@@ -260,9 +262,10 @@ struct node_task {
             uint64_t read_stamp;   /* TASK_ROW: the HLC timestamp before its quorum read */
             bool is_last; /* TASK_MERGE of a key with one order: too few owners can agree */
         } row;
-        struct hash16 digest; /* TASK_GET: the asker's copy */
-        struct {              /* TASK_PUT */
-            bool is_fallback; /* this peer stores the write for an unreachable owner */
+        struct hash16 digest;     /* TASK_GET: the asker's copy */
+        struct {                  /* TASK_PUT */
+            bool is_fallback;     /* this peer stores the write for an unreachable owner */
+            bool leaves_siblings; /* the merged row has several values */
             struct sequenced sequenced;
         };
         struct task_round round;

@@ -82,24 +82,42 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
     return is_found || !row;
 }
 
-/* Writes a copy of a value with the task's expiry. Older peers would order a marked copy and its
- * siblings differently, and last-writer-wins could then discard all of them. */
-static enum status coord_retime(struct node *node, struct node_task *task,
-                                struct crdt_object *object, const struct crdt_value *old,
-                                uint64_t above)
+/* Replaces all values by a copy of `old` with the task's expiry. Older peers would order a marked
+ * copy and its siblings differently, and last-writer-wins could then discard all of them. */
+static enum status coord_copy(struct node *node, struct node_task *task, struct crdt_object *object,
+                              const struct crdt_value *old, uint64_t above)
 {
     struct crdt_value value = {.kind = CRDT_VALUE, .body = old->body, .body_size = old->body_size};
     struct writer meta = effects_writer(node->fx, CRDT_COPY_MARK_SIZE + old->meta.size);
-    struct dot *dot = &task->coord.dot;
+    struct dot dot = task->coord.dot = node_actor_dot(node, task, above);
 
-    *dot = node_actor_dot(node, task, above);
     if (node_all_have(node, FEATURE_COPIES))
-        crdt_copy_mark(object, old, dot->actor, &meta);
+        crdt_copy_mark(object, old, dot.actor, &meta);
     write_slice(&meta, crdt_copy_meta(old));
     value.meta = writer_done(&meta);
-    value.expires = task->coord.expires = node_expiry(node, &task->op);
+    value.expires = task->coord.expires =
+        task->coord.is_second ? old->expires : node_expiry(node, &task->op);
     node_created_keep(node, old, &value);
-    return crdt_object_write(object, NULL, dot->actor, dot->stamp, &value);
+    return crdt_object_write(object, NULL, dot.actor, dot.stamp, &value);
+}
+
+/* A write without a context must replace all values that were acknowledged before it began, but
+ * this replica may have lacked one. Another replica of the write quorum then reports siblings.
+ * Returns true if the task reads a quorum and writes a second time. */
+static bool coord_writes_again(struct node *node, struct node_task *task)
+{
+    const struct op *op = &task->op;
+
+    if (!task->coord.has_siblings || task->coord.is_read_done || task->kind == TASK_RECORD ||
+        op->kind != OP_PUT || op->kv.context.size > 0 || op->sloppy == SLOPPY_YES ||
+        node_local_is_enough(node, op) || !node_all_have(node, FEATURE_COPIES))
+        return false;
+    task->coord.is_second = task->coord.is_behind_others = task->coord.was_sent = true;
+    task->coord.is_written = task->coord.is_sent = false;
+    blob_drop(&task->object);
+    node_task_number(node, task);
+    node_task_load(node, task);
+    return true;
 }
 
 /* Decodes the task's causal context into node->context. Returns false if it is not valid. That of a
@@ -130,11 +148,18 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
 
     if (node_session_above(node, op, &above) != STATUS_OK)
         return STATUS_SESSION;
+    if (task->coord.is_second) { /* unless a later write has replaced the value already */
+        const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
+
+        return own && node_object_is_split(object) && crdt_object_types(object) == 1u << CRDT_VALUE
+                   ? coord_copy(node, task, object, own, above)
+                   : STATUS_OK;
+    }
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
         (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
-        return coord_retime(node, task, object, &seen->values[at], above);
+        return coord_copy(node, task, object, &seen->values[at], above);
     if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
@@ -376,6 +401,8 @@ void node_coord_done(struct node *node, struct node_task *task, const struct quo
         node->above->propose(node, task);
         return;
     }
+    if (task->step == STEP_WRITE && done->status == STATUS_OK && coord_writes_again(node, task))
+        return;
     node_quorum_outcome(node, done, &outcome);
     if (task->step == STEP_WRITE && done->status == STATUS_OK && done->lacking > 0 && node->hints)
         outcome.route[0].roles |= ROLE_HINT;

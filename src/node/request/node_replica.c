@@ -24,16 +24,13 @@ enum status node_replica_admits(struct node *node, uint64_t peer, uint64_t layou
     return STATUS_OK;
 }
 
-/* What is said of one write alone: a refusal, or that its row was known. */
-static void replica_ack_alone(struct node *node, uint64_t to, uint64_t request, enum status status)
+/* Acknowledges one write in a message of its own, because `ack` has a refusal or a flag. */
+static void replica_ack_alone(struct node *node, uint64_t to, uint64_t request,
+                              struct message_put_ack ack)
 {
-    struct message ack = {.kind = MESSAGE_PUT_ACK,
-                          .put_ack = {.status = (uint8_t)status,
-                                      .layout = node->place ? place_layout(node->place) : 0,
-                                      .load = node_load(node),
-                                      .known = status == STATUS_OK}};
-
-    node_send_reply(node, to, request, &ack);
+    ack.layout = node->place ? place_layout(node->place) : 0;
+    ack.load = node_load(node);
+    node_send_reply(node, to, request, &(struct message){.kind = MESSAGE_PUT_ACK, .put_ack = ack});
 }
 
 static void replica_ack(struct node *node, uint64_t to, uint64_t request, enum status status)
@@ -45,7 +42,7 @@ static void replica_ack(struct node *node, uint64_t to, uint64_t request, enum s
     else if (status == STATUS_OK)
         node_ack(node, to, request);
     else
-        replica_ack_alone(node, to, request, status);
+        replica_ack_alone(node, to, request, (struct message_put_ack){.status = (uint8_t)status});
 }
 
 /* All of the asker's object is durable here already. Older peers count those in a restore. */
@@ -54,7 +51,7 @@ static void replica_knew(struct node *node, struct node_task *task)
     bool is_counted = task->kind == TASK_PUT && task->gc == GC_RESTORED && task->request != 0;
 
     if (is_counted && task->origin != node->self) {
-        replica_ack_alone(node, task->origin, task->request, STATUS_OK);
+        replica_ack_alone(node, task->origin, task->request, (struct message_put_ack){.known = 1});
         node_task_end(node, task);
         return;
     }
@@ -187,7 +184,10 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
     ensure(!node_task_runs(task));
     if (task->kind == TASK_PUT && task->is_fallback && status == STATUS_OK)
         node_sloppy_took(node, task);
-    if (task->kind == TASK_PUT)
+    if (task->kind == TASK_PUT && status == STATUS_OK && task->leaves_siblings)
+        replica_ack_alone(node, task->origin, task->request,
+                          (struct message_put_ack){.siblings = 1});
+    else if (task->kind == TASK_PUT)
         replica_ack(node, task->origin, task->request, status);
     if (task->kind == TASK_MERGE)
         node_batch_row(node, task, status, SLICE_NONE);
@@ -199,6 +199,13 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
 static struct slice replica_object(const struct node_task *task)
 {
     return task->kind == TASK_PUT ? task->op.kv.body : blob_slice(task->object);
+}
+
+static void replica_note_siblings(const struct node *node, struct node_task *task,
+                                  const struct crdt_object *merged)
+{
+    if (task->kind == TASK_PUT && task->request != 0 && task->origin != node->self)
+        task->leaves_siblings = node_object_is_split(merged);
 }
 
 /* Writes what comes of the two objects. */
@@ -217,6 +224,7 @@ static enum status replica_write(struct node *node, struct node_task *task,
     if (status != STATUS_OK)
         return status;
     node_space_resolve(node, &task->op, ours);
+    replica_note_siblings(node, task, ours);
     size = crdt_object_size(ours);
     out = effects_writer(node->fx, size);
     if (crdt_object_encode(ours, &out) != STATUS_OK)
@@ -247,6 +255,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_CONFLICT;
     if (status == STATUS_OK && crdt_object_dominates(ours, theirs) &&
         !store_pending_get(node->pending, row_key)) {
+        replica_note_siblings(node, task, ours);
         replica_knew(node, task);
         return;
     }
