@@ -41,12 +41,24 @@ void crdt_context_of_all(const struct crdt_object *object, struct crdt_context *
         }
 }
 
-static void context_of_past(const struct crdt_object *object, struct crdt_context *context)
+/* Covers what is discarded, except for the originals of copies other than `shown`. */
+static void context_of_past(const struct crdt_object *object, struct dot shown,
+                            struct crdt_context *context)
 {
     context->vector_count = context->dot_count = 0;
-    for (unsigned i = 0; i < object->entry_count; i++)
-        context_vector_add(context, object->entries[i].actor,
-                           crdt_entry_past(object, &object->entries[i]));
+    for (unsigned i = 0; i < object->entry_count; i++) {
+        uint64_t past = crdt_entry_past(object, &object->entries[i]);
+
+        for (unsigned k = 0; k < object->value_count; k++) {
+            const struct crdt_value *value = &object->values[k];
+            struct dot original = crdt_copy_original(value);
+
+            if (original.actor == object->entries[i].actor && original.stamp <= past &&
+                (value->actor != shown.actor || value->stamp != shown.stamp))
+                past = original.stamp - 1;
+        }
+        context_vector_add(context, object->entries[i].actor, past);
+    }
 }
 
 void crdt_context_of_shown(const struct crdt_object *object, uint16_t index,
@@ -55,7 +67,7 @@ void crdt_context_of_shown(const struct crdt_object *object, uint16_t index,
     const struct crdt_value *shown = &object->values[index];
 
     ensure(index < object->value_count);
-    context_of_past(object, context);
+    context_of_past(object, (struct dot){shown->actor, shown->stamp}, context);
     for (unsigned i = 0; i < object->value_count; i++) {
         const struct crdt_value *value = &object->values[i];
 
@@ -69,7 +81,7 @@ void crdt_context_of_shown(const struct crdt_object *object, uint16_t index,
 void crdt_context_of_write(const struct crdt_object *object, uint64_t actor, uint64_t stamp,
                            struct crdt_context *context)
 {
-    context_of_past(object, context);
+    context_of_past(object, (struct dot){actor, stamp}, context);
     context_dot_add(context, actor, stamp);
 }
 

@@ -45,6 +45,11 @@ static struct mark copy_mark_of(const struct crdt_value *value)
     return mark;
 }
 
+struct dot crdt_copy_original(const struct crdt_value *value)
+{
+    return copy_mark_of(value).original;
+}
+
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
                     uint64_t actor, struct writer *meta)
 {
@@ -74,7 +79,7 @@ bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b)
 const struct crdt_value *crdt_copy_find(const struct crdt_object *object, struct dot original)
 {
     for (unsigned i = 0; i < object->value_count; i++) {
-        struct dot dot = copy_mark_of(&object->values[i]).original;
+        struct dot dot = crdt_copy_original(&object->values[i]);
 
         if (dot.actor == original.actor && dot.stamp == original.stamp)
             return &object->values[i];
@@ -94,7 +99,7 @@ static bool copy_is_in(const struct crdt_object *object, const struct crdt_value
 bool crdt_copy_is_replaced(const struct crdt_value *copy, const struct crdt_object *side,
                            const struct crdt_object *merged)
 {
-    struct dot original = copy_mark_of(copy).original;
+    struct dot original = crdt_copy_original(copy);
     const struct crdt_value *version;
 
     if (original.stamp == copy->stamp || !crdt_object_covers(side, &original, 1) ||

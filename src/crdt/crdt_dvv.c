@@ -210,20 +210,26 @@ static void dvv_index(struct crdt_object *object)
     }
 }
 
+static void dvv_drop(struct crdt_object *object, unsigned index)
+{
+    struct crdt_value *value = &object->values[index];
+
+    memmove(value, value + 1, (--object->value_count - index) * sizeof(*value));
+    dvv_index(object);
+}
+
 /* Discards the values of `object`, the join of `a` and `b`, that were derived from values which
  * were deleted at the same time: sums that pruning has made, and copies. */
 static void dvv_drop_deleted(struct crdt_object *object, const struct crdt_object *a,
                              const struct crdt_object *b)
 {
     for (unsigned i = object->value_count; i-- > 0;) {
-        struct crdt_value *value = &object->values[i];
+        const struct crdt_value *value = &object->values[i];
 
         if (value->kind == CRDT_COUNTER ? crdt_counter_is_deleted(object, value)
                                         : crdt_copy_is_replaced(value, a, object) ||
-                                              crdt_copy_is_replaced(value, b, object)) {
-            memmove(value, value + 1, (--object->value_count - i) * sizeof(*value));
-            dvv_index(object);
-        }
+                                              crdt_copy_is_replaced(value, b, object))
+            dvv_drop(object, i);
     }
 }
 
@@ -288,6 +294,14 @@ static enum status dvv_discard(struct crdt_object *object, const struct crdt_con
     CRDT_SCRATCH struct crdt_object part;
     enum status status = STATUS_OK;
 
+    for (unsigned i = object->value_count; i-- > 0;) { /* it covers the copies of its values too */
+        struct dot dot = crdt_copy_original(&object->values[i]);
+
+        if (dot.stamp != object->values[i].stamp &&
+            crdt_context_covers(context,
+                                &(struct crdt_value){.actor = dot.actor, .stamp = dot.stamp}))
+            dvv_drop(object, i);
+    }
     for (unsigned i = 0; i < context->vector_count && status == STATUS_OK; i++) {
         struct crdt_entry *entry = dvv_part_begin(&part, context->vector[i].actor);
 

@@ -164,6 +164,30 @@ TEST(test_a_copy_is_as_old_as_its_original)
     assert_int_equal(values_of(&early), 1u << 1);
 }
 
+TEST(test_a_context_covers_the_copies_of_what_it_has_shown)
+{
+    static struct crdt_context context;
+
+    for (uint16_t shown = 0; shown < 2; shown++) {
+        static struct replica first, second, both;
+
+        first = second = (struct replica){0};
+        replace(&first, 1, 0, false);
+        replace(&second, 2, 1, false);
+        copy(&first, 1);
+        both = first;
+        merge(&both, &second);
+        crdt_context_of_shown(load(&both, &object), shown, &context);
+        copy(&first, 1);
+        merge(&both, &first);
+        assert_int_equal(crdt_object_write(load(&both, &object), &context, 3, 100,
+                                           &(struct crdt_value){.kind = CRDT_TOMBSTONE}),
+                         STATUS_OK);
+        store(&both);
+        assert_int_equal(values_of(&both), 1u << !shown);
+    }
+}
+
 TEST(test_a_restored_copy_survives_the_delete_of_its_original)
 {
     static struct replica archive, present;

@@ -187,8 +187,9 @@ static bool hollow_is_met(const struct resp_call *call, const struct result *res
 {
     const struct resp_command *command = call->command;
 
-    if (!(result->types & RESP_COLLECTIONS) || result->element_count > 0 || command->width == 0 ||
-        command->build == resp_page || command->render == resp_value_or_null ||
+    if (!(result->types & RESP_COLLECTIONS) || result->types & ~RESP_COLLECTIONS ||
+        result->element_count > 0 || command->width == 0 || command->build == resp_page ||
+        command->render == resp_value_or_null ||
         (command->build == resp_member_get && result->types == 1u << TYPE_SET) ||
         (command->build == resp_field_get && result->types == 1u << TYPE_MAP))
         return false;

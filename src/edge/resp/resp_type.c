@@ -206,16 +206,14 @@ RESP_BUILD(resp_field_set)
     call->op->kind = OP_UPDATE;
     call->op->kv.update = (enum update_kind)FIELD_TEXT;
     call->op->kv.body = call->part[1];
+    call->op->kv.returns_value = true; /* so that it is sequenced */
     return resp_element(call, TYPE_MAP, call->part[0], FIELD_TEXT) ? RESP_OP : RESP_FAULT;
 }
 
 /* A new text may take the place of a number. */
 RESP_BUILD(resp_field_put)
 {
-    if (call->slot->resp.step > 0)
-        return hash_row(call, call->part[0]);
-    call->op->kv.returns_value = true; /* so that `is_created` reflects all earlier writes */
-    return resp_field_set(call);
+    return call->slot->resp.step > 0 ? hash_row(call, call->part[0]) : resp_field_set(call);
 }
 
 RESP_RENDER(resp_field_new)

@@ -79,6 +79,7 @@ struct task_coord {
     bool was_sent;         /* in a try before this one */
     bool has_siblings;     /* a replica has acknowledged it, and has other values too */
     bool is_second;        /* the value under `dot` is written again, to replace its siblings */
+    bool is_retracted;     /* or deleted again, because the key has another type */
     bool is_alone;         /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
     uint64_t alone;        /* the layout in which nobody else owns the row; 0: somebody does */
     struct dot dot;        /* of the write; stamp 0: it makes none, what is there spreads */

@@ -19,6 +19,18 @@ static bool coord_may_misdate(const struct node *node, const struct node_task *t
            (node->clocks.kept_ms != 0 || !node_local_is_enough(node, &task->op));
 }
 
+bool node_coord_needs_quorum(const struct node *node, const struct op *op)
+{
+    return op->sloppy != SLOPPY_YES && !node_local_is_enough(node, op);
+}
+
+/* Returns whether an update replaces the values that it finds. This replica may lack the latest. */
+static bool coord_update_replaces(const struct op *op)
+{
+    return op_is_update(op, UPDATE_FLAG) || op_is_update(op, UPDATE_REGISTER) ||
+           op_is_update(op, UPDATE_MVREGISTER);
+}
+
 void node_coord_begin(struct node *node, struct node_task *task)
 {
     if (node_clock_holds(node, task) || node_idempotency_holds(node, task))
@@ -34,7 +46,8 @@ void node_coord_begin(struct node *node, struct node_task *task)
     }
     node_update_begin(node, task);
     task->coord.is_behind_others |=
-        node_trail_is_behind(node, task) || node_is_sequenced(node, &task->op);
+        node_trail_is_behind(node, task) || node_is_sequenced(node, &task->op) ||
+        (coord_update_replaces(&task->op) && node_coord_needs_quorum(node, &task->op));
     node_task_load(node, task);
 }
 
@@ -103,14 +116,20 @@ static enum status coord_copy(struct node *node, struct node_task *task, struct 
 
 /* A write without a context must replace all values that were acknowledged before it began, but
  * this replica may have lacked one. Another replica of the write quorum then reports siblings.
- * Returns true if the task reads a quorum and writes a second time. */
+ * Returns true if the task reads a quorum and writes a second time, or has failed after that. */
 static bool coord_writes_again(struct node *node, struct node_task *task)
 {
     const struct op *op = &task->op;
 
+    if (task->coord.is_retracted &&
+        crdt_object_decode(blob_slice(task->object), &node->object_a) == STATUS_OK) {
+        task->coord.was_sent = task->coord.is_sent = false;
+        node_coord_refused(node, task, STATUS_TYPE);
+        return true;
+    }
     if (!task->coord.has_siblings || task->coord.is_read_done || task->kind == TASK_RECORD ||
-        op->kind != OP_PUT || op->kv.context.size > 0 || op->sloppy == SLOPPY_YES ||
-        node_local_is_enough(node, op) || !node_all_have(node, FEATURE_COPIES))
+        op->kind != OP_PUT || op->kv.context.size > 0 || !node_coord_needs_quorum(node, op) ||
+        !node_all_have(node, FEATURE_COPIES))
         return false;
     task->coord.is_second = task->coord.is_behind_others = task->coord.was_sent = true;
     task->coord.is_written = task->coord.is_sent = false;
@@ -118,6 +137,26 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
     node_task_number(node, task);
     node_task_load(node, task);
     return true;
+}
+
+/* Replaces the siblings of the task's value, unless a later write has replaced that value. If the
+ * key has another type, the write should have been refused, and is taken back. */
+static enum status coord_write_second(struct node *node, struct node_task *task,
+                                      struct crdt_object *object, uint64_t above)
+{
+    const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
+
+    if (!own)
+        return STATUS_OK;
+    if (!(crdt_object_types(node_seen(node, &task->op, object)) & ~(1u << CRDT_VALUE)))
+        return coord_copy(node, task, object, own, above);
+    node->context.vector_count = 0;
+    node->context.dot_count = 1;
+    node->context.dots[0] = (struct dot){own->actor, own->stamp};
+    task->coord.is_retracted = true;
+    task->coord.dot = node_actor_dot(node, task, above);
+    return crdt_object_write(object, &node->context, task->coord.dot.actor, task->coord.dot.stamp,
+                             &(struct crdt_value){.kind = CRDT_TOMBSTONE});
 }
 
 /* Decodes the task's causal context into node->context. Returns false if it is not valid. That of a
@@ -148,13 +187,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
 
     if (node_session_above(node, op, &above) != STATUS_OK)
         return STATUS_SESSION;
-    if (task->coord.is_second) { /* unless a later write has replaced the value already */
-        const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
-
-        return own && node_object_is_split(object) && crdt_object_types(object) == 1u << CRDT_VALUE
-                   ? coord_copy(node, task, object, own, above)
-                   : STATUS_OK;
-    }
+    if (task->coord.is_second)
+        return coord_write_second(node, task, object, above);
     task->coord.is_created =
         !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
     if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
@@ -343,6 +377,12 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
             node_sequencer_wrote(node, task);
         if (status == STATUS_PRECONDITION && coord_awaits_rival(node, task, object, more))
             return;
+        if (status == STATUS_TYPE && !task->coord.is_read_done &&
+            node_coord_needs_quorum(node, &task->op)) { /* this replica may have missed a delete */
+            task->coord.is_behind_others = true;
+            node_task_pause_for(node, task, 0);
+            return;
+        }
         if (status == STATUS_MISSING && !coord_is_gone(task, object, more)) {
             task->coord.dot = (struct dot){0};
             task->coord.is_settled = false; /* of what was read, not of what is written now */

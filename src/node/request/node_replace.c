@@ -196,15 +196,17 @@ static enum status plan_replace(struct node *node, struct restore_plan *plan)
     uint64_t number = plan->replace ? plan->replace : plan->epoch;
     enum status status = STATUS_OK;
     struct slice removal = SLICE_NONE;
-    uint16_t at;
+    uint64_t stamp = present->entry_count == 0 ? plan->stamp : 0;
 
     if (node_update_removal(node, &(struct op){0}, present, NULL, &removal) != STATUS_OK)
         ensure_unreachable(); /* there is no context */
     plan->step = RESTORE_WRITE;
-    if (plan->stamp > plan_newest(archive) && present->entry_count == 0 &&
-        crdt_object_winner(archive, &at) && archive->values[at].kind == CRDT_VALUE &&
-        archive->value_count == 1)
-        archive->values[at].stamp = plan->stamp;
+    /* A concurrent copy of a replaced value is discarded only for a newer value (crdt_copy.c). */
+    if (crdt_object_types(present) == 1u << CRDT_VALUE && !plan_is_same(present, archive))
+        stamp = crdt_object_stamp_max(present) + 1;
+    if (stamp > plan_newest(archive) && archive->value_count == 1 &&
+        archive->values[0].kind == CRDT_VALUE)
+        archive->values[0].stamp = stamp;
     for (unsigned tries = 0; tries <= OBJECT_ENTRIES_MAX && status != STATUS_TOO_LARGE; tries++) {
         status = plan_decode(plan->present, present);
         if (status == STATUS_OK)

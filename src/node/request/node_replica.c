@@ -204,8 +204,10 @@ static struct slice replica_object(const struct node_task *task)
 static void replica_note_siblings(const struct node *node, struct node_task *task,
                                   const struct crdt_object *merged)
 {
+    unsigned types = crdt_object_types(merged);
+
     if (task->kind == TASK_PUT && task->request != 0 && task->origin != node->self)
-        task->leaves_siblings = node_object_is_split(merged);
+        task->leaves_siblings = node_object_is_split(merged) || (types & (types - 1)) != 0;
 }
 
 /* Writes what comes of the two objects. */

@@ -26,6 +26,8 @@ void node_coord_wrote(struct node *node, const struct node_task *task,
 
 /* node_coord.c */
 void node_coord_begin(struct node *node, struct node_task *task);
+/* Returns whether a write, with its namespace's defaults, may wait for a read quorum. */
+bool node_coord_needs_quorum(const struct node *node, const struct op *op);
 bool node_coord_put(struct node *node, struct node_task *task);
 bool node_gc_forgets(struct node *node, struct node_task *task, const struct crdt_object *row);
 

@@ -6,8 +6,8 @@
  * overlap, so some replica receives both writes. It refuses the second if that was made without
  * knowledge of the first, and so at most one of them succeeds. A write that has no such reply may
  * be concurrent with any other, and looks the same in the row. A replica therefore checks only
- * for a while after it has seen the sequencer of the partition change. A sequencer that has lost one
- * of its own writes, as in a failed commit, has a new actor and counts as another sequencer. */
+ * for a while after it has seen the sequencer of the partition change. A sequencer that has lost
+ * one of its own writes, as in a failed commit, has a new actor and counts as another sequencer. */
 #include <stdlib.h>
 
 #include "node_request_impl.h"
@@ -50,7 +50,7 @@ bool node_is_sequenced(const struct node *node, const struct op *op)
         return false;
     settings = *op;
     node_space_complete(node, &settings);
-    return settings.sloppy != SLOPPY_YES && !node_local_is_enough(node, op);
+    return node_coord_needs_quorum(node, &settings);
 }
 
 /* --- two sequencers */

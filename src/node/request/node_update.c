@@ -3,13 +3,10 @@
  * asks of the others and of the order of things.
  *
  *   simple type     row --nothing live here--> quorum read --+--> write
- *   element         head --of its type----------------------------------> row of the element ->
- * write
- *                        \-nothing live here--> quorum read --+--> write it --^
+ *   element         quorum read of the root --> write it, if missing --> write the element
  *
- * A key gets its type with its first write, so whoever finds nothing asks the others first: a stale
- * owner must not give a key its second type. The head of a collection is written once; from then on
- * an element costs one row.
+ * A key gets its type with its first write, so a coordinator that finds nothing reads a quorum
+ * first. It also does so for the root of a collection, whose delete it may have missed.
  *
  * Counters are committed here before any other owner hears of them. Totals that others have and we
  * forgot would be added to the next ones, which begin at the older. */
@@ -165,7 +162,9 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
         return UPDATE_WRITE; /* which will say why not */
     (void)crdt_object_expire(object, node_wall_ms(node));
     types = crdt_object_types(object);
-    if ((types == 0 || task->coord.is_behind_others) && !task->coord.is_read_done)
+    if (!task->coord.is_read_done &&
+        (types == 0 || task->coord.is_behind_others ||
+         (task->coord.path_size > 0 && node_coord_needs_quorum(node, &task->op))))
         return UPDATE_READ;
     if (task->coord.path_size == 0)
         return UPDATE_WRITE;

@@ -1,0 +1,99 @@
+/* node_stale_test.c: a write whose coordinator has missed the previous write of the key. */
+#include "net.h"
+
+#define STALE 2 /* cannot reach peer 0, which coordinates the previous write */
+
+static struct net *with_a_stale_peer(void)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_run(net, 30000); /* a peer that has just started reads a quorum before every write */
+    net->wall_ahead_ms[0] = 500;
+    return net;
+}
+
+static void cut(struct net *net)
+{
+    net->is_silent = net->cut[0][STALE] = net->cut[STALE][0] = true;
+}
+
+static struct op update(struct slice name, enum update_kind kind, struct slice arg)
+{
+    struct op op = net_op(OP_UPDATE, "", NULL);
+
+    op.key = name;
+    op.kv.update = kind;
+    op.kv.body = arg;
+    return op;
+}
+
+static struct op increment(void)
+{
+    static const uint8_t one[8] = {[7] = 1};
+
+    return update(slice_text("k"), UPDATE_COUNTER, slice_of(one, sizeof(one)));
+}
+
+TEST(test_a_put_replaces_a_value_that_it_has_missed)
+{
+    struct net *net = with_a_stale_peer();
+
+    cut(net);
+    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+    assert_int_equal(net_put(net, STALE, "k", "new")->status, STATUS_OK);
+    assert_int_equal(net_value(net, 1, "k")->values, 1);
+    assert_string_equal(net->reply.bodies[0], "new");
+    net_delete(net);
+}
+
+TEST(test_a_put_is_refused_for_a_type_that_it_has_missed)
+{
+    struct net *net = with_a_stale_peer();
+    const struct op add = increment();
+
+    cut(net);
+    assert_int_equal(net_do(net, 0, &add)->status, STATUS_OK);
+    assert_int_equal(net_put(net, STALE, "k", "v")->status, STATUS_TYPE);
+    assert_int_equal(net_value(net, 1, "k")->types, 1u << TYPE_COUNTER);
+    net_delete(net);
+}
+
+TEST(test_a_put_is_not_refused_for_a_type_that_was_deleted)
+{
+    struct net *net = with_a_stale_peer();
+    const struct op add = increment(), delete = net_op(OP_DELETE, "k", NULL);
+
+    assert_int_equal(net_do(net, STALE, &add)->status, STATUS_OK);
+    cut(net);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(net_put(net, STALE, "k", "v")->status, STATUS_OK);
+    net_delete(net);
+}
+
+TEST(test_an_add_writes_a_root_that_was_deleted)
+{
+    struct net *net = with_a_stale_peer();
+    const struct op add = update(slice_of("k\0\3m", 4), UPDATE_ADD, SLICE_NONE);
+    const struct op delete = net_op(OP_DELETE, "k", NULL);
+
+    assert_int_equal(net_do(net, STALE, &add)->status, STATUS_OK);
+    cut(net);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(net_do(net, STALE, &add)->status, STATUS_OK);
+    assert_int_equal(net_value(net, 1, "k")->types, 1u << TYPE_SET);
+    net_delete(net);
+}
+
+TEST(test_disabling_a_flag_replaces_an_enable_that_it_has_missed)
+{
+    struct net *net = with_a_stale_peer();
+    const struct op on = update(slice_text("k"), UPDATE_FLAG, slice_of("\1", 1));
+    const struct op off = update(slice_text("k"), UPDATE_FLAG, slice_of("\0", 1));
+
+    assert_int_equal(net_do(net, STALE, &off)->status, STATUS_OK);
+    cut(net);
+    assert_int_equal(net_do(net, 0, &on)->status, STATUS_OK);
+    assert_int_equal(net_do(net, STALE, &off)->status, STATUS_OK);
+    assert_int_equal(net_value(net, 1, "k")->number, 0);
+    net_delete(net);
+}
