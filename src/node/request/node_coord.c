@@ -178,6 +178,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
     struct crdt_context *context = NULL;
     struct crdt_value value = {.kind = op->kind == OP_PUT ? CRDT_VALUE : CRDT_TOMBSTONE};
     const struct crdt_object *seen;
+    enum status status = STATUS_OK;
     uint64_t above;
     uint16_t at;
 
@@ -198,13 +199,11 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
-    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed)) {
-        enum status status =
+    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed))
+        status =
             node_sequencer_delete_root(node, task, seen->value_count ? &seen->values[at] : NULL);
-
-        if (status != STATUS_OK)
-            return status;
-    }
+    if (status != STATUS_OK)
+        return status;
     if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
         (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
         return STATUS_TYPE; /* the edge removes what is in it first */
@@ -235,8 +234,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         if (!task->coord.is_created)
             node_created_keep(node, &seen->values[at], &value);
     } else {
-        enum status status = node_update_removal(node, op, object, context, &value.body);
-
+        status = node_update_removal(node, op, object, context, &value.body);
         if (status != STATUS_OK)
             return status;
         value = crdt_value_of_removal(value.body);
