@@ -27,6 +27,7 @@ enum event_kind {
     EVENT_LOADED,    /* exactly one per EFFECT_READ */
     EVENT_KEYRING,   /* exactly one per EFFECT_KEYRING */
     EVENT_TIMER,     /* nothing but the time; early or late is harmless */
+    EVENT_DRAIN,     /* the process will end soon: other peers should coordinate requests */
     EVENT_STOP,      /* the process is to end: answered by EFFECT_STOP, with CLOSED */
     EVENT_TAKEN,     /* the client took all that was said under a ticket that stays open */
     EVENT_COUNTED,   /* exactly one per EFFECT_COUNT, at once */

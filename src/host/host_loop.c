@@ -22,6 +22,7 @@
 #include "os/host_notify.h"
 #include "proxy/host_proxy.h"
 
+#define DRAIN_US INSTANT_MS(200)
 #define ROUNDS_MAX 16u     /* of events that effects cause at once, in one turn */
 #define START_SECONDS 2.   /* until what only a start needs has run */
 #define TIMER_SKIPS_MAX 8u /* turns in a row the node's timer waits while datagrams flood in */
@@ -140,7 +141,7 @@ static void host_set_timer(struct host *host)
     double after = 0;
 
     if (host->is_stopping)
-        due = instant_min(due, host->stop_at);
+        due = instant_min(due, host->now < host->drained_at ? host->drained_at : host->stop_at);
     ev_timer_stop(host->loop, &host->timer);
     if (due == INSTANT_NEVER && !host->is_restless)
         return;
@@ -166,6 +167,18 @@ static void host_settle(struct host *host)
             return;
     }
     host->is_restless = true;
+}
+
+/* A write that was forwarded to this peer has an unknown outcome if the peer stops before replying.
+ * So it first drains for long enough that its replies have made the other peers avoid it. */
+static bool host_is_drained(struct host *host)
+{
+    if (host->drained_at == 0) {
+        host->drained_at = instant_add(host->now, DRAIN_US);
+        host->is_restless = true;
+        host_step(host, &(struct event){.kind = EVENT_DRAIN});
+    }
+    return host->is_ended || host->now >= host->drained_at;
 }
 
 /* Clients are gone, or were waited for long enough: the node writes what its next start reads. */
@@ -202,7 +215,8 @@ static void host_on_prepare(struct ev_loop *loop, ev_prepare *watcher, int event
     if (host->is_stopping) {
         bool is_left = host_proxy_leave(host->proxy);
 
-        if ((host_http_drain(host->http) && is_left) || host->now >= host->stop_at)
+        if ((host_http_drain(host->http) && is_left && host_is_drained(host)) ||
+            host->now >= host->stop_at)
             host_last_step(host);
     }
     host_set_timer(host);

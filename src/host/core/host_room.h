@@ -101,8 +101,9 @@ struct host {
     bool is_restless;         /* work is left: the next turn must not wait */
     bool is_stopping;         /* clients are let go */
     bool is_ending, is_ended; /* the node writes its last; it did */
-    instant stop_at;          /* the end of a graceful stop, or of this part of it */
-    int exit;                 /* status to leave with */
+    instant drained_at; /* when other peers have stopped forwarding requests; 0: not draining */
+    instant stop_at;    /* the end of a graceful stop, or of this part of it */
+    int exit;           /* status to leave with */
 };
 
 /* --- The only calls from the folders up into the event loop (host_loop.c). */

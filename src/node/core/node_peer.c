@@ -239,6 +239,21 @@ enum member_rank node_rank_told(const struct node *node, const struct swim_view 
     return view->rank == RANK_DEAD && node->place && !is_owner ? RANK_LEFT : view->rank;
 }
 
+void node_peer_note_load(struct node *node, uint64_t id8, uint32_t load)
+{
+    struct node_peer *peer = node_peer(node, id8);
+
+    if (peer)
+        peer->is_draining = load == balance_load_pack(UINT16_MAX, 0);
+}
+
+bool node_peer_is_draining(struct node *node, uint64_t id8)
+{
+    const struct node_peer *peer = node_peer(node, id8);
+
+    return id8 == node->self ? node->is_draining : peer && peer->is_draining;
+}
+
 uint32_t node_load(struct node *node)
 {
     /* Who is draining tells that it is busy: others choose somebody else. */

@@ -140,6 +140,7 @@ bool node_away_answered(struct node *node, struct node_task *task, uint64_t peer
     struct balance_result result = away_result(node, task, peer);
     uint64_t other = task->away.to == peer ? task->away.too : task->away.to;
 
+    node_peer_note_load(node, peer, reply->load);
     result.load = reply->load;
     result.has_load = result.is_ok = true;
     result.is_busy = status_from_wire(reply->status) == STATUS_OVERLOAD;

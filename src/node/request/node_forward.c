@@ -107,18 +107,19 @@ static uint64_t forward_writer(struct node *node, const struct node_task *task,
     return node->above->proposer(node, task);
 }
 
-/* Returns whether the request is an eventual write and the owner's disk is full. As coordinator,
- * that owner would base each write on a row that it can no longer update. */
-static bool forward_is_full(struct node *node, const struct node_task *task, uint64_t id8)
+/* Returns whether an owner should not coordinate an eventual write. With a full disk, it would base
+ * the write on an outdated row. If it is draining, it may stop before it has replied. */
+static bool forward_is_unfit(struct node *node, const struct node_task *task, uint64_t id8)
 {
-    return node_op_is_eventual_write(&task->op) && node_peer_is_full(node, id8);
+    return node_op_is_eventual_write(&task->op) &&
+           (node_peer_is_full(node, id8) || node_peer_is_draining(node, id8));
 }
 
 /* Returns whether an owner should be asked after all others. */
 static bool forward_is_last(struct node *node, const struct node_task *task, uint64_t id8)
 {
     return (forward_is_ordered(node, &task->op) && node_peer_is_silent(node, id8)) ||
-           forward_is_full(node, task, id8);
+           forward_is_unfit(node, task, id8);
 }
 
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
@@ -161,7 +162,7 @@ bool node_forward_is_first(struct node *node, const struct node_task *task,
     uint64_t writer = forward_writer(node, task, owners);
 
     if (task->kind != TASK_CLIENT || writer == node->self ||
-        (!forward_is_ordered(node, &task->op) && !forward_is_full(node, task, node->self)) ||
+        (!forward_is_ordered(node, &task->op) && !forward_is_unfit(node, task, node->self)) ||
         (task->coord.is_written && task->op.kv.once.stamp == 0))
         return false;
     if (writer && forward_is_there(node, task, writer) && place_owners_find(owners, writer) >= 0)

@@ -211,6 +211,10 @@ TEST(test_a_draining_peer_does_not_start_a_second_sequence)
         unsigned coordinators = 0;
 
         net->peers[draining].node->is_draining = true;
+        for (unsigned i = 0; i < 3; i++) { /* its replies show that it is draining */
+            assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
+            net_run(net, 10);
+        }
         for (unsigned i = 0; i < 3; i++) {
             assert_int_equal(net_do(net, i, &op)->status, STATUS_OK);
             coordinators += (net->reply.route[0] & ROLE_COORD) != 0;

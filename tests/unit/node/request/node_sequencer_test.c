@@ -190,3 +190,21 @@ TEST(test_a_conditional_expiry_of_a_counter_succeeds_once)
     assert_int_equal(net_do(net, 1, &expire)->status, STATUS_OK);
     net_delete(net);
 }
+
+TEST(test_a_draining_peer_can_stop_without_failing_a_write)
+{
+    const struct op add = increment(true);
+
+    for (unsigned peer = 0; peer < 3; peer++) {
+        struct net *net = net_formed(3, 3);
+
+        assert_int_equal(
+            net_do(net, peer, &(struct op){.kind = OP_DRAIN, .drain.is_enabled = true})->status,
+            STATUS_OK);
+        assert_int_equal(net_do(net, (peer + 1) % 3, &add)->status, STATUS_OK);
+        net_run(net, 10);
+        net->peers[peer].sleeps_until = INSTANT_NEVER;
+        assert_int_equal(net_do(net, (peer + 1) % 3, &add)->status, STATUS_OK);
+        net_delete(net);
+    }
+}
