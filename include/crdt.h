@@ -221,6 +221,8 @@ uint16_t crdt_object_expire(struct crdt_object *object, uint64_t wall_ms);
 void crdt_copy_mark(const struct crdt_object *object, const struct crdt_value *source,
                     uint64_t actor, struct writer *meta);
 struct slice crdt_copy_meta(const struct crdt_value *value);
+/* crdt_copy_original returns the dot of a copy's original, and the own dot of any other value. */
+struct dot crdt_copy_original(const struct crdt_value *value);
 /* crdt_copy_find returns the value with the dot `original`, or a copy of it, or else NULL. */
 const struct crdt_value *crdt_copy_find(const struct crdt_object *object, struct dot original);
 

@@ -24,8 +24,6 @@ bool crdt_entry_is_canonical(const struct crdt_object *object, const struct crdt
 /* crdt_context_covers returns whether a context covers a value's dot; NULL covers everything. */
 bool crdt_context_covers(const struct crdt_context *context, const struct crdt_value *value);
 
-/* crdt_copy_original returns the dot of a copy's original, and the own dot of any other value. */
-struct dot crdt_copy_original(const struct crdt_value *value);
 /* crdt_value_is_older orders siblings by date (crdt_copy.c), stamp and actor. */
 bool crdt_value_is_older(const struct crdt_value *a, const struct crdt_value *b);
 /* crdt_copy_is_replaced returns whether a value of `merged` is a copy, and `side`, one of the two

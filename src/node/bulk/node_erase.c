@@ -17,7 +17,7 @@
 #define ERASE_OPEN_MAX 16u               /* keys in work at once */
 #define ERASE_AGAIN_US INSTANT_S(1)      /* after a page of which one failed */
 #define ERASE_KEY_US INSTANT_S(60)       /* for one key; a large set takes several tries */
-#define ERASE_HEAD_SIZE 18u              /* before a key: actor, stamp, length */
+#define ERASE_HEAD_SIZE 34u              /* before a key: two dots and its length */
 #define ERASE_PATIENCE_US INSTANT_S(600) /* without any progress */
 
 static bool erase_is_same(struct node *node, const struct op *op)
@@ -127,18 +127,21 @@ void node_erase_pause(struct node *node, bool is_paused)
 
 /* --- the group */
 
-/* A page of the listing has come: its keys wait in `names`, each behind the dot of its only value;
- * the last one begins at `at`. */
+/* A page of the listing has come: its keys wait in `names`, each behind the dots of its only value
+ * and of that value's original; the last one begins at `at`. */
 void node_erase_listed(struct node_group *group, const struct quorum_output *done)
 {
     for (uint32_t i = 0; i < done->item_count; i++) {
         const struct quorum_item *item = &done->items[i];
         bool is_one = item->siblings == 1 && item->winner.kind == CRDT_VALUE;
+        struct dot original = crdt_copy_original(&item->winner);
         uint8_t head[ERASE_HEAD_SIZE];
         struct writer out = writer_over(head, sizeof(head));
 
         write_u64(&out, item->winner.actor);
         write_u64(&out, is_one ? item->winner.stamp : 0);
+        write_u64(&out, original.actor);
+        write_u64(&out, original.stamp);
         write_u16(&out, (uint16_t)item->key.size);
         group->at = group->names.size + ERASE_HEAD_SIZE - 2;
         if (!buffer_append(&group->names, head, sizeof(head)) ||
@@ -152,6 +155,7 @@ void node_erase_listed(struct node_group *group, const struct quorum_output *don
 static void erase_next(struct node *node, struct reader *in, struct op *op)
 {
     struct dot shown = {.actor = read_u64(in), .stamp = read_u64(in)};
+    struct dot original = {.actor = read_u64(in), .stamp = read_u64(in)};
     struct crdt_scope scope = {node->founding.hash_seed, op->ns, read_slice(in, read_u16(in))};
     struct writer out = effects_writer(node->fx, CONTEXT_SIZE_MAX);
 
@@ -160,8 +164,9 @@ static void erase_next(struct node *node, struct reader *in, struct op *op)
         return; /* owners agree on each delete, and there are no collections */
     op->kv.is_multi_row = true;
     node->context.vector_count = 0;
-    node->context.dot_count = 1;
+    node->context.dot_count = original.stamp == shown.stamp ? 1 : 2;
     node->context.dots[0] = shown;
+    node->context.dots[1] = original;
     if (shown.stamp > 0 && crdt_context_encode(&node->context, &scope, &out) == STATUS_OK)
         op->kv.context = writer_done(&out);
 }

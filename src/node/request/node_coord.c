@@ -127,9 +127,9 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
         node_coord_refused(node, task, STATUS_TYPE);
         return true;
     }
-    if (!task->coord.has_siblings || task->coord.is_read_done || task->kind == TASK_RECORD ||
-        op->kind != OP_PUT || op->kv.context.size > 0 || !node_coord_needs_quorum(node, op) ||
-        !node_all_have(node, FEATURE_COPIES))
+    if (task->coord.siblings == SIBLINGS_NONE || task->coord.is_read_done ||
+        task->kind == TASK_RECORD || op->kind != OP_PUT || op->kv.context.size > 0 ||
+        !node_coord_needs_quorum(node, op) || !node_all_have(node, FEATURE_COPIES))
         return false;
     task->coord.is_second = task->coord.is_behind_others = task->coord.was_sent = true;
     task->coord.is_written = task->coord.is_sent = false;
@@ -139,20 +139,14 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
     return true;
 }
 
-/* Replaces the siblings of the task's value, unless a later write has replaced that value. If the
- * key has another type, the write should have been refused, and is taken back. */
-static enum status coord_write_second(struct node *node, struct node_task *task,
-                                      struct crdt_object *object, uint64_t above)
+/* Takes back the first write of a task, because the key has another type. That is possible only if
+ * the write has replaced no value. */
+static enum status coord_retract(struct node *node, struct node_task *task,
+                                 struct crdt_object *object, uint64_t above)
 {
-    const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
-
-    if (!own)
-        return STATUS_OK;
-    if (!(crdt_object_types(node_seen(node, &task->op, object)) & ~(1u << CRDT_VALUE)))
-        return coord_copy(node, task, object, own, above);
     node->context.vector_count = 0;
     node->context.dot_count = 1;
-    node->context.dots[0] = (struct dot){own->actor, own->stamp};
+    node->context.dots[0] = task->coord.dot;
     task->coord.is_retracted = true;
     task->coord.dot = node_actor_dot(node, task, above);
     return crdt_object_write(object, &node->context, task->coord.dot.actor, task->coord.dot.stamp,
@@ -171,46 +165,17 @@ static bool coord_read_context(struct node *node, const struct node_task *task,
             crdt_context_guard(&node->context, object, node->clock.last) == STATUS_OK);
 }
 
-/* Puts the task's own write into `object`. OK, or why it is refused. */
-enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
+/* Writes a plain value or a tombstone. `seen` is `object` as clients see it. */
+static enum status coord_replace(struct node *node, struct node_task *task,
+                                 struct crdt_object *object, const struct crdt_object *seen,
+                                 uint64_t above)
 {
     const struct op *op = &task->op;
     struct crdt_context *context = NULL;
     struct crdt_value value = {.kind = op->kind == OP_PUT ? CRDT_VALUE : CRDT_TOMBSTONE};
-    const struct crdt_object *seen;
-    enum status status = STATUS_OK;
-    uint64_t above;
-    uint16_t at;
+    uint16_t at = 0;
 
-    crdt_order_release(object);
-    seen = node_seen(node, op, object);
-    above = crdt_object_stamp_max(object);
-
-    if (node_session_above(node, op, &above) != STATUS_OK)
-        return STATUS_SESSION;
-    if (task->coord.is_second)
-        return coord_write_second(node, task, object, above);
-    task->coord.is_created =
-        !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
-    if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
-        (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
-        return coord_copy(node, task, object, &seen->values[at], above);
-    if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
-        return STATUS_MISSING;
-    if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
-        return STATUS_PRECONDITION;
-    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed))
-        status =
-            node_sequencer_delete_root(node, task, seen->value_count ? &seen->values[at] : NULL);
-    if (status != STATUS_OK)
-        return status;
-    if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
-        (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
-        return STATUS_TYPE; /* the edge removes what is in it first */
-    if (op->kind == OP_UPDATE || op->kv.only_type)
-        return node_update_apply(node, task, object, above);
-    if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0)
-        return STATUS_TYPE;
+    (void)crdt_object_winner(seen, &at);
     if (op->kv.context.size) {
         context = &node->context;
         if (!coord_read_context(node, task, object))
@@ -234,13 +199,62 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         if (!task->coord.is_created)
             node_created_keep(node, &seen->values[at], &value);
     } else {
-        status = node_update_removal(node, op, object, context, &value.body);
+        enum status status = node_update_removal(node, op, object, context, &value.body);
+
         if (status != STATUS_OK)
             return status;
         value = crdt_value_of_removal(value.body);
     }
     task->coord.dot = node_actor_dot(node, task, above);
     return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
+}
+
+/* Puts the task's own write into `object`. OK, or why it is refused. */
+enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
+{
+    const struct op *op = &task->op;
+    const struct crdt_object *seen;
+    enum status status = STATUS_OK;
+    uint64_t above;
+    uint16_t at;
+
+    crdt_order_release(object);
+    seen = node_seen(node, op, object);
+    above = crdt_object_stamp_max(object);
+
+    if (node_session_above(node, op, &above) != STATUS_OK)
+        return STATUS_SESSION;
+    if (task->coord.is_second && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)))
+        return task->coord.is_created ? coord_retract(node, task, object, above) : STATUS_OK;
+    /* Clients may have read the first write and replaced it, unless a newer sibling has hidden it.
+     */
+    if (task->coord.is_second && task->coord.siblings == SIBLINGS_OLDER) {
+        const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
+
+        return own ? coord_copy(node, task, object, own, above) : STATUS_OK;
+    }
+    task->coord.is_created =
+        !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
+    if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
+        (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
+        return coord_copy(node, task, object, &seen->values[at], above);
+    if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
+        return STATUS_MISSING;
+    if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
+        return STATUS_PRECONDITION;
+    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed))
+        status =
+            node_sequencer_delete_root(node, task, seen->value_count ? &seen->values[at] : NULL);
+    if (status != STATUS_OK)
+        return status;
+    if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
+        (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
+        return STATUS_TYPE; /* the edge removes what is in it first */
+    if (op->kind == OP_UPDATE || op->kv.only_type)
+        return node_update_apply(node, task, object, above);
+    if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0)
+        return STATUS_TYPE;
+    return coord_replace(node, task, object, seen, above);
 }
 
 /* The same, if there is room for it. */

@@ -184,9 +184,9 @@ void node_replica_stored(struct node *node, struct node_task *task, enum status 
     ensure(!node_task_runs(task));
     if (task->kind == TASK_PUT && task->is_fallback && status == STATUS_OK)
         node_sloppy_took(node, task);
-    if (task->kind == TASK_PUT && status == STATUS_OK && task->leaves_siblings)
+    if (task->kind == TASK_PUT && status == STATUS_OK && task->siblings)
         replica_ack_alone(node, task->origin, task->request,
-                          (struct message_put_ack){.siblings = 1});
+                          (struct message_put_ack){.siblings = (uint8_t)task->siblings});
     else if (task->kind == TASK_PUT)
         replica_ack(node, task->origin, task->request, status);
     if (task->kind == TASK_MERGE)
@@ -202,12 +202,21 @@ static struct slice replica_object(const struct node_task *task)
 }
 
 static void replica_note_siblings(const struct node *node, struct node_task *task,
-                                  const struct crdt_object *merged)
+                                  const struct crdt_object *merged,
+                                  const struct crdt_object *written)
 {
     unsigned types = crdt_object_types(merged);
+    uint16_t at;
 
-    if (task->kind == TASK_PUT && task->request != 0 && task->origin != node->self)
-        task->leaves_siblings = node_object_is_split(merged) || (types & (types - 1)) != 0;
+    if (task->kind != TASK_PUT || task->request == 0 || task->origin == node->self ||
+        !(node_object_is_split(merged) || (types & (types - 1)) != 0) ||
+        !crdt_object_winner(merged, &at))
+        return;
+    task->siblings =
+        crdt_object_covers(written,
+                           &(struct dot){merged->values[at].actor, merged->values[at].stamp}, 1)
+            ? SIBLINGS_OLDER
+            : SIBLINGS_NEWER;
 }
 
 /* Writes what comes of the two objects. */
@@ -226,7 +235,7 @@ static enum status replica_write(struct node *node, struct node_task *task,
     if (status != STATUS_OK)
         return status;
     node_space_resolve(node, &task->op, ours);
-    replica_note_siblings(node, task, ours);
+    replica_note_siblings(node, task, ours, theirs);
     size = crdt_object_size(ours);
     out = effects_writer(node->fx, size);
     if (crdt_object_encode(ours, &out) != STATUS_OK)
@@ -257,7 +266,7 @@ static void replica_merge(struct node *node, struct node_task *task, enum status
         status = STATUS_CONFLICT;
     if (status == STATUS_OK && crdt_object_dominates(ours, theirs) &&
         !store_pending_get(node->pending, row_key)) {
-        replica_note_siblings(node, task, ours);
+        replica_note_siblings(node, task, ours, theirs);
         replica_knew(node, task);
         return;
     }

@@ -8,12 +8,12 @@ static struct net *with_a_stale_peer(void)
     struct net *net = net_formed(3, 3);
 
     net_run(net, 30000); /* a peer that has just started reads a quorum before every write */
-    net->wall_ahead_ms[0] = 500;
     return net;
 }
 
 static void cut(struct net *net)
 {
+    net->wall_ahead_ms[0] = 500;
     net->is_silent = net->cut[0][STALE] = net->cut[STALE][0] = true;
 }
 
@@ -44,6 +44,26 @@ TEST(test_a_put_replaces_a_value_that_it_has_missed)
     assert_int_equal(net_value(net, 1, "k")->values, 1);
     assert_string_equal(net->reply.bodies[0], "new");
     net_delete(net);
+}
+
+/* Until the second write, the other peers take "old" for the current value. */
+TEST(test_a_new_expiry_does_not_undo_such_a_put)
+{
+    for (unsigned ms = 0; ms < 8; ms++) {
+        struct net *net = with_a_stale_peer();
+        struct op put = net_op(OP_PUT, "k", "new"), expire = net_op(OP_PUT, "k", "old");
+
+        cut(net);
+        assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+        expire.kv.ttl_ms = 600000;
+        expire.kv.retime = RETIME_CURRENT;
+        (void)net_ask(net, STALE, &put);
+        net_run(net, ms);
+        (void)net_ask(net, 1, &expire);
+        net_run(net, 3000);
+        assert_string_equal(net_value(net, 1, "k")->bodies[0], "new");
+        net_delete(net);
+    }
 }
 
 TEST(test_a_put_is_refused_for_a_type_that_it_has_missed)
