@@ -157,17 +157,8 @@ static void node_services_event(struct node *node, const struct event *event)
         node_check_done(node, event);
 }
 
-void node_step(struct node *node, const struct event *event, struct effects *effects)
+static void node_handle(struct node *node, const struct event *event)
 {
-    if (node->phase == NODE_STOPPED)
-        return;
-    ensure(event->now >= node->now);
-    node_trail_step(node, event->now - node->now);
-    node->now = event->now;
-    node->fx = effects;
-    node->wall_ms = node_clock_take(node, event->wall_ms);
-    node->script_clock.wall_us = node->wall_ms * 1000 + event->wall_us;
-    node->unproved.address.family = 0;
     switch (event->kind) {
     case EVENT_OPENED:
         node_opened(node, event);
@@ -227,6 +218,20 @@ void node_step(struct node *node, const struct event *event, struct effects *eff
         node_sums_stop(node);
         break;
     }
+}
+
+void node_step(struct node *node, const struct event *event, struct effects *effects)
+{
+    if (node->phase == NODE_STOPPED)
+        return;
+    ensure(event->now >= node->now);
+    node_trail_step(node, event->now - node->now);
+    node->now = event->now;
+    node->fx = effects;
+    node->wall_ms = node_clock_take(node, event->wall_ms);
+    node->script_clock.wall_us = node->wall_ms * 1000 + event->wall_us;
+    node->unproved.address.family = 0;
+    node_handle(node, event);
     node_settle(node);
     node->fx = NULL;
 }
