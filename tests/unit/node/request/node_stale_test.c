@@ -117,3 +117,53 @@ TEST(test_disabling_a_flag_replaces_an_enable_that_it_has_missed)
     assert_int_equal(net_value(net, 1, "k")->number, 0);
     net_delete(net);
 }
+
+TEST(test_an_increment_is_refused_for_a_value_that_it_has_missed)
+{
+    struct net *net = with_a_stale_peer();
+    const struct op add = increment();
+
+    cut(net);
+    assert_int_equal(net_put(net, 0, "k", "v")->status, STATUS_OK);
+    assert_int_equal(net_do(net, STALE, &add)->status, STATUS_TYPE);
+    net_delete(net);
+}
+
+TEST(test_a_new_expiry_does_not_undo_a_delete_that_it_has_missed)
+{
+    struct net *net = with_a_stale_peer();
+    struct op expire = net_op(OP_PUT, "k", "v"), get = net_op(OP_GET, "k", NULL);
+    const struct op delete = net_op(OP_DELETE, "k", NULL);
+
+    expire.kv.ttl_ms = 600000;
+    expire.kv.retime = RETIME_CURRENT;
+    expire.consistency = CONSISTENCY_ONE;
+    assert_int_equal(net_put(net, STALE, "k", "v")->status, STATUS_OK);
+    cut(net);
+    assert_int_equal(net_do(net, 0, &delete)->status, STATUS_OK);
+    assert_int_equal(net_do(net, STALE, &expire)->status, STATUS_OK);
+    assert_int_equal(net_do(net, STALE, &get)->status, STATUS_MISSING);
+    net_delete(net);
+}
+
+/* The conditional write reads a quorum first. Meanwhile the other one is sent, and fails here. */
+TEST(test_a_write_does_not_discard_one_whose_local_commit_has_failed)
+{
+    struct net *net = with_a_stale_peer();
+    struct op plain = net_op(OP_PUT, "k", "a"), conditional = net_op(OP_PUT, "k", "b");
+    struct op get = net_op(OP_GET, "k", NULL);
+    struct net_reply read;
+
+    assert_int_equal(net_put(net, 0, "k", "old")->status, STATUS_OK);
+    read = *net_value(net, 0, "k");
+    plain.kv.context = conditional.kv.context = slice_of(read.context, read.context_size);
+    conditional.condition = CONDITION_MATCH;
+    conditional.etags[conditional.etag_count++] = read.etag;
+    net->peers[0].commit = STATUS_UNKNOWN_OUTCOME;
+    (void)net_ask(net, 0, &conditional);
+    (void)net_ask(net, 0, &plain);
+    net_run(net, 100);
+    get.kv.has_siblings = true;
+    assert_int_equal(net_do(net, 1, &get)->values, 2);
+    net_delete(net);
+}
