@@ -239,19 +239,23 @@ enum member_rank node_rank_told(const struct node *node, const struct swim_view 
     return view->rank == RANK_DEAD && node->place && !is_owner ? RANK_LEFT : view->rank;
 }
 
+#define DRAINING_US INSTANT_S(5)
+
 void node_peer_note_load(struct node *node, uint64_t id8, uint32_t load)
 {
     struct node_peer *peer = node_peer(node, id8);
 
+    /* A peer that is avoided may send no further reply, so the state expires. */
     if (peer)
-        peer->is_draining = load == balance_load_pack(UINT16_MAX, 0);
+        peer->draining_until =
+            load == balance_load_pack(UINT16_MAX, 0) ? node->now + DRAINING_US : 0;
 }
 
 bool node_peer_is_draining(struct node *node, uint64_t id8)
 {
     const struct node_peer *peer = node_peer(node, id8);
 
-    return id8 == node->self ? node->is_draining : peer && peer->is_draining;
+    return id8 == node->self ? node->is_draining : peer && node->now < peer->draining_until;
 }
 
 uint32_t node_load(struct node *node)

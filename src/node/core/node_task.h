@@ -88,7 +88,7 @@ struct task_coord {
     bool is_second;         /* the value under `dot` is written again, to replace its siblings */
     bool is_retracted;      /* or deleted again, because the key has another type */
     bool is_alone;          /* STEP_WRITE: nobody else owns the row, quorum does not know of it */
-    uint64_t alone;         /* the layout in which nobody else owns the row; 0: somebody does */
+    uint64_t alone;         /* the layout in which only this peer owns the row; 0: others do */
     struct dot dot;         /* of the write; stamp 0: it makes none, what is there spreads */
     uint64_t expires;       /* of the value written: wall ms, 0 never */
     bool is_created, is_unchanged; /* as in struct node_outcome */

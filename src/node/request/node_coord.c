@@ -226,8 +226,7 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_SESSION;
     if (task->coord.is_second && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)))
         return task->coord.is_created ? coord_retract(node, task, object, above) : STATUS_OK;
-    /* Clients may have read the first write and replaced it, unless a newer sibling has hidden it.
-     */
+    /* Clients may have read and replaced the first write, unless a newer sibling hid it. */
     if (task->coord.is_second && task->coord.siblings == SIBLINGS_OLDER) {
         const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
 
