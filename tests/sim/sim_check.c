@@ -339,8 +339,6 @@ static void check_view(struct sim *sim, struct sim_node *viewer, struct sim_node
                  (unsigned long long)incarnation);
     if (viewer == subject && incarnation > viewer->disk.incarnation_seen && !viewer->disk.first)
         viewer->disk.incarnation_seen = incarnation;
-    if (viewer == subject && incarnation > viewer->disk.incarnation_used)
-        viewer->disk.incarnation_used = incarnation;
     if (incarnation > subject->disk.incarnation_used && subject->node && viewer != subject &&
         incarnation > node_member_incarnation(subject->node, &subject->identity.id))
         sim_fail(sim, "M6: peer-%u holds an incarnation peer-%u never had", viewer->index,
@@ -354,7 +352,7 @@ void sim_check_views(struct sim *sim)
     for (uint32_t i = 0; i < sim->node_count; i++) {
         if (!sim->nodes[i].node)
             continue;
-        check_view(sim, &sim->nodes[i], &sim->nodes[i]); /* own first: M6 compares with it */
+        check_view(sim, &sim->nodes[i], &sim->nodes[i]);
         for (uint32_t j = 0; j < sim->node_count; j++)
             if (j != i)
                 check_view(sim, &sim->nodes[i], &sim->nodes[j]);

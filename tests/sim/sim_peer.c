@@ -280,12 +280,17 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
     struct effects *fx = &sim->fx;
     bool is_reopening = false, is_stopping = false;
     uint64_t words[5] = {sim->trace_hash, sim->now, peer->index, (uint64_t)event->kind, 0};
+    uint64_t incarnation;
 
     ensure(peer->node && fx->count == 0);
     event->now = sim_mono(sim, peer);
     event->wall_ms = sim_wall_ms(sim, peer);
     node_step(peer->node, event, fx);
     node_flush(peer->node, fx);
+    /* The peer may announce an incarnation and stop before the next check of M6. */
+    incarnation = node_member_incarnation(peer->node, &peer->identity.id);
+    if (incarnation > peer->disk.incarnation_used)
+        peer->disk.incarnation_used = incarnation;
     words[4] = fx->count;
     sim->trace_hash = hash_sip64(sim->trace_key, words, sizeof(words));
     sim->steps++;
@@ -298,10 +303,6 @@ void sim_step(struct sim *sim, struct sim_node *peer, struct event *event)
     if (is_stopping && peer->is_stopped) {
         sim_stopped(sim, peer);
     } else if (is_stopping) {
-        uint64_t last = node_member_incarnation(peer->node, &peer->identity.id);
-
-        if (last > peer->disk.incarnation_used) /* LEFT was said since the last sample */
-            peer->disk.incarnation_used = last;
         peer->is_removed = true;
         sim_crash(sim, peer, false);
     } else if (is_reopening) {
