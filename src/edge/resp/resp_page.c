@@ -279,10 +279,12 @@ RESP_BUILD(resp_hollow_build)
     bool is_asked = call->slot->resp.hollow == HOLLOW_ASKED;
 
     op->kind = is_asked ? OP_COLLECTION : OP_DELETE;
-    if (is_asked)
+    if (is_asked) {
         op->collection.limit = 1;
-    else /* nothing of another type: others may have been faster */
+    } else { /* only the root, because another client may have replaced it */
         op->kv.only_type = (uint8_t)__builtin_ctz(call->slot->resp.types & RESP_COLLECTIONS);
+        op->kv.returns_value = true; /* so that a concurrent DEL has the same sequencer */
+    }
     return resp_key(call, call->command->first == 1 ? call->part[0] : call->args[1]) ? RESP_OP
                                                                                      : RESP_FAULT;
 }

@@ -138,7 +138,17 @@ static void group_route(struct node_outcome *sum, const struct node_outcome *row
     }
 }
 
-static void group_sum(struct node_group *group, const struct op *op,
+/* Returns whether the delete of a root has not counted the key. An older sequencer also counts the
+ * root of an empty collection. */
+static bool group_was_absent(struct node *node, const struct op *op,
+                             const struct node_outcome *outcome)
+{
+    bool is_older = op->kv.is_emptied && !node_all_have(node, FEATURE_COPIES);
+
+    return outcome->is_created || (!op->kv.has_removed && (outcome->total == 0 || is_older));
+}
+
+static void group_sum(struct node *node, struct node_group *group, const struct op *op,
                       const struct node_outcome *outcome)
 {
     struct node_outcome *sum = &group->sum;
@@ -148,8 +158,7 @@ static void group_sum(struct node_group *group, const struct op *op,
         /* The sequencer of the root decides whether the delete counts the key. */
         if (op->kind == OP_DELETE && op->kv.returns_value &&
             (op->kv.is_emptied || group->stage == GROUP_ERASE))
-            sum->is_created = outcome->is_created ||
-                              (!op->kv.has_removed && (op->kv.is_emptied || outcome->total == 0));
+            sum->is_created = group_was_absent(node, op, outcome);
         else if (group->stage == GROUP_SWEEP && op->kind != OP_SCAN && outcome->total > 0)
             sum->is_created &= outcome->is_created;
         group->oks += op->kind == OP_UPDATE || op->kind == OP_DELETE;
@@ -248,7 +257,7 @@ void node_group_heard(struct node *node, struct node_task *child,
         return;
     ensure(group->open > 0);
     group->open--;
-    group_sum(group, &op, outcome);
+    group_sum(node, group, &op, outcome);
     if (group->stage == GROUP_VALUES && op.kind == OP_GET)
         node_values_read(node, group, &op, outcome);
     if (group->stage == GROUP_HEAD && outcome->status == STATUS_OK) {

@@ -241,9 +241,8 @@ enum status node_coord_apply(struct node *node, struct node_task *task, struct c
         return STATUS_MISSING;
     if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
         return STATUS_PRECONDITION;
-    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed))
-        status =
-            node_sequencer_delete_root(node, task, seen->value_count ? &seen->values[at] : NULL);
+    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed || op->kv.only_type))
+        status = node_sequencer_delete_root(node, task, seen);
     if (status != STATUS_OK)
         return status;
     if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&

@@ -141,11 +141,11 @@ bool node_sequencer_admits(struct node *node, const struct node_task *task,
                            const struct crdt_object *row, const struct crdt_object *written);
 /* Returns how many roots of collections this peer has deleted in the task's partition. */
 uint32_t node_sequencer_root_deletes(const struct node *node, const struct node_task *task);
-/* Sets coord.is_created for the delete of a collection's root, where `found` is the row's newest
- * value or NULL. Of concurrent deletes that have removed elements, the first to get here counts the
- * key. UNKNOWN_OUTCOME: another peer has deleted the root, and may or may not have counted it. */
+/* Sets coord.is_created for the delete of a collection's root. Of concurrent deletes that have
+ * removed elements, the first to get here counts the key. So does one that finds another type in
+ * `row`. UNKNOWN_OUTCOME: another peer has deleted the root, and may or may not have counted it. */
 enum status node_sequencer_delete_root(struct node *node, struct node_task *task,
-                                       const struct crdt_value *found);
+                                       const struct crdt_object *row);
 
 /* node_update.c */
 /* What the row at hand means for an update (node_update.c). */

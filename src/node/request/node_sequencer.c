@@ -134,11 +134,13 @@ static bool sequencer_take_uncounted(struct node_sequencers *sequencers, uint64_
 }
 
 enum status node_sequencer_delete_root(struct node *node, struct node_task *task,
-                                       const struct crdt_value *found)
+                                       const struct crdt_object *row)
 {
+    const unsigned roots = 1u << CRDT_SET | 1u << CRDT_MAP, types = crdt_object_types(row);
     struct node_sequencer *sequencer = sequencer_of(node, task);
     struct node_sequencers *all = node->sequencers;
-    bool has_root = !task->coord.is_created, is_uncounted;
+    bool has_root = types & roots, has_value = types & ~roots, is_uncounted;
+    uint16_t at;
 
     if (!sequencer)
         return STATUS_MEMORY;
@@ -146,9 +148,10 @@ enum status node_sequencer_delete_root(struct node *node, struct node_task *task
     is_uncounted = sequencer_take_uncounted(all, task->hash_prefix) || has_root;
     if (is_uncounted && !task->op.kv.has_removed)
         all->uncounted[all->next++ % UNCOUNTED_MAX] = task->hash_prefix;
-    task->coord.is_created = !(is_uncounted && task->op.kv.has_removed);
-    if (!is_uncounted && task->op.kv.has_removed && found &&
-        !node_actor_is_ours(node, place_partition(node->place, task->hash_prefix), found->actor))
+    task->coord.is_created = !has_value && !(is_uncounted && task->op.kv.has_removed);
+    if (task->coord.is_created && task->op.kv.has_removed && crdt_object_winner(row, &at) &&
+        !node_actor_is_ours(node, place_partition(node->place, task->hash_prefix),
+                            row->values[at].actor))
         return STATUS_UNKNOWN_OUTCOME;
     return STATUS_OK;
 }

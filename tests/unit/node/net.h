@@ -188,6 +188,7 @@ struct net {
     uint64_t wall_ahead_ms[NET_PEERS]; /* how far a peer's clock is wrong */
     ticket tickets;
     struct net_reply reply;        /* the latest */
+    struct net_reply kept;         /* the reply to the ticket that a test has put here */
     instant answered[NET_ANSWERS]; /* when the latest tickets were, with OK; by number */
     struct net_told told[NET_TOLD];
     unsigned told_count;

@@ -393,6 +393,8 @@ static void net_replied(struct net *net, const struct effect *effect)
     if (result->context.size)
         memcpy(reply->context, result->context.data, result->context.size);
     net->answered[reply->ticket % NET_ANSWERS] = reply->status == STATUS_OK ? net->now : 0;
+    if (reply->ticket == net->kept.ticket)
+        net->kept = *reply;
 }
 
 static void net_effect_reply(struct net *net, struct net_peer *peer, const struct effect *effect)

@@ -48,6 +48,7 @@ TEST(test_writers_take_its_place)
     assert_true(redis_reply(&client, &nothing));
     assert_int_equal(client.op.kind, OP_DELETE);
     assert_int_equal(client.op.kv.only_type, TYPE_SET);
+    assert_true(client.op.kv.returns_value);
     assert_true(redis_reply(&client, &(struct result){.kind = OP_DELETE, .total = 3}));
     assert_int_equal(client.op.kind, OP_PUT);
     assert_slice(client.op.kv.body, "v");

@@ -94,6 +94,54 @@ TEST(test_a_member_that_survives_a_delete_has_a_root_when_both_have_returned)
     net_delete(net);
 }
 
+/* Races a DEL of a set that has a member or is empty with the steps of a SET that has found it
+ * empty. Checks the DEL's reply, and returns whether it has removed the new value. */
+static bool race_delete_with_set(struct net *net, unsigned round, bool has_member)
+{
+    const uint8_t name[] = {(uint8_t)(round + 1), 0, TYPE_SET, 'm'};
+    struct op member = net_op(OP_UPDATE, "", NULL), delete = net_op(OP_DELETE, "", NULL);
+    struct op clear = delete, put = net_op(OP_PUT, "", "v"), get = net_op(OP_GET, "", NULL);
+
+    member.key = slice_of(name, 4);
+    delete.key = clear.key = put.key = get.key = slice_of(name, 1);
+    member.kv.returns_value = delete.kv.returns_value = clear.kv.returns_value = true;
+    delete.kv.is_multi_row = true;
+    clear.kv.only_type = TYPE_SET;
+    member.kv.update = UPDATE_ADD;
+    assert_int_equal(net_do(net, 0, &member)->status, STATUS_OK);
+    member.kind = OP_DELETE;
+    if (!has_member)
+        assert_int_equal(net_do(net, 0, &member)->status, STATUS_OK);
+    net_run(net, 20);
+    net->kept = (struct net_reply){.ticket = net->tickets + 1, .status = STATUS_DEADLINE};
+    (void)net_ask(net, round % 4, &delete);
+    net_run(net, round / 4 % 15);
+    (void)net_ask(net, round / 2 % 4, &clear);
+    for (unsigned ms = 0; ms < 100 && net->answered[net->tickets % NET_ANSWERS] == 0; ms++)
+        net_run(net, 1);
+    (void)net_ask(net, round / 2 % 4, &put);
+    net_run(net, 100);
+    assert_true(net->answered[net->tickets % NET_ANSWERS] > 0);
+    assert_int_equal(net->kept.status, STATUS_OK);
+    if (net_do(net, 0, &get)->status == STATUS_OK) {
+        assert_int_equal(!net->kept.is_created, has_member);
+        return false;
+    }
+    assert_false(net->kept.is_created);
+    return true;
+}
+
+TEST(test_a_delete_counts_a_set_or_the_value_that_replaces_it)
+{
+    struct net *net = net_formed(4, 3);
+    unsigned removed = 0;
+
+    for (unsigned i = 0; i < 120; i++)
+        removed += race_delete_with_set(net, i, i >= 60);
+    assert_in_range(removed, 1, 119);
+    net_delete(net);
+}
+
 /* Peer 2 has missed the root, so it writes that again before the field. */
 TEST(test_a_condition_on_a_field_does_not_apply_to_its_root)
 {
