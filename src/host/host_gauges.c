@@ -12,16 +12,10 @@
 
 struct edge_memory host_memory(void *context)
 {
-    struct edge_memory memory = {0};
+    struct edge_memory memory = {.now = host_memory_resident()};
     struct rusage usage;
-    unsigned long pages = 0;
-    FILE *file = fopen("/proc/self/statm", "re");
 
     (void)context;
-    if (file && fscanf(file, "%*u %lu", &pages) == 1)
-        memory.now = (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE);
-    if (file)
-        (void)fclose(file);
     if (getrusage(RUSAGE_SELF, &usage) == 0)
         memory.most = (uint64_t)usage.ru_maxrss * 1024;
     return memory;

@@ -62,6 +62,19 @@ void host_memory_started(void)
     (void)mallopt(M_TOP_PAD, GROWTH_SIZE); /* the tables exist by now */
 }
 
+uint64_t host_memory_resident(void)
+{
+    FILE *file = fopen("/proc/self/statm", "re");
+    unsigned long pages = 0;
+
+    if (!file)
+        return 0;
+    if (fscanf(file, "%*u %lu", &pages) != 1)
+        pages = 0;
+    (void)fclose(file);
+    return (uint64_t)pages * (uint64_t)sysconf(_SC_PAGESIZE);
+}
+
 /* A trim walks all free blocks, which stops the loop for 0.3 s beside a cache of 1.4 GiB. If most
  * of the memory is the store's, it will soon reuse those blocks, and only the budget matters. */
 bool host_memory_wants_trim(uint64_t resident, uint64_t store, uint64_t budget)

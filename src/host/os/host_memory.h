@@ -9,6 +9,8 @@ void host_memory_start(void);
 /* host_memory_started lets go of the code that only the start needed, of the program and of its
  * libraries. Whatever is used again comes back from the page cache. */
 void host_memory_started(void);
+/* host_memory_resident returns the bytes of this process that are in memory, or 0 if unknown. */
+uint64_t host_memory_resident(void);
 /* host_memory_wants_trim returns whether host_memory_trim is worth its cost, given the bytes that
  * are resident, that the store uses, and that storage.memory allows. */
 bool host_memory_wants_trim(uint64_t resident, uint64_t store, uint64_t budget);

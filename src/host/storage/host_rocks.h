@@ -8,6 +8,7 @@
 
 struct host_rocks_options {
     uint64_t cache_size;       /* bytes of the block cache; filled as needed */
+    uint64_t memory;           /* resident bytes that the cache shrinks to keep; 0: no limit */
     uint64_t memtable_max;     /* bytes to which a memtable may grow; 0: it does not grow */
     uint64_t min_free;         /* bytes; storage.min_free. 0: no thread reclaims space */
     bool is_compressed;        /* zstd in the lower levels */

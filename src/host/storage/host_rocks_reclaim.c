@@ -13,6 +13,7 @@
 #include "bytes.h"
 #include "host_rocks_impl.h"
 #include "os/host_clock.h"
+#include "os/host_memory.h"
 
 #define MIB (UINT64_C(1) << 20)
 #define DELETED_KEY "deleted" /* beside the seal row; older versions ignore it */
@@ -157,7 +158,9 @@ static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
         .budget = {rocks->options.memtable_max, rocks->options.cache_size},
         .space = space,
         .tables = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-sst-files-size"),
-        .blobs = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size")};
+        .blobs = reclaim_property(rocks, STORE_OBJ, "rocksdb.live-blob-file-size"),
+        .memory = rocks->options.memory,
+        .resident = host_memory_resident()};
     struct host_rocks_sizes sizes = host_rocks_sizes(&usage);
 
     rocksdb_cache_set_capacity(rocks->settings.cache, (size_t)host_rocks_cache_size(&usage));

@@ -7,6 +7,7 @@
 /* The process itself, the cache of recently committed rows, and buffers for flushes and scans. */
 #define PROCESS_SIZE (56 * MIB)
 #define FRAGMENTED_PART 6u /* of the budget: free memory that the allocator cannot return */
+#define SHRINK_FACTOR 4u   /* bytes that the cache loses for each byte of that part in use */
 #define CACHE_MIN (8 * MIB)
 #define CACHE_SMALL (64 * MIB) /* the cache of an empty store */
 #define SMALL_BLOB_RATIO 256u  /* blob bytes per table byte when values have about 12 KiB */
@@ -81,8 +82,13 @@ struct host_rocks_sizes host_rocks_sizes_initial(void)
 
 uint64_t host_rocks_cache_size(const struct host_rocks_usage *usage)
 {
+    uint64_t size = usage->budget.cache_size;
+    uint64_t planned = usage->memory - usage->memory / FRAGMENTED_PART;
+
+    if (usage->memory > 0 && usage->resident > planned)
+        size -= sizes_min(SHRINK_FACTOR * (usage->resident - planned), size - size / 4);
     /* Tables are compressed on the disk, but not in the cache. */
-    return sizes_min(usage->budget.cache_size, CACHE_SMALL + 8 * usage->tables + 2 * usage->blobs);
+    return sizes_min(size, CACHE_SMALL + 8 * usage->tables + 2 * usage->blobs);
 }
 
 bool host_rocks_caches_writes(const struct host_rocks_usage *usage)

@@ -23,6 +23,8 @@ struct host_rocks_usage {
     struct host_rocks_budget budget;
     uint64_t space;         /* free on the disk */
     uint64_t tables, blobs; /* in SST files and in blob files */
+    uint64_t memory;        /* storage.memory; 0: the cache has a size of its own */
+    uint64_t resident;      /* memory of the process */
 };
 
 enum host_rocks_size {
@@ -52,7 +54,9 @@ struct host_rocks_sizes host_rocks_sizes(const struct host_rocks_usage *usage);
 /* host_rocks_sizes_initial returns the sizes with which a store is opened. */
 struct host_rocks_sizes host_rocks_sizes_initial(void);
 /* host_rocks_cache_size returns the capacity of the cache. RocksDB leaves the blocks of deleted
- * files there, so a small store that is often rewritten would otherwise fill the whole budget. */
+ * files there, so a small store that is often rewritten would otherwise fill the whole budget.
+ * The cache also shrinks as resident memory nears the budget, so that a fragmented heap reuses the
+ * freed blocks instead of growing. */
 uint64_t host_rocks_cache_size(const struct host_rocks_usage *usage);
 /* host_rocks_caches_writes returns whether a flush should put its blobs into the cache: if all of
  * them fit, and they are so small that a copy costs much less than a cold read. */

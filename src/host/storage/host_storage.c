@@ -86,6 +86,7 @@ static enum status host_storage_open_rocks(struct host_storage *storage, bool *i
     struct host_rocks_budget budget = host_rocks_budget(storage->config.memory);
     struct host_rocks_options options = {
         .cache_size = storage->config.cache_size ? storage->config.cache_size : budget.cache_size,
+        .memory = storage->config.cache_size ? 0 : storage->config.memory,
         .memtable_max = budget.memtable_max,
         .min_free = storage->config.min_free,
         .is_compressed = storage->config.is_compressed,

@@ -18,7 +18,8 @@ TEST(test_the_parts_fit_into_the_budget)
 
 static struct host_rocks_sizes sizes(uint64_t space, uint64_t tables, uint64_t blobs)
 {
-    return host_rocks_sizes(&(struct host_rocks_usage){{64 * MIB, GIB}, space, tables, blobs});
+    return host_rocks_sizes(&(struct host_rocks_usage){
+        .budget = {64 * MIB, GIB}, .space = space, .tables = tables, .blobs = blobs});
 }
 
 TEST(test_sizes_grow_with_the_store)
@@ -63,4 +64,20 @@ TEST(test_the_cache_follows_the_data)
     usage.blobs = 2 * GIB;
     assert_int_equal(host_rocks_cache_size(&usage), GIB);
     assert_false(host_rocks_caches_writes(&usage));
+}
+
+TEST(test_the_cache_shrinks_before_the_process_exceeds_the_budget)
+{
+    struct host_rocks_usage usage = {
+        .budget = host_rocks_budget(2 * GIB), .blobs = 5 * GIB, .memory = 2 * GIB};
+    const uint64_t full = usage.budget.cache_size;
+
+    usage.resident = 1700 * MIB;
+    assert_int_equal(host_rocks_cache_size(&usage), full);
+    usage.resident = 1900 * MIB;
+    assert_in_range(host_rocks_cache_size(&usage), full / 3, full / 2);
+    usage.resident = 8 * GIB;
+    assert_int_equal(host_rocks_cache_size(&usage), full / 4);
+    usage.memory = 0;
+    assert_int_equal(host_rocks_cache_size(&usage), full);
 }
