@@ -18,7 +18,7 @@ import sys
 import threading
 import time
 from collections import Counter
-from contextlib import ExitStack, nullcontext
+from contextlib import ExitStack, nullcontext, suppress
 from pathlib import Path
 
 from faults import killing
@@ -36,8 +36,10 @@ QUEUES = {
 }
 USES_BRPOP = {"sidekiq", "celery"}
 
+Process = subprocess.Popen[bytes]
 
-def start(words: list[str], log: Path, done: list[int], stack: ExitStack) -> None:
+
+def start(words: list[str], log: Path, done: list[int], stack: ExitStack) -> Process:
     """Runs a program until the stack closes; the numbers that it prints are appended to `done`."""
     process = subprocess.Popen(
         words,
@@ -55,7 +57,13 @@ def start(words: list[str], log: Path, done: list[int], stack: ExitStack) -> Non
 
     threading.Thread(daemon=True, target=collect).start()
     stack.callback(process.wait)
-    stack.callback(os.killpg, process.pid, signal.SIGKILL)
+    stack.callback(kill_group, process.pid)
+    return process
+
+
+def kill_group(leader: int) -> None:
+    with suppress(ProcessLookupError):
+        os.killpg(leader, signal.SIGKILL)
 
 
 def wait_for_jobs(done: list[int]) -> None:
@@ -79,10 +87,13 @@ def run(name: str, has_faults: bool) -> bool:
         with killing([1, 2] if spares else [1, 2, 3]) if has_faults else nullcontext():
             for port in [ports[2]] * 2 if spares else ports[1:]:
                 start([*QUEUES[name], "work", port], log, done, stack)
-            start([*QUEUES[name], "produce", ports[0], str(JOBS)], log, done, stack)
+            producer = start([*QUEUES[name], "produce", ports[0], str(JOBS)], log, done, stack)
             wait_for_jobs(done)
             seconds = time.monotonic() - begun
         time.sleep(SETTLE_S)
+        if producer.poll():
+            print(f"{label}: the producer exited with {producer.returncode}; {log}", flush=True)
+            return False
     runs = Counter(done)
     lost, doubled = JOBS - len(runs), sum(times > 1 for times in runs.values())
     print(f"{label}: {JOBS} jobs in {seconds:.0f} s, {lost} lost, {doubled} doubled; {log}",

@@ -30,13 +30,16 @@ if sys.argv[1] == "work":
 else:
     sent = 0
     broker = redis.Redis(port=int(sys.argv[2]))
+    connection = app.connection_for_write()
     while sent < int(sys.argv[3]):
         try:
             if sent % 50 == 0 and broker.llen("celery") > AHEAD:
                 time.sleep(0.2)
                 continue
-            job.delay(sent)
+            job.apply_async((sent,), connection=connection, retry=False)
             sent += 1
         except (OperationalError, redis.RedisError) as error:
             print(error, file=sys.stderr)
             time.sleep(0.1)
+            # kombu 5.7 can crash when it reuses a connection whose server has died.
+            connection = app.connection_for_write()
