@@ -296,6 +296,8 @@ enum status crdt_object_update(struct crdt_object *object, const struct crdt_con
 /* crdt_object_types returns the types of all live values, bit 1 << kind each; 0: there is none.
  * More than one: two sides of a partition gave the key different types. */
 unsigned crdt_object_types(const struct crdt_object *object);
+/* The types whose row is a collection root, with the elements in rows of their own. */
+#define CRDT_ROOT_TYPES (1u << CRDT_SET | 1u << CRDT_MAP)
 /* crdt_value_is_sound tells whether a value of this kind may have such metadata and body (of a
  * head: such sizes). */
 bool crdt_value_is_sound(const struct crdt_value *value, bool is_head);

@@ -263,7 +263,7 @@ static bool type_is_mortal(const struct crdt_object *object)
 static bool type_is_other(unsigned types, enum crdt_kind type)
 {
     if (type == CRDT_END)
-        return (types & (1u << CRDT_VALUE | 1u << CRDT_SET | 1u << CRDT_MAP)) != 0;
+        return (types & (1u << CRDT_VALUE | CRDT_ROOT_TYPES)) != 0;
     return type != CRDT_TOMBSTONE && (types & ~(1u << type)) != 0;
 }
 

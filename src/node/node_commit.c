@@ -110,7 +110,7 @@ static void row_check_root(struct node *node, const struct node_write *write,
     status =
         node_row_get(node, store_key_obj(task->hash_prefix, task->op.ns, key, buffer), true, &row);
     if (status != STATUS_OK || crdt_object_decode(row, &root) != STATUS_OK ||
-        !(crdt_object_types(&root) & (1u << CRDT_SET | 1u << CRDT_MAP)))
+        !(crdt_object_types(&root) & CRDT_ROOT_TYPES))
         node_roots_note(node, task->op.ns, key);
 }
 

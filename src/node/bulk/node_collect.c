@@ -98,8 +98,7 @@ bool node_collect_step(struct node *node, struct node_group *group)
         types = collect_types(node, group);
         group->stage = GROUP_PAGE;
         /* The check of node_roots.c also looks for elements behind a value of another type. */
-        group->is_last =
-            types != 0 && !(types & (1u << CRDT_SET | 1u << CRDT_MAP)) && !group->parent->done;
+        group->is_last = types != 0 && !(types & CRDT_ROOT_TYPES) && !group->parent->done;
         if (!group->is_last && !collect_start(group, types))
             group->sum.status = STATUS_TOO_LARGE;
         return true;
@@ -197,7 +196,7 @@ bool node_collect_show(struct node *node, struct node_group *group)
     if (group->stage != GROUP_PAGE || outcome.status != STATUS_OK)
         return false;
     if (group->row_count > 0 && op.consistency != CONSISTENCY_ONE &&
-        !(collect_types(node, group) & (1u << CRDT_SET | 1u << CRDT_MAP)))
+        !(collect_types(node, group) & CRDT_ROOT_TYPES))
         lost_type = group->rows.data[6]; /* the first byte of the first path */
     outcome.object = effects_copy(node->fx, blob_slice(group->head));
     op.ns = effects_copy(node->fx, op.ns);
@@ -209,8 +208,7 @@ bool node_collect_show(struct node *node, struct node_group *group)
         result = node_reply_client(node, &op, parent->ticket, &outcome);
         node_pace_done(node, &op, parent->started, STATUS_OK);
         result->took_ms = (uint32_t)((node->now - parent->started) / 1000u);
-        if (collect_types(node, group) == 0 ||
-            (result->types & (1u << CRDT_SET | 1u << CRDT_MAP))) {
+        if (collect_types(node, group) == 0 || (result->types & CRDT_ROOT_TYPES)) {
             node->context.vector_count = node->context.dot_count = 0;
             context_add(&node->context, &node->object_c);
             collect_fill(node, group, result);

@@ -44,6 +44,23 @@ void node_space_complete(const struct node *node, struct op *op)
         op->sloppy = settings.sloppy;
 }
 
+bool node_space_needs_one(const struct node *node, const struct op *op)
+{
+    struct space_settings settings;
+
+    if (op->consistency == CONSISTENCY_ONE || place_count(node->place) == 1)
+        return true;
+    if (op->consistency != CONSISTENCY_DEFAULT)
+        return false;
+    node_space_settings(node, op->ns, &settings);
+    return settings.consistency == CONSISTENCY_ONE;
+}
+
+bool node_space_needs_quorum(const struct node *node, const struct op *op)
+{
+    return op->sloppy != SLOPPY_YES && !node_space_needs_one(node, op);
+}
+
 bool node_space_is_lww(const struct node *node, struct slice ns, struct slice key)
 {
     struct space_settings settings;

@@ -16,12 +16,7 @@ static const struct node_outcome OUTCOME_CONTESTED = {
 static bool coord_may_misdate(const struct node *node, const struct node_task *task)
 {
     return task->op.kv.ttl_ms > 0 && !task->coord.is_written && node_clock_is_unconfirmed(node) &&
-           (node->clocks.kept_ms != 0 || !node_local_is_enough(node, &task->op));
-}
-
-bool node_coord_needs_quorum(const struct node *node, const struct op *op)
-{
-    return op->sloppy != SLOPPY_YES && !node_local_is_enough(node, op);
+           (node->clocks.kept_ms != 0 || !node_space_needs_one(node, &task->op));
 }
 
 /* Returns whether an update replaces the values that it finds. This replica may lack the latest. */
@@ -47,7 +42,7 @@ void node_coord_begin(struct node *node, struct node_task *task)
     node_update_begin(node, task);
     task->coord.is_behind_others |=
         node_trail_is_behind(node, task) || node_is_sequenced(node, &task->op) ||
-        (coord_update_replaces(&task->op) && node_coord_needs_quorum(node, &task->op));
+        (coord_update_replaces(&task->op) && node_space_needs_quorum(node, &task->op));
     node_task_load(node, task);
 }
 
@@ -87,31 +82,12 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
         crdt_object_clear(object);
     task->old.is_dead = is_found && crdt_object_is_dead(object, 0);
     task->old.is_split = is_found && node_object_is_split(object);
-    task->old.is_root = crdt_object_types(object) & (1u << CRDT_SET | 1u << CRDT_MAP);
+    task->old.is_root = crdt_object_types(object) & CRDT_ROOT_TYPES;
     task->old.revision = crdt_order_revision(object);
     task->old.gone = is_found ? crdt_object_gone(object) : 0;
     *before = is_found ? crdt_object_fingerprint(node->founding.hash_seed, row_key, object)
                        : (struct hash16){{0}};
     return is_found || !row;
-}
-
-/* Replaces all values by a copy of `old` with the task's expiry. Older peers would order a marked
- * copy and its siblings differently, and last-writer-wins could then discard all of them. */
-static enum status coord_copy(struct node *node, struct node_task *task, struct crdt_object *object,
-                              const struct crdt_value *old, uint64_t above)
-{
-    struct crdt_value value = {.kind = CRDT_VALUE, .body = old->body, .body_size = old->body_size};
-    struct writer meta = effects_writer(node->fx, CRDT_COPY_MARK_SIZE + old->meta.size);
-    struct dot dot = task->coord.dot = node_actor_dot(node, task, above);
-
-    if (node_all_have(node, FEATURE_COPIES))
-        crdt_copy_mark(object, old, dot.actor, &meta);
-    write_slice(&meta, crdt_copy_meta(old));
-    value.meta = writer_done(&meta);
-    value.expires = task->coord.expires =
-        task->coord.is_second ? old->expires : node_expiry(node, &task->op);
-    node_created_keep(node, old, &value);
-    return crdt_object_write(object, NULL, dot.actor, dot.stamp, &value);
 }
 
 /* A write without a context must replace all values that were acknowledged before it began, but
@@ -129,7 +105,7 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
     }
     if (task->coord.siblings == SIBLINGS_NONE || task->coord.is_read_done ||
         task->kind == TASK_RECORD || op->kind != OP_PUT || op->kv.context.size > 0 ||
-        !node_coord_needs_quorum(node, op) || !node_all_have(node, FEATURE_COPIES))
+        !node_space_needs_quorum(node, op) || !node_all_have(node, FEATURE_COPIES))
         return false;
     task->coord.is_second = task->coord.is_behind_others = task->coord.was_sent = true;
     task->coord.is_written = task->coord.is_sent = false;
@@ -139,123 +115,7 @@ static bool coord_writes_again(struct node *node, struct node_task *task)
     return true;
 }
 
-/* Takes back the first write of a task, because the key has another type. That is possible only if
- * the write has replaced no value. */
-static enum status coord_retract(struct node *node, struct node_task *task,
-                                 struct crdt_object *object, uint64_t above)
-{
-    node->context.vector_count = 0;
-    node->context.dot_count = 1;
-    node->context.dots[0] = task->coord.dot;
-    task->coord.is_retracted = true;
-    task->coord.dot = node_actor_dot(node, task, above);
-    return crdt_object_write(object, &node->context, task->coord.dot.actor, task->coord.dot.stamp,
-                             &(struct crdt_value){.kind = CRDT_TOMBSTONE});
-}
-
-/* Decodes the task's causal context into node->context. Returns false if it is not valid. That of a
- * record is this peer's own, and comes from a quorum read that `object` may lack. */
-static bool coord_read_context(struct node *node, const struct node_task *task,
-                               const struct crdt_object *object)
-{
-    struct crdt_scope scope = {node->founding.hash_seed, task->op.ns, task->op.key};
-
-    return crdt_context_decode(task->op.kv.context, &scope, &node->context) == STATUS_OK &&
-           (task->kind == TASK_RECORD ||
-            crdt_context_guard(&node->context, object, node->clock.last) == STATUS_OK);
-}
-
-/* Writes a plain value or a tombstone. `seen` is `object` as clients see it. */
-static enum status coord_replace(struct node *node, struct node_task *task,
-                                 struct crdt_object *object, const struct crdt_object *seen,
-                                 uint64_t above)
-{
-    const struct op *op = &task->op;
-    struct crdt_context *context = NULL;
-    struct crdt_value value = {.kind = op->kind == OP_PUT ? CRDT_VALUE : CRDT_TOMBSTONE};
-    uint16_t at = 0;
-
-    (void)crdt_object_winner(seen, &at);
-    if (op->kv.context.size) {
-        context = &node->context;
-        if (!coord_read_context(node, task, object))
-            return STATUS_CONTEXT;
-        if (crdt_context_stamp_max(context) > above)
-            above = crdt_context_stamp_max(context);
-    }
-    if (!context && (op->condition & CONDITION_MATCH) && !(op->condition & CONDITION_EXCLUSIVE) &&
-        seen->values[at].kind != CRDT_COUNTER) {
-        /* If-Match names one value, so its siblings stay. A counter's totals are not siblings. */
-        context = &node->context;
-        crdt_context_of_shown(seen, at, context);
-    }
-    if (op->kind == OP_DELETE && object->value_count == 0 && !context)
-        return STATUS_MISSING;
-    if (op->kind == OP_PUT) {
-        value.meta = op->kv.meta;
-        value.body = op->kv.body;
-        value.body_size = (uint32_t)op->kv.body.size;
-        value.expires = task->coord.expires = node_expiry(node, op);
-        if (!task->coord.is_created)
-            node_created_keep(node, &seen->values[at], &value);
-    } else {
-        enum status status = node_update_removal(node, op, object, context, &value.body);
-
-        if (status != STATUS_OK)
-            return status;
-        value = crdt_value_of_removal(value.body);
-    }
-    task->coord.dot = node_actor_dot(node, task, above);
-    return crdt_object_write(object, context, task->coord.dot.actor, task->coord.dot.stamp, &value);
-}
-
-/* Puts the task's own write into `object`. OK, or why it is refused. */
-enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object)
-{
-    const struct op *op = &task->op;
-    const struct crdt_object *seen;
-    enum status status = STATUS_OK;
-    uint64_t above;
-    uint16_t at;
-
-    crdt_order_release(object);
-    seen = node_seen(node, op, object);
-    above = crdt_object_stamp_max(object);
-
-    if (node_session_above(node, op, &above) != STATUS_OK)
-        return STATUS_SESSION;
-    if (task->coord.is_second && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)))
-        return task->coord.is_created ? coord_retract(node, task, object, above) : STATUS_OK;
-    /* Clients may have read and replaced the first write, unless a newer sibling hid it. */
-    if (task->coord.is_second && task->coord.siblings == SIBLINGS_OLDER) {
-        const struct crdt_value *own = crdt_copy_find(object, task->coord.dot);
-
-        return own ? coord_copy(node, task, object, own, above) : STATUS_OK;
-    }
-    task->coord.is_created =
-        !crdt_object_winner(seen, &at) || seen->values[at].kind == CRDT_TOMBSTONE;
-    if (op->kv.retime && op->kv.once.stamp == 0 && crdt_object_types(seen) == 1u << CRDT_VALUE &&
-        (op->kv.retime == RETIME_CURRENT || node_condition_holds(op, seen)))
-        return coord_copy(node, task, object, &seen->values[at], above);
-    if (op->kv.retime == RETIME_CURRENT && task->coord.is_created)
-        return STATUS_MISSING;
-    if (!node_update_defers_condition(task) && !node_condition_holds(op, seen))
-        return STATUS_PRECONDITION;
-    if (op->kv.returns_value && (op->kv.is_emptied || op->kv.has_removed || op->kv.only_type))
-        status = node_sequencer_delete_root(node, task, seen);
-    if (status != STATUS_OK)
-        return status;
-    if (op->kind == OP_DELETE && !op->kv.only_type && !op->kv.is_emptied &&
-        (crdt_object_types(seen) & (1u << CRDT_SET | 1u << CRDT_MAP)))
-        return STATUS_TYPE; /* the edge removes what is in it first */
-    if (op->kind == OP_UPDATE || op->kv.only_type)
-        return node_update_apply(node, task, object, above);
-    if (op->kind == OP_PUT && (crdt_object_types(seen) & ~(1u << CRDT_VALUE)) != 0)
-        return STATUS_TYPE;
-    return coord_replace(node, task, object, seen, above);
-}
-
-/* The same, if there is room for it. */
+/* Applies the task's write to `object`, if the namespace's quota allows it. */
 static enum status coord_change(struct node *node, struct node_task *task,
                                 struct crdt_object *object)
 {
@@ -388,7 +248,7 @@ static void coord_write(struct node *node, struct node_task *task, enum status s
         if (status == STATUS_PRECONDITION && coord_awaits_rival(node, task, object, more))
             return;
         if (status == STATUS_TYPE && !task->coord.is_read_done &&
-            node_coord_needs_quorum(node, &task->op)) { /* this replica may have missed a delete */
+            node_space_needs_quorum(node, &task->op)) { /* this replica may have missed a delete */
             task->coord.is_behind_others = true;
             node_task_pause_for(node, task, 0);
             return;

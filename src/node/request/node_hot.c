@@ -119,7 +119,7 @@ void node_hot_answered(struct node *node, const struct node_task *task,
     }
     if (key->reads < HOT_READS || outcome->status != STATUS_OK ||
         outcome->object.size > HOT_SIZE_MAX || task->started < key->written ||
-        task->op.kind != OP_GET || !node_local_is_enough(node, &task->op))
+        task->op.kind != OP_GET || !node_space_needs_one(node, &task->op))
         return;
     node_trace(node, TRACE_HOT_KEPT, bytes_load_u64(row_key.data), key->reads, 0);
     blob_drop(&key->object);

@@ -9,18 +9,6 @@
 #include "hint/node_hint.h"
 #include "gc/node_gc.h"
 
-bool node_local_is_enough(const struct node *node, const struct op *op)
-{
-    struct space_settings settings;
-
-    if (op->consistency == CONSISTENCY_ONE || place_count(node->place) == 1)
-        return true;
-    if (op->consistency != CONSISTENCY_DEFAULT)
-        return false;
-    node_space_settings(node, op->ns, &settings);
-    return settings.consistency == CONSISTENCY_ONE;
-}
-
 struct result *node_local_answer(struct node *node, const struct op *op, ticket asker,
                                  struct node_outcome *outcome)
 {
@@ -77,7 +65,7 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
 
 bool node_local_get(struct node *node, const struct op *op, ticket asker)
 {
-    return op->kind == OP_GET && op->session.size == 0 && node_local_is_enough(node, op) &&
+    return op->kind == OP_GET && op->session.size == 0 && node_space_needs_one(node, op) &&
            node_clock_is_known(node) && local_get(node, op, asker);
 }
 

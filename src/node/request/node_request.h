@@ -51,7 +51,7 @@ bool node_coord_found(struct node *node, struct node_task *task, struct slice ro
 /* Adds the creation of the key to the metadata of `new`, which replaces the live value `old`, if
  * either has META_CREATED (node_created.c). */
 void node_created_keep(struct node *node, const struct crdt_value *old, struct crdt_value *new);
-/* Puts the task's own write into `object`. OK, or why it is refused. */
+/* Applies the task's write to `object`. Returns STATUS_OK, or the reason for refusing it. */
 enum status node_coord_apply(struct node *node, struct node_task *task, struct crdt_object *object);
 /* quorum has counted. `done` lives in the arena of this step. */
 void node_coord_done(struct node *node, struct node_task *task, const struct quorum_output *done);

@@ -26,8 +26,6 @@ void node_coord_wrote(struct node *node, const struct node_task *task,
 
 /* node_coord.c */
 void node_coord_begin(struct node *node, struct node_task *task);
-/* Returns whether a write, with its namespace's defaults, may wait for a read quorum. */
-bool node_coord_needs_quorum(const struct node *node, const struct op *op);
 bool node_coord_put(struct node *node, struct node_task *task);
 bool node_gc_forgets(struct node *node, struct node_task *task, const struct crdt_object *row);
 
@@ -63,7 +61,6 @@ void node_idempotency_heard(struct node *node, struct node_task *child,
                             const struct node_outcome *outcome);
 
 /* node_local.c */
-bool node_local_is_enough(const struct node *node, const struct op *op);
 void node_local_owners(struct node *node, struct node_task *task,
                        const struct place_owners *owners);
 bool node_local_put(struct node *node, struct node_task *task);

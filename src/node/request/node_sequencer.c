@@ -50,7 +50,7 @@ bool node_is_sequenced(const struct node *node, const struct op *op)
         return false;
     settings = *op;
     node_space_complete(node, &settings);
-    return node_coord_needs_quorum(node, &settings);
+    return node_space_needs_quorum(node, &settings);
 }
 
 /* --- two sequencers */
@@ -136,10 +136,10 @@ static bool sequencer_take_uncounted(struct node_sequencers *sequencers, uint64_
 enum status node_sequencer_delete_root(struct node *node, struct node_task *task,
                                        const struct crdt_object *row)
 {
-    const unsigned roots = 1u << CRDT_SET | 1u << CRDT_MAP, types = crdt_object_types(row);
+    const unsigned types = crdt_object_types(row);
     struct node_sequencer *sequencer = sequencer_of(node, task);
     struct node_sequencers *all = node->sequencers;
-    bool has_root = types & roots, has_value = types & ~roots, is_uncounted;
+    bool has_root = types & CRDT_ROOT_TYPES, has_value = types & ~CRDT_ROOT_TYPES, is_uncounted;
     uint16_t at;
 
     if (!sequencer)

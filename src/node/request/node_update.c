@@ -164,7 +164,7 @@ enum node_update_next node_update_next(struct node *node, const struct node_task
     types = crdt_object_types(object);
     if (!task->coord.is_read_done &&
         (types == 0 || task->coord.is_behind_others ||
-         (task->coord.path_size > 0 && node_coord_needs_quorum(node, &task->op))))
+         (task->coord.path_size > 0 && node_space_needs_quorum(node, &task->op))))
         return UPDATE_READ;
     if (task->coord.path_size == 0)
         return UPDATE_WRITE;
