@@ -163,6 +163,8 @@ bool resp_run_put_move(struct resp_call *call, const struct resp_run *run, struc
  * is answered when one of the keys has changed. */
 bool resp_wait_read(struct resp_call *call, struct resp_run *run);
 enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *run, bool takes);
+/* Adds the key of call->op to those that the command will wait for. Returns OP or FAULT. */
+enum resp_verdict resp_wait_add_key(struct resp_call *call, struct resp_run *run);
 /* resp_wait_is_lost tells whether nobody has answered that. A look at the keys shows if it matters.
  */
 bool resp_wait_is_lost(const struct resp_run *run, const struct result *result);

@@ -184,9 +184,7 @@ RESP_BUILD(resp_xread)
         return resp_wait_ask(call, run, false);
     if (stream_ask_one(call, &ask) != RESP_OP)
         return RESP_FAULT;
-    return resp_run_key(run, call->op->key) != RUN_ALL
-               ? RESP_OP
-               : resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+    return resp_wait_add_key(call, run);
 }
 
 RESP_RENDER(resp_xreaded)

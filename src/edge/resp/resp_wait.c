@@ -37,6 +37,15 @@ bool resp_wait_read(struct resp_call *call, struct resp_run *run)
     return true;
 }
 
+enum resp_verdict resp_wait_add_key(struct resp_call *call, struct resp_run *run)
+{
+    if (resp_run_key(run, call->op->key) != RUN_ALL)
+        return RESP_OP;
+    return run->key_count == TXN_PARTS_MAX
+               ? resp_fault(call, PROBLEM_TOO_LARGE, "a command may wait for at most 10,000 keys")
+               : resp_fault(call, PROBLEM_OVERLOADED, "no memory");
+}
+
 enum resp_verdict resp_wait_ask(struct resp_call *call, const struct resp_run *run, bool takes)
 {
     struct buffer *text = &call->slot->base.text;
@@ -134,10 +143,9 @@ RESP_BUILD(resp_take)
     if (run->asked > 0)
         args[0] = slice_text(call->command->name[1] == 'z' ? "zcard" : "llen");
     args[1] = call->args[1 + run->asked];
-    if (!resp_key(call, args[1]))
+    if (!resp_key(call, args[1]) || resp_wait_add_key(call, run) != RESP_OP)
         return RESP_FAULT;
-    if (resp_run_key(run, call->op->key) == RUN_ALL ||
-        !redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, 2))
+    if (!redis_step_put(text, EDIT_CALL, call->resp->is_resp3, args, 2))
         return resp_fault(call, PROBLEM_OVERLOADED, "no memory");
     resp_edit_ask(call, slice_of(text->data, text->size));
     return RESP_OP;

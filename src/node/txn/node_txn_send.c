@@ -22,7 +22,8 @@ bool node_txn_can_send(const struct node *node, const struct node_txn *txn)
     if (txn->is_optional && txn->phase == PHASE_READ)
         most = IN_FLIGHT_READS;
     if (txn->phase == PHASE_RERUN || txn->phase == PHASE_QUEUED ||
-        (txn->phase == PHASE_READ && txn->status != STATUS_OK))
+        (txn->phase == PHASE_READ && txn->status != STATUS_OK) ||
+        (txn->phase == PHASE_WAIT && !txn->client))
         return false;
     return txn->next < (is_record ? 1 : txn->count) && txn->in_flight < most &&
            !(txn->phase == PHASE_LOCK && (txn->has_conflict || txn->status != STATUS_OK));
@@ -113,10 +114,10 @@ void node_txn_send_next(struct node *node, struct node_txn *txn)
         message.then = key->part.then;
     if (message.step == TXN_TRY_LOCK || message.step == TXN_LOCK || message.step == TXN_APPLY)
         txn_put_branches(node, txn, key, &message);
-    if (txn->phase == PHASE_WAIT && txn->client)
+    if (txn->phase == PHASE_WAIT) {
         message.wall_ms = txn->client->op.wait_ms;
-    if (txn->phase == PHASE_WAIT && txn->client)
         message.is_then = txn->client->op.kv.txn.will_take;
+    }
     if (txn->phase == PHASE_COMMIT)
         message.then = node_txn_record_value(node, txn);
     if (txn->status == STATUS_OK || txn->phase >= PHASE_COMMIT)

@@ -187,6 +187,22 @@ TEST(test_a_deletion_under_the_lock_is_not_limited_by_the_pipeline)
     owner_close(owner);
 }
 
+TEST(test_a_blocking_pop_of_too_many_keys_names_the_limit)
+{
+    struct owner *owner = owner_open();
+    char text[64];
+
+    snprintf(text, sizeof text, "*%u\r\n$5\r\nBLPOP\r\n", TXN_PARTS_MAX + 3);
+    for (unsigned i = 0; i <= TXN_PARTS_MAX + 1; i++) {
+        assert_false(client_send(&owner->client, text));
+        snprintf(text, sizeof text, "$5\r\n%05u\r\n", i);
+    }
+    for (bool is_open = client_send(&owner->client, text); is_open;)
+        is_open = owner_answer(owner);
+    assert_has(client_take(&owner->client), "at most 10,000 keys");
+    owner_close(owner);
+}
+
 TEST(test_more_keys_than_a_transaction_takes)
 {
     struct owner *owner = owner_open();

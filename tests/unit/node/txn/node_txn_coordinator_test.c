@@ -65,6 +65,33 @@ TEST(test_all_keys_change_or_none)
     net_delete(net);
 }
 
+/* More keys than a transaction asks at once, as in a BLPOP with many keys. */
+TEST(test_a_wait_that_has_ended_asks_no_more_keys)
+{
+    static uint8_t request[65536];
+    struct net *net = strong_net(3);
+    struct op op = all_of(KEYS, 1, NULL, "");
+    struct writer out = writer_over(request, sizeof(request));
+    uint8_t encoded[256];
+    char key[8];
+
+    for (unsigned i = 0; i < 600; i++) {
+        snprintf(key, sizeof(key), "k%u", i);
+        txn_part_put(&out,
+                     &(struct txn_part){
+                         .ns = op.ns,
+                         .key = slice_text(key),
+                         .type = UPDATE_EDIT,
+                         .then = steps(encoded, &(struct edit_step){.kind = EDIT_IF_REVISION}, 1)});
+    }
+    op.kv.body = writer_done(&out);
+    op.wait_ms = 200;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 1000);
+    assert_int_equal(pool_used(&net->peers[0].node->tasks), 0);
+    net_delete(net);
+}
+
 TEST(test_a_key_is_named_once_and_keys_have_an_order)
 {
     static const char *const twice[] = {"a", "b", "a"};
