@@ -10,9 +10,10 @@ MUTANT_SECONDS ?= 200
 
 CHECK_STEPS += sim-meta
 CHECK_BESIDE += sim-mutants sim-check
-LIMIT_sim-check := 1500
 LIMIT_sim-meta := 120
-LIMIT_sim-mutants := 900
+# These steps get only the CPU time that the others leave. mutants.sh limits each seed separately.
+LIMIT_sim-check := 1500
+LIMIT_sim-mutants := 1500
 PROVIDES += soak mutants
 .PHONY: deletes replay day
 
