@@ -95,11 +95,12 @@ ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
 ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC),--wrap=mmap,-u,__wrap_mmap \
 	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
 ROCKSDB_lto := $(ROCKSDB_release)
-LIBS_cli := -lcurl -lhiredis -lsmartcols -ljansson -lfyaml -lzstd -lsodium -lxxhash $(LIBS_lua) -lm
+LIBS_cli := -lcurl -lhiredis -lsmartcols -ledit -ljansson -lfyaml -lzstd -lsodium -lxxhash $(LIBS_lua) -lm
 LIBS_test := -lcmocka -lm
 
 # ---------------------------------------------------------------- packages
 DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsodium-dev \
+	libedit-dev \
 	libmsgpack-dev librocksdb-dev node-llhttp libjansson-dev libfyaml-dev uthash-dev \
 	libcurl4-openssl-dev libsmartcols-dev libssl-dev libxxhash-dev libzstd-dev zlib1g-dev libnghttp2-dev \
 	liblua5.1-0-dev libhiredis-dev

@@ -66,6 +66,16 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_MAN] = {"man", 0, NULL, "print the man page: `gossamer help --man | man -l -`"},
     [OPTION_KEEP] = {"keep", 0, "N",
                      "keep value number N from the list that `gossamer resolve` prints"},
+    [OPTION_PARAMS] = {"params", 0, "JSON",
+                       "query parameters: an array for `?`, or an object for `:name`"},
+    [OPTION_MAP] = {"map", 0, "SQL", "MapReduce: the statement that each peer runs on its data"},
+    [OPTION_REDUCE] = {"reduce", 0, "SQL",
+                       "MapReduce: the statement that combines the rows, `FROM map`"},
+    [OPTION_PARTIAL] = {"partial", 0, NULL,
+                        "if some data is unreachable, query the rest and print a warning"},
+    [OPTION_VERBATIM] =
+        {"verbatim", 0, NULL,
+         "keep the apostrophe in cells such as '=A1, and treat `$key` as an ordinary column"},
     [OPTION_TARGET] = {"target", 0, "PERCENT", "target load per instance (default 70)"},
     [OPTION_SLOPPY] = {"sloppy", 0, NULL,
                        "let other peers store the write temporarily if replicas are down"},
@@ -87,7 +97,9 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_INTERVAL] = {"interval", 0, "TIME",
                          "time between health checks (default 10s) or load checks (default 15s)"},
     [OPTION_REASON] = {"reason", 0, "TEXT", "explanation to show with the instance's state"},
-    [OPTION_NO_WAIT] = {"no-wait", 0, NULL, "do not wait for the first health check result"},
+    [OPTION_NO_WAIT] =
+        {"no-wait", 0, NULL,
+         "do not wait for the first health check (service add) or the build (index add)"},
     [OPTION_PATH] = {"path", 0, "PATH", "match requests with this path prefix (default /)"},
     [OPTION_POLICY] = {"policy", 0, "POLICY",
                        "least_conn, round_robin, weighted, latency, client, key, random or first"},
@@ -118,6 +130,14 @@ static const struct {
     enum cli_option option;
     const char *command, *value, *help;
 } option_meanings[] = {
+    {OPTION_OUTPUT, "sql", "table|wide|json|ndjson|csv",
+     "output format; in JSON, each row is an object"},
+    {OPTION_OUTPUT, "export", "ndjson|csv", "output format (default ndjson)"},
+    {OPTION_TIMEOUT, "sql", "TIME", "time limit of a query (default 60s, at most 1h)"},
+    {OPTION_TIMEOUT, "export", "TIME",
+     "time limit for each page of keys (default 60s, at most 1h)"},
+    {OPTION_NO_WAIT, "service add", NULL, "do not wait for the first health check result"},
+    {OPTION_NO_WAIT, "index add", NULL, "do not wait until the index is built"},
     {OPTION_WAIT, "health", "TIME", "how long to wait for the peer to become ready (at most 7d)"},
     {OPTION_WAIT, "lock", "TIME", "how long to wait for the lock (at most 7d; default: no limit)"},
     {OPTION_NS, "kv import", "NS", "namespace to store the keys in (default \"packages\")"},
@@ -174,7 +194,7 @@ struct cli_option_row cli_option_for(const struct cli_command *command, unsigned
 const struct cli_alias cli_aliases[] = {
     {"get", "kv get", true},     {"set", "kv put", true},     {"put", "kv put", true},
     {"ls", "kv ls", true},       {"del", "kv del", true},     {"rm", "kv del", false},
-    {"delete", "kv del", false}, {"list", "kv ls", false},    {"import", "kv import", false},
+    {"delete", "kv del", false}, {"list", "kv ls", false},    {"import", "kv import", true},
     {"peers", "members", false}, {"nodes", "members", false}, {"info", "status", false},
     {"remove", "forget", false}, {NULL, NULL, false},
 };
@@ -216,8 +236,19 @@ static const struct cli_command commands[] = {
      "gossamer kv import prices.csv --ns shop --key sku --dry-run",
      OPTION(NS) | OPTION(VERIFY) | OPTION(CONNECTIONS) | OPTION(FORMAT) | OPTION(KEY) |
          OPTION(VALUE) | OPTION(HEADER) | OPTION(DELIMITER) | OPTION(ENCODING) | OPTION(REPLACE) |
-         OPTION(DRY_RUN),
+         OPTION(DRY_RUN) | OPTION(VERBATIM),
      1, 1, cli_kv_import},
+    {"export", "NS", "write all keys and values of a namespace as NDJSON or CSV",
+     "gossamer export app -o csv >app.csv", 0, 1, 1, cli_export},
+    {"sql", "[STATEMENT]", "run a SQL query; without one, read standard input or open a prompt",
+     "gossamer sql \"SELECT key, size FROM app ORDER BY size DESC LIMIT 10\"",
+     OPTION(PARAMS) | OPTION(MAP) | OPTION(REDUCE) | OPTION(PARTIAL), 0, 1, cli_sql},
+    {"index add", "NS FIELD", "index a JSON field, for queries that compare it with = or IN",
+     "gossamer index add app city", OPTION(NO_WAIT), 2, 2, cli_index_add},
+    {"index ls", "", "list the indexes and their state", "gossamer index ls", 0, 0, 0,
+     cli_index_list},
+    {"index rm", "NS FIELD", "remove an index", "gossamer index rm app city", 0, 2, 2,
+     cli_index_remove},
     {"crdt get", "NS/KEY", "show the value of a counter, set, map, flag, register or sketch",
      "gossamer crdt get app/tags", OPTION(CONSISTENCY), 1, 1, cli_crdt_get},
     {"crdt incr", "NS/KEY [N]", "add N (default 1) to a counter", "gossamer crdt incr app/hits 5",

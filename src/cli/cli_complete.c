@@ -290,7 +290,7 @@ static void offer_commands(const struct wish *wish)
 
 static void offer_options(const struct wish *wish)
 {
-    uint64_t options =
+    cli_option_set options =
         OPTIONS_COMMON | (wish->cli.command ? wish->cli.command->options : OPTION(VERSION));
     char word[40];
 
@@ -346,7 +346,8 @@ void cli_complete(const struct cli *cli)
         offer_commands(&wish);
     (void)cli_command_find(&wish.cli);
     if (option < OPTION_COUNT)
-        offer_value(&wish, cli_options[option].value ? cli_options[option].value : "");
+        offer_value(
+            &wish, cli_options[option].value ? cli_option_for(wish.cli.command, option).value : "");
     else if (wish.begin[0] == '-')
         offer_options(&wish);
     else if (wish.cli.command)

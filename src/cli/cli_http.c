@@ -423,7 +423,8 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
     while (http_goes_on(request, reply, outcome = http_ask(cli, request, &peers[at], reply)) &&
            at + 1 < count)
         at++;
-    if (outcome == CURLE_OK || (request->take && reply->status == 200))
+    if (outcome == CURLE_OK ||
+        (request->take && (reply->status == 200 || outcome == CURLE_ABORTED_BY_CALLBACK)))
         return CLI_DONE; /* a stream ends somehow */
     if (request->is_quiet)
         return CLI_UNREACHABLE;

@@ -143,7 +143,7 @@ bool cli_split_key(const char *text, struct slice *ns, struct slice *key)
 
 /* --- help */
 
-static void help_options(const struct cli_command *command, uint64_t options)
+static void help_options(const struct cli_command *command, cli_option_set options)
 {
     printf("\noptions:\n");
     for (unsigned i = 0; i < OPTION_COUNT; i++) {
@@ -424,6 +424,28 @@ static int parse_check_times(const struct cli *cli)
     return CLI_DONE;
 }
 
+/* The formats of a command are those in its help, such as table|wide|json. */
+static int parse_check_output(const struct cli *cli)
+{
+    const char *output = cli->options[OPTION_OUTPUT];
+    const char *at = cli_option_for(cli->command, OPTION_OUTPUT).value;
+    char hint[120] = "";
+
+    if (!output)
+        return CLI_DONE;
+    for (size_t size; *at; at += size + (at[size] == '|')) {
+        size = strcspn(at, "|");
+        if (slice_equal(slice_of(at, size), slice_text(output)))
+            return CLI_DONE;
+        snprintf(hint + strlen(hint), sizeof(hint) - strlen(hint), "%s`-o %.*s`",
+                 !hint[0]   ? "use "
+                 : at[size] ? ", "
+                            : " or ",
+                 (int)size, at);
+    }
+    return cli_fail(CLI_USAGE, hint, "unknown output format \"%s\"", output);
+}
+
 static int parse_check_options(struct cli *cli)
 {
     const char *output = cli->options[OPTION_OUTPUT], *addr = cli->options[OPTION_ADDR];
@@ -432,11 +454,7 @@ static int parse_check_options(struct cli *cli)
         if (cli->options[i] && !((cli->command->options | OPTIONS_COMMON) >> i & 1))
             return cli_fail(CLI_USAGE, NULL, "\"gossamer %s\" does not accept --%s",
                             cli->command->words, cli_options[i].name);
-    if (output && strcmp(output, "json") != 0 && strcmp(output, "table") != 0 &&
-        strcmp(output, "wide") != 0)
-        return cli_fail(CLI_USAGE, "use `-o table`, `-o wide` or `-o json`",
-                        "unknown output format \"%s\"", output);
-    if (parse_check_times(cli) != CLI_DONE)
+    if (parse_check_output(cli) != CLI_DONE || parse_check_times(cli) != CLI_DONE)
         return CLI_USAGE;
     cli->is_json = output && strcmp(output, "json") == 0;
     cli->is_wide = output && strcmp(output, "wide") == 0;

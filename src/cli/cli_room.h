@@ -83,9 +83,15 @@ enum cli_option {
     OPTION_FENCE,
     OPTION_MAN,
     OPTION_KEEP,
+    OPTION_PARAMS,
+    OPTION_MAP,
+    OPTION_REDUCE,
+    OPTION_PARTIAL,
+    OPTION_VERBATIM,
     OPTION_COUNT
 };
-#define OPTION(NAME) (UINT64_C(1) << OPTION_##NAME)
+typedef unsigned __int128 cli_option_set; /* one bit for each option */
+#define OPTION(NAME) ((cli_option_set)1 << OPTION_##NAME)
 #define OPTIONS_COMMON                                                                             \
     (OPTION(HELP) | OPTION(ADDR) | OPTION(OUTPUT) | OPTION(TOKEN_FILE) | OPTION(CA_FILE) |         \
      OPTION(CERT_FILE) | OPTION(TIMEOUT))
@@ -96,7 +102,7 @@ struct cli_command {
     const char *arguments; /* "NS/KEY" */
     const char *summary;
     const char *example;
-    uint64_t options; /* OPTION() bits beside the common ones */
+    cli_option_set options; /* OPTION() bits beside the common ones */
     unsigned arguments_min, arguments_max;
     int (*run)(struct cli *cli);
 };
@@ -332,6 +338,17 @@ size_t cli_plain_size(struct slice text);
  * pass. */
 void cli_plain(FILE *out, struct slice text, bool has_lines);
 
+/* cli_is_utf8 returns whether the bytes are valid UTF-8. */
+bool cli_is_utf8(struct slice text);
+
+/* --- base64 (cli_base64.c) */
+
+/* cli_base64_write writes bytes as padded base64. */
+void cli_base64_write(FILE *out, struct slice bytes);
+/* cli_base64_read appends the decoded bytes. It accepts both alphabets, with or without padding,
+ * and returns false if the text is invalid or the buffer is full. */
+bool cli_base64_read(struct slice text, struct buffer *into);
+
 /* --- colours (cli_color.c) */
 
 /* cli_has_color tells whether colours may be written there: a terminal, and nobody said no. */
@@ -517,6 +534,11 @@ int cli_service_scale(struct cli *cli);
 int cli_routes(struct cli *cli);
 int cli_route_add(struct cli *cli);
 int cli_route_remove(struct cli *cli);
+int cli_sql(struct cli *cli);
+int cli_export(struct cli *cli);
+int cli_index_add(struct cli *cli);
+int cli_index_list(struct cli *cli);
+int cli_index_remove(struct cli *cli);
 
 /* --- files and progress */
 

@@ -6,32 +6,6 @@
 #include <stdio.h>
 #include <unistd.h>
 
-/* Decodes base64, with or without padding. */
-static bool siblings_base64(const char *text, struct buffer *into)
-{
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-    uint32_t bits = 0;
-    unsigned count = 0;
-
-    buffer_init(into, CLI_BODY_MAX);
-    for (; *text && *text != '='; text++) {
-        const char *digit = strchr(digits, *text == '-' ? '+' : *text == '_' ? '/' : *text);
-        uint8_t byte;
-
-        if (!digit)
-            return false;
-        bits = bits << 6 | (uint32_t)(digit - digits);
-        count += 6;
-        if (count < 8)
-            continue;
-        count -= 8;
-        byte = (uint8_t)(bits >> count);
-        if (!buffer_append(into, &byte, 1))
-            return false;
-    }
-    return true;
-}
-
 /* Reads the values of the key. CLI_DONE with none when there is one value, or none at all. */
 static int siblings_read(struct cli *cli, const char *path, struct cli_siblings *siblings)
 {
@@ -61,7 +35,8 @@ static int siblings_read(struct cli *cli, const char *path, struct cli_siblings 
         one->modified = json_string_value(json_object_get(value, "modified"));
         one->text = slice_of(data, json_string_length(json_object_get(value, "data")));
         one->is_text = data != NULL;
-        if (base64 && !siblings_base64(base64, &one->bytes))
+        buffer_init(&one->bytes, CLI_BODY_MAX);
+        if (base64 && !cli_base64_read(slice_text(base64), &one->bytes))
             code = cli_fail(CLI_FAILURE, NULL, "a value is damaged");
         if (base64) {
             one->text = slice_of(one->bytes.data, one->bytes.size);

@@ -53,7 +53,8 @@ static bool csv_cell(struct cli_csv *csv)
         csv->trouble = "the row has more than 16384 columns";
         return false;
     }
-    if (!csv_is_end(csv) && csv->text.data[csv->at] == '"') {
+    csv->is_quoted[csv->count] = !csv_is_end(csv) && csv->text.data[csv->at] == '"';
+    if (csv->is_quoted[csv->count]) {
         csv->at++;
         if (!csv_quoted(csv))
             return false;
@@ -102,6 +103,8 @@ bool cli_csv_next(struct cli_csv *csv)
         for (size_t i = 0; i < csv->bytes.size; i++)
             if (csv->bytes.data[i] != ' ')
                 return true;
+        if (csv->is_typed && memchr(csv->is_quoted, true, csv->count))
+            return true;
     }
     return false;
 }
@@ -158,6 +161,7 @@ static void csv_start(struct cli_csv *csv, struct slice text, char separator)
     csv->line = csv->next_line = 1;
     csv->count = 0;
     csv->trouble = NULL;
+    csv->is_typed = false;
     csv->is_spaced = csv_has_spaces(text, separator);
     buffer_clear(&csv->bytes, SIZE_MAX);
 }

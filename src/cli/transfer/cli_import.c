@@ -32,7 +32,7 @@ struct import {
     struct import_transfer transfers[IMPORT_TRANSFERS_MAX];
     unsigned transfer_count;
     CURLM *multi;
-    struct curl_slist *fields, *json_fields; /* of texts, of JSON */
+    struct curl_slist *fields, *json_fields, *binary_fields; /* for text, JSON and other bytes */
     const char *ns;
     bool is_verify; /* the second pass */
     bool is_alone;  /* no peer takes a connection any more */
@@ -98,7 +98,9 @@ static void import_send(struct import *import, struct import_transfer *transfer)
                      peer->socket[0] ? peer->socket : NULL);
     if (!import->is_verify) {
         curl_easy_setopt(transfer->curl, CURLOPT_HTTPHEADER,
-                         record->is_json ? import->json_fields : import->fields);
+                         record->is_json     ? import->json_fields
+                         : record->is_binary ? import->binary_fields
+                                             : import->fields);
         curl_easy_setopt(transfer->curl, CURLOPT_POSTFIELDSIZE_LARGE,
                          (curl_off_t)record->value.size);
         curl_easy_setopt(transfer->curl, CURLOPT_POSTFIELDS, record->value.data);
@@ -314,6 +316,7 @@ static int import_open(struct import *import, const struct cli *cli, struct buff
     import->multi = curl_multi_init();
     import->fields = import_fields(cli, "Content-Type: text/plain; charset=utf-8");
     import->json_fields = import_fields(cli, "Content-Type: application/json");
+    import->binary_fields = import_fields(cli, "Content-Type: application/octet-stream");
     curl_multi_setopt(import->multi, CURLMOPT_MAXCONNECTS, (long)transfers * 2);
     return cli_source_read(&import->source, cli, slice_of(file->data, file->size));
 }
@@ -337,6 +340,7 @@ int cli_kv_import(struct cli *cli)
         curl_multi_cleanup(import->multi);
     curl_slist_free_all(import->fields);
     curl_slist_free_all(import->json_fields);
+    curl_slist_free_all(import->binary_fields);
     cli_source_close(&import->source);
     buffer_close(&file);
     free(import);

@@ -1,6 +1,7 @@
 /* cli_import.h: from a file, as people, databases and spreadsheets save them, to records.
  *
  *   bytes --cli_encoding--> text --cli_source: which format?--> cli_csv + cli_sheet  a table
+ *                                                               cli_csv + cli_typed  an export
  *                                                               cli_objects          JSON
  *                                                               cli_env              NAME=value
  *                                                               cli_records          lines, stanzas
@@ -21,6 +22,8 @@ struct cli_record {
     uint32_t order;          /* place in the file, from 0 */
     uint32_t line;           /* where it begins, from 1; 0: not known */
     bool is_json;            /* of the value */
+    bool is_binary;          /* the value was given in base64 */
+    bool has_binary_key;     /* the key was given in base64, so it may contain any bytes */
 };
 struct cli_chunk; /* text that is not as it stands in the file */
 struct cli_records {
@@ -38,6 +41,13 @@ bool cli_records_are_stanzas(struct slice file);
 bool cli_records_add(struct cli_records *records, struct cli_record record);
 /* cli_records_keep copies text that has to live as long as the records; no data without memory. */
 struct slice cli_records_keep(struct cli_records *records, struct slice text);
+/* cli_records_keep_base64 decodes and keeps text. The result has no data if the text is invalid. */
+struct slice cli_records_keep_base64(struct cli_records *records, struct slice text);
+/* cli_key_is_text returns whether a key is UTF-8 without control characters. */
+bool cli_key_is_text(struct slice key);
+/* cli_record_print writes a record as a line of JSON that cli_objects_read accepts. It returns
+ * false if there is no memory. */
+bool cli_record_print(const struct cli_record *record);
 /* cli_records_twice orders by key and returns the first record whose key the one before it has, or
  * NULL. */
 const struct cli_record *cli_records_twice(struct cli_records *records);
@@ -67,11 +77,13 @@ struct cli_csv {
     size_t at;
     char separator;
     bool is_spaced;           /* a space behind a separator belongs to it */
+    bool is_typed;            /* a row with a quoted cell is not blank */
     uint32_t line, next_line; /* of this row, of the next */
     unsigned count;           /* cells of this row */
     const char *trouble;      /* what is wrong in this row; NULL: nothing */
     struct buffer bytes;      /* of the cells, without quotes */
     size_t ends[CSV_COLUMNS_MAX];
+    bool is_quoted[CSV_COLUMNS_MAX];
 };
 /* cli_csv_open starts before the first row. `separator` 0: the line sep=X says it, or it is found:
  * the one character that parts every row alike. false: there is no such one, `trouble` says why. */
@@ -84,6 +96,27 @@ struct slice cli_csv_cell(const struct cli_csv *csv, unsigned column);
  */
 bool cli_csv_is_markdown(struct slice text);
 void cli_csv_close(struct cli_csv *csv);
+
+/* --- cells that keep their type and are never formulas (cli_cell.c) */
+
+/* The columns of an exported table that are not fields of the documents. */
+enum cli_builtin { BUILTIN_KEY, BUILTIN_KEY_B64, BUILTIN_VALUE, BUILTIN_VALUE_B64, BUILTIN_COUNT };
+extern const char *const cli_builtins[BUILTIN_COUNT];
+#define CLI_FIELD_PREFIX "$." /* precedes a field name that would be ambiguous in the header */
+
+enum cli_cell {
+    CELL_TEXT,  /* text; it gets an apostrophe if it looks like a formula */
+    CELL_FIELD, /* the same, but also if it looks like a JSON object or array */
+    CELL_JSON,  /* a JSON value other than a string */
+};
+/* cli_builtin_named returns the column with this name, or BUILTIN_COUNT. */
+enum cli_builtin cli_builtin_named(struct slice name);
+/* cli_cell_print writes one CSV cell. On a terminal, it escapes control characters. */
+void cli_cell_print(struct slice text, enum cli_cell kind, bool is_terminal);
+/* cli_cell_text removes the apostrophe that cli_cell_print adds to a cell of this kind. */
+struct slice cli_cell_text(struct slice cell, enum cli_cell kind);
+/* cli_is_container returns whether the text is a valid JSON object or array. */
+bool cli_is_container(struct slice text);
 
 /* --- the file as a whole (cli_source.c) */
 
@@ -110,6 +143,13 @@ int cli_source_fail(const struct cli_source *source, uint32_t line, const char *
 
 /* cli_sheet_read takes the records from a table (cli_sheet.c); `separator` 0: found out. */
 int cli_sheet_read(struct cli_source *source, char separator);
+/* cli_typed_separator returns the delimiter of a table whose first column is $key, or else 0. */
+char cli_typed_separator(struct slice text);
+/* cli_typed_read takes the records from such a table (cli_typed.c). */
+int cli_typed_read(struct cli_source *source, char separator);
+/* cli_objects_accepts returns whether the text is a JSON object or array that cli_objects_read
+ * accepts as a value. It refuses duplicate names, for example. */
+bool cli_objects_accepts(struct slice text);
 /* cli_objects_read takes them from JSON (cli_objects.c): a list of objects, one object of keys and
  * values, or objects one after the other (`is_lines`: nothing else). */
 int cli_objects_read(struct cli_source *source, bool is_lines);

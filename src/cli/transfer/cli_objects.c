@@ -9,7 +9,7 @@
  *   {"data": [{...}]}  with --key, the records of the array
  *
  * Comments outside of strings are skipped. A string is stored as its text, anything else as JSON
- * without spaces. */
+ * without spaces. In an object of only a key and a value, "key_b64" and "value_b64" hold bytes. */
 #include "cli_import.h"
 
 #include <stdio.h>
@@ -181,16 +181,34 @@ static bool objects_skip(struct objects *objects, size_t size)
     return objects->at < text.size;
 }
 
-static int objects_add(struct objects *objects, struct slice key, struct slice value)
+/* Adds a record whose key and value are still JSON text. */
+static int objects_add(struct objects *objects, struct cli_record record)
 {
     struct cli_records *records = &objects->source->records;
-    struct cli_record record = {.line = objects->line, .is_json = value.data[0] != '"'};
 
-    record.key = value_text(records, key);
-    record.value = value_text(records, value);
-    if (!record.key.data || !record.value.data || !cli_records_add(records, record))
+    record.line = objects->line;
+    record.is_json = record.value.data[0] != '"';
+    record.key = value_text(records, record.key);
+    record.value = value_text(records, record.value);
+    if (!record.key.data || !record.value.data)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
-    return CLI_DONE;
+    if (record.has_binary_key)
+        record.key = cli_records_keep_base64(records, record.key);
+    if (record.is_binary)
+        record.value = cli_records_keep_base64(records, record.value);
+    if (!record.key.data || !record.value.data)
+        return cli_source_fail(objects->source, objects->line, NULL, "%s_b64 is not valid base64",
+                               record.key.data ? "value" : "key");
+    return cli_records_add(records, record) ? CLI_DONE
+                                            : cli_fail(CLI_FAILURE, NULL, "out of memory");
+}
+
+/* Returns whether an object of two fields has the string `encoded` in place of the field `plain`.
+ */
+static bool objects_has_base64(const json_t *object, const char *encoded, const char *plain)
+{
+    return json_object_size(object) == 2 && json_is_string(json_object_get(object, encoded)) &&
+           !json_object_get(object, plain);
 }
 
 /* The names of an object, for a hint. */
@@ -216,7 +234,7 @@ static int objects_record(struct objects *objects, const json_t *object)
     const char *const *options = objects->source->cli->options;
     const char *key = options[OPTION_KEY] ? options[OPTION_KEY] : "key";
     const char *value = options[OPTION_VALUE];
-    struct slice key_found = SLICE_NONE, value_found = SLICE_NONE;
+    struct cli_record found = {0};
     struct member member;
     char room[200];
     size_t at = 0;
@@ -229,14 +247,18 @@ static int objects_record(struct objects *objects, const json_t *object)
                                (const char *)objects->value.data);
     if (!value && json_object_size(object) == 2 && json_object_get(object, "value"))
         value = "value";
+    found.is_binary = !value && objects_has_base64(object, "value_b64", "value");
+    value = found.is_binary ? "value_b64" : value;
+    found.has_binary_key = !options[OPTION_KEY] && objects_has_base64(object, "key_b64", "key");
+    key = found.has_binary_key ? "key_b64" : key;
     while (member_next(objects->value, &at, &member)) {
         json_t *name = json_loadb((const char *)member.name.data, member.name.size,
                                   JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 
         if (strcmp(json_string_value(name), key) == 0)
-            key_found = member.value;
+            found.key = member.value;
         else if (value && strcmp(json_string_value(name), value) == 0)
-            value_found = member.value;
+            found.value = member.value;
         json_decref(name);
     }
     if (!json_is_string(json_object_get(object, key)) &&
@@ -245,12 +267,12 @@ static int objects_record(struct objects *objects, const json_t *object)
                                "this object has no string or number field \"%s\" to use as its key",
                                key);
     if (!value)
-        value_found = objects->value;
-    if (!value_found.data)
+        found.value = objects->value;
+    if (!found.value.data)
         return cli_source_fail(objects->source, objects->line,
                                "--value must name a field that every record has",
                                "this object has no field \"%s\"", value);
-    return objects_add(objects, key_found, value_found);
+    return objects_add(objects, found);
 }
 
 /* An object of keys and values. */
@@ -261,7 +283,7 @@ static int objects_pairs(struct objects *objects)
     size_t at = 0;
 
     while (code == CLI_DONE && member_next(objects->value, &at, &member))
-        code = objects_add(objects, member.name, member.value);
+        code = objects_add(objects, (struct cli_record){.key = member.name, .value = member.value});
     snprintf(objects->source->format, sizeof(objects->source->format),
              "a JSON object of keys and values");
     return code;
@@ -363,7 +385,8 @@ static int objects_alone(struct objects *objects, const json_t *object)
     if (options[OPTION_KEY])
         return wrapper.arrays > 0 ? objects_wrapped(objects, object, &wrapper)
                                   : objects_record(objects, object);
-    if (json_object_get(object, "key") && !options[OPTION_FORMAT])
+    if ((json_object_get(object, "key") || json_object_get(object, "key_b64")) &&
+        !options[OPTION_FORMAT])
         return cli_source_fail(
             objects->source, objects->line,
             "use --format ndjson for one record, or --format json to store each field as a key",
@@ -371,6 +394,17 @@ static int objects_alone(struct objects *objects, const json_t *object)
     if (wrapper.field.name.data && !options[OPTION_FORMAT])
         return objects_wrapped(objects, object, &wrapper);
     return objects_pairs(objects);
+}
+
+bool cli_objects_accepts(struct slice text)
+{
+    json_t *json = cli_is_container(text)
+                       ? json_loadb((const char *)text.data, text.size, OBJECTS_FLAGS, NULL)
+                       : NULL;
+    bool is_accepted = json;
+
+    json_decref(json);
+    return is_accepted;
 }
 
 int cli_objects_read(struct cli_source *source, bool is_lines)

@@ -7,25 +7,6 @@
 #define PREVIEW_ROWS 10
 #define PREVIEW_TEXT 60 /* bytes of a value */
 
-/* A record as a line of JSON, which can be imported itself. */
-static void preview_json(const struct cli_record *record)
-{
-    json_t *key = json_stringn((const char *)record->key.data, record->key.size);
-    json_t *value = json_stringn((const char *)record->value.data, record->value.size);
-    char *key_text = key ? json_dumps(key, JSON_ENCODE_ANY) : NULL;
-    char *value_text = value && !record->is_json ? json_dumps(value, JSON_ENCODE_ANY) : NULL;
-
-    printf("{\"key\":%s,\"value\":", key_text ? key_text : "null");
-    if (record->is_json)
-        printf("%.*s}\n", (int)record->value.size, (const char *)record->value.data);
-    else
-        printf("%s}\n", value_text ? value_text : "null"); /* no text */
-    free(key_text);
-    free(value_text);
-    json_decref(key);
-    json_decref(value);
-}
-
 /* Shortens a text, and quotes it if it is empty or has a space at either end. */
 static json_t *preview_text(struct slice text)
 {
@@ -57,10 +38,10 @@ int cli_source_preview(struct cli_source *source)
     int code = CLI_DONE;
 
     qsort(records->items, records->count, sizeof(*records->items), preview_order);
-    for (uint32_t i = 0; i < records->count; i++) {
-        if (source->cli->is_json)
-            preview_json(&records->items[i]);
-        else if (i < PREVIEW_ROWS)
+    for (uint32_t i = 0; i < records->count && code == CLI_DONE; i++) {
+        if (source->cli->is_json && !cli_record_print(&records->items[i]))
+            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+        else if (!source->cli->is_json && i < PREVIEW_ROWS)
             json_array_append_new(rows, json_pack("{s:o?,s:o?}", "key",
                                                   preview_text(records->items[i].key), "value",
                                                   preview_text(records->items[i].value)));

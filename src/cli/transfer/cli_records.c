@@ -5,6 +5,8 @@
 
 #include <stdlib.h>
 
+#include "jsonscan.h"
+
 #define PACKAGE "Package: "
 #define CHUNK_SIZE (256u << 10) /* bytes; what is longer has a chunk of its own */
 
@@ -35,6 +37,18 @@ struct slice cli_records_keep(struct cli_records *records, struct slice text)
         memcpy(place, text.data, text.size);
     chunk->size += text.size;
     return slice_of(place, text.size);
+}
+
+struct slice cli_records_keep_base64(struct cli_records *records, struct slice text)
+{
+    struct slice kept = SLICE_NONE;
+    struct buffer bytes;
+
+    buffer_init(&bytes, text.size + 1);
+    if (cli_base64_read(text, &bytes))
+        kept = cli_records_keep(records, slice_of(bytes.data, bytes.size));
+    buffer_close(&bytes);
+    return kept;
 }
 
 bool cli_records_add(struct cli_records *records, struct cli_record record)
@@ -111,6 +125,49 @@ void cli_records_close(struct cli_records *records)
     }
     free(records->items);
     *records = (struct cli_records){0};
+}
+
+/* --- as JSON */
+
+bool cli_key_is_text(struct slice key)
+{
+    for (size_t i = 0; i < key.size; i++)
+        if (key.data[i] < ' ' || key.data[i] == 0x7f)
+            return false;
+    return cli_is_utf8(key);
+}
+
+static bool records_print_field(const char *name, struct slice bytes, bool is_text)
+{
+    struct buffer quoted;
+    bool is_good;
+
+    printf(is_text ? "\"%s\":" : "\"%s_b64\":\"", name);
+    if (!is_text) {
+        cli_base64_write(stdout, bytes);
+        putchar('"');
+        return true;
+    }
+    buffer_init(&quoted, bytes.size * 6 + 2);
+    is_good = jsonscan_quote(&quoted, bytes);
+    if (is_good)
+        (void)fwrite(quoted.data, 1, quoted.size, stdout);
+    buffer_close(&quoted);
+    return is_good;
+}
+
+bool cli_record_print(const struct cli_record *record)
+{
+    putchar('{');
+    if (!records_print_field("key", record->key, cli_key_is_text(record->key)))
+        return false;
+    putchar(',');
+    if (record->is_json)
+        printf("\"value\":%.*s", (int)record->value.size, (const char *)record->value.data);
+    else if (!records_print_field("value", record->value, cli_is_utf8(record->value)))
+        return false;
+    puts("}");
+    return true;
 }
 
 /* --- lines and stanzas */

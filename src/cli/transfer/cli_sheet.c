@@ -6,7 +6,8 @@
  *   key      --key, else the column "key", else the first one
  *   value    --value, else the other one of two, else the whole row as a JSON object
  *
- * Cells stay text: 007, 1.50 and =A1 are stored as they stand there. */
+ * Cells stay text: 007, 1.50 and =A1 are stored unchanged. Only the apostrophe that protects a
+ * formula, as in '=A1, is removed (cli_cell.c). */
 #include "cli_import.h"
 
 #include <stdlib.h>
@@ -20,6 +21,7 @@ struct sheet {
     struct cli_csv csv;
     bool has_header;
     bool has_noted;      /* the warning about joined rows has been printed */
+    bool has_unescaped;  /* the note about apostrophes has been printed */
     unsigned columns;    /* of the header, or the first row */
     unsigned key, value; /* COLUMN_NONE as value: all of them */
     struct slice names[CSV_COLUMNS_MAX];
@@ -34,11 +36,27 @@ static struct slice sheet_trim(struct slice text)
     return text;
 }
 
+/* Returns the text of a cell of this row. */
+static struct slice sheet_cell(struct sheet *sheet, unsigned column)
+{
+    struct slice cell = cli_csv_cell(&sheet->csv, column), text = cli_cell_text(cell, CELL_TEXT);
+
+    if (text.size == cell.size || sheet->source->cli->options[OPTION_VERBATIM])
+        return cell;
+    if (!sheet->has_unescaped)
+        fprintf(stderr,
+                "note: removing the apostrophe before text that looks like a formula, first on "
+                "line %u; use --verbatim to keep it\n",
+                sheet->csv.line);
+    sheet->has_unescaped = true;
+    return text;
+}
+
 /* The cell of this row that says `name`, in whatever case. */
-static unsigned sheet_find(const struct sheet *sheet, const char *name)
+static unsigned sheet_find(struct sheet *sheet, const char *name)
 {
     for (unsigned i = 0; i < sheet->csv.count; i++) {
-        struct slice cell = sheet_trim(cli_csv_cell(&sheet->csv, i));
+        struct slice cell = sheet_trim(sheet_cell(sheet, i));
 
         if (cell.size == strlen(name) && strncasecmp((const char *)cell.data, name, cell.size) == 0)
             return i;
@@ -73,7 +91,7 @@ static bool sheet_number(const struct sheet *sheet, const char *text, unsigned *
     return true;
 }
 
-static int sheet_column(const struct sheet *sheet, const char *text, unsigned *column)
+static int sheet_column(struct sheet *sheet, const char *text, unsigned *column)
 {
     char room[120];
 
@@ -140,7 +158,7 @@ static int sheet_header(struct sheet *sheet)
 static int sheet_names(struct sheet *sheet)
 {
     for (unsigned i = 0; sheet->has_header && i < sheet->columns; i++) {
-        struct slice name = sheet_trim(cli_csv_cell(&sheet->csv, i));
+        struct slice name = sheet_trim(sheet_cell(sheet, i));
 
         sheet->names[i] = cli_records_keep(&sheet->source->records, name);
         for (unsigned j = 0; sheet->value == COLUMN_NONE && name.size > 0 && j < i; j++)
@@ -215,7 +233,7 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
     int code = CLI_DONE;
 
     for (unsigned i = 0; i < sheet->columns; i++) {
-        struct slice name = sheet->names[i], cell = cli_csv_cell(&sheet->csv, i);
+        struct slice name = sheet->names[i], cell = sheet_cell(sheet, i);
 
         if (name.size > 0 &&
             json_object_setn_new(object, (const char *)name.data, name.size,
@@ -255,11 +273,11 @@ static int sheet_record(struct sheet *sheet)
                                "found %u column%s, expected %u: %s", count, count == 1 ? "" : "s",
                                sheet->columns, sheet_row(sheet, room));
     sheet_note_joined_rows(sheet);
-    record.key = cli_records_keep(records, cli_csv_cell(&sheet->csv, sheet->key));
+    record.key = cli_records_keep(records, sheet_cell(sheet, sheet->key));
     if (sheet->value == COLUMN_NONE)
         code = sheet_object(sheet, &record);
     else
-        record.value = cli_records_keep(records, cli_csv_cell(&sheet->csv, sheet->value));
+        record.value = cli_records_keep(records, sheet_cell(sheet, sheet->value));
     if (code == CLI_DONE &&
         (!record.key.data || !record.value.data || !cli_records_add(records, record)))
         code = cli_fail(CLI_FAILURE, NULL, "out of memory");

@@ -1,5 +1,6 @@
 /* cli_source.c: what a file to import is. --format says it, else its text does:
  *
+ *   begins with the column $key                            a table from `gossamer export`
  *   begins with "Package: "                                stanzas
  *   begins with a JSON value that ends its line            JSON (after any comments)
  *   begins with NAME=value, or is named *.env              .env (after any comments)
@@ -243,6 +244,26 @@ static int source_lines(struct cli_source *source)
     return CLI_DONE;
 }
 
+/* Returns the delimiter of an exported table, unless options say how to read it; otherwise 0. */
+static char source_typed(const struct cli_source *source)
+{
+    const char *const *options = source->cli->options;
+    const char *header = options[OPTION_HEADER];
+
+    if (options[OPTION_KEY] || options[OPTION_VALUE] || options[OPTION_VERBATIM] ||
+        (header && strcmp(header, "no") == 0))
+        return 0;
+    return cli_typed_separator(source->text);
+}
+
+static int source_table(struct cli_source *source, char separator)
+{
+    char typed = source_typed(source);
+
+    return typed ? cli_typed_read(source, separator ? separator : typed)
+                 : cli_sheet_read(source, separator);
+}
+
 static int source_csv(struct cli_source *source)
 {
     const char *text = source->cli->options[OPTION_DELIMITER];
@@ -251,12 +272,12 @@ static int source_csv(struct cli_source *source)
         (strlen(text) != 1 || strchr("\"\r\n", text[0]) || (text[0] & 0x80)))
         return cli_fail(CLI_USAGE, "use a single character, or the word tab",
                         "invalid delimiter \"%s\"", text);
-    return cli_sheet_read(source, !text ? 0 : strlen(text) > 1 ? '\t' : text[0]);
+    return source_table(source, !text ? 0 : strlen(text) > 1 ? '\t' : text[0]);
 }
 
 static int source_tsv(struct cli_source *source)
 {
-    return cli_sheet_read(source, '\t');
+    return source_table(source, '\t');
 }
 
 static int source_json(struct cli_source *source)
@@ -282,7 +303,7 @@ enum source_format {
 #define FORMAT_TABLE (FORMAT_COLUMNS | OPTION(HEADER))
 static const struct {
     const char *name;
-    uint64_t options; /* that mean something */
+    cli_option_set options; /* that mean something */
     int (*read)(struct cli_source *source);
 } formats[FORMATS] = {
     [FORMAT_LINES] = {"lines", 0, source_lines},
@@ -326,7 +347,9 @@ static int source_guess(const struct cli_source *source, const char *mark, unsig
     bool is_table = options[OPTION_DELIMITER] || options[OPTION_HEADER] || options[OPTION_KEY] ||
                     options[OPTION_VALUE];
 
-    if (!is_table && cli_records_are_stanzas(source->text))
+    if (cli_typed_separator(source->text))
+        *format = FORMAT_CSV;
+    else if (!is_table && cli_records_are_stanzas(source->text))
         *format = FORMAT_LINES;
     else if (!is_table &&
              (source_is_env(source->text) || (source_has_env_name(source->name) &&
@@ -409,21 +432,17 @@ static int source_decode(struct cli_source *source)
     return source_doubt(source);
 }
 
-/* What a peer would refuse of a key; NULL: nothing. */
-static const char *source_key_fault(struct slice key)
+/* Returns why a key is refused, or NULL. A key that is not text suggests a misread file. */
+static const char *source_key_fault(const struct cli_record *record)
 {
-    json_t *text;
-
-    if (key.size == 0)
+    if (record->key.size == 0)
         return "is empty";
-    if (key.size > KEY_SIZE_MAX)
+    if (record->key.size > KEY_SIZE_MAX)
         return "is longer than 1024 bytes";
-    for (size_t i = 0; i < key.size; i++)
-        if (key.data[i] < ' ' || key.data[i] == 0x7f)
-            return "contains a line break, tab or other control character";
-    text = json_stringn((const char *)key.data, key.size);
-    json_decref(text);
-    return text ? NULL : "is not valid UTF-8";
+    if (record->has_binary_key || cli_key_is_text(record->key))
+        return NULL;
+    return cli_is_utf8(record->key) ? "contains a line break, tab or other control character"
+                                    : "is not valid UTF-8";
 }
 
 /* Finds the first key of the file that cannot be stored, before anything is. */
@@ -435,7 +454,7 @@ static int source_check_keys(const struct cli_source *source, bool has_lines)
 
     for (uint32_t i = 0; i < source->records.count; i++) {
         const struct cli_record *record = &source->records.items[i];
-        const char *found = source_key_fault(record->key);
+        const char *found = source_key_fault(record);
 
         if (found && (!first || record->order < first->order)) {
             first = record;

@@ -1,0 +1,329 @@
+/* cli_export.c: writes a namespace in a form that `kv import` reads back.
+ *
+ * NDJSON is written as the rows arrive. The header of a CSV file must name every field of every
+ * document, so the rows go to a temporary file first. Reading the namespace twice instead would
+ * fail when a client adds a field between the passes. cli_typed.c describes the columns. */
+#include "cli_sql.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "transfer/cli_import.h"
+
+#define EXPORT_FIELDS_MAX (CSV_COLUMNS_MAX - BUILTIN_COUNT)
+#define EXPORT_SPOOL "/var/tmp" /* /tmp is often kept in memory */
+
+struct export
+{
+    bool is_terminal;
+    FILE *spool;             /* the rows as they arrived; NULL for NDJSON */
+    const char *directory;   /* of the spool */
+    json_t *fields;          /* maps each field name to its number, in order of appearance */
+    bool has[BUILTIN_COUNT]; /* some row needs this column */
+    struct slice cells[EXPORT_FIELDS_MAX]; /* the fields of the current document, by number */
+    struct buffer key, value, space;       /* for decoding */
+    unsigned long rows, skipped;
+    unsigned long irregular; /* objects that are exported as text */
+};
+
+/* Decodes a row. The value of an object or array is marked as JSON if import can parse it. */
+static bool export_decode(struct export *export, struct slice row, struct cli_record *record)
+{
+    struct jsonscan scan;
+
+    *record = (struct cli_record){0};
+    if (jsonscan_open(&scan, row, '[') && jsonscan_next(&scan))
+        record->key = cli_query_bytes(scan.value, &export->key);
+    if (!record->key.data || !jsonscan_next(&scan))
+        return false;
+    if (scan.value.data[0] == 'n')
+        return true;
+    record->value = cli_query_bytes(scan.value, &export->value);
+    record->has_binary_key = !cli_key_is_text(record->key);
+    record->is_binary = !cli_is_utf8(record->value);
+    record->is_json = !record->is_binary && cli_objects_accepts(record->value);
+    return record->value.data;
+}
+
+static int export_ndjson(struct export *export, struct cli_record *record)
+{
+    uint8_t *into = record->is_json ? buffer_reserve(&export->space, record->value.size) : NULL;
+
+    if (into)
+        record->value = slice_of(into, jsonscan_minify(record->value, into));
+    if ((record->is_json && !into) || !cli_record_print(record))
+        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    return CLI_DONE;
+}
+
+/* --- CSV */
+
+/* Returns the column for the value, or BUILTIN_COUNT if it is split into fields. */
+static enum cli_builtin export_column(const struct cli_record *record)
+{
+    struct jsonscan scan;
+
+    if (record->is_json && jsonscan_open(&scan, record->value, '{') && jsonscan_next(&scan))
+        return BUILTIN_COUNT;
+    return record->is_binary ? BUILTIN_VALUE_B64 : BUILTIN_VALUE;
+}
+
+/* Puts the fields of a document into `cells`, and gives each new field a number. */
+static int export_split(struct export *export, struct slice document)
+{
+    struct jsonscan scan;
+
+    for (jsonscan_open(&scan, document, '{'); jsonscan_next(&scan);) {
+        struct slice name = cli_query_bytes(scan.name, &export->space);
+        size_t number = json_object_size(export->fields);
+        const json_t *known;
+
+        if (!name.data)
+            return CLI_FAILURE;
+        known = json_object_getn(export->fields, (const char *)name.data, name.size);
+        if (!known && number == EXPORT_FIELDS_MAX)
+            return cli_fail(CLI_FAILURE, "use `-o ndjson`",
+                            "the documents have more than %u different fields", EXPORT_FIELDS_MAX);
+        if (!known && json_object_setn_new(export->fields, (const char *)name.data, name.size,
+                                           json_integer((json_int_t)number)) != 0)
+            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        export->cells[known ? (size_t)json_integer_value(known) : number] = scan.value;
+    }
+    return CLI_DONE;
+}
+
+static int export_spool_failed(const struct export *export)
+{
+    return cli_fail(CLI_FAILURE,
+                    "set TMPDIR to a directory with space for the namespace, or use `-o ndjson`",
+                    "cannot use a temporary file in %s: %s", export->directory, strerror(errno));
+}
+
+static int export_spool_open(struct export *export)
+{
+    const char *directory = getenv("TMPDIR");
+    char path[PATH_MAX];
+    int fd;
+
+    export->directory = directory && directory[0] ? directory : EXPORT_SPOOL;
+    snprintf(path, sizeof(path), "%s/gossamer-export-XXXXXX", export->directory);
+    fd = mkstemp(path);
+    if (fd < 0)
+        return export_spool_failed(export);
+    (void)unlink(path);
+    export->spool = fdopen(fd, "w+");
+    if (export->spool)
+        return CLI_DONE;
+    close(fd);
+    return export_spool_failed(export);
+}
+
+static int export_spool(struct export *export, struct slice row, const struct cli_record *record)
+{
+    enum cli_builtin column = export_column(record);
+    struct jsonscan scan;
+
+    if (fwrite(row.data, 1, row.size, export->spool) != row.size || fputc('\n', export->spool) < 0)
+        return export_spool_failed(export);
+    export->has[BUILTIN_KEY_B64] |= record->has_binary_key;
+    if (column == BUILTIN_COUNT)
+        return export_split(export, record->value);
+    export->has[column] = true;
+    export->irregular += !record->is_json && jsonscan_open(&scan, record->value, '{') &&
+                         cli_is_container(record->value);
+    return CLI_DONE;
+}
+
+static int export_header(struct export *export)
+{
+    const char *name;
+    json_t *number;
+
+    fputs(cli_builtins[BUILTIN_KEY], stdout);
+    json_object_foreach(export->fields, name, number)
+    {
+        bool is_ambiguous = !name[0] || cli_builtin_named(slice_text(name)) < BUILTIN_COUNT ||
+                            slice_has_prefix(slice_text(name), slice_text(CLI_FIELD_PREFIX));
+        char *title;
+
+        if (asprintf(&title, "%s%s", is_ambiguous ? CLI_FIELD_PREFIX : "", name) < 0)
+            return cli_fail(CLI_FAILURE, NULL, "out of memory");
+        putchar(',');
+        cli_cell_print(slice_text(title), CELL_TEXT, export->is_terminal);
+        free(title);
+    }
+    export->has[BUILTIN_VALUE] |= json_object_size(export->fields) == 0; /* at least two columns */
+    for (unsigned i = BUILTIN_KEY + 1; i < BUILTIN_COUNT; i++)
+        if (export->has[i])
+            printf(",%s", cli_builtins[i]);
+    putchar('\n');
+    return CLI_DONE;
+}
+
+static int export_fields(struct export *export)
+{
+    for (size_t i = 0; i < json_object_size(export->fields); i++) {
+        struct slice cell = export->cells[i];
+        bool is_text = cell.data && cell.data[0] == '"';
+
+        putchar(',');
+        if (!cell.data)
+            continue;
+        if (is_text && !(cell = cli_query_bytes(cell, &export->space)).data)
+            return CLI_FAILURE;
+        cli_cell_print(cell, is_text ? CELL_FIELD : CELL_JSON, export->is_terminal);
+    }
+    return CLI_DONE;
+}
+
+/* Base64 may begin with a plus sign, so it is escaped like any other text. */
+static int export_base64(struct slice bytes)
+{
+    char *text = NULL;
+    size_t size = 0;
+    FILE *out = open_memstream(&text, &size);
+    bool is_good = out;
+
+    if (out) {
+        cli_base64_write(out, bytes);
+        is_good = !ferror(out);
+        is_good &= fclose(out) == 0;
+    }
+    if (is_good)
+        cli_cell_print(slice_of(text, size), CELL_TEXT, false);
+    free(text);
+    return is_good ? CLI_DONE : cli_fail(CLI_FAILURE, NULL, "out of memory");
+}
+
+static int export_row(struct export *export, const struct cli_record *record)
+{
+    enum cli_builtin column = export_column(record);
+    int code = CLI_DONE;
+
+    memset(export->cells, 0, json_object_size(export->fields) * sizeof(export->cells[0]));
+    if (column == BUILTIN_COUNT)
+        code = export_split(export, record->value);
+    if (!record->has_binary_key)
+        cli_cell_print(record->key, CELL_TEXT, export->is_terminal);
+    if (code == CLI_DONE)
+        code = export_fields(export);
+    for (unsigned i = BUILTIN_KEY + 1; code == CLI_DONE && i < BUILTIN_COUNT; i++) {
+        if (export->has[i])
+            putchar(',');
+        if (i == BUILTIN_KEY_B64 && record->has_binary_key)
+            code = export_base64(record->key);
+        else if (i == column && record->is_binary)
+            code = export_base64(record->value);
+        else if (i == column)
+            cli_cell_print(record->value, CELL_TEXT, export->is_terminal);
+    }
+    putchar('\n');
+    return code;
+}
+
+static int export_csv(struct export *export)
+{
+    struct cli_record record;
+    struct cli_bar bar;
+    unsigned long done = 0;
+    size_t capacity = 0;
+    char *line = NULL;
+    int code = fflush(export->spool) == 0 && fseek(export->spool, 0, SEEK_SET) == 0
+                   ? export_header(export)
+                   : export_spool_failed(export);
+
+    cli_bar_begin(&bar, "writing", export->rows);
+    while (code == CLI_DONE && done < export->rows && !ferror(stdout)) {
+        ssize_t size = getline(&line, &capacity, export->spool);
+
+        if (size <= 0)
+            code = export_spool_failed(export);
+        else if (!export_decode(export, slice_of(line, (size_t)size), &record))
+            code = CLI_FAILURE;
+        else
+            code = export_row(export, &record);
+        done++;
+        if (!export->is_terminal && (done < export->rows || bar.shown_s > bar.started_s))
+            cli_bar_show(&bar, done, done == export->rows);
+    }
+    free(line);
+    return code;
+}
+
+/* --- the command */
+
+static int export_take(void *context, struct slice row, bool is_header)
+{
+    struct export *export = context;
+    struct cli_record record;
+
+    if (is_header)
+        return CLI_DONE;
+    if (!export_decode(export, row, &record))
+        return CLI_FAILURE;
+    if (!record.value.data) {
+        export->skipped++;
+        fputs("skipped: ", stderr);
+        cli_plain(stderr, record.key, false);
+        fputs(": a value of this type cannot be exported\n", stderr);
+        return CLI_DONE;
+    }
+    export->rows++;
+    return export->spool ? export_spool(export, row, &record) : export_ndjson(export, &record);
+}
+
+static int export_finish(void *context)
+{
+    struct export *export = context;
+    int code = export->spool ? export_csv(export) : CLI_DONE;
+
+    if (code != CLI_DONE || fflush(stdout) != 0 || ferror(stdout))
+        return code;
+    fprintf(stderr, "exported %lu key%s\n", export->rows, export->rows == 1 ? "" : "s");
+    if (export->irregular > 0)
+        fprintf(stderr,
+                "note: documents that cannot be split, such as those with a duplicate field, are "
+                "in the column $value (%lu of them)\n",
+                export->irregular);
+    if (export->skipped > 0)
+        return cli_fail(CLI_PARTIAL, "`gossamer backup` saves keys of every type",
+                        "skipped %lu key%s", export->skipped, export->skipped == 1 ? "" : "s");
+    return CLI_DONE;
+}
+
+int cli_export(struct cli *cli)
+{
+    const char *ns = cli->arguments[0], *format = cli->options[OPTION_OUTPUT];
+    char sql[300];
+    struct cli_query query = {.sql = sql, .take = export_take, .finish = export_finish};
+    struct export *export;
+    int code = CLI_DONE;
+
+    if (!ns[0] || strlen(ns) > 255 || strpbrk(ns, "\"/"))
+        return cli_fail(CLI_USAGE, cli->command->example, "invalid namespace \"%s\"", ns);
+    snprintf(sql, sizeof(sql), "SELECT key, value FROM \"%s\"", ns);
+    export = calloc(1, sizeof(*export));
+    if (!export)
+        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    export->is_terminal = isatty(STDOUT_FILENO);
+    export->fields = json_object();
+    buffer_init(&export->key, SQL_LINE_MAX);
+    buffer_init(&export->value, SQL_LINE_MAX);
+    buffer_init(&export->space, SQL_LINE_MAX);
+    if (format && strcmp(format, "csv") == 0)
+        code = export_spool_open(export);
+    query.taker = export;
+    query.prints_rows = !export->spool;
+    if (code == CLI_DONE)
+        code = cli_query_run(cli, &query);
+    if (export->spool)
+        (void)fclose(export->spool);
+    json_decref(export->fields);
+    buffer_close(&export->key);
+    buffer_close(&export->value);
+    buffer_close(&export->space);
+    free(export);
+    return code;
+}

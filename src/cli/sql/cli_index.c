@@ -1,0 +1,136 @@
+/* cli_index.c: secondary indexes. The peers build an index in the background, so interrupting
+ * `index add` only stops the waiting. */
+#include "cli_room.h"
+
+#include <unistd.h>
+
+#define INDEX_POLL_US 250000
+#define INDEX_LOG_S 10 /* between lines of progress, if standard error is not a terminal */
+
+static int index_path(const struct cli *cli, char path[CLI_URL_MAX])
+{
+    struct writer out = writer_over(path, CLI_URL_MAX - 1);
+
+    write_slice(&out, slice_text("/v1/indexes/"));
+    cli_escape(&out, slice_text(cli->arguments[0]), false);
+    write_u8(&out, '/');
+    cli_escape(&out, slice_text(cli->arguments[1]), false);
+    path[out.size] = 0;
+    if (out.is_full || !cli->arguments[0][0] || !cli->arguments[1][0])
+        return cli_fail(CLI_USAGE, cli->command->example, "expected a namespace and a field");
+    return CLI_DONE;
+}
+
+/* Returns the index that the arguments name, or NULL. */
+static const json_t *index_find(const struct cli *cli, const json_t *json)
+{
+    json_t *index;
+    char space[32];
+    size_t at;
+
+    json_array_foreach(json_object_get(json, "indexes"), at, index)
+    {
+        if (strcmp(cli_text(index, "ns", space), cli->arguments[0]) == 0 &&
+            strcmp(cli_text(index, "field", space), cli->arguments[1]) == 0)
+            return index;
+    }
+    return NULL;
+}
+
+static bool index_is_ready(const json_t *index)
+{
+    char space[32];
+
+    return strcmp(cli_text(index, "state", space), "ready") == 0;
+}
+
+static int index_percent(const json_t *index)
+{
+    double share = json_number_value(json_object_get(index, "progress"));
+
+    return index_is_ready(index) || share >= 1 ? 100 : share > 0 ? (int)(share * 100) : 0;
+}
+
+/* Replaces `json` and `reply` with newer responses until the index is ready. */
+static int index_wait(const struct cli *cli, json_t **json, struct cli_reply *reply)
+{
+    bool is_terminal = isatty(STDERR_FILENO);
+    double logged_s = cli_now_s();
+    const json_t *index;
+
+    while ((index = index_find(cli, *json)) && !index_is_ready(index)) {
+        int code;
+
+        if (is_terminal || cli_now_s() - logged_s >= INDEX_LOG_S) {
+            fprintf(stderr, is_terminal ? "building %3d %%\r" : "building %d %%\n",
+                    index_percent(index));
+            logged_s = cli_now_s();
+        }
+        (void)usleep(INDEX_POLL_US);
+        json_decref(*json);
+        cli_reply_close(reply);
+        code = cli_get_json(cli, "/v1/indexes", json, reply);
+        if (code != CLI_DONE) {
+            fputs("note: the peers continue to build the index; see `gossamer index ls`\n", stderr);
+            return code;
+        }
+    }
+    return index ? CLI_DONE
+                 : cli_fail(CLI_NOT_FOUND, NULL, "the index was removed before it was ready");
+}
+
+int cli_index_add(struct cli *cli)
+{
+    char path[CLI_URL_MAX];
+    struct cli_reply reply = {0};
+    json_t *json = NULL;
+    int code = index_path(cli, path);
+
+    if (code == CLI_DONE)
+        code =
+            cli_ask_json(cli, &(struct cli_request){.method = "PUT", .path = path}, &json, &reply);
+    if (code == CLI_DONE && !cli->options[OPTION_NO_WAIT])
+        code = index_wait(cli, &json, &reply);
+    if (code == CLI_DONE)
+        code = cli_put_done(cli, &reply,
+                            index_is_ready(index_find(cli, json))
+                                ? "the index is ready"
+                                : "building the index; `gossamer index ls` shows the progress");
+    json_decref(json);
+    cli_reply_close(&reply);
+    return code;
+}
+
+int cli_index_list(struct cli *cli)
+{
+    static const struct cli_column columns[] = {{"NAMESPACE", "ns", false},
+                                                {"FIELD", "field", false},
+                                                {"STATE", "state", false},
+                                                {"PROGRESS", "percent", true}};
+    json_t *json = NULL, *index;
+    int code =
+        cli_answer(cli, &(struct cli_request){.method = "GET", .path = "/v1/indexes"}, &json);
+    size_t at;
+
+    if (!json)
+        return code;
+    json_array_foreach(json_object_get(json, "indexes"), at, index)
+    {
+        (void)json_object_set_new(index, "percent", json_sprintf("%d %%", index_percent(index)));
+    }
+    code = cli_list(json_object_get(json, "indexes"), columns, sizeof(columns) / sizeof(columns[0]),
+                    "there are no indexes; create one with `gossamer index add NS FIELD`");
+    json_decref(json);
+    return code;
+}
+
+int cli_index_remove(struct cli *cli)
+{
+    char path[CLI_URL_MAX];
+    int code = index_path(cli, path);
+
+    if (code != CLI_DONE)
+        return code;
+    return cli_change(cli, &(struct cli_request){.method = "DELETE", .path = path},
+                      "removed the index");
+}

@@ -1,0 +1,30 @@
+/* Exported tables after a user has edited them, and the escapes of other files. */
+#include "cli_preview.h"
+
+TEST(test_an_edited_export)
+{
+    ASSERT_READ("{\"key\":\"a\",\"value\":{\"n\":1,\"zip\":\"007\",\"note\":\"x,y\"}}\n"
+                "{\"key\":\"b\",\"value\":{}}\n",
+                "\xEF\xBB\xBF\"$key\";n;zip;note;\r\na;1;007;x,y;\r\n;;;;\r\nb;;;;\r\n", NULL);
+    ASSERT_READ("{\"key\":\" \",\"value\":\"\"}\n", "sep=,\r\n$key,$value\n\" \",\"\"\n", NULL);
+    ASSERT_READ("{\"key\":\"a\",\"value\":\"1\"}\n", "$key,n,m\na,1,2\n", "--value=n");
+    ASSERT_REFUSED("line 2: found 2 of 3 columns", "complete", "$key,n,m\na,1", NULL);
+    ASSERT_REFUSED("column 3, which has no name", "quote", "$key,n\na,1,5\n", NULL);
+    ASSERT_REFUSED("two columns are named \"n\"", "rename", "$key,n,n\na,1,2\n", NULL);
+    ASSERT_REFUSED("more than one value", "either", "$key,n,$value\na,1,x\n", NULL);
+    ASSERT_REFUSED("line 2: $value_b64 is not valid", "base64", "$key,$value_b64\na,!\n", NULL);
+    ASSERT_REFUSED("line 1: value_b64 is not valid", "base64",
+                   "{\"key\":\"a\",\"value_b64\":\"A\"}", "--format=ndjson");
+}
+
+TEST(test_formula_escapes_in_other_tables)
+{
+    static const char table[] = "key,'=a,b\n'-k,''+1,'tis\n";
+    struct told told;
+
+    PREVIEW(&told, table, NULL);
+    assert_string_equal(
+        told.out, "{\"key\":\"-k\",\"value\":{\"key\":\"-k\",\"=a\":\"'+1\",\"b\":\"'tis\"}}\n");
+    assert_has(told.err, "first on line 1; use --verbatim");
+    ASSERT_READ("{\"key\":\"'-k\",\"value\":\"''+1\"}\n", table, "--verbatim", "--value=2");
+}
