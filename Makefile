@@ -34,7 +34,7 @@ AR := $(shell $(CC) -print-prog-name=ar)
 endif
 ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 
-CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow redis dns proxy h2 script node
+CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow redis dns proxy h2 script sql node
 ROOMS ?= $(CORE_ROOMS)
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 
@@ -87,7 +87,7 @@ extra_flags = $(if $(filter src/node/% src/edge/% src/host/% src/cli/%,$(1)),-Is
 LUA_WRAPPED := luaS_newlstr luaH_next luaH_set luaH_setnum luaD_precall luaC_step luaC_fullgc luaL_pushresult \
 	lua_rawgeti lua_checkstack lua_lessthan lua_isnumber lua_tonumber lua_tointeger luaK_concat luaK_infix
 LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:liblua5.1.a
-LIBS_core := -lsodium -lxxhash -lmsgpackc -ljansson -lzstd -lz $(LIBS_lua) -lm
+LIBS_core := -lsodium -lxxhash -lmsgpackc -ljansson -lsqlite3 -lzstd -lz $(LIBS_lua) -lm
 LIBS_host := -lev -lnghttp2 -lrocksdb -lfyaml -lssl -lcrypto $(LIBS_core) -lpthread
 # RocksDB is a part of the daemon (docs/internals/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
 # Its checksum is replaced by host_rocks_crc.c, and its mmap by host_rocks_pages.c.
@@ -101,7 +101,7 @@ LIBS_test := -lcmocka -lm
 # ---------------------------------------------------------------- packages
 DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsodium-dev \
 	libedit-dev \
-	libmsgpack-dev librocksdb-dev node-llhttp libjansson-dev libfyaml-dev uthash-dev \
+	libmsgpack-dev libsqlite3-dev librocksdb-dev node-llhttp libjansson-dev libfyaml-dev uthash-dev \
 	libcurl4-openssl-dev libsmartcols-dev libssl-dev libxxhash-dev libzstd-dev zlib1g-dev libnghttp2-dev \
 	liblua5.1-0-dev libhiredis-dev
 DEPS_TEST := clang lld llvm libclang-rt-14-dev clang-format libcmocka-dev python3 jq iproute2 shellcheck \

@@ -181,8 +181,6 @@ bool edge_duration_ms(struct slice text, uint64_t *ms);
 bool edge_query_ttl(struct edge_call *call, uint64_t *ms);
 /* edge_query_number reads a number from 1 to `max`; as above. */
 bool edge_query_number(struct edge_call *call, const char *name, uint32_t max, uint32_t *number);
-/* edge_distance is the number of typing errors between two words, at most `max` + 1. */
-unsigned edge_distance(struct slice a, struct slice b, unsigned max);
 
 /* --- edge_condition.c */
 /* edge_condition_parse reads If-Match and If-None-Match into op; false: call->fault. */

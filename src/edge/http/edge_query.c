@@ -4,6 +4,7 @@
  * plus. */
 #include <stdio.h>
 #include "edge_http.h"
+#include "text.h"
 
 bool edge_word_next(const char **list, struct slice *word)
 {
@@ -44,31 +45,6 @@ static bool edge_query_takes(const char *list, struct slice name)
     return false;
 }
 
-#define DISTANCE_WORD_MAX 24 /* longer words are no typing errors of ours */
-
-unsigned edge_distance(struct slice a, struct slice b, unsigned max)
-{
-    unsigned row[DISTANCE_WORD_MAX + 1];
-
-    if (a.size > DISTANCE_WORD_MAX || b.size > DISTANCE_WORD_MAX)
-        return max + 1;
-    for (unsigned j = 0; j <= b.size; j++)
-        row[j] = j;
-    for (unsigned i = 1; i <= a.size; i++) {
-        unsigned diagonal = row[0];
-
-        row[0] = i;
-        for (unsigned j = 1; j <= b.size; j++) {
-            unsigned change = diagonal + (a.data[i - 1] != b.data[j - 1]);
-
-            diagonal = row[j];
-            row[j] = row[j] < row[j - 1] ? row[j] + 1 : row[j - 1] + 1;
-            row[j] = change < row[j] ? change : row[j];
-        }
-    }
-    return row[b.size] <= max ? row[b.size] : max + 1;
-}
-
 static void edge_query_unknown(struct edge_call *call, struct slice name)
 {
     char text[40], near[40] = "";
@@ -78,7 +54,7 @@ static void edge_query_unknown(struct edge_call *call, struct slice name)
 
     edge_text_copy(text, sizeof text, name);
     while (edge_word_next(&list, &word)) {
-        unsigned distance = edge_distance(name, word, 2);
+        unsigned distance = text_distance(name, word, 2);
 
         if (distance < best && distance < word.size) {
             best = distance;

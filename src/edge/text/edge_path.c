@@ -1,6 +1,7 @@
 /* edge_path.c: what may be a namespace and a key. A path is decoded exactly once and never
  * normalised: no URL ever becomes a file path, so "a/../b" is a key like any other (H4). */
 #include "edge_text.h"
+#include "text.h"
 #include "ensure.h"
 
 static int edge_hex_value(uint8_t c)
@@ -63,34 +64,12 @@ bool edge_percent_decode(struct buffer *text, struct slice raw, char plus, struc
     return true;
 }
 
-/* How many bytes the character at `text` has, 0 when it is none (RFC 3629 section 4: no overlong
- * forms, no surrogates, nothing above U+10FFFF). */
-static size_t edge_utf8_size(const uint8_t *text, size_t left)
-{
-    uint8_t c = text[0];
-    size_t size = c < 0x80                 ? 1
-                  : c >= 0xc2 && c <= 0xdf ? 2
-                  : (c & 0xf0) == 0xe0     ? 3
-                  : c >= 0xf0 && c <= 0xf4 ? 4
-                                           : 0;
-
-    if (size == 0 || size > left)
-        return 0;
-    for (size_t i = 1; i < size; i++)
-        if ((text[i] & 0xc0) != 0x80)
-            return 0;
-    if ((c == 0xe0 && text[1] < 0xa0) || (c == 0xed && text[1] > 0x9f) ||
-        (c == 0xf0 && text[1] < 0x90) || (c == 0xf4 && text[1] > 0x8f))
-        return 0;
-    return size;
-}
-
 bool edge_is_utf8(struct slice text)
 {
     size_t at = field_plain_size(text);
 
     while (at < text.size) {
-        size_t size = edge_utf8_size(text.data + at, text.size - at);
+        size_t size = text_character_size(text.data + at, text.size - at);
 
         if (size == 0 || text.data[at] < 0x20 || text.data[at] == 0x7f)
             return false;

@@ -2,15 +2,6 @@
 #include "edge_client.h"
 #include "api/edge_api_impl.h"
 
-TEST(test_distance)
-{
-    assert_int_equal(edge_distance(slice_text("limit"), slice_text("limit"), 2), 0);
-    assert_int_equal(edge_distance(slice_text("limti"), slice_text("limit"), 2), 2);
-    assert_int_equal(edge_distance(slice_text("limt"), slice_text("limit"), 2), 1);
-    assert_int_equal(edge_distance(slice_text("colour"), slice_text("limit"), 2), 3);
-    assert_int_equal(edge_distance(slice_text("0123456789012345678901234"), slice_text("a"), 2), 3);
-}
-
 static void expect(const char *line, const char *part)
 {
     struct client client;

@@ -1,0 +1,196 @@
+/* sql_cell.c: the encodings of cells and sources, and the columns of a table.
+ *
+ *   source   wall ms u64 | width u16 | length u32 | map | shape
+ *   shape    has star u8 | length u16 | prefix | n x (flags u8 | length u16 | column name) */
+#include "sql_private.h"
+#include "text.h"
+
+#define SOURCE_HEADER 14u
+#define FLAG_STATE 3u
+#define FLAG_HIDDEN 4u
+#define FLAG_NEEDED 8u
+
+bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
+{
+    bool has_bytes = cell->type == SQLITE_TEXT || cell->type == SQLITE_BLOB;
+    size_t size = has_bytes ? 5 + cell->bytes.size : cell->type == SQLITE_NULL ? 1 : 9;
+    struct writer writer = writer_over(buffer_reserve(out, size), size);
+
+    if (!writer.data)
+        return false;
+    write_u8(&writer, (uint8_t)cell->type);
+    if (has_bytes) {
+        write_u32(&writer, (uint32_t)cell->bytes.size);
+        write_slice(&writer, cell->bytes);
+    } else if (cell->type != SQLITE_NULL) {
+        write_u64(&writer, (uint64_t)cell->integer); /* or the bits of the real */
+    }
+    out->size += size;
+    return true;
+}
+
+const uint8_t *sql_cell_take(const uint8_t *at, struct sql_cell *cell)
+{
+    cell->type = *at++;
+    if (cell->type == SQLITE_NULL)
+        return at;
+    if (cell->type == SQLITE_INTEGER || cell->type == SQLITE_FLOAT) {
+        cell->integer = (int64_t)bytes_load_u64(at);
+        return at + 8;
+    }
+    cell->bytes =
+        slice_of(at + 4, (size_t)at[0] << 24 | (size_t)at[1] << 16 | (size_t)at[2] << 8 | at[3]);
+    return at + 4 + cell->bytes.size;
+}
+
+bool sql_cells_are_valid(struct slice cells, uint64_t count)
+{
+    struct reader in = reader_over(cells);
+
+    for (; count > 0 && !in.is_bad; count--) {
+        uint8_t type = read_u8(&in);
+
+        if (type == SQLITE_INTEGER || type == SQLITE_FLOAT)
+            (void)read_u64(&in);
+        else if (type == SQLITE_TEXT || type == SQLITE_BLOB)
+            (void)read_slice(&in, read_u32(&in));
+        else if (type != SQLITE_NULL)
+            return false;
+    }
+    return reader_is_done(&in);
+}
+
+struct sql_cell sql_cell_of(sqlite3_value *value)
+{
+    struct sql_cell cell = {.type = sqlite3_value_type(value)};
+
+    if (cell.type == SQLITE_INTEGER) {
+        cell.integer = sqlite3_value_int64(value);
+    } else if (cell.type == SQLITE_FLOAT) {
+        cell.real = sqlite3_value_double(value);
+    } else if (cell.type != SQLITE_NULL) {
+        cell.bytes.data = sqlite3_value_blob(value);
+        cell.bytes.size = (size_t)sqlite3_value_bytes(value);
+    }
+    return cell;
+}
+
+struct sql_cell sql_cell_text(struct slice bytes)
+{
+    return (struct sql_cell){.type = text_is_utf8(bytes) ? SQLITE_TEXT : SQLITE_BLOB,
+                             .bytes = bytes};
+}
+
+/* --- columns */
+
+struct sql_column *sql_column_add(struct sql_table *table, struct slice name,
+                                  enum sql_column_state state)
+{
+    struct sql_column *columns;
+    char *copy;
+
+    if (table->count == SQL_COLUMNS_MAX || name.size > UINT16_MAX)
+        return NULL;
+    columns = realloc(table->columns, (table->count + 1) * sizeof(*columns));
+    if (!columns)
+        return NULL;
+    table->columns = columns;
+    copy = calloc(1, name.size + 1);
+    if (!copy)
+        return NULL;
+    if (name.size > 0)
+        memcpy(copy, name.data, name.size);
+    columns[table->count] = (struct sql_column){.name = copy, .state = state};
+    return &columns[table->count++];
+}
+
+struct sql_column *sql_column_find(const struct sql_table *table, struct slice name)
+{
+    for (uint32_t i = 0; i < table->count; i++)
+        if (sql_name_equal(name, table->columns[i].name))
+            return &table->columns[i];
+    return NULL;
+}
+
+void sql_table_close(struct sql_table *table)
+{
+    while (table->count > 0)
+        free(table->columns[--table->count].name);
+    free(table->columns);
+    table->columns = NULL;
+}
+
+/* --- sources */
+
+bool sql_source_put(struct buffer *out, const struct sql_source *source,
+                    const struct sql_table *table)
+{
+    size_t size = SOURCE_HEADER + source->map.size + 3 + source->prefix.size;
+    struct writer writer;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        size += 3 + strlen(table->columns[i].name);
+    writer = writer_over(buffer_reserve(out, size), size);
+    if (!writer.data)
+        return false;
+    write_u64(&writer, source->wall_ms);
+    write_u16(&writer, (uint16_t)source->width);
+    write_u32(&writer, (uint32_t)source->map.size);
+    write_slice(&writer, source->map);
+    write_u8(&writer, source->has_star);
+    write_u16(&writer, (uint16_t)source->prefix.size);
+    write_slice(&writer, source->prefix);
+    for (uint32_t i = 0; i < table->count; i++) {
+        const struct sql_column *column = &table->columns[i];
+
+        if (column->state == COLUMN_IGNORED)
+            continue;
+        write_u8(&writer, (uint8_t)((sql_is_declared(column) ? COLUMN_KNOWN : COLUMN_WATCHED) |
+                                    (column->is_hidden ? FLAG_HIDDEN : 0) |
+                                    (column->is_needed ? FLAG_NEEDED : 0)));
+        write_u16(&writer, (uint16_t)strlen(column->name));
+        write_slice(&writer, slice_text(column->name));
+    }
+    out->size += writer.size;
+    return true;
+}
+
+bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_table *table)
+{
+    struct reader in = reader_over(bytes);
+
+    source->wall_ms = read_u64(&in);
+    source->width = read_u16(&in);
+    source->map = read_slice(&in, read_u32(&in));
+    source->has_star = read_u8(&in);
+    source->prefix = read_slice(&in, read_u16(&in));
+    while (reader_left(&in) > 0) {
+        uint8_t flags = read_u8(&in);
+        struct sql_column *column =
+            sql_column_add(table, read_slice(&in, read_u16(&in)), flags & FLAG_STATE);
+
+        if (!column)
+            return false;
+        column->is_hidden = flags & FLAG_HIDDEN;
+        column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);
+    }
+    return reader_is_done(&in) && table->count >= SQL_BUILT_IN;
+}
+
+struct slice sql_source_shape(struct slice source)
+{
+    struct reader in = reader_over(source);
+
+    (void)read_slice(&in, SOURCE_HEADER - 4);
+    (void)read_slice(&in, read_u32(&in));
+    return read_slice(&in, reader_left(&in));
+}
+
+bool sql_columns_are_current(const struct blob *columns, uint64_t digest, struct slice source)
+{
+    const struct sql_part_header *header = (const void *)columns->data;
+    struct reader in = reader_over(source);
+    uint64_t wall_ms = read_u64(&in);
+
+    return header->digest == digest && header->from_ms <= wall_ms && wall_ms < header->until_ms;
+}

@@ -1,0 +1,180 @@
+/* sql_engine.c: a connection to SQLite that can only evaluate queries. It opens no files, reads the
+ * time of the query in place of the clock, and stops when its work is cancelled. Each run of a map
+ * or query has a connection of its own. */
+#include <sodium.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "sql_private.h"
+#include "text.h"
+
+#define UNIX_EPOCH_JULIAN_MS 210866760000000ll
+#define CANCEL_CHECK_STEPS 4096
+#define PATTERN_SIZE_MAX 1000 /* bytes; one LIKE or GLOB cannot be interrupted */
+
+bool sql_fail(struct sql_error *error, enum status status, const char *format, ...)
+{
+    va_list arguments;
+
+    if (error->status != STATUS_OK)
+        return false;
+    error->status = status;
+    va_start(arguments, format);
+    (void)vsnprintf(error->detail, sizeof(error->detail), format, arguments);
+    va_end(arguments);
+    return false;
+}
+
+static bool engine_fail_memory(struct sql_error *error, const char *what)
+{
+    if (error->status == STATUS_OK)
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       "select fewer rows, columns or groups, or raise the setting sql.memory");
+    return sql_fail(error, STATUS_TOO_LARGE, "%s the setting sql.memory", what);
+}
+
+bool sql_fail_rows(struct sql_error *error)
+{
+    return engine_fail_memory(error, "the rows that queries hold at this peer exceed a quarter of");
+}
+
+bool sql_engine_fail(struct sql_engine *engine)
+{
+    int code = sqlite3_errcode(engine->db);
+
+    if (code == SQLITE_NOMEM || code == SQLITE_OK)
+        return engine_fail_memory(engine->error, "sorting, grouping or joining needs over half of");
+    if (code == SQLITE_TOOBIG)
+        return sql_fail(engine->error, STATUS_TOO_LARGE, "a string or row exceeds %u MiB",
+                        SQL_VALUE_MAX >> 20);
+    return sql_fail(engine->error, STATUS_BAD, "%s", sqlite3_errmsg(engine->db));
+}
+
+static int engine_time(sqlite3_vfs *vfs, sqlite3_int64 *julian_ms)
+{
+    *julian_ms = UNIX_EPOCH_JULIAN_MS + (sqlite3_int64)((struct sql_engine *)vfs)->wall_ms;
+    return SQLITE_OK;
+}
+
+static int engine_open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *file, int flags,
+                            int *opened)
+{
+    (void)vfs, (void)name, (void)flags, (void)opened;
+    file->pMethods = NULL;
+    return SQLITE_CANTOPEN;
+}
+
+static int engine_authorize(void *context, int action, const char *first, const char *second,
+                            const char *database, const char *view)
+{
+    (void)context, (void)database, (void)view;
+    if (action == SQLITE_FUNCTION)
+        return strcasecmp(second, "load_extension") && strncasecmp(second, "fts", 3) ? SQLITE_OK
+                                                                                     : SQLITE_DENY;
+    /* SQLite asks for these when a virtual table declares its columns. */
+    if (action == SQLITE_UPDATE || action == SQLITE_INSERT || action == SQLITE_CREATE_INDEX)
+        return strncmp(first, "sqlite_", 7) == 0 ? SQLITE_OK : SQLITE_DENY;
+    return action == SQLITE_SELECT || action == SQLITE_READ || action == SQLITE_RECURSIVE
+               ? SQLITE_OK
+               : SQLITE_DENY;
+}
+
+static int engine_is_cancelled(void *work)
+{
+    return ((struct work *)work)->is_cancelled;
+}
+
+bool sql_engine_open(struct sql_engine *engine)
+{
+    const char *modules[] = {"json_each", "json_tree", NULL};
+    const sqlite3_vfs *system = sqlite3_vfs_find(NULL);
+    sqlite3 *db;
+
+    if (!system)
+        return sql_engine_fail(engine);
+    (void)sqlite3_hard_heap_limit64((sqlite3_int64)(engine->memory / 2)); /* of the process */
+    (void)snprintf(engine->vfs_name, sizeof(engine->vfs_name), "%p", (void *)engine);
+    engine->vfs = (sqlite3_vfs){.iVersion = 2,
+                                .szOsFile = system->szOsFile,
+                                .mxPathname = system->mxPathname,
+                                .zName = engine->vfs_name,
+                                .xOpen = engine_open_file,
+                                .xCurrentTimeInt64 = engine_time};
+    if (sqlite3_vfs_register(&engine->vfs, 0) ||
+        sqlite3_open_v2(":memory:", &engine->db, SQLITE_OPEN_READWRITE | SQLITE_OPEN_NOMUTEX,
+                        engine->vfs_name))
+        return sql_engine_fail(engine);
+    db = engine->db;
+    (void)sqlite3_limit(db, SQLITE_LIMIT_LENGTH, SQL_VALUE_MAX);
+    (void)sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, PATTERN_SIZE_MAX);
+    sqlite3_progress_handler(db, CANCEL_CHECK_STEPS, engine_is_cancelled, engine->work);
+    if (sqlite3_exec(db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL) ||
+        sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
+        sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
+        sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
+        sqlite3_set_authorizer(db, engine_authorize, NULL) ||
+        sqlite3_prepare_v2(db, "SELECT CAST(? AS REAL)", -1, &engine->cast, NULL))
+        return sql_engine_fail(engine);
+    return true;
+}
+
+void sql_engine_close(struct sql_engine *engine)
+{
+    (void)sqlite3_finalize(engine->cast);
+    (void)sqlite3_close(engine->db);
+    if (engine->vfs.zName)
+        (void)sqlite3_vfs_unregister(&engine->vfs);
+}
+
+double sql_engine_real(struct sql_engine *engine, struct slice text)
+{
+    double real = 0;
+
+    if (sqlite3_bind_text(engine->cast, 1, (const char *)text.data, (int)text.size,
+                          SQLITE_STATIC) == SQLITE_OK &&
+        sqlite3_step(engine->cast) == SQLITE_ROW)
+        real = sqlite3_column_double(engine->cast, 0);
+    else
+        (void)sql_engine_fail(engine);
+    (void)sqlite3_reset(engine->cast);
+    return real;
+}
+
+/* Writes the shortest of 15 to 17 digits that SQLite reads as the same number, so that a field
+ * comes back as it was stored. */
+static bool engine_json_real(struct sql_engine *engine, struct buffer *out, double real)
+{
+    char text[32] = "-9e999";
+
+    if (real - real != 0)
+        return buffer_append(out, text + (real > 0), 6u - (real > 0));
+    for (int digits = 15; digits <= 17; digits++) {
+        (void)snprintf(text, sizeof(text), "%.*g", digits, real);
+        if (digits == 17 || sql_engine_real(engine, slice_text(text)) == real)
+            break;
+    }
+    return buffer_append(out, text, strlen(text)) &&
+           (text[strcspn(text, ".e")] || buffer_append(out, ".0", 2));
+}
+
+bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell)
+{
+    char text[24] = "null", *code;
+    size_t size;
+
+    if (cell->type == SQLITE_FLOAT)
+        return engine_json_real(engine, out, cell->real);
+    if (cell->type == SQLITE_INTEGER)
+        (void)snprintf(text, sizeof(text), "%lld", (long long)cell->integer);
+    if (cell->type == SQLITE_INTEGER || cell->type == SQLITE_NULL)
+        return buffer_append(out, text, strlen(text));
+    if (cell->type == SQLITE_TEXT && text_is_utf8(cell->bytes))
+        return jsonscan_quote(out, cell->bytes);
+    size = sodium_base64_ENCODED_LEN(cell->bytes.size, sodium_base64_VARIANT_ORIGINAL);
+    code = buffer_append(out, "{\"b64\":\"", 8) ? (char *)buffer_reserve(out, size) : NULL;
+    if (!code)
+        return false;
+    out->size += strlen(sodium_bin2base64(code, size, cell->bytes.data, cell->bytes.size,
+                                          sodium_base64_VARIANT_ORIGINAL));
+    return buffer_append(out, "\"}", 2);
+}

@@ -1,0 +1,90 @@
+/* sql_index.c: the hashes under which a secondary index lists a document. They are stored, so they
+ * must not change. Different values may share a hash, because every candidate is read and checked.
+ */
+#include "hash.h"
+#include "redis.h"
+#include "sql_private.h"
+
+#define NUMBER_SIZE_MAX 400u
+
+uint64_t sql_index_text(struct slice text)
+{
+    return hash_xxh64(0, text.data, text.size) | 1;
+}
+
+/* The last bits are ignored, because they depend on who converted the text. */
+uint64_t sql_index_number(double number)
+{
+    uint8_t bytes[8];
+    uint64_t bits;
+
+    number += 0.0; /* -0 equals 0 */
+    memcpy(&bits, &number, sizeof(bits));
+    bytes_store_u64(bytes, (bits + 8) >> 4);
+    return hash_xxh64(1, bytes, sizeof(bytes)) | 1;
+}
+
+static uint64_t index_hash(struct slice value, uint8_t *scratch)
+{
+    uint8_t first = value.data[0];
+
+    if (first == '"')
+        return sql_index_text(jsonscan_unquote(value, scratch));
+    if (first == '{' || first == '[')
+        return sql_index_text(slice_of(scratch, jsonscan_minify(value, scratch)));
+    if (first == 't' || first == 'f')
+        return sql_index_number(first == 't');
+    if (value.size > NUMBER_SIZE_MAX)
+        return SQL_INDEX_ANY;
+    ((uint8_t *)memcpy(scratch, value.data, value.size))[value.size] = 0;
+    return sql_index_number(strtod((const char *)scratch, NULL));
+}
+
+static void index_document(struct slice text, struct slice field, sql_index_visit *visit,
+                           void *context)
+{
+    struct jsonscan scan;
+    uint8_t *scratch;
+
+    if (!jsonscan_open(&scan, text, '{'))
+        return;
+    scratch = malloc(text.size);
+    if (!scratch)
+        visit(context, SQL_INDEX_ANY);
+    while (scratch && jsonscan_next(&scan)) {
+        struct slice name = jsonscan_unquote(scan.name, scratch);
+
+        if (name.size == field.size && scan.value.data[0] != 'n' &&
+            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0)
+            visit(context, index_hash(scan.value, scratch));
+    }
+    free(scratch);
+}
+
+void sql_index_hashes(struct slice object, struct slice field, sql_index_visit *visit,
+                      void *context)
+{
+    SCRATCH struct crdt_object row;
+
+    if (crdt_object_decode(object, &row) != STATUS_OK || crdt_order_is_locked(&row)) {
+        visit(context, SQL_INDEX_ANY);
+        return;
+    }
+    for (unsigned i = 0; i < row.value_count; i++) {
+        const struct crdt_value *value = &row.values[i];
+
+        if (value->kind == CRDT_VALUE || value->kind == CRDT_REGISTER ||
+            value->kind == CRDT_MVREGISTER) {
+            index_document(value->body, field, visit, context);
+        } else if (value->kind == CRDT_MAP || sql_is_hash(value)) {
+            struct sql_json json;
+
+            sql_json_init(&json);
+            if (value->kind == CRDT_REDIS && sql_json_redis(&json, value->body))
+                index_document(slice_of(json.text.data, json.text.size), field, visit, context);
+            else
+                visit(context, SQL_INDEX_ANY);
+            sql_json_close(&json);
+        }
+    }
+}

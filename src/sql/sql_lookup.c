@@ -1,0 +1,123 @@
+/* sql_lookup.c: finds the conditions of a WHERE clause that select few documents:
+ * `column = literal` and `column IN (literal, ...)`, combined with the rest by AND. The map still
+ * applies the whole clause. */
+#include "keyname.h"
+#include "sql_private.h"
+
+#define LITERALS_MAX 1000u
+
+/* Returns the token after the literal at `token`, or NULL if there is none. */
+static const struct sql_token *literal_end(const struct sql_token *token)
+{
+    if (token->kind == TOKEN_STRING)
+        return token + 1;
+    token += sql_token_is(token, "-");
+    return token->kind == TOKEN_NUMBER && !memchr(token->text.data, 'x', token->text.size) &&
+                   !memchr(token->text.data, 'X', token->text.size)
+               ? token + 1
+               : NULL;
+}
+
+static bool lookup_key(struct sql_input *input, const struct sql_token *literal)
+{
+    struct reader in = reader_over(slice_of(input->keys.data, input->keys.size));
+    uint8_t into[KEY_SIZE_MAX];
+    struct slice name;
+
+    if (literal->kind != TOKEN_STRING || !keyname_of(literal->name, into, &name))
+        return true; /* no key equals it */
+    while (reader_left(&in) > 0)
+        if (slice_equal(read_slice(&in, read_u16(&in)), name))
+            return true;
+    return buffer_append(&input->keys, (uint8_t[]){(uint8_t)(name.size >> 8), (uint8_t)name.size},
+                         2) &&
+           buffer_append(&input->keys, name.data, name.size);
+}
+
+/* Writes two hashes. SQLite's value of a number may differ from the nearest in the last bit. */
+static void lookup_hashes(struct writer *out, const struct sql_token *literal)
+{
+    bool is_negative = literal->kind == TOKEN_SYMBOL;
+    double number = strtod((const char *)literal[is_negative].text.data, NULL);
+
+    for (int side = -1; side <= 1; side += 2)
+        write_u64(out,
+                  literal->kind == TOKEN_STRING
+                      ? sql_index_text(literal->name)
+                      : sql_index_number((is_negative ? -number : number) * (1 + side * 5e-16)));
+}
+
+/* Takes a column that equals one of `count` literals, which are separated by single tokens. */
+static void lookup_column(struct sql_input *input, const struct sql_column *column,
+                          const struct sql_token *literal, uint32_t count)
+{
+    struct slice field = slice_text(column->name + (strncmp(column->name, "$.", 2) ? 0 : 2));
+    size_t size = 3 + field.size + 16 * count;
+    struct writer out;
+
+    if (column == &input->table.columns[SQL_KEY] && !input->has_keys) {
+        input->has_keys = true;
+        for (; input->has_keys && count > 0; count--, literal = literal_end(literal) + 1)
+            input->has_keys = lookup_key(input, literal);
+        return;
+    }
+    out = writer_over(buffer_reserve(&input->terms, size), size);
+    if (column < &input->table.columns[SQL_BUILT_IN] || field.size > UINT8_MAX || !out.data)
+        return;
+    write_u8(&out, (uint8_t)field.size);
+    for (size_t i = 0; i < field.size; i++)
+        write_u8(&out, field.data[i] >= 'A' && field.data[i] <= 'Z' ? field.data[i] | 0x20
+                                                                    : field.data[i]);
+    write_u16(&out, (uint16_t)(2 * count));
+    for (; count > 0; count--, literal = literal_end(literal) + 1)
+        lookup_hashes(&out, literal);
+    input->terms.size += size;
+}
+
+static void lookup_condition(struct sql_input *input, const struct sql_token *from,
+                             const struct sql_token *to)
+{
+    const struct sql_token *name = from + (sql_token_is(from + 1, ".") ? 2 : 0);
+    const struct sql_token *first = name + 2 + sql_token_is(name + 2, "= ("), *token = first;
+    const struct sql_column *column = sql_column_find(&input->table, name->name);
+    bool is_list = sql_token_is(name + 1, "in");
+    uint32_t count = 1;
+
+    if (!sql_token_is_name(name) || !column || !column->is_needed || first >= to ||
+        !sql_token_is(name + 1, "= in") || sql_token_is(name, "null"))
+        return;
+    for (; (token = literal_end(token)) && is_list && sql_token_is(token, ","); token++)
+        count++;
+    if (token && token + is_list == to && count <= LITERALS_MAX)
+        lookup_column(input, column, first, count);
+}
+
+void sql_lookup(struct sql_input *input, const struct sql_token *from, const struct sql_token *to)
+{
+    for (const struct sql_token *token = from; token < to; token++)
+        if (token->depth == 0 && sql_token_is(token, "or between case"))
+            return;
+    for (const struct sql_token *token = from; token < to; token++) {
+        if (token + 1 == to || (token[1].depth == 0 && sql_token_is(token + 1, "and"))) {
+            lookup_condition(input, from, token + 1);
+            from = token + 2;
+        }
+    }
+}
+
+struct slice sql_terms_use(struct slice terms, struct slice ns, struct slice indexes)
+{
+    for (struct reader in = reader_over(terms); reader_left(&in) > 0;) {
+        size_t start = in.at;
+        struct slice field = read_slice(&in, read_u8(&in));
+
+        (void)read_slice(&in, 8u * read_u16(&in));
+        for (struct reader list = reader_over(indexes); reader_left(&list) > 0;) {
+            bool is_same = slice_equal(read_slice(&list, read_u8(&list)), ns);
+
+            if (slice_equal(read_slice(&list, read_u8(&list)), field) && is_same)
+                return slice_of(terms.data + start, in.at - start);
+        }
+    }
+    return SLICE_NONE;
+}

@@ -1,0 +1,131 @@
+/* sql_message.c: errors with a place or a suggestion, and warnings. */
+#include <stdio.h>
+
+#include "sql_private.h"
+#include "text.h"
+
+bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
+                 const struct sql_text *text)
+{
+    const char *message = sqlite3_errmsg(engine->db), *stage = "";
+    int offset = sqlite3_error_offset(engine->db), code = sqlite3_errcode(engine->db);
+    unsigned line = 1, column = 1;
+
+    if (code == SQLITE_AUTH)
+        return sql_fail(engine->error, STATUS_BAD, "a query can only read: use SELECT");
+    if (strcmp(message, "incomplete input") == 0 && text->end > text->first)
+        offset = (int)((const char *)text->end[-1].text.data - text->text) +
+                 (int)text->end[-1].text.size;
+    if (code != SQLITE_ERROR || offset < 0 || (size_t)offset > strlen(text->text))
+        return sql_engine_fail(engine);
+    for (int i = 0; i < offset; i++) {
+        line += text->text[i] == '\n';
+        column = text->text[i] == '\n' ? 1 : column + ((text->text[i] & 0xc0) != 0x80);
+    }
+    if (plan->is_map_reduce)
+        stage = text == &plan->given ? "map, " : "reduce, ";
+    return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: %s", stage, line, column,
+                    message);
+}
+
+/* The best match for a misspelled name so far. */
+struct suggestion {
+    struct slice wanted, best;
+    unsigned distance;
+};
+
+static struct slice lower_case(struct slice text, uint8_t into[NS_SIZE_MAX])
+{
+    text.size = text.size < NS_SIZE_MAX ? text.size : NS_SIZE_MAX;
+    for (size_t i = 0; i < text.size; i++)
+        into[i] = text.data[i] >= 'A' && text.data[i] <= 'Z' ? text.data[i] | 0x20 : text.data[i];
+    return slice_of(into, text.size);
+}
+
+static void suggestion_consider(struct suggestion *suggestion, struct slice name)
+{
+    uint8_t a[NS_SIZE_MAX], b[NS_SIZE_MAX];
+    unsigned most = suggestion->wanted.size < 3 ? 1 : suggestion->wanted.size < 9 ? 2 : 3;
+    unsigned distance = text_distance(lower_case(name, a), lower_case(suggestion->wanted, b), most);
+
+    if (distance <= most && !slice_equal(name, suggestion->wanted) &&
+        (suggestion->best.size == 0 || distance < suggestion->distance)) {
+        suggestion->best = name;
+        suggestion->distance = distance;
+    }
+}
+
+static void suggestion_put(const struct suggestion *suggestion, struct sql_error *error,
+                           const char *otherwise)
+{
+    if (suggestion->best.size > 0)
+        (void)snprintf(error->hint, sizeof(error->hint), "did you mean \"%.*s\"?",
+                       (int)suggestion->best.size, suggestion->best.data);
+    else
+        (void)snprintf(error->hint, sizeof(error->hint), "%s", otherwise);
+}
+
+void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan, struct slice name)
+{
+    struct suggestion suggestion = {.wanted = name};
+
+    for (uint32_t t = 0; t < plan->input_count; t++) {
+        const struct sql_table *table = &plan->inputs[t].table;
+
+        for (uint32_t i = 0; i < table->count; i++)
+            if (i != SQL_FIELDS && table->columns[i].state != COLUMN_WATCHED)
+                suggestion_consider(&suggestion, slice_text(table->columns[i].name));
+    }
+    suggestion_put(&suggestion, error,
+                   "SELECT * shows the fields of a namespace; a string needs single quotes");
+}
+
+bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces)
+{
+    struct suggestion suggestion = {.wanted = slice_text(name)};
+    struct reader in = reader_over(namespaces);
+
+    while (reader_left(&in) > 0)
+        suggestion_consider(&suggestion, read_slice(&in, read_u8(&in)));
+    suggestion_put(&suggestion, error, "`gossamer namespaces` lists the namespaces");
+    return sql_fail(error, STATUS_BAD, "no such namespace: %s (it has no keys and no settings)",
+                    name);
+}
+
+static bool input_needs_fields(const struct sql_input *input)
+{
+    for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++)
+        if (input->table.columns[i].is_needed)
+            return true;
+    return false;
+}
+
+bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
+{
+    static const char *const TEXTS[SQL_COUNTS] = {
+        [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
+        [COUNT_PLAIN] = "whose value is not a JSON object, so that all fields are NULL",
+        [COUNT_UNLISTED] = "with fields that SELECT * does not show; name them, or select `value`",
+        [COUNT_SHADOWED] = "with a field that has the name of a built-in column in the statement; "
+                           "write \"$.size\" for the field `size`",
+        [COUNT_AMBIGUOUS] =
+            "with several fields for one column, whose names differ at most in case"};
+    bool is_ok = buffer_append(out, "[", 1);
+
+    for (uint32_t t = 0; t < plan->input_count; t++) {
+        const struct sql_input *input = &plan->inputs[t];
+
+        for (unsigned i = COUNT_SIBLINGS; is_ok && i < SQL_COUNTS; i++) {
+            char text[256];
+
+            if (input->counts[i] == 0 || (i == COUNT_PLAIN && !input_needs_fields(input)))
+                continue;
+            (void)snprintf(text, sizeof(text), "%s has %llu key%s %s", input->table.name,
+                           (unsigned long long)input->counts[i], input->counts[i] == 1 ? "" : "s",
+                           TEXTS[i]);
+            is_ok = (out->size == 1 || buffer_append(out, ",", 1)) &&
+                    jsonscan_quote(out, slice_text(text));
+        }
+    }
+    return is_ok && buffer_append(out, "]", 1);
+}

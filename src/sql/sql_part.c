@@ -1,0 +1,396 @@
+/* sql_part.c: computes the digest of a part, and extracts the columns of its documents.
+ *
+ * The digest is the sum of the fingerprints of the rows that matter: roots that hold a value or a
+ * lock, and such elements of their collections. Tombstones are left out, because replicas drop them
+ * at different times. Expired values count, so that the digest does not depend on a clock. */
+#include "date.h"
+#include "keyname.h"
+#include "redis.h"
+#include "sql_private.h"
+#include "text.h"
+
+#define DATE_SIZE 23u
+
+struct sql_extractor *sql_extractor_new(const struct sql_space *space,
+                                        const struct sql_source *source, struct sql_table *table,
+                                        struct sql_engine *engine)
+{
+    struct sql_extractor *x =
+        calloc(1, sizeof(*x) + (table ? table->count : 0) * sizeof(*x->fields));
+
+    if (!x)
+        return NULL;
+    x->space = space;
+    x->source = source;
+    x->table = table;
+    x->engine = engine;
+    x->fields = (struct slice *)(x + 1);
+    buffer_init(&x->name, KEY_SIZE_MAX);
+    buffer_init(&x->scratch, SQL_VALUE_MAX);
+    buffer_init(&x->names, SQL_VALUE_MAX);
+    sql_json_init(&x->json);
+    return x;
+}
+
+void sql_extractor_delete(struct sql_extractor *x)
+{
+    if (!x)
+        return;
+    buffer_close(&x->cells);
+    buffer_close(&x->deferred);
+    buffer_close(&x->name);
+    buffer_close(&x->scratch);
+    buffer_close(&x->names);
+    sql_json_close(&x->json);
+    free(x);
+}
+
+void sql_extractor_begin(struct sql_extractor *x)
+{
+    x->header = (struct sql_part_header){.until_ms = UINT64_MAX};
+    x->status = STATUS_OK;
+    x->is_collection = x->is_shown = false;
+    x->rows = 0;
+    x->cells.size = x->deferred.size = 0;
+    x->cells.max = x->deferred.max = x->bytes_max;
+    for (uint32_t i = 0; x->table && i < x->table->count; i++)
+        x->table->columns[i].is_seen = false;
+}
+
+/* --- fields */
+
+/* Returns the field that a column stands for; "$.size" is the field `size`. */
+static const char *column_field(const struct sql_column *column)
+{
+    return column->name + (column->name[0] == '$' && column->name[1] == '.' ? 2 : 0);
+}
+
+/* Assigns one field of a document to the columns that it matches. As in SQL, case is ignored, but
+ * the exact spelling is preferred. Returns the bits of the counts that the field raises. */
+static unsigned fields_match(struct sql_extractor *x, struct slice name, struct slice value)
+{
+    unsigned counts = x->source->has_star ? 1u << COUNT_UNLISTED : 0;
+
+    for (uint32_t i = 0; i < x->table->count; i++) {
+        struct sql_column *column = &x->table->columns[i];
+        const char *field = column_field(column);
+
+        if ((name.size > 0 && (name.data[0] | 0x20) != (field[0] | 0x20)) ||
+            !sql_name_equal(name, field))
+            continue;
+        if (i < SQL_BUILT_IN) {
+            counts |= (unsigned)column->is_needed << COUNT_SHADOWED;
+            continue;
+        }
+        counts &= ~(1u << COUNT_SHADOWED | (unsigned)sql_is_declared(column) << COUNT_UNLISTED);
+        column->is_seen = true;
+        if (x->fields[i].size > 0)
+            counts |= (unsigned)column->is_needed << COUNT_AMBIGUOUS;
+        if (x->fields[i].size == 0 || memcmp(field, name.data, name.size) == 0)
+            x->fields[i] = value;
+    }
+    return counts;
+}
+
+/* Finds the JSON text of each column in a value. Returns false if memory runs out. */
+static bool fields_find(struct sql_extractor *x, struct slice value)
+{
+    bool has_names = x->table->columns[SQL_FIELDS].is_needed, is_ok = true;
+    uint8_t *scratch = buffer_reserve(&x->scratch, value.size + 1);
+    struct jsonscan scan;
+    unsigned counts = 0;
+
+    memset(x->fields, 0, x->table->count * sizeof(*x->fields));
+    x->names.size = 0;
+    if (scratch && jsonscan_open(&scan, value, '{')) {
+        while (jsonscan_next(&scan)) {
+            counts |= fields_match(x, jsonscan_unquote(scan.name, scratch), scan.value);
+            is_ok &= !has_names || (buffer_append(&x->names, x->names.size ? "," : "[", 1) &&
+                                    buffer_append(&x->names, scan.name.data, scan.name.size));
+        }
+    }
+    if (scratch && !scan.is_valid) {
+        memset(x->fields, 0, x->table->count * sizeof(*x->fields));
+        x->names.size = 0;
+        counts = 1u << COUNT_PLAIN;
+    }
+    for (unsigned i = 0; counts >> i; i++)
+        x->header.counts[i] += counts >> i & 1;
+    return scratch && is_ok && (x->names.size == 0 || buffer_append(&x->names, "]", 1));
+}
+
+static struct sql_cell field_number(struct sql_extractor *x, struct slice text)
+{
+    bool is_negative = text.data[0] == '-';
+    uint64_t number = 0, most = (uint64_t)INT64_MAX + is_negative;
+
+    for (size_t i = is_negative; i < text.size; i++) {
+        unsigned digit = text.data[i] - (unsigned)'0';
+
+        if (digit > 9 || number > (most - digit) / 10)
+            return (struct sql_cell){.type = SQLITE_FLOAT,
+                                     .real = sql_engine_real(x->engine, text)};
+        number = number * 10 + digit;
+    }
+    return (struct sql_cell){.type = SQLITE_INTEGER,
+                             .integer = (int64_t)(is_negative ? 0 - number : number)};
+}
+
+/* Converts the JSON text of a field as SQLite's ->> operator does. */
+static struct sql_cell field_cell(struct sql_extractor *x, struct slice text)
+{
+    uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
+
+    if (first == '"')
+        return sql_cell_text(jsonscan_unquote(text, scratch));
+    if (first == '{' || first == '[')
+        return sql_cell_text(slice_of(scratch, jsonscan_minify(text, scratch)));
+    if (first == 'n')
+        return (struct sql_cell){.type = SQLITE_NULL};
+    if (first == 't' || first == 'f')
+        return (struct sql_cell){.type = SQLITE_INTEGER, .integer = first == 't'};
+    return field_number(x, text);
+}
+
+/* --- documents */
+
+/* Returns a time in the format of SQLite's date functions, or NULL for 0. */
+static struct sql_cell date_cell(uint64_t wall_ms, uint8_t *into)
+{
+    if (wall_ms == 0)
+        return (struct sql_cell){.type = SQLITE_NULL};
+    date_rfc3339(wall_ms, (char *)into);
+    into[10] = ' ';
+    return (struct sql_cell){.type = SQLITE_TEXT, .bytes = slice_of(into, DATE_SIZE)};
+}
+
+static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
+                                     const struct sql_cell *value, uint8_t into[KEY_SIZE_MAX])
+{
+    bool has_bytes = value->type == SQLITE_TEXT;
+
+    switch (column) {
+    case SQL_KEY:
+        return sql_cell_text(keyname_key(slice_of(x->name.data, x->name.size), into));
+    case SQL_VALUE:
+        return has_bytes ? sql_cell_text(value->bytes) : *value;
+    case SQL_MODIFIED:
+        return date_cell(crdt_stamp_ms(x->winner.changed ? x->winner.changed : x->winner.stamp),
+                         into);
+    case SQL_SIZE:
+        return (struct sql_cell){.type = SQLITE_INTEGER,
+                                 .integer = has_bytes ? (int64_t)value->bytes.size : 8};
+    case SQL_EXPIRES:
+        return date_cell(x->winner.expires, into);
+    case SQL_FIELDS:
+        return (struct sql_cell){.type = x->names.size ? SQLITE_TEXT : SQLITE_NULL,
+                                 .bytes = slice_of(x->names.data, x->names.size)};
+    default:
+        return field_cell(x, x->fields[column]);
+    }
+}
+
+static bool extractor_needs(const struct sql_extractor *x, unsigned column)
+{
+    return x->table->columns[column].is_needed;
+}
+
+static bool extractor_needs_fields(const struct sql_extractor *x)
+{
+    return x->table->count > SQL_BUILT_IN || extractor_needs(x, SQL_FIELDS);
+}
+
+/* Returns whether the columns depend on the contents of a collection. */
+static bool extractor_needs_contents(const struct sql_extractor *x, bool has_fields)
+{
+    return extractor_needs(x, SQL_VALUE) || extractor_needs(x, SQL_SIZE) ||
+           (has_fields && extractor_needs_fields(x));
+}
+
+/* Appends the cells of the current document. Its bytes have the type SQLITE_TEXT, valid or not. */
+static void document_put(struct sql_extractor *x, const struct sql_cell *value)
+{
+    SCRATCH uint8_t into[KEY_SIZE_MAX];
+    bool is_ok = true, needs_any = extractor_needs_fields(x);
+
+    for (unsigned i = 0; i < SQL_BUILT_IN; i++)
+        needs_any |= extractor_needs(x, i);
+    if (needs_any)
+        is_ok = fields_find(x, value->type == SQLITE_TEXT ? value->bytes : SLICE_NONE);
+    for (uint32_t i = 0; is_ok && i < x->table->count; i++) {
+        if (extractor_needs(x, i)) {
+            struct sql_cell cell = document_cell(x, i, value, into);
+
+            is_ok = sql_cell_put(&x->cells, &cell);
+        }
+    }
+    x->header.counts[COUNT_DOCUMENTS]++;
+    if (!is_ok)
+        x->status = STATUS_TOO_LARGE;
+}
+
+static void document_put_json(struct sql_extractor *x, bool is_complete)
+{
+    if (is_complete)
+        document_put(x,
+                     &(struct sql_cell){.type = SQLITE_TEXT,
+                                        .bytes = slice_of(x->json.text.data, x->json.text.size)});
+    else
+        x->status = STATUS_TOO_LARGE;
+}
+
+/* Leaves a key to the entry peer, whose read resolves its lock or fetches its chunks. */
+static void document_defer(struct sql_extractor *x, struct slice name)
+{
+    uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
+
+    if (x->is_final)
+        (void)sql_fail(x->engine->error, STATUS_TOO_LARGE,
+                       "the Redis collection \"%.*s\" exceeds %u MiB, so only the columns key, "
+                       "modified and expires can be read",
+                       (int)name.size, name.data, VALUE_INLINED_MAX >> 20);
+    if (!buffer_append(&x->deferred, size, 2) || !buffer_append(&x->deferred, name.data, name.size))
+        x->status = STATUS_TOO_LARGE;
+}
+
+/* Makes the decoded row what a client would see. Returns false if nothing in it is live. */
+static bool extractor_show(struct sql_extractor *x)
+{
+    struct crdt_object *object = &x->object;
+    uint64_t now = x->source->wall_ms;
+    bool may_expire = false;
+
+    for (unsigned i = 0; i < object->value_count; i++) {
+        uint64_t expires = object->values[i].expires;
+
+        may_expire |= expires > 0 || object->values[i].kind == CRDT_END;
+        if (expires > now && expires < x->header.until_ms)
+            x->header.until_ms = expires;
+        if (expires <= now && expires > x->header.from_ms)
+            x->header.from_ms = expires;
+    }
+    if (may_expire)
+        (void)crdt_object_expire(object, now);
+    return crdt_object_types(object) != 0;
+}
+
+static void document_begin(struct sql_extractor *x, struct slice name)
+{
+    struct crdt_object *object = &x->object;
+    struct sql_cell value = {.type = SQLITE_NULL};
+    SCRATCH struct crdt_order order;
+    uint16_t index;
+
+    if (crdt_order_is_locked(object)) {
+        document_defer(x, name);
+        return;
+    }
+    if (crdt_order_is_closed(object))
+        crdt_order_open(object, &order);
+    if (x->space->is_lww && object->value_count > 1)
+        (void)!crdt_object_newest(object); /* if that fails, the siblings stay, as for a read */
+    if (!extractor_show(x) || !crdt_object_winner(object, &index))
+        return;
+    x->winner = object->values[index];
+    x->header.counts[COUNT_SIBLINGS] +=
+        object->value_count > 1 && crdt_object_live_count(object) > 1;
+    if (x->winner.kind == CRDT_SET || x->winner.kind == CRDT_MAP) {
+        x->is_shown = extractor_needs_contents(x, x->winner.kind == CRDT_MAP) ||
+                      extractor_needs(x, SQL_MODIFIED);
+        if (!x->is_shown)
+            document_put(x, &value);
+        else if (!sql_json_begin(&x->json, x->winner.kind))
+            x->status = STATUS_TOO_LARGE;
+    } else if (x->winner.kind == CRDT_REDIS &&
+               extractor_needs_contents(x, sql_is_hash(&x->winner))) {
+        if (redis_has_chunks(x->winner.body))
+            document_defer(x, name);
+        else
+            document_put_json(x, sql_json_redis(&x->json, x->winner.body));
+    } else {
+        if (x->winner.kind < CRDT_END && !sql_value_number(object, x->winner.kind, &value))
+            value = (struct sql_cell){.type = SQLITE_TEXT, .bytes = x->winner.body};
+        document_put(x, &value);
+    }
+}
+
+static void document_end(struct sql_extractor *x)
+{
+    if (x->is_shown && x->status == STATUS_OK)
+        document_put_json(x, sql_json_end(&x->json));
+    x->is_collection = x->is_shown = false;
+}
+
+static void extractor_digest(struct sql_extractor *x, struct slice name)
+{
+    struct hash16 fingerprint = crdt_object_fingerprint(x->space->seed, name, &x->object);
+
+    x->header.digest += bytes_load_u64(fingerprint.bytes);
+    x->rows++;
+}
+
+static void extractor_element(struct sql_extractor *x, struct slice name, struct slice path)
+{
+    uint64_t stamp;
+
+    if (!x->is_collection || path.size == 0 ||
+        (path.data[0] != CRDT_SET && path.data[0] != CRDT_MAP) ||
+        crdt_object_is_dead(&x->object, 0) ||
+        !slice_equal(store_name_key(name), slice_of(x->name.data, x->name.size)))
+        return;
+    extractor_digest(x, name);
+    if (!x->is_shown || path.data[0] != x->winner.kind || !extractor_show(x))
+        return;
+    stamp = crdt_object_stamp_max(&x->object);
+    x->winner.stamp = stamp > x->winner.stamp ? stamp : x->winner.stamp;
+    if (!sql_json_element(&x->json, path, &x->object))
+        x->status = STATUS_TOO_LARGE;
+}
+
+void sql_extractor_row(struct sql_extractor *x, struct slice name, struct slice object)
+{
+    struct slice key = store_name_key(name);
+
+    if (key.size == name.size)
+        document_end(x);
+    if (x->status == STATUS_OK && crdt_object_decode(object, &x->object) != STATUS_OK)
+        x->status = STATUS_CORRUPT;
+    if (x->status != STATUS_OK)
+        return;
+    if (key.size < name.size) {
+        extractor_element(x, name, slice_of(name.data + key.size + 1, name.size - key.size - 1));
+        return;
+    }
+    if (crdt_object_is_dead(&x->object, 0) && !crdt_order_is_locked(&x->object))
+        return;
+    extractor_digest(x, name);
+    x->is_collection = crdt_object_types(&x->object) & CRDT_ROOT_TYPES;
+    x->name.size = 0;
+    if (!buffer_append(&x->name, name.data, name.size))
+        x->status = STATUS_TOO_LARGE;
+    else if (x->source && slice_has_prefix(name, x->source->prefix))
+        document_begin(x, name);
+}
+
+struct blob *sql_extractor_end(struct sql_extractor *x)
+{
+    struct blob *columns;
+    struct writer out;
+
+    document_end(x);
+    if (!x->source || x->status != STATUS_OK)
+        return NULL;
+    x->header.deferred_size = (uint32_t)x->deferred.size;
+    columns = blob_new(sizeof(x->header) + x->table->count + x->deferred.size + x->cells.size);
+    if (!columns) {
+        x->status = STATUS_TOO_LARGE;
+        return NULL;
+    }
+    out = writer_over(columns->data, columns->size);
+    write_bytes(&out, &x->header, sizeof(x->header));
+    for (uint32_t i = 0; i < x->table->count; i++)
+        write_u8(&out, x->table->columns[i].is_seen);
+    write_bytes(&out, x->deferred.data, x->deferred.size);
+    write_bytes(&out, x->cells.data, x->cells.size);
+    return columns;
+}

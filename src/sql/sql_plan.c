@@ -1,0 +1,443 @@
+/* sql_plan.c: resolves the names in a statement, and chooses its map and reduce.
+ *
+ * Nothing is declared beforehand, so SQLite prepares the statement repeatedly, and each "no such
+ * table" or "no such column" adds what was missing. With one namespace, an unknown name is assumed
+ * to be a field. Otherwise, and for SELECT *, the fields of the namespaces must be listed first.
+ * The maps report which names of the statement really occur, and sql_query.c plans again if that
+ * differs from the plan. */
+#include <stdio.h>
+
+#include "sql_private.h"
+#include "token.h"
+
+#define STAR_COLUMNS_MAX 500u
+
+static const char *const BUILT_IN[SQL_BUILT_IN] = {"key",  "value",   "modified",
+                                                   "size", "expires", "#fields"};
+
+/* --- namespaces */
+
+/* Returns whether a token may be the name of a column. */
+static bool token_may_be_column(const struct sql_token *token)
+{
+    return sql_token_is_name(token) && !sql_token_is(token + 1, "( .") &&
+           !sql_token_is(token - 1, "as join") && !sql_token_is(token, "true false") &&
+           (!sql_token_is(token - 1, "from") || sql_token_is(token - 2, "distinct")) &&
+           !(token->kind == TOKEN_WORD &&
+             sqlite3_keyword_check((const char *)token->text.data, (int)token->text.size));
+}
+
+static bool name_is_namespace(struct slice name)
+{
+    static const char CHARACTERS[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-";
+
+    return name.size > 0 && name.size <= NS_SIZE_MAX && !memchr("._-", name.data[0], 3) &&
+           strspn((const char *)name.data, CHARACTERS) == name.size;
+}
+
+/* Finds the keys of a namespace that the client's token allows. */
+static bool plan_authorize(const struct sql_plan *plan, struct sql_input *input)
+{
+    struct slice ns = slice_text(input->table.name), scope = plan->scope;
+    struct token token = {.prefix_size = (uint8_t)scope.size};
+
+    if (scope.size > 0)
+        memcpy(token.prefix, scope.data, scope.size);
+    if (scope.size > ns.size)
+        input->prefix = slice_of(scope.data + ns.size + 1, scope.size - ns.size - 1);
+    return token_covers(&token, ns, input->prefix);
+}
+
+static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_error *error)
+{
+    struct sql_input *input = &plan->inputs[plan->input_count];
+    bool is_ok = true;
+
+    if (!name_is_namespace(slice_text(name)))
+        return sql_fail(error, STATUS_BAD, "no such namespace: %s", name);
+    if (plan->input_count == SQL_TABLES_MAX)
+        return sql_fail(error, STATUS_TOO_LARGE, "a query may read at most %u namespaces",
+                        SQL_TABLES_MAX);
+    plan->input_count++;
+    (void)snprintf(input->table.name, sizeof(input->table.name), "%s", name);
+    buffer_init(&input->keys, SQL_VALUE_MAX);
+    buffer_init(&input->terms, SQL_VALUE_MAX);
+    buffer_init(&input->cells, SIZE_MAX / 2);
+    if (!plan_authorize(plan, input))
+        return sql_fail(error, STATUS_PERMISSION,
+                        "this token is limited to certain keys, and does not allow access to %s",
+                        name);
+    for (unsigned i = 0; is_ok && i < SQL_BUILT_IN; i++) {
+        is_ok = sql_column_add(&input->table, slice_text(BUILT_IN[i]), COLUMN_KNOWN);
+        if (is_ok)
+            input->table.columns[i].is_hidden = i != SQL_KEY;
+    }
+    for (const struct sql_token *token = plan->given.first; is_ok && token < plan->given.end;
+         token++) {
+        if (sql_token_is(token - 1, "from join") && sql_name_equal(token->name, name) &&
+            !slice_equal(token->name, slice_text(name)))
+            return sql_fail(error, STATUS_BAD, "the namespace %s appears in two spellings", name);
+        if (token_may_be_column(token) && !sql_column_find(&input->table, token->name))
+            is_ok = sql_column_add(&input->table, token->name, COLUMN_WATCHED);
+    }
+    return is_ok || sql_fail(error, STATUS_TOO_LARGE, "a statement may have at most %u names",
+                             SQL_COLUMNS_MAX - SQL_BUILT_IN);
+}
+
+/* --- columns */
+
+/* Declares or ignores a column. One that was not declared moves to the end, so that SELECT * has
+ * the order of the documents. */
+static void plan_learn_column(struct sql_plan *plan, struct sql_table *table, struct slice name,
+                              bool is_shown)
+{
+    struct sql_column *column = sql_column_find(table, name), moved;
+
+    if (column && column->state == COLUMN_KNOWN)
+        return;
+    if (!column && sql_tokens_name(plan->given.first, plan->given.end, name)) {
+        (void)sql_column_add(table, name, COLUMN_KNOWN);
+    } else if (!column && table->count < STAR_COLUMNS_MAX) {
+        (void)sql_column_add(table, name, is_shown ? COLUMN_KNOWN : COLUMN_IGNORED);
+    } else if (column && column->state != COLUMN_IGNORED) {
+        moved = *column;
+        moved.state = COLUMN_KNOWN;
+        memmove(column, column + 1,
+                (size_t)(table->columns + table->count - column - 1) * sizeof(*column));
+        table->columns[table->count - 1] = moved;
+    }
+}
+
+void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field)
+{
+    const struct sql_column *column = sql_column_find(&input->table, field);
+    bool is_reserved = (column && column < &input->table.columns[SQL_BUILT_IN]) ||
+                       slice_has_prefix(field, slice_text("$.")) ||
+                       slice_has_prefix(field, slice_text("#"));
+    char *path = sqlite3_mprintf("$.%.*s", (int)field.size, field.data);
+
+    if (path && !memchr(field.data, 0, field.size)) {
+        if (!is_reserved)
+            plan_learn_column(plan, &input->table, field, plan->has_star);
+        plan_learn_column(plan, &input->table, slice_text(path), plan->has_star && is_reserved);
+    }
+    sqlite3_free(path);
+}
+
+/* Returns the name that an error of SQLite reports as an unknown column, or NULL. */
+static const struct sql_token *plan_unknown_column(const struct sql_text *text, const char *message)
+{
+    static const char UNKNOWN[] = "no such column: ", USING[] = "cannot join using column ";
+    const struct sql_token *found = NULL;
+    const char *end = message + strlen(message);
+
+    if (strncmp(message, USING, sizeof(USING) - 1) == 0)
+        end = strstr(message, " - column not present");
+    else if (strncmp(message, UNKNOWN, sizeof(UNKNOWN) - 1) != 0)
+        return NULL;
+    for (const struct sql_token *token = text->first; end && token < text->end; token++) {
+        const char *start = end - token->name.size;
+
+        if (sql_token_is_name(token) && token->name.size < (size_t)(end - message) &&
+            memcmp(start, token->name.data, token->name.size) == 0 &&
+            (start[-1] == ' ' || start[-1] == '.') &&
+            (!found || token->name.size > found->name.size))
+            found = token;
+    }
+    return found;
+}
+
+/* Declares an unknown name as a column if that is allowed. Otherwise it finds an input whose fields
+ * are not known well enough to report an error. */
+static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_input **wanted)
+{
+    for (uint32_t i = 0; i < plan->input_count; i++) {
+        struct sql_input *input = &plan->inputs[i];
+        struct sql_column *column = sql_column_find(&input->table, name);
+
+        if (!column) { /* a keyword */
+            column = sql_column_add(&input->table, name, COLUMN_WATCHED);
+            input->is_complete = input->is_empty;
+        }
+        if (!column || sql_is_declared(column))
+            continue;
+        if (input->is_empty || (plan->may_assume && plan->input_count == 1)) {
+            column->state = input->is_empty ? COLUMN_KNOWN : COLUMN_ASSUMED;
+            *wanted = NULL;
+            return true;
+        }
+        if (!input->is_sampled ? !*wanted || (*wanted)->is_sampled
+                               : !input->is_complete && !*wanted)
+            *wanted = input;
+    }
+    return false;
+}
+
+/* --- preparing */
+
+static int plan_attach(struct sql_plan *plan, struct sql_engine *engine)
+{
+    int code = SQLITE_OK;
+
+    for (uint32_t i = 0; code == SQLITE_OK && i < plan->input_count; i++)
+        code = sql_table_attach(engine, &plan->inputs[i].table);
+    return code;
+}
+
+static bool plan_has_input(const struct sql_plan *plan, const char *name)
+{
+    for (uint32_t i = 0; i < plan->input_count; i++)
+        if (strcasecmp(plan->inputs[i].table.name, name) == 0)
+            return true;
+    return false;
+}
+
+/* Prepares the statement as it was given. Returns NULL if it fails or `wanted` is set. */
+static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engine,
+                                  struct sql_input **wanted)
+{
+    static const char NO_TABLE[] = "no such table: ";
+    const struct sql_token *unknown;
+    sqlite3_stmt *statement = NULL;
+
+    while (plan_attach(plan, engine) != SQLITE_OK ||
+           sqlite3_prepare_v2(engine->db, plan->given.text, -1, &statement, NULL) != SQLITE_OK) {
+        const char *message = sqlite3_errmsg(engine->db);
+
+        if (strncmp(message, NO_TABLE, sizeof(NO_TABLE) - 1) == 0 &&
+            !plan_has_input(plan, message + sizeof(NO_TABLE) - 1)) {
+            if (!plan_add_input(plan, message + sizeof(NO_TABLE) - 1, engine->error))
+                return NULL;
+            continue;
+        }
+        /* Any error may come from the columns that SELECT * lacks so far. */
+        for (uint32_t i = 0; plan->has_star && i < plan->input_count; i++)
+            *wanted = plan->inputs[i].is_sampled ? *wanted : &plan->inputs[i];
+        unknown = *wanted ? NULL : plan_unknown_column(&plan->given, message);
+        if (unknown && plan_assume(plan, unknown->name, wanted))
+            continue;
+        if (!*wanted)
+            (void)sql_fail_at(engine, plan, &plan->given);
+        if (!*wanted && unknown)
+            sql_suggest_column(engine->error, plan, unknown->name);
+        return NULL;
+    }
+    for (uint32_t i = 0; plan->has_star && i < plan->input_count; i++)
+        *wanted = plan->inputs[i].is_sampled ? *wanted : &plan->inputs[i];
+    if (!*wanted)
+        return statement;
+    (void)sqlite3_finalize(statement);
+    return NULL;
+}
+
+static bool plan_name_columns(struct sql_plan *plan, sqlite3_stmt *statement, struct buffer *out)
+{
+    bool is_ok = true;
+
+    out->size = 0;
+    plan->column_count = (uint32_t)sqlite3_column_count(statement);
+    for (int i = 0; is_ok && i < (int)plan->column_count; i++) {
+        const char *name = sqlite3_column_name(statement, i);
+
+        is_ok =
+            name && buffer_append(out, i ? "," : "[", 1) && jsonscan_quote(out, slice_text(name));
+    }
+    return is_ok && buffer_append(out, "]", 1);
+}
+
+/* --- the general path: the maps only select rows and columns */
+
+/* Makes the output of an input a table with the same name and columns. */
+static bool plan_copy_table(struct sql_input *input)
+{
+    sql_table_close(&input->output);
+    memcpy(input->output.name, input->table.name, sizeof(input->table.name));
+    for (uint32_t i = 0; i < input->table.count; i++) {
+        const struct sql_column *column = &input->table.columns[i];
+        struct sql_column *copy =
+            sql_column_add(&input->output, slice_text(column->name), column->state);
+
+        if (!copy)
+            return false;
+        copy->is_hidden = column->is_hidden;
+        copy->is_needed = column->is_needed;
+    }
+    return true;
+}
+
+/* Appends the conditions of all scans of a table in a program of SQLite. A row that meets none of
+ * them cannot affect the result. */
+static void plan_put_conditions(sqlite3_str *out, sqlite3_stmt *program,
+                                const struct sql_table *table, const struct buffer *scans)
+{
+    sqlite3_str *conditions = sqlite3_str_new(NULL);
+    bool is_restricted = true;
+
+    while (sqlite3_step(program) == SQLITE_ROW) {
+        const char *code = (const char *)sqlite3_column_text(program, 1);
+        const char *text = (const char *)sqlite3_column_text(program, 5);
+        size_t offset = 0;
+
+        if (!code || strcmp(code, "VFilter") != 0 || !text ||
+            strncmp(text, SQL_SCAN_MARK, strlen(SQL_SCAN_MARK)) != 0)
+            continue;
+        for (text += strlen(SQL_SCAN_MARK); *text != ' '; text++)
+            offset = offset * 10 + (size_t)(*text - '0');
+        if (strcmp(text + 1, table->name) != 0)
+            continue;
+        is_restricted &= scans->data[offset] != 0;
+        sqlite3_str_appendf(conditions, "%s%s", sqlite3_str_length(conditions) ? " OR " : "",
+                            scans->data + offset);
+    }
+    if (sqlite3_reset(program) == SQLITE_OK && is_restricted &&
+        sqlite3_str_errcode(conditions) == SQLITE_OK && sqlite3_str_length(conditions) > 0)
+        sqlite3_str_appendf(out, " WHERE %s", sqlite3_str_value(conditions));
+    sqlite3_free(sqlite3_str_finish(conditions));
+}
+
+static void plan_forget_maps(struct sql_plan *plan)
+{
+    for (uint32_t i = 0; i < plan->input_count; i++) {
+        struct sql_input *input = &plan->inputs[i];
+
+        sqlite3_free(input->map);
+        input->map = NULL;
+        input->has_keys = false;
+        input->keys.size = input->terms.size = 0;
+    }
+    sqlite3_free(plan->reduce);
+    plan->reduce = NULL;
+    plan->is_stream = false;
+    plan->limit = UINT64_MAX;
+}
+
+static bool plan_general(struct sql_plan *plan, struct sql_engine *engine,
+                         const struct buffer *scans)
+{
+    /* After a CAST, a comparison converts the column too. The recorded conditions would not. */
+    bool has_cast = sql_tokens_find(plan->bound.first, plan->bound.end, "cast");
+    char *explain = sqlite3_mprintf("EXPLAIN %s", plan->bound.text);
+    sqlite3_stmt *program = NULL;
+    bool is_ok = explain && !sqlite3_prepare_v2(engine->db, explain, -1, &program, NULL);
+
+    plan_forget_maps(plan);
+    for (uint32_t t = 0; is_ok && t < plan->input_count; t++) {
+        struct sql_input *input = &plan->inputs[t];
+        sqlite3_str *map = sqlite3_str_new(NULL);
+
+        for (uint32_t i = 0; i < input->table.count; i++)
+            if (input->table.columns[i].is_needed)
+                sqlite3_str_appendf(map, "%s\"%w\"", sqlite3_str_length(map) ? ", " : "SELECT ",
+                                    input->table.columns[i].name);
+        sqlite3_str_appendf(map, "%s FROM \"%w\"", sqlite3_str_length(map) ? "" : "SELECT NULL",
+                            input->table.name);
+        if (!has_cast)
+            plan_put_conditions(map, program, &input->table, scans);
+        input->map = sqlite3_str_finish(map);
+        is_ok = input->map && plan_copy_table(input);
+    }
+    plan->reduce = is_ok ? sqlite3_mprintf("%s", plan->bound.text) : NULL;
+    if (!plan->reduce)
+        (void)sql_engine_fail(engine);
+    (void)sqlite3_finalize(program);
+    sqlite3_free(explain);
+    return plan->reduce != NULL;
+}
+
+/* Splits the statement if possible. The map is invalid if an aggregate uses an alias. */
+static bool plan_split(struct sql_plan *plan, struct sql_engine *engine)
+{
+    sqlite3_stmt *map = NULL;
+    bool is_split = plan->input_count == 1 && plan_copy_table(plan->inputs) && sql_split(plan) &&
+                    sqlite3_prepare_v2(engine->db, plan->inputs->map, -1, &map, NULL) == SQLITE_OK;
+
+    (void)sqlite3_finalize(map);
+    return is_split;
+}
+
+/* --- MapReduce */
+
+static bool plan_map_reduce(struct sql_plan *plan, struct sql_engine *engine, sqlite3_stmt *map,
+                            struct buffer *columns)
+{
+    struct sql_input *input = plan->inputs;
+    sqlite3_stmt *reduce = NULL;
+    unsigned mentions = 0;
+    bool is_ok = true;
+
+    for (const struct sql_token *token = plan->given.first; token < plan->given.end; token++)
+        mentions +=
+            sql_token_is(token - 1, "from join") && sql_name_equal(token->name, input->table.name);
+    if (plan->input_count != 1 || mentions > 1)
+        return sql_fail(engine->error, STATUS_BAD, "the map must read one namespace, once");
+    sql_table_close(&input->output);
+    (void)snprintf(input->output.name, sizeof(input->output.name), "map");
+    for (int i = 0; i < sqlite3_column_count(map); i++) {
+        struct slice name = slice_text(sqlite3_column_name(map, i));
+
+        if (sql_column_find(&input->output, name) ||
+            !sql_column_add(&input->output, name, COLUMN_KNOWN))
+            return sql_fail(engine->error, STATUS_BAD,
+                            "the map must have at most %u columns, with different names",
+                            SQL_COLUMNS_MAX);
+        input->output.columns[i].is_needed = true;
+    }
+    if (sqlite3_create_module(engine->db, input->table.name, NULL, NULL) ||
+        sql_table_attach(engine, &input->output) ||
+        sqlite3_prepare_v2(engine->db, plan->given_reduce.text, -1, &reduce, NULL))
+        return sql_fail_at(engine, plan, &plan->given_reduce);
+    is_ok = plan_name_columns(plan, reduce, columns) &&
+            (input->map = sqlite3_mprintf("%s", plan->bound.text)) &&
+            (plan->reduce = sqlite3_mprintf("%s", plan->bound_reduce.text));
+    (void)sqlite3_finalize(reduce);
+    return is_ok || sql_fail_rows(engine->error);
+}
+
+enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
+                              struct buffer *columns, struct sql_input **wanted)
+{
+    sqlite3_stmt *statement;
+    struct buffer scans;
+
+    *wanted = NULL;
+    buffer_init(&scans, SQL_VALUE_MAX);
+    plan_forget_maps(plan);
+    for (uint32_t t = 0; t < SQL_TABLES_MAX; t++) {
+        struct sql_table *table = &plan->inputs[t].table;
+
+        table->scans = &scans;
+        for (uint32_t i = 0; i < table->count; i++)
+            table->columns[i].is_needed = false;
+    }
+    statement = plan_prepare(plan, engine, wanted);
+    if (statement && !plan_name_columns(plan, statement, columns))
+        (void)sql_fail_rows(engine->error);
+    else if (statement && plan->is_map_reduce)
+        (void)plan_map_reduce(plan, engine, statement, columns);
+    else if (statement && !plan_split(plan, engine))
+        (void)plan_general(plan, engine, &scans);
+    (void)sqlite3_finalize(statement);
+    buffer_close(&scans);
+    return engine->error->status != STATUS_OK ? PLAN_FAILED
+           : *wanted                          ? PLAN_NEEDS_FIELDS
+                                              : PLAN_READY;
+}
+
+void sql_plan_close(struct sql_plan *plan)
+{
+    plan_forget_maps(plan);
+    for (uint32_t i = 0; i < plan->input_count; i++) {
+        struct sql_input *input = &plan->inputs[i];
+
+        sql_table_close(&input->table);
+        sql_table_close(&input->output);
+        buffer_close(&input->keys);
+        buffer_close(&input->terms);
+        buffer_close(&input->cells);
+    }
+    sql_text_close(&plan->given);
+    sql_text_close(&plan->bound);
+    sql_text_close(&plan->given_reduce);
+    sql_text_close(&plan->bound_reduce);
+}

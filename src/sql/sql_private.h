@@ -1,0 +1,356 @@
+/* sql_private.h: what the files of the module share.
+ *
+ *   sql_query      the steps of a query; sql_plan resolves its names, sql_split divides it
+ *   sql_token      the tokens of a statement, and its parameters
+ *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
+ *   sql_engine     a connection to SQLite, with sql_table, sql_stats and sql_words
+ *   sql_cell       the encoding of values and sources
+ *   sql_index      the hashes of secondary indexes */
+#ifndef GOSSAMER_SQL_PRIVATE_H
+#define GOSSAMER_SQL_PRIVATE_H
+
+#include <sqlite3.h>
+#include <stdlib.h>
+#include <strings.h>
+
+#include "crdt.h"
+#include "jsonscan.h"
+#include "sql.h"
+
+#define SQL_COLUMNS_MAX 1000u
+#define SQL_TABLES_MAX 16u
+#define SQL_VALUE_MAX (32u << 20) /* bytes of one string or row */
+#define SQL_COUNT(array) (sizeof(array) / sizeof(*(array)))
+
+/* Sets the error unless one is set already, and returns false. */
+__attribute__((format(printf, 3, 4))) bool sql_fail(struct sql_error *error, enum status status,
+                                                    const char *format, ...);
+/* Reports that the rows of a query exceed their share of sql.memory. */
+bool sql_fail_rows(struct sql_error *error);
+
+/* --- tables */
+
+/* The first columns of every namespace. "#fields" is a JSON array of the document's field names. */
+enum { SQL_KEY, SQL_VALUE, SQL_MODIFIED, SQL_SIZE, SQL_EXPIRES, SQL_FIELDS, SQL_BUILT_IN };
+
+/* These numbers are sent to other peers. */
+enum sql_column_state {
+    COLUMN_IGNORED = 0, /* a field that the statement does not mention */
+    COLUMN_WATCHED = 1, /* a name in the statement that no document is known to have */
+    COLUMN_ASSUMED = 2, /* the same, but declared because the statement needs it */
+    COLUMN_KNOWN = 3,
+};
+
+struct sql_column {
+    char *name; /* owned */
+    enum sql_column_state state;
+    bool is_hidden; /* from SELECT * */
+    bool is_needed; /* rows have a cell for it */
+    bool is_seen;   /* some document has this field */
+};
+
+/* Consecutive rows, each with one cell per needed column. */
+struct sql_rows {
+    struct slice cells;
+    uint32_t count;
+};
+
+struct sql_table {
+    char name[NS_SIZE_MAX + 1];
+    struct sql_column *columns; /* owned */
+    uint32_t count;
+    const struct sql_rows *rows;
+    uint32_t rows_count;
+    bool is_joined; /* equality conditions use hash tables */
+    /* While a statement is planned, this receives a condition for each way to scan the table, as
+     * text with a zero byte; and the columns that are used become needed. */
+    struct buffer *scans;
+};
+
+static inline bool sql_is_declared(const struct sql_column *column)
+{
+    return column->state >= COLUMN_ASSUMED;
+}
+
+static inline bool sql_name_equal(struct slice a, const char *b)
+{
+    return strlen(b) == a.size && (a.size == 0 || !strncasecmp((const char *)a.data, b, a.size));
+}
+
+/* --- sql_cell.c */
+
+/* An SQL value. It is encoded as its type, then 8 bytes for a number, or a u32 length and bytes. */
+struct sql_cell {
+    int type; /* SQLITE_NULL and so on */
+    union {
+        int64_t integer;
+        double real;
+        struct slice bytes;
+    };
+};
+
+bool sql_cell_put(struct buffer *out, const struct sql_cell *cell) MUST_USE;
+/* Decodes a valid cell, and returns the position after it. */
+const uint8_t *sql_cell_take(const uint8_t *at, struct sql_cell *cell);
+bool sql_cells_are_valid(struct slice cells, uint64_t count);
+struct sql_cell sql_cell_of(sqlite3_value *value);
+/* Returns bytes as text if they are UTF-8, and otherwise as a blob. */
+struct sql_cell sql_cell_text(struct slice bytes);
+
+/* Appends a column. Returns NULL at SQL_COLUMNS_MAX, or if memory runs out. */
+struct sql_column *sql_column_add(struct sql_table *table, struct slice name,
+                                  enum sql_column_state state);
+struct sql_column *sql_column_find(const struct sql_table *table, struct slice name);
+void sql_table_close(struct sql_table *table);
+
+struct sql_source {
+    uint64_t wall_ms;
+    uint32_t width;      /* the output has the last so many columns of the statement */
+    struct slice map;    /* the statement */
+    struct slice prefix; /* of the row names that the client may read */
+    bool has_star;       /* documents with other fields are counted */
+};
+
+/* Encodes a source with the columns of `table`, except for those that it ignores. */
+bool sql_source_put(struct buffer *out, const struct sql_source *source,
+                    const struct sql_table *table) MUST_USE;
+bool sql_source_take(struct slice bytes, struct sql_source *source,
+                     struct sql_table *table) MUST_USE;
+
+/* What a map counts. An output is a status u8. For STATUS_OK there follow: these counts as u32,
+ * one byte per column of the source that is 1 if it was seen, the size u32 of the deferred keys and
+ * those keys, the number of rows u32, and their cells. Otherwise a message follows. */
+enum sql_count {
+    COUNT_DOCUMENTS,
+    COUNT_SIBLINGS,  /* documents with concurrent values */
+    COUNT_PLAIN,     /* values that are not JSON objects */
+    COUNT_UNLISTED,  /* documents with fields that are no columns */
+    COUNT_SHADOWED,  /* documents with a field that has the name of a needed built-in column */
+    COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
+    SQL_COUNTS
+};
+
+/* --- sql_engine.c */
+
+struct sql_engine {
+    sqlite3_vfs vfs; /* first: it reports `wall_ms` as the time */
+    char vfs_name[32];
+    sqlite3 *db;
+    sqlite3_stmt *cast; /* for sql_engine_real */
+    uint64_t wall_ms, memory;
+    struct work *work;
+    struct sql_error *error;
+};
+
+/* Opens the connection. The caller has set the last four fields, and closes it in any case. */
+bool sql_engine_open(struct sql_engine *engine) MUST_USE;
+void sql_engine_close(struct sql_engine *engine);
+/* Sets the error from SQLite's last one, and returns false. */
+bool sql_engine_fail(struct sql_engine *engine);
+/* Converts decimal text as SQLite does. That is not always the nearest double, but a field must
+ * equal the same text in a statement. */
+double sql_engine_real(struct sql_engine *engine, struct slice text);
+/* Appends a value as JSON. */
+bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell);
+
+/* --- sql_table.c, sql_stats.c, sql_words.c: each returns a result code of SQLite */
+
+/* Makes a table available under its name, in place of an earlier one. */
+int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
+#define SQL_SCAN_MARK                                                                              \
+    "scan " /* in a program, followed by an offset in `scans` and a table name                     \
+             */
+int sql_stats_register(sqlite3 *db);
+int sql_words_register(sqlite3 *db);
+
+/* --- sql_value.c */
+
+/* The JSON text of a collection while its elements are added. */
+struct sql_json {
+    struct buffer text, closers, path;
+};
+
+void sql_json_init(struct sql_json *json);
+void sql_json_close(struct sql_json *json);
+/* Begins a set or map. The following functions return false if the text is too large. */
+bool sql_json_begin(struct sql_json *json, enum crdt_kind kind);
+bool sql_json_element(struct sql_json *json, struct slice path, const struct crdt_object *object);
+bool sql_json_end(struct sql_json *json);
+/* Replaces the text by that of a Redis collection without chunks. */
+bool sql_json_redis(struct sql_json *json, struct slice body);
+/* Reads a counter, flag or HyperLogLog. Returns false for other types. */
+bool sql_value_number(const struct crdt_object *object, enum crdt_kind kind, struct sql_cell *cell);
+bool sql_is_hash(const struct crdt_value *value);
+
+/* --- sql_part.c */
+
+/* The beginning of the columns of a part. There follow: one byte per column that is 1 if it was
+ * seen, the deferred keys, and the cells. */
+struct sql_part_header {
+    uint64_t digest;
+    uint64_t from_ms, until_ms; /* no value expires in this time */
+    uint32_t counts[SQL_COUNTS];
+    uint32_t deferred_size;
+};
+
+/* Turns the rows of one part after another into digests and columns. */
+struct sql_extractor {
+    const struct sql_space *space;
+    const struct sql_source *source; /* NULL: only digests */
+    struct sql_table *table;
+    struct sql_engine *engine;
+    size_t bytes_max; /* of one part */
+    bool is_final;    /* as in struct sql_map */
+    /* of the current part */
+    struct sql_part_header header;
+    enum status status; /* CORRUPT or TOO_LARGE once a row has failed */
+    uint32_t rows;
+    struct buffer cells, deferred;
+    /* of the current document */
+    struct buffer name, scratch, names;
+    bool is_collection; /* its elements follow */
+    bool is_shown;      /* and are added to `json` */
+    struct sql_json json;
+    struct crdt_value winner;
+    struct slice *fields; /* the JSON text of each column */
+    struct crdt_object object;
+};
+
+/* Returns NULL if memory runs out. `source`, `table` and `engine` are all NULL for digests. */
+struct sql_extractor *sql_extractor_new(const struct sql_space *space,
+                                        const struct sql_source *source, struct sql_table *table,
+                                        struct sql_engine *engine);
+void sql_extractor_delete(struct sql_extractor *extractor);
+void sql_extractor_begin(struct sql_extractor *extractor);
+void sql_extractor_row(struct sql_extractor *extractor, struct slice name, struct slice object);
+/* Returns the columns, or NULL if there is no source or `status` is set. */
+struct blob *sql_extractor_end(struct sql_extractor *extractor);
+
+/* --- sql_read.c */
+
+/* How much more a map may take. */
+struct sql_budget {
+    int64_t rows, bytes;
+};
+
+/* Reads the parts that have no columns from the store, until the budget is spent. */
+void sql_read(struct sql_map *map, const struct store *store, struct sql_extractor *extractor,
+              struct sql_budget *budget);
+
+/* --- sql_token.c */
+
+enum sql_token_kind {
+    TOKEN_END,
+    TOKEN_WORD, /* a keyword or an unquoted name */
+    TOKEN_QUOTED,
+    TOKEN_STRING,
+    TOKEN_NUMBER,
+    TOKEN_PARAMETER,
+    TOKEN_SYMBOL, /* one character */
+};
+
+struct sql_token {
+    enum sql_token_kind kind;
+    uint32_t depth;    /* of the parentheses around it */
+    struct slice text; /* as written */
+    struct slice name; /* without quotes */
+};
+
+/* A statement. Tokens of the kind TOKEN_END come before the first token and after the last. */
+struct sql_text {
+    char *text; /* owned, like the rest */
+    uint8_t *names;
+    struct sql_token *tokens, *first, *end;
+};
+
+bool sql_text_open(struct sql_text *text, struct slice statement) MUST_USE;
+void sql_text_close(struct sql_text *text);
+/* Copies the given statements of a plan, with the JSON values in `params` for their parameters. */
+struct sql_plan;
+bool sql_bind(struct sql_plan *plan, struct slice params, struct sql_error *error) MUST_USE;
+/* Returns whether a token is one of the keywords or symbols in a list separated by spaces. */
+bool sql_token_is(const struct sql_token *token, const char *words);
+bool sql_token_is_name(const struct sql_token *token);
+/* Returns the first token from `from` to `to` that sql_token_is accepts, or NULL. */
+const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,
+                                        const char *words);
+/* Returns the first of these tokens that is the name, or NULL. */
+const struct sql_token *sql_tokens_name(const struct sql_token *from, const struct sql_token *to,
+                                        struct slice name);
+/* Returns whether the token stands for all columns. */
+bool sql_token_is_star(const struct sql_token *token);
+void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct sql_token *to);
+
+/* --- sql_split.c */
+
+/* How one namespace of a query is read. */
+struct sql_input {
+    struct sql_table table;  /* the namespace */
+    struct sql_table output; /* the rows that the map produces */
+    char *map;               /* from sqlite3_malloc */
+    struct buffer keys, terms;
+    bool has_keys;
+    struct slice prefix;
+    bool is_sampled;  /* the fields of some documents are known */
+    bool is_complete; /* all documents were checked for the names in the statement */
+    bool is_empty;
+    uint64_t counts[SQL_COUNTS];
+    struct buffer cells; /* gathered so far */
+    struct sql_rows rows;
+};
+
+struct sql_plan {
+    struct sql_text given, bound; /* the statement, or the map of a MapReduce */
+    struct sql_text given_reduce, bound_reduce;
+    struct slice scope;
+    bool is_explain, is_map_reduce, has_star;
+    bool may_assume; /* an unknown name is taken for a field, until the documents disprove it */
+    struct sql_input inputs[SQL_TABLES_MAX];
+    uint32_t input_count;
+    char *reduce; /* from sqlite3_malloc */
+    uint32_t column_count;
+    bool is_stream; /* the reduce can run on any subset of the rows */
+    uint64_t limit; /* any so many rows from the map are enough; UINT64_MAX: all are needed */
+};
+
+/* Divides a statement on one table into plan->inputs[0].map and plan->reduce. Returns false if the
+ * statement does not have a form for which that is certainly correct. */
+bool sql_split(struct sql_plan *plan);
+/* Returns whether sql_split knows a function as an aggregate. */
+bool sql_split_knows(const char *aggregate);
+
+/* --- sql_lookup.c */
+
+/* Fills in the keys or terms of an input from the tokens of a WHERE clause. */
+void sql_lookup(struct sql_input *input, const struct sql_token *from, const struct sql_token *to);
+
+/* --- sql_index.c */
+
+uint64_t sql_index_text(struct slice text);
+uint64_t sql_index_number(double number);
+
+/* --- sql_plan.c */
+
+enum sql_plan_result { PLAN_READY, PLAN_NEEDS_FIELDS, PLAN_FAILED };
+
+/* Plans the statement with what is known of its namespaces, and writes the names of its result
+ * columns as JSON. With PLAN_NEEDS_FIELDS, `wanted` is the input whose fields must be listed. */
+enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
+                              struct buffer *columns, struct sql_input **wanted);
+/* Records that some document of an input has a field. */
+void sql_plan_learn(struct sql_plan *plan, struct sql_input *input, struct slice field);
+void sql_plan_close(struct sql_plan *plan);
+
+/* --- sql_message.c */
+
+/* Sets the error from SQLite's last one, with its place in `text`. */
+bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
+                 const struct sql_text *text);
+/* Adds a hint with the field that is most similar to `name`. */
+void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan, struct slice name);
+/* Reports a namespace that does not exist, and suggests one of `namespaces`. */
+bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
+/* Appends the warnings of a finished query as a JSON array. */
+bool sql_warnings(const struct sql_plan *plan, struct buffer *out);
+
+#endif

@@ -1,0 +1,459 @@
+/* sql_query.c: the steps of a query at its entry peer.
+ *
+ *   plan --> gather each namespace --> do the documents agree with the plan? --> reduce
+ *    ^ |                                   | no
+ *    | '--> list the fields of a sample,   |
+ *    |      or of all documents --.        |
+ *    '----------------------------'--------'
+ *
+ * Every repetition knows more than the last, so a query ends. */
+#include <stdio.h>
+
+#include "sql_private.h"
+
+#define SAMPLE_DOCUMENTS 1000u
+#define STREAM_BYTES (256u << 10) /* of gathered rows, from which a stream sends them */
+
+struct query {
+    struct sql_query base;
+    struct sql_request request;
+    struct sql_plan plan;
+    struct sql_engine engine;
+    struct sql_input *input; /* that is being gathered; NULL before the first run */
+    bool is_listing;         /* its fields, and not its rows */
+    bool has_sent;           /* rows, so that the plan cannot change any more */
+    struct buffer source;
+    uint8_t bytes[]; /* of the request */
+};
+
+/* --- the request */
+
+static bool query_open_text(struct query *query, struct sql_text *text, struct slice quoted)
+{
+    uint8_t *scratch = malloc(quoted.size);
+    bool is_ok = scratch && sql_text_open(text, jsonscan_unquote(quoted, scratch));
+
+    free(scratch);
+    return is_ok || sql_fail_rows(&query->base.error);
+}
+
+/* Replaces a leading EXPLAIN by spaces, which keeps the places of errors. */
+static void query_take_explain(struct sql_plan *plan)
+{
+    struct sql_text *text = &plan->given;
+
+    plan->is_explain = sql_token_is(text->first, "explain");
+    while (plan->is_explain && sql_token_is(text->first, "explain query plan")) {
+        memset(text->text + ((const char *)text->first->text.data - text->text), ' ',
+               text->first->text.size);
+        *text->first++ = (struct sql_token){0};
+    }
+}
+
+static bool query_check_text(const struct sql_text *text, struct sql_error *error)
+{
+    if (text->first == text->end)
+        return sql_fail(error, STATUS_BAD, "the statement is empty");
+    if (sql_tokens_find(text->first, text->end, ";"))
+        return sql_fail(error, STATUS_BAD, "a request may have only one statement");
+    if (sql_token_is(text->first, "alter analyze attach begin commit create delete detach drop end "
+                                  "explain insert pragma reindex release replace rollback "
+                                  "savepoint update vacuum"))
+        return sql_fail(error, STATUS_BAD, "a query can only read: use SELECT");
+    return true;
+}
+
+static bool query_parse(struct query *query)
+{
+    struct slice sql = slice_text("\"\""), reduce = slice_text("\"SELECT * FROM map\"");
+    struct sql_error *error = &query->base.error;
+    struct sql_plan *plan = &query->plan;
+    struct slice params = SLICE_NONE;
+    struct jsonscan scan;
+    uint8_t scratch[64];
+
+    for (bool is_open = jsonscan_open(&scan, query->request.body, '{');
+         is_open && jsonscan_next(&scan);) {
+        struct slice name =
+            scan.name.size <= sizeof(scratch) ? jsonscan_unquote(scan.name, scratch) : SLICE_NONE;
+
+        if (sql_name_equal(name, "params"))
+            params = scan.value;
+        else if (scan.value.data[0] == '"')
+            *(sql_name_equal(name, "reduce") ? &reduce : &sql) = scan.value;
+        plan->is_map_reduce |= sql_name_equal(name, "map");
+    }
+    if (!query_open_text(query, &plan->given, sql) ||
+        !query_open_text(query, &plan->given_reduce, reduce))
+        return false;
+    query_take_explain(plan);
+    for (const struct sql_token *token = plan->given.first; token < plan->given.end; token++)
+        plan->has_star |= sql_token_is_star(token) || sql_token_is(token, "natural");
+    return query_check_text(&plan->given, error) && query_check_text(&plan->given_reduce, error) &&
+           sql_bind(plan, params, error);
+}
+
+/* --- gathering */
+
+static uint32_t table_width(const struct sql_table *table)
+{
+    uint32_t width = 0;
+
+    for (uint32_t i = 0; i < table->count; i++)
+        width += table->columns[i].is_needed;
+    return width;
+}
+
+static uint32_t query_width(const struct query *query)
+{
+    return query->is_listing ? 1 : table_width(&query->input->output);
+}
+
+static void query_gather(struct query *query, struct sql_input *input, const char *map)
+{
+    struct sql_source source = {.wall_ms = query->request.wall_ms,
+                                .map = slice_text(map),
+                                .prefix = input->prefix,
+                                .has_star = query->plan.has_star && !query->is_listing};
+    bool is_short = query->is_listing ? !input->is_sampled : query->plan.limit != UINT64_MAX;
+
+    query->input = input;
+    source.width = query_width(query);
+    query->source.size = input->cells.size = input->rows.count = 0;
+    memset(input->counts, 0, sizeof(input->counts));
+    for (uint32_t i = 0; i < input->table.count; i++)
+        input->table.columns[i].is_seen = false;
+    if (!sql_source_put(&query->source, &source, &input->table))
+        (void)sql_fail_rows(&query->base.error);
+    query->base.next = SQL_GATHER;
+    query->base.gather = (struct sql_gather){
+        .ns = slice_text(input->table.name),
+        .source = slice_of(query->source.data, query->source.size),
+        .rows_max = is_short ? SAMPLE_DOCUMENTS : SQL_ROUND_ROWS,
+        .is_whole = query->is_listing,
+        .has_keys = input->has_keys && !query->is_listing,
+        .keys = slice_of(input->keys.data, input->keys.size),
+        .terms = slice_of(input->terms.data, query->is_listing ? 0 : input->terms.size)};
+}
+
+/* Gathers the names of the fields: first of a sample, and the next time of all documents. */
+static void query_list_fields(struct query *query, struct sql_input *input)
+{
+    char map[NS_SIZE_MAX + 192];
+
+    for (uint32_t i = 0; i < input->table.count; i++)
+        input->table.columns[i].is_needed = i == SQL_FIELDS;
+    (void)snprintf(map, sizeof(map),
+                   "SELECT DISTINCT j.value FROM (SELECT DISTINCT \"#fields\" AS f FROM \"%s\"), "
+                   "json_each(f) AS j LIMIT %u",
+                   input->table.name, SQL_COLUMNS_MAX);
+    query->is_listing = true;
+    query_gather(query, input, map);
+}
+
+bool sql_query_add(struct sql_query *base, struct slice output, struct slice *deferred)
+{
+    struct query *query = (struct query *)base;
+    struct sql_input *input = query->input;
+    struct reader in = reader_over(output);
+    enum status status = status_from_wire(read_u8(&in));
+    struct slice cells;
+    uint32_t count;
+
+    *deferred = SLICE_NONE;
+    if (status != STATUS_OK)
+        return sql_fail(&base->error, status == STATUS_BAD ? status : STATUS_TOO_LARGE, "%.*s",
+                        (int)reader_left(&in), output.data + 1);
+    for (unsigned i = 0; i < SQL_COUNTS; i++)
+        input->counts[i] += read_u32(&in);
+    for (uint32_t i = 0; i < input->table.count; i++)
+        if (input->table.columns[i].state != COLUMN_IGNORED)
+            input->table.columns[i].is_seen |= read_u8(&in) != 0;
+    *deferred = read_slice(&in, read_u32(&in));
+    count = read_u32(&in);
+    cells = read_slice(&in, reader_left(&in));
+    if (in.is_bad || !sql_cells_are_valid(cells, (uint64_t)count * query_width(query)))
+        return sql_fail(&base->error, STATUS_BAD, "a peer has sent an invalid result");
+    if (sql_query_size(base) + cells.size > base->bytes_max ||
+        count > INT32_MAX - input->rows.count ||
+        !buffer_append(&input->cells, cells.data, cells.size))
+        return sql_fail_rows(&base->error);
+    input->rows.count += count;
+    return true;
+}
+
+bool sql_query_has_enough(const struct sql_query *base)
+{
+    const struct query *query = (const struct query *)base;
+    const struct sql_input *input = query->input;
+
+    if (query->is_listing)
+        return !input->is_sampled && input->counts[COUNT_DOCUMENTS] >= SAMPLE_DOCUMENTS;
+    if (query->plan.is_stream)
+        return input->cells.size + input->rows.count >= STREAM_BYTES;
+    return input->counts[COUNT_DOCUMENTS] > 0 && input->rows.count >= query->plan.limit;
+}
+
+size_t sql_query_size(const struct sql_query *base)
+{
+    const struct sql_plan *plan = &((const struct query *)base)->plan;
+    size_t size = base->rows.size;
+
+    for (uint32_t i = 0; i < plan->input_count; i++)
+        size += plan->inputs[i].cells.size;
+    return size;
+}
+
+/* --- results */
+
+static bool query_put_row(struct query *query, const struct sql_cell *cells, uint32_t count)
+{
+    struct buffer *out = &query->base.rows;
+    bool is_ok = true;
+
+    for (uint32_t i = 0; is_ok && i < count; i++)
+        is_ok =
+            buffer_append(out, i ? "," : "[", 1) && sql_engine_json(&query->engine, out, &cells[i]);
+    return (is_ok && buffer_append(out, "]\n", 2) &&
+            sql_query_size(&query->base) <= query->base.bytes_max) ||
+           sql_fail_rows(&query->base.error);
+}
+
+static void query_finish(struct query *query)
+{
+    query->base.next = SQL_DONE;
+    if (!sql_warnings(&query->plan, &query->base.warnings))
+        (void)sql_fail_rows(&query->base.error);
+}
+
+static void query_explain_stage(struct query *query, const char *stage, const char *place,
+                                const char *statement)
+{
+    struct sql_cell cells[] = {sql_cell_text(slice_text(stage)), sql_cell_text(slice_text(place)),
+                               sql_cell_text(slice_text(statement))};
+
+    (void)query_put_row(query, cells, SQL_COUNT(cells));
+}
+
+static void query_explain(struct query *query)
+{
+    static const char COLUMNS[] = "[\"stage\",\"runs_on\",\"statement\"]";
+    const struct sql_plan *plan = &query->plan;
+
+    query->base.columns.size = 0;
+    (void)buffer_append(&query->base.columns, COLUMNS, strlen(COLUMNS));
+    for (uint32_t i = 0; i < plan->input_count; i++) {
+        const struct sql_input *input = &plan->inputs[i];
+        const char *place = "one replica of each partition";
+
+        if (input->has_keys)
+            place = "the entry peer, which reads only the named keys";
+        else if (sql_terms_use(slice_of(input->terms.data, input->terms.size),
+                               slice_text(input->table.name), query->base.indexes)
+                     .size > 0)
+            place = "the entry peer, which reads the keys from an index unless they are too many";
+        query_explain_stage(query, "map", place, input->map);
+        memset(query->plan.inputs[i].counts, 0, sizeof(input->counts));
+    }
+    query_explain_stage(query, "reduce",
+                        plan->is_stream ? "the entry peer, as rows arrive" : "the entry peer",
+                        plan->reduce);
+    query_finish(query);
+}
+
+/* Runs the reduce on the gathered rows, and frees them. */
+static void query_reduce(struct query *query)
+{
+    struct sql_plan *plan = &query->plan;
+    struct sql_cell *cells = malloc(plan->column_count * sizeof(*cells));
+    sqlite3_stmt *statement = NULL;
+    int code = cells ? SQLITE_OK : SQLITE_NOMEM;
+
+    for (uint32_t i = 0; code == SQLITE_OK && i < plan->input_count; i++) {
+        struct sql_input *input = &plan->inputs[i];
+
+        input->rows.cells = slice_of(input->cells.data, input->cells.size);
+        input->output.rows = &input->rows;
+        input->output.rows_count = 1;
+        input->output.is_joined = true;
+        code = sql_table_attach(&query->engine, &input->output);
+    }
+    if (code == SQLITE_OK)
+        code = sqlite3_prepare_v2(query->engine.db, plan->reduce, -1, &statement, NULL);
+    while (statement && (code = sqlite3_step(statement)) == SQLITE_ROW) {
+        for (uint32_t i = 0; i < plan->column_count; i++)
+            cells[i] = sql_cell_of(sqlite3_column_value(statement, (int)i));
+        if (!query_put_row(query, cells, plan->column_count))
+            break;
+    }
+    if (code != SQLITE_DONE)
+        (void)sql_engine_fail(&query->engine);
+    (void)sqlite3_finalize(statement);
+    free(cells);
+    for (uint32_t i = 0; i < plan->input_count; i++) {
+        buffer_clear(&plan->inputs[i].cells, 0);
+        plan->inputs[i].rows.count = 0;
+    }
+    query->has_sent = true;
+    if (plan->is_stream && !query->base.is_gathered)
+        query->base.next = SQL_CONTINUE;
+    else
+        query_finish(query);
+}
+
+/* --- steps */
+
+static void query_plan(struct query *query)
+{
+    struct sql_plan *plan = &query->plan;
+    struct sql_input *wanted;
+
+    query->is_listing = false;
+    for (uint32_t i = 0; i < plan->input_count; i++)
+        buffer_clear(&plan->inputs[i].cells, 0);
+    if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)
+        return;
+    if (query->request.is_split && plan->input_count != 1)
+        (void)sql_fail(&query->base.error, STATUS_BAD,
+                       "the parameter `split` needs a statement on one namespace");
+    else if (wanted)
+        query_list_fields(query, wanted);
+    else if (plan->is_explain)
+        query_explain(query);
+    else if (plan->input_count > 0)
+        query_gather(query, plan->inputs, plan->inputs->map);
+    else
+        query_reduce(query);
+}
+
+/* Records what a gather has shown about its namespace. Returns whether the plan agrees with it. */
+static bool query_verify(struct query *query, bool is_complete)
+{
+    struct sql_input *input = query->input;
+    bool is_confirmed = true;
+
+    input->is_complete |= is_complete;
+    if (is_complete && input->counts[COUNT_DOCUMENTS] == 0) {
+        input->is_empty = input->is_sampled = true;
+        return query->base.is_configured || input->prefix.size > 0 ||
+               sql_fail_namespace(&query->base.error, input->table.name,
+                                  query->plan.scope.size ? SLICE_NONE : query->base.namespaces);
+    }
+    for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++) {
+        struct sql_column *column = &input->table.columns[i];
+
+        if (column->state == COLUMN_ASSUMED && !column->is_seen) {
+            query->plan.may_assume = is_confirmed = false;
+            column->state = COLUMN_WATCHED;
+        } else if (column->is_seen) {
+            is_confirmed &= column->state != COLUMN_WATCHED;
+            column->state = COLUMN_KNOWN;
+        }
+    }
+    return is_confirmed;
+}
+
+static void query_listed(struct query *query)
+{
+    struct sql_input *input = query->input;
+    const uint8_t *at = input->cells.data;
+    size_t count = input->table.count;
+
+    for (uint32_t i = 0; i < input->rows.count; i++) {
+        struct sql_cell name;
+
+        at = sql_cell_take(at, &name);
+        if (name.type == SQLITE_TEXT)
+            sql_plan_learn(&query->plan, input, name.bytes);
+    }
+    for (uint32_t i = SQL_BUILT_IN; i < count; i++)
+        if (input->table.columns[i].state == COLUMN_ASSUMED)
+            input->table.columns[i].state = COLUMN_WATCHED;
+    input->table.columns[SQL_VALUE].is_hidden &=
+        input->counts[COUNT_PLAIN] == 0 && input->counts[COUNT_DOCUMENTS] > 0;
+    (void)query_verify(query, query->base.is_gathered);
+    input->is_sampled = true;
+    if (query->base.error.status == STATUS_OK)
+        query_plan(query);
+}
+
+static void query_gathered(struct query *query)
+{
+    struct sql_input *input = query->input;
+    struct sql_plan *plan = &query->plan;
+    bool is_confirmed = query_verify(query, query->base.is_gathered && !query->base.is_lookup &&
+                                                !query->request.is_split);
+
+    if (query->base.error.status != STATUS_OK)
+        return;
+    if (!is_confirmed && query->has_sent)
+        (void)sql_fail(&query->base.error, STATUS_BAD,
+                       "an alias in the statement is also the name of a field: choose another");
+    else if (input->counts[COUNT_DOCUMENTS] == 0 && !input->is_sampled)
+        query_list_fields(query, input); /* to learn whether the namespace exists */
+    else if (!is_confirmed)
+        query_plan(query);
+    else if (input + 1 < plan->inputs + plan->input_count)
+        query_gather(query, input + 1, input[1].map);
+    else
+        query_reduce(query);
+}
+
+static void query_run(struct work *work, const struct store *store)
+{
+    struct query *query = (struct query *)work;
+
+    (void)store;
+    query->engine = (struct sql_engine){.wall_ms = query->request.wall_ms,
+                                        .memory = query->request.memory,
+                                        .work = work,
+                                        .error = &query->base.error};
+    if (sql_engine_open(&query->engine)) {
+        if (query->input && query->is_listing)
+            query_listed(query);
+        else if (query->input)
+            query_gathered(query);
+        else if (query_parse(query))
+            query_plan(query);
+    }
+    sql_engine_close(&query->engine);
+    if (query->base.error.status != STATUS_OK)
+        query->base.next = SQL_FAILED;
+}
+
+struct sql_query *sql_query_new(const struct sql_request *request)
+{
+    size_t size = request->body.size + request->scope.size;
+    struct query *query = calloc(1, sizeof(*query) + size);
+    struct writer out;
+
+    if (!query)
+        return NULL;
+    out = writer_over(query->bytes, size);
+    write_slice(&out, request->body);
+    write_slice(&out, request->scope);
+    query->request = *request;
+    query->request.body.data = query->bytes;
+    query->plan.scope = slice_of(query->bytes + request->body.size, request->scope.size);
+    query->plan.may_assume = true;
+    query->base.work.run = query_run;
+    buffer_init(&query->base.columns, SQL_VALUE_MAX);
+    buffer_init(&query->base.warnings, SQL_VALUE_MAX);
+    buffer_init(&query->base.rows, SIZE_MAX / 2);
+    buffer_init(&query->source, SQL_SOURCE_MAX);
+    return &query->base;
+}
+
+void sql_query_delete(struct sql_query *base)
+{
+    struct query *query = (struct query *)base;
+
+    if (!query)
+        return;
+    sql_plan_close(&query->plan);
+    buffer_close(&base->columns);
+    buffer_close(&base->warnings);
+    buffer_close(&base->rows);
+    buffer_close(&query->source);
+    free(query);
+}

@@ -1,0 +1,294 @@
+/* sql_read.c: reads the parts of a map from the store. Row keys begin with a hash, so a range of
+ * partitions holds the rows of all namespaces. A namespace that is a small share of the store is
+ * therefore read through the key index instead. Both ways give the same digests. */
+#include "sql_private.h"
+
+/* Costs, in units of one row of a range scan. */
+#define COST_SEEK 30u
+#define COST_GET 8u
+#define COST_BYTES 512u
+#define COST_MAX 1500000u         /* of one map: about a second */
+#define INDEXED_KEYS_MAX 4000000u /* each map reads the namespace's whole key index */
+#define NAMES_MAX (64u << 20)
+
+struct reading {
+    struct sql_map *map;
+    const struct store *store;
+    struct sql_extractor *extractor;
+    struct sql_budget *budget;
+    struct slice space;   /* what follows the hash in the namespace's row keys */
+    uint32_t at, end;     /* the current part, and the end of the parts that are being read */
+    uint64_t cost, count; /* so far; of index rows */
+    bool is_stopped;
+    struct buffer names, last; /* row keys from the index; the last key of a page */
+    bool (*visit)(struct reading *reading, const struct store_row *row);
+};
+
+static bool part_is_wanted(const struct sql_part *part)
+{
+    return !part->columns && part->state == SQL_PART_SKIPPED;
+}
+
+/* Completes the current part, and moves to the next one. */
+static void reading_next(struct reading *reading)
+{
+    struct sql_part *part = &reading->map->parts[reading->at++];
+    struct sql_extractor *extractor = reading->extractor;
+
+    if (!part_is_wanted(part))
+        return;
+    part->columns = sql_extractor_end(extractor);
+    part->digest = extractor->header.digest;
+    part->is_read = extractor->status == STATUS_OK;
+    if (extractor->status == STATUS_TOO_LARGE)
+        part->state = SQL_PART_TOO_LARGE;
+    else if (!part->is_read || (part->is_checked && part->digest != part->expected))
+        part->state = SQL_PART_DIFFERS;
+    else
+        part->state = SQL_PART_DONE;
+    reading->budget->rows -= extractor->rows;
+    reading->budget->bytes -= (int64_t)extractor->cells.size;
+    reading->is_stopped |=
+        reading->budget->rows <= 0 || reading->budget->bytes <= 0 || reading->cost > COST_MAX;
+    sql_extractor_begin(extractor);
+}
+
+/* Completes the parts before a partition. Returns whether that partition is to be read now. */
+static bool reading_reach(struct reading *reading, uint32_t partition)
+{
+    const struct sql_part *parts = reading->map->parts;
+
+    reading->is_stopped |= reading->map->work.is_cancelled;
+    while (!reading->is_stopped && reading->at < reading->end &&
+           parts[reading->at].partition < partition)
+        reading_next(reading);
+    return !reading->is_stopped && reading->at < reading->end &&
+           parts[reading->at].partition == partition && part_is_wanted(&parts[reading->at]);
+}
+
+static uint32_t reading_partition(const struct reading *reading, const uint8_t *row_key)
+{
+    uint8_t prefix[8] = {0};
+
+    memcpy(prefix, row_key, HASH_PREFIX_SIZE);
+    return prefix_partition(&reading->map->space.cut, bytes_load_u64(prefix));
+}
+
+static bool reading_row(struct reading *reading, const struct store_row *row)
+{
+    size_t skipped = HASH_PREFIX_SIZE + reading->space.size;
+    struct slice object;
+
+    reading->cost += 1 + row->value.size / COST_BYTES;
+    if (row->key.size < HASH_PREFIX_SIZE ||
+        !reading_reach(reading, reading_partition(reading, row->key.data)) ||
+        row->key.size <= skipped ||
+        memcmp(row->key.data + HASH_PREFIX_SIZE, reading->space.data, reading->space.size) != 0)
+        return !reading->is_stopped;
+    if (store_record_open(STORE_OBJ, row->key, row->value, &object) != STATUS_OK)
+        reading->extractor->status = STATUS_CORRUPT;
+    else
+        sql_extractor_row(reading->extractor,
+                          slice_of(row->key.data + skipped, row->key.size - skipped), object);
+    return true;
+}
+
+static bool reading_visit(void *context, const struct store_row *row)
+{
+    struct reading *reading = context;
+
+    reading->last.size = 0;
+    reading->is_stopped |= !buffer_append(&reading->last, row->key.data, row->key.size) ||
+                           !buffer_append(&reading->last, "", 1);
+    return !reading->is_stopped && reading->visit(reading, row);
+}
+
+/* Visits a range in pages. Returns END, OK if it was stopped, or an error of the store. */
+static enum status reading_scan(struct reading *reading, struct store_range range)
+{
+    uint8_t from[STORE_KEY_SIZE_MAX + 1];
+    enum status status;
+
+    range.rows_max = SCAN_ROWS_MAX;
+    range.bytes_max = SCAN_BYTES_MAX;
+    range.is_passing = true;
+    reading->cost += COST_SEEK;
+    while ((status = reading->store->scan(reading->store->context, &range, reading_visit,
+                                          reading)) == STATUS_OK &&
+           !reading->is_stopped) {
+        range.from =
+            slice_of(memcpy(from, reading->last.data, reading->last.size), reading->last.size);
+    }
+    return status;
+}
+
+/* Gives up the parts from the current one on, after an error of the store. */
+static void reading_fail(struct reading *reading)
+{
+    for (; reading->at < reading->end; reading->at++)
+        if (part_is_wanted(&reading->map->parts[reading->at]))
+            reading->map->parts[reading->at].state = SQL_PART_DIFFERS;
+    sql_extractor_begin(reading->extractor);
+}
+
+/* --- by ranges of partitions */
+
+static void reading_ranges(struct reading *reading, uint64_t partition_cost)
+{
+    const struct sql_map *map = reading->map;
+    const struct sql_part *parts = map->parts;
+
+    reading->visit = reading_row;
+    while (!reading->is_stopped && reading->at < map->part_count) {
+        uint32_t last = reading->at;
+        uint8_t first_bounds[16], last_bounds[16];
+        struct store_range range = {.family = STORE_OBJ, .from = slice_of(first_bounds, 8)};
+        enum status status;
+
+        if (!part_is_wanted(&parts[reading->at])) {
+            reading->at++;
+            continue;
+        }
+        for (uint32_t i = last + 1; i < map->part_count; i++) {
+            if ((parts[i].partition - parts[last].partition - 1) * partition_cost > COST_SEEK)
+                break; /* a new seek is cheaper than to read across the gap */
+            last = part_is_wanted(&parts[i]) ? i : last;
+        }
+        reading->end = last + 1;
+        (void)store_key_partition(map->space.cut.bits, parts[reading->at].partition, first_bounds);
+        if (store_key_partition(map->space.cut.bits, parts[last].partition, last_bounds))
+            range.until = slice_of(last_bounds + 8, 8);
+        status = reading_scan(reading, range);
+        if (status == STATUS_END)
+            (void)reading_reach(reading, UINT32_MAX);
+        else if (status != STATUS_OK)
+            reading_fail(reading);
+    }
+}
+
+/* --- by the key index */
+
+static int part_compare(const void *partition, const void *part)
+{
+    return (int)*(const uint32_t *)partition - (int)((const struct sql_part *)part)->partition;
+}
+
+/* Keeps the row key of an index row, as length u16 | row key, if its partition is wanted. */
+static bool reading_name(struct reading *reading, const struct store_row *row)
+{
+    const struct sql_space *space = &reading->map->space;
+    struct slice name =
+        slice_of(row->key.data + reading->space.size, row->key.size - reading->space.size);
+    SCRATCH uint8_t entry[2 + STORE_KEY_SIZE_MAX];
+    const struct sql_part *part;
+    struct hash16 hash;
+    uint32_t partition;
+    uint64_t prefix;
+    uint16_t size;
+
+    reading->is_stopped = !store_name_is_sound(name) || reading->map->work.is_cancelled ||
+                          ++reading->count > 2 * space->keys + SQL_ROUND_ROWS;
+    if (reading->is_stopped)
+        return false;
+    hash = hash_key(space->seed, space->ns, name);
+    prefix = prefix_of(&space->cut, hash_key_prefix(&hash), space->class);
+    partition = prefix_partition(&space->cut, prefix);
+    part = bsearch(&partition, reading->map->parts, reading->end, sizeof(*part), part_compare);
+    if (!part || !part_is_wanted(part))
+        return true;
+    size = (uint16_t)store_key_obj(prefix, space->ns, name, entry + 2).size;
+    memcpy(entry, &size, 2);
+    reading->is_stopped = !buffer_append(&reading->names, entry, 2u + size);
+    return !reading->is_stopped;
+}
+
+static int name_compare(const void *a, const void *b)
+{
+    return slice_compare(*(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Reads a root row, and the elements if it is a collection. */
+static void reading_key(struct reading *reading, struct slice row_key)
+{
+    const struct store *store = reading->store;
+    uint8_t from[STORE_KEY_SIZE_MAX + 1], until[STORE_KEY_SIZE_MAX + 1];
+    struct store_pin pin = {.handle = NULL};
+    enum status status = store->get(store->context, STORE_OBJ, row_key, &pin);
+
+    if (status == STATUS_OK) {
+        (void)reading_row(reading, &(struct store_row){.key = row_key, .value = pin.value});
+        store->release(store->context, &pin);
+    }
+    if (status == STATUS_OK && reading->extractor->is_collection) {
+        ((uint8_t *)memcpy(from, row_key.data, row_key.size))[row_key.size] = 0;
+        ((uint8_t *)memcpy(until, row_key.data, row_key.size))[row_key.size] = 1;
+        status = reading_scan(reading, (struct store_range){.family = STORE_OBJ,
+                                                            .from = {from, row_key.size + 1},
+                                                            .until = {until, row_key.size + 1}});
+    }
+    if (status != STATUS_OK && status != STATUS_END)
+        reading->extractor->status = STATUS_CORRUPT; /* or it was dropped just now */
+}
+
+/* Returns false, having read no part, if the namespace is larger than expected. */
+static bool reading_indexed(struct reading *reading)
+{
+    uint8_t until[NS_SIZE_MAX + 1];
+    struct store_range range = {
+        .family = STORE_IDX, .from = reading->space, .until = slice_of(until, reading->space.size)};
+    struct slice *keys;
+    size_t count = 0;
+
+    ((uint8_t *)memcpy(until, range.from.data, range.from.size))[range.from.size - 1]++;
+    reading->visit = reading_name;
+    keys = reading_scan(reading, range) == STATUS_END ? malloc((reading->count + 1) * sizeof(*keys))
+                                                      : NULL;
+    reading->is_stopped = false;
+    if (!keys)
+        return false;
+    for (size_t at = 0; at < reading->names.size; at += 2 + keys[count++].size) {
+        uint16_t size;
+
+        memcpy(&size, reading->names.data + at, 2);
+        keys[count] = slice_of(reading->names.data + at + 2, size);
+    }
+    qsort(keys, count, sizeof(*keys), name_compare);
+    reading->visit = reading_row;
+    for (size_t i = 0; i < count && !reading->is_stopped; i++)
+        if (reading_reach(reading, reading_partition(reading, keys[i].data)))
+            reading_key(reading, keys[i]);
+    (void)reading_reach(reading, UINT32_MAX);
+    free(keys);
+    return true;
+}
+
+void sql_read(struct sql_map *map, const struct store *store, struct sql_extractor *extractor,
+              struct sql_budget *budget)
+{
+    const struct sql_space *space = &map->space;
+    uint8_t name[NS_SIZE_MAX + 1];
+    struct reading reading = {.map = map,
+                              .store = store,
+                              .extractor = extractor,
+                              .budget = budget,
+                              .space = slice_of(name, space->ns.size + 1)};
+    uint64_t partitions = prefix_class_count(&space->cut, space->class), wanted = 0;
+    uint64_t store_cost = space->store_rows + space->store_bytes / COST_BYTES;
+
+    ((uint8_t *)memcpy(name, space->ns.data, space->ns.size))[space->ns.size] = space->class;
+    /* The index is read for as many parts as are likely to fit in the budget. */
+    while (reading.end < map->part_count &&
+           (int64_t)(wanted * space->keys / partitions) <= budget->rows)
+        wanted += part_is_wanted(&map->parts[reading.end++]);
+    if (wanted == 0 || budget->rows <= 0 || budget->bytes <= 0)
+        return;
+    buffer_init(&reading.names, NAMES_MAX);
+    buffer_init(&reading.last, STORE_KEY_SIZE_MAX + 1);
+    sql_extractor_begin(extractor);
+    if (space->keys > INDEXED_KEYS_MAX ||
+        space->keys * (partitions + wanted * COST_GET) >= store_cost * wanted ||
+        !reading_indexed(&reading))
+        reading_ranges(&reading, store_cost / partitions);
+    buffer_close(&reading.names);
+    buffer_close(&reading.last);
+}

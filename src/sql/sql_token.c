@@ -1,0 +1,287 @@
+/* sql_token.c: divides a statement into tokens by SQLite's rules. It rejects nothing, because
+ * SQLite parses the statement too. */
+#include <stdio.h>
+
+#include "sql_private.h"
+
+#define PADDING 4 /* tokens of the kind TOKEN_END on each side */
+
+static bool is_digit(char c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static bool is_word(char c)
+{
+    return is_digit(c) || ((c | 0x20) >= 'a' && (c | 0x20) <= 'z') || c == '_' || c == '$' ||
+           (c & 0x80);
+}
+
+static const char *skip_blanks(const char *at)
+{
+    for (;;) {
+        const char *end;
+
+        at += strspn(at, " \t\n\f\r");
+        if (strncmp(at, "\xef\xbb\xbf", 3) == 0)
+            at += 3;
+        else if (at[0] == '-' && at[1] == '-')
+            at += strcspn(at, "\n");
+        else if (at[0] == '/' && at[1] == '*')
+            at = (end = strstr(at + 2, "*/")) ? end + 2 : at + strlen(at);
+        else
+            return at;
+    }
+}
+
+/* Reads a quoted token, whose contents go to `*names`. */
+static const char *read_quoted(const char *at, struct sql_token *token, uint8_t **names)
+{
+    char close = *at == '[' ? ']' : *at;
+
+    token->kind = *at == '\'' ? TOKEN_STRING : TOKEN_QUOTED;
+    token->name.data = *names;
+    for (at++; *at; at++) {
+        if (*at == close && (*++at != close || close == ']'))
+            break;
+        (*names)[token->name.size++] = (uint8_t)*at;
+    }
+    *names += token->name.size;
+    return at;
+}
+
+static const char *read_token(const char *at, struct sql_token *token, uint8_t **names)
+{
+    const char *start = at;
+
+    if (strchr("'\"`[", *at))
+        return read_quoted(at, token, names);
+    if (is_digit(*at) || (*at == '.' && is_digit(at[1]))) {
+        token->kind = TOKEN_NUMBER;
+        while (is_word(*at) || *at == '.' ||
+               ((*at == '+' || *at == '-') && (at[-1] | 0x20) == 'e' && (start[1] | 0x20) != 'x'))
+            at++;
+    } else if (strchr("?:@$", *at)) {
+        token->kind = TOKEN_PARAMETER;
+        for (at++; *start == '?' ? is_digit(*at) : is_word(*at);)
+            at++;
+    } else if (is_word(*at)) {
+        token->kind = TOKEN_WORD;
+        while (is_word(*at))
+            at++;
+    } else {
+        token->kind = TOKEN_SYMBOL;
+        at++;
+    }
+    token->name = slice_of(start, (size_t)(at - start));
+    return at;
+}
+
+/* Reads all tokens, and stores them unless `tokens` is NULL. Returns their number. */
+static size_t text_read(const struct sql_text *text, struct sql_token *tokens)
+{
+    uint8_t *names = text->names;
+    uint32_t depth = 0;
+    size_t count = 0;
+
+    for (const char *at = skip_blanks(text->text), *end; *at; at = skip_blanks(end), count++) {
+        struct sql_token token = {0};
+
+        end = read_token(at, &token, &names);
+        token.text = slice_of(at, (size_t)(end - at));
+        depth -= *at == ')' && depth > 0;
+        token.depth = depth;
+        depth += *at == '(';
+        if (tokens)
+            tokens[count] = token;
+    }
+    return count;
+}
+
+bool sql_text_open(struct sql_text *text, struct slice statement)
+{
+    size_t count;
+
+    *text = (struct sql_text){.text = calloc(1, statement.size + 1),
+                              .names = malloc(statement.size + 1)};
+    if (!text->text || !text->names)
+        return false;
+    if (statement.size > 0)
+        memcpy(text->text, statement.data, statement.size);
+    count = text_read(text, NULL);
+    text->tokens = calloc(count + 2 * PADDING, sizeof(*text->tokens));
+    if (!text->tokens)
+        return false;
+    text->first = text->tokens + PADDING;
+    text->end = text->first + text_read(text, text->first);
+    while (sql_token_is(text->end - 1, ";"))
+        *--text->end = (struct sql_token){0};
+    return true;
+}
+
+void sql_text_close(struct sql_text *text)
+{
+    free(text->text);
+    free(text->names);
+    free(text->tokens);
+    *text = (struct sql_text){0};
+}
+
+bool sql_token_is(const struct sql_token *token, const char *words)
+{
+    if (token->kind != TOKEN_WORD && token->kind != TOKEN_SYMBOL)
+        return false;
+    for (size_t size; *words; words += size + (words[size] == ' ')) {
+        size = strcspn(words, " ");
+        if (size == token->text.size && !strncasecmp(words, (const char *)token->text.data, size))
+            return true;
+    }
+    return false;
+}
+
+bool sql_token_is_name(const struct sql_token *token)
+{
+    return token->kind == TOKEN_WORD || token->kind == TOKEN_QUOTED ||
+           (token->kind == TOKEN_STRING && sql_token_is(token - 1, "."));
+}
+
+bool sql_token_is_star(const struct sql_token *token)
+{
+    return sql_token_is(token, "*") && sql_token_is(token - 1, "select distinct all , .");
+}
+
+const struct sql_token *sql_tokens_find(const struct sql_token *from, const struct sql_token *to,
+                                        const char *words)
+{
+    for (; from < to; from++)
+        if (sql_token_is(from, words))
+            return from;
+    return NULL;
+}
+
+const struct sql_token *sql_tokens_name(const struct sql_token *from, const struct sql_token *to,
+                                        struct slice name)
+{
+    for (; from < to; from++)
+        if (from->name.size == name.size && sql_token_is_name(from) &&
+            strncasecmp((const char *)from->name.data, (const char *)name.data, name.size) == 0)
+            return from;
+    return NULL;
+}
+
+/* Appends one token, and a space if a blank or a comment follows it. */
+static void token_put(sqlite3_str *out, const struct sql_token *token, bool is_last)
+{
+    sqlite3_str_append(out, (const char *)token->text.data, (int)token->text.size);
+    if (!is_last && token[1].text.data != token->text.data + token->text.size)
+        sqlite3_str_appendchar(out, 1, ' ');
+}
+
+void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct sql_token *to)
+{
+    for (; from < to; from++)
+        token_put(out, from, from + 1 == to);
+}
+
+/* --- parameters */
+
+/* Appends a JSON value as an SQL literal. `scratch` has space for the value. */
+static void literal_put(sqlite3_str *out, struct slice value, uint8_t *scratch)
+{
+    uint8_t first = value.data[0];
+
+    if (first == '"' || first == '{' || first == '[') {
+        struct slice text = first == '"' ? jsonscan_unquote(value, scratch)
+                                         : slice_of(scratch, jsonscan_minify(value, scratch));
+
+        sqlite3_str_appendf(out, "'%.*q'", (int)text.size, text.data);
+    } else if (first == 't' || first == 'f') {
+        sqlite3_str_appendall(out, first == 't' ? "1" : "0");
+    } else {
+        sqlite3_str_append(out, (const char *)value.data, (int)value.size);
+    }
+}
+
+struct parameters {
+    struct jsonscan *values; /* the state of the scan at each value */
+    size_t count, highest;   /* the highest number that was used */
+    bool is_named;
+    uint8_t *scratch;
+};
+
+static struct slice parameter_value(struct parameters *params, const struct sql_token *token)
+{
+    struct slice name = slice_of(token->text.data + 1, token->text.size - 1);
+    size_t number = name.size > 0 ? 0 : params->highest + 1;
+
+    if (params->is_named == (token->text.data[0] == '?'))
+        return SLICE_NONE;
+    for (size_t i = 0; params->is_named && i < params->count; i++)
+        if (slice_equal(jsonscan_unquote(params->values[i].name, params->scratch), name))
+            return params->values[i].value;
+    for (size_t i = 0; !params->is_named && i < name.size && number <= params->count; i++)
+        number = number * 10 + (size_t)(name.data[i] - '0');
+    if (params->is_named || number == 0 || number > params->count)
+        return SLICE_NONE;
+    params->highest = number > params->highest ? number : params->highest;
+    return params->values[number - 1].value;
+}
+
+static bool parameters_put(sqlite3_str *out, const struct sql_text *text, struct parameters *params,
+                           struct sql_error *error)
+{
+    bool is_sorting = false; /* here, an integer alone would be the number of a column */
+
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        struct slice value;
+
+        if (sql_token_is(token, "by limit where select"))
+            is_sorting = sql_token_is(token, "by");
+        if (token->kind != TOKEN_PARAMETER) {
+            token_put(out, token, token + 1 == text->end);
+            continue;
+        }
+        value = parameter_value(params, token);
+        if (value.size == 0)
+            return sql_fail(error, STATUS_BAD, "`params` has no value for the parameter %.*s",
+                            (int)token->text.size, token->text.data);
+        sqlite3_str_appendall(out, is_sorting ? " coalesce(NULL, " : " ");
+        literal_put(out, value, params->scratch);
+        sqlite3_str_appendall(out, is_sorting ? ") " : " ");
+    }
+    return true;
+}
+
+static bool text_bind(struct sql_text *bound, const struct sql_text *text,
+                      struct parameters *params, struct sql_error *error)
+{
+    sqlite3_str *out = sqlite3_str_new(NULL);
+    bool is_ok =
+        parameters_put(out, text, params, error) && sqlite3_str_errcode(out) == SQLITE_OK &&
+        sql_text_open(bound, slice_of(sqlite3_str_value(out), (size_t)sqlite3_str_length(out)));
+
+    sqlite3_free(sqlite3_str_finish(out));
+    return is_ok;
+}
+
+bool sql_bind(struct sql_plan *plan, struct slice params, struct sql_error *error)
+{
+    struct parameters values = {.scratch = malloc(params.size + 1)};
+    struct buffer scans;
+    struct jsonscan scan;
+    bool is_ok = values.scratch != NULL;
+
+    buffer_init(&scans, SQL_VALUE_MAX);
+    values.is_named = jsonscan_open(&scan, params, '{');
+    if (values.is_named || jsonscan_open(&scan, params, '['))
+        for (; is_ok && jsonscan_next(&scan); values.count++)
+            is_ok = buffer_append(&scans, &scan, sizeof(scan));
+    values.values = (void *)scans.data;
+    is_ok = is_ok && text_bind(&plan->bound, &plan->given, &values, error) &&
+            text_bind(&plan->bound_reduce, &plan->given_reduce, &values, error) &&
+            (values.is_named || values.highest == values.count ||
+             sql_fail(error, STATUS_BAD, "`params` has more values than the statement uses"));
+    buffer_close(&scans);
+    free(values.scratch);
+    return is_ok || sql_fail_rows(error);
+}

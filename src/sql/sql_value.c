@@ -1,0 +1,210 @@
+/* sql_value.c: the values of CRDTs and Redis collections as JSON or numbers. Hashes and maps store
+ * every field as a string, so a string that is a plain decimal number becomes a JSON number. */
+#include <stdio.h>
+
+#include "ensure.h"
+#include "redis.h"
+#include "sql_private.h"
+
+#define DIGITS_MAX 18u /* of an integer that certainly fits in 64 bits */
+#define REAL_DIGITS_MAX 15u
+
+static bool json_put(struct sql_json *json, const char *text)
+{
+    return buffer_append(&json->text, text, strlen(text));
+}
+
+static bool json_put_field(struct sql_json *json, struct slice text)
+{
+    size_t digits = 0, others = 0;
+
+    for (size_t i = 0; i < text.size && i <= DIGITS_MAX + 1; i++) {
+        digits += text.data[i] >= '0' && text.data[i] <= '9';
+        others += text.data[i] == '-' || text.data[i] == '.';
+    }
+    if (digits > 0 && digits + others == text.size && jsonscan_is_valid(text) &&
+        digits <= (memchr(text.data, '.', text.size) ? REAL_DIGITS_MAX + 2 : DIGITS_MAX))
+        return buffer_append(&json->text, text.data, text.size);
+    return jsonscan_quote(&json->text, text);
+}
+
+void sql_json_init(struct sql_json *json)
+{
+    buffer_init(&json->text, SQL_VALUE_MAX);
+    buffer_init(&json->closers, PATH_SIZE_MAX);
+    buffer_init(&json->path, PATH_SIZE_MAX);
+}
+
+void sql_json_close(struct sql_json *json)
+{
+    buffer_close(&json->text);
+    buffer_close(&json->closers);
+    buffer_close(&json->path);
+}
+
+bool sql_value_number(const struct crdt_object *object, enum crdt_kind kind, struct sql_cell *cell)
+{
+    struct crdt_hll hll;
+
+    *cell = (struct sql_cell){.type = SQLITE_INTEGER};
+    if (kind == CRDT_COUNTER && crdt_counter_value(object, &cell->integer) != STATUS_OK)
+        cell->type = SQLITE_NULL;
+    if (kind == CRDT_HLL) {
+        crdt_hll_of_object(&hll, object);
+        cell->integer = (int64_t)crdt_hll_estimate(&hll);
+    }
+    for (unsigned i = 0; kind == CRDT_FLAG && i < object->value_count; i++)
+        cell->integer |= object->values[i].kind == CRDT_FLAG && object->values[i].body.data[0] == 1;
+    return kind == CRDT_COUNTER || kind == CRDT_HLL || kind == CRDT_FLAG;
+}
+
+/* --- sets and maps, whose elements arrive in the order of their paths */
+
+static bool json_open(struct sql_json *json, unsigned kind)
+{
+    return json_put(json, kind == CRDT_MAP ? "{" : "[") &&
+           buffer_append(&json->closers, kind == CRDT_MAP ? "}" : "]", 1);
+}
+
+static bool json_close_to(struct sql_json *json, size_t depth)
+{
+    while (json->closers.size > depth)
+        if (!buffer_append(&json->text, &json->closers.data[--json->closers.size], 1))
+            return false;
+    return true;
+}
+
+bool sql_json_begin(struct sql_json *json, enum crdt_kind kind)
+{
+    json->text.size = json->closers.size = json->path.size = 0;
+    return json_open(json, kind);
+}
+
+bool sql_json_end(struct sql_json *json)
+{
+    return json_close_to(json, 0);
+}
+
+static bool json_leaf(struct sql_json *json, const struct crdt_object *object)
+{
+    const struct crdt_value *value;
+    struct sql_cell cell;
+    char text[24];
+    uint16_t index;
+
+    if (!crdt_object_winner(object, &index))
+        ensure_unreachable();
+    value = &object->values[index];
+    if (!sql_value_number(object, value->kind, &cell))
+        return json_put_field(json, value->body);
+    if (cell.type == SQLITE_NULL || value->kind == CRDT_FLAG)
+        return json_put(json, cell.type == SQLITE_NULL ? "null" : cell.integer ? "true" : "false");
+    (void)snprintf(text, sizeof(text), "%lld", (long long)cell.integer);
+    return json_put(json, text);
+}
+
+/* Returns the position after the map field that begins at `at`, or 0 if there is none. */
+static size_t path_next(struct slice path, size_t at)
+{
+    const uint8_t *end =
+        path.data[at] == CRDT_MAP ? memchr(path.data + at, 0, path.size - at - 1) : NULL;
+
+    return end ? (size_t)(end - path.data) + 1 : 0;
+}
+
+bool sql_json_element(struct sql_json *json, struct slice path, const struct crdt_object *object)
+{
+    size_t same = 0, at = 0, depth = 1, next;
+
+    while (same < path.size && same < json->path.size && path.data[same] == json->path.data[same])
+        same++;
+    for (; (next = path_next(path, at)) && next < same && depth < json->closers.size; depth++)
+        at = next;
+    if (!json_close_to(json, depth) || (json->path.size > 0 && !json_put(json, ",")))
+        return false;
+    json->path.size = 0;
+    if (!buffer_append(&json->path, path.data, path.size))
+        return false;
+    for (; (next = path_next(path, at)); at = next) {
+        if (!jsonscan_quote(&json->text, slice_of(path.data + at + 1, next - at - 2)) ||
+            !json_put(json, ":"))
+            return false;
+        if (path.data[next] != CRDT_MAP && path.data[next] != CRDT_SET)
+            return json_leaf(json, object);
+        if (!json_open(json, path.data[next]))
+            return false;
+    }
+    return jsonscan_quote(&json->text, slice_of(path.data + at + 1, path.size - at - 1));
+}
+
+/* --- Redis collections */
+
+bool sql_is_hash(const struct crdt_value *value)
+{
+    return value->kind == CRDT_REDIS && strcmp(redis_type_name(value->body), "hash") == 0;
+}
+
+/* Converts one RESP3 value from redis_show. */
+static bool json_resp(struct sql_json *json, struct reader *in, bool is_field)
+{
+    uint8_t type = read_u8(in);
+    const uint8_t *end = memchr(in->data + in->at, '\r', reader_left(in));
+    struct slice line = read_slice(in, end ? (size_t)(end - in->data) - in->at : SIZE_MAX);
+    bool is_ok = read_slice(in, 2).size == 2, is_map = type == '%';
+    size_t count = 0;
+
+    if (type == ',' && line.size > 0 && line.data[line.size - 1] == 'f')
+        return json_put(json, line.data[0] == '-' ? "-9e999" : "9e999");
+    if (type == ',' || type == ':')
+        return buffer_append(&json->text, line.data, line.size);
+    for (size_t i = 0; i < line.size; i++)
+        count = count * 10 + (size_t)(line.data[i] - '0');
+    if (type == '$') {
+        struct slice text = read_slice(in, count);
+
+        (void)read_slice(in, 2);
+        return is_field ? json_put_field(json, text) : jsonscan_quote(&json->text, text);
+    }
+    is_ok = is_ok && json_put(json, is_map ? "{" : "[");
+    for (size_t i = 0; is_ok && i < count; i++)
+        is_ok = (i == 0 || json_put(json, ",")) && json_resp(json, in, false) &&
+                (!is_map || (json_put(json, ":") && json_resp(json, in, true)));
+    return is_ok && json_put(json, is_map ? "}" : "]");
+}
+
+/* Allocations are chained, so that they can be freed together. */
+struct allocation {
+    struct allocation *next;
+    max_align_t data[];
+};
+
+static void *json_allocate(void *context, size_t size)
+{
+    struct allocation **first = context, *allocation = malloc(sizeof(*allocation) + size);
+
+    ensure(allocation);
+    allocation->next = *first;
+    *first = allocation;
+    return allocation->data;
+}
+
+bool sql_json_redis(struct sql_json *json, struct slice body)
+{
+    struct allocation *first = NULL;
+    struct redis_edit edit = {.alloc = json_allocate, .context = &first};
+    struct buffer reply;
+    bool is_ok;
+
+    buffer_init(&reply, SQL_VALUE_MAX);
+    json->text.size = 0;
+    is_ok = redis_show(body, &edit, &reply) &&
+            json_resp(json, &(struct reader){.data = reply.data, .size = reply.size}, false);
+    buffer_close(&reply);
+    while (first) {
+        struct allocation *next = first->next;
+
+        free(first);
+        first = next;
+    }
+    return is_ok;
+}

@@ -1,0 +1,280 @@
+/* sql_query_test.c: statements, their plans and their errors, on one store. */
+#include <stdio.h>
+
+#include "sql_fixture.h"
+#include "sql_private.h"
+#include "test.h"
+
+static struct sql_fixture fixture;
+
+static void open_users(void)
+{
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 1;
+    sql_fixture_put(&fixture, "users", "a", "{\"city\":\"Oslo\",\"age\":30,\"tags\":[1, 2]}");
+    sql_fixture_put(&fixture, "users", "b", "{\"city\":\"Oslo\",\"age\":40.5}");
+    sql_fixture_put(&fixture, "users", "c", "{\"city\":\"K\\u00f6ln\",\"age\":9007199254740993}");
+    sql_fixture_put(&fixture, "users", "d", "{\"city\":null,\"action\":true}");
+    sql_fixture_put(&fixture, "orders", "1", "{\"user\":\"a\",\"sum\":5,\"size\":\"XL\"}");
+    sql_fixture_put(&fixture, "orders", "2", "{\"user\":\"a\",\"sum\":7}");
+    sql_fixture_put(&fixture, "orders", "3", "{\"user\":\"c\",\"sum\":\"7\"}");
+}
+
+static json_t *run(const char *text)
+{
+    return text[0] == '{' ? sql_fixture_request(&fixture, text) : sql_fixture_query(&fixture, text);
+}
+
+/* Compares one field of the result with JSON in which ' stands for ". */
+static void expect_field(const char *text, const char *field, const char *expected)
+{
+    json_t *result = run(text);
+    char *actual;
+
+    if (!result)
+        fail_msg("%s: %s", text, fixture.error.detail);
+    actual = json_dumps(json_object_get(result, field), JSON_COMPACT | JSON_REAL_PRECISION(12));
+    for (char *at = actual; (at = strchr(at, '"'));)
+        *at = '\'';
+    assert_string_equal(actual, expected);
+    free(actual);
+    json_decref(result);
+}
+
+static void expect(const char *text, const char *rows)
+{
+    expect_field(text, "rows", rows);
+}
+
+static void expect_error(const char *text, enum status status, const char *detail, const char *hint)
+{
+    assert_null(run(text));
+    if (!strstr(fixture.error.detail, detail) || !strstr(fixture.error.hint, hint))
+        fail_msg("%s: %s; %s", text, fixture.error.detail, fixture.error.hint);
+    assert_int_equal(fixture.error.status, status);
+}
+
+TEST(test_aggregates_are_split)
+{
+    open_users();
+    expect("SELECT city, count(*), min(age) FROM users GROUP BY city ORDER BY 2 DESC, 1",
+           "[['Oslo',2,30],[null,1,null],['K\xc3\xb6ln',1,9007199254740993]]");
+    assert_int_equal(fixture.gathers, 1);
+    assert_true(fixture.maps > 2);
+    expect("SELECT avg(age), variance(age), stddev_pop(age), median(age), percentile(age, 100) "
+           "FROM users WHERE city = 'Oslo'",
+           "[[35.25,55.125,5.25,35.25,40.5]]");
+    expect("SELECT variance(age), count(DISTINCT city) FROM users WHERE age < 50", "[[55.125,1]]");
+    expect("SELECT count(*), sum(age), key FROM users WHERE age < 0", "[[0,null,null]]");
+    expect("SELECT key, max(age) FROM users", "[['c',9007199254740993]]");
+    expect("EXPLAIN SELECT city, avg(age) FROM users WHERE age > 1 GROUP BY city",
+           "[['map','one replica of each partition','SELECT \\'city\\', total(age) AS \\'#1\\', "
+           "count(age) AS \\'#2\\' FROM users WHERE age > 1 GROUP BY city'],['reduce','the entry "
+           "peer','SELECT city, (total(\\'#1\\') / sum(\\'#2\\')) FROM users GROUP BY city']]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_the_splitter_knows_every_aggregate)
+{
+    struct sql_error error = {0};
+    struct work work = {0};
+    struct sql_engine engine = {.memory = 1u << 29, .work = &work, .error = &error};
+    sqlite3_stmt *list;
+    unsigned count = 0;
+
+    assert_true(sql_engine_open(&engine));
+    sqlite3_set_authorizer(engine.db, NULL, NULL);
+    sqlite3_prepare_v2(engine.db,
+                       "SELECT name FROM pragma_function_list WHERE type <> 's' AND name NOT IN "
+                       "('row_number', 'rank', 'dense_rank', 'percent_rank', 'cume_dist', 'ntile', "
+                       "'lag', 'lead', 'first_value', 'last_value', 'nth_value')",
+                       -1, &list, NULL);
+    for (; sqlite3_step(list) == SQLITE_ROW; count++)
+        if (!sql_split_knows((const char *)sqlite3_column_text(list, 0)))
+            fail_msg("%s", sqlite3_column_text(list, 0));
+    assert_true(count > 15);
+    sqlite3_finalize(list);
+    sql_engine_close(&engine);
+}
+
+TEST(test_joins_subqueries_and_windows)
+{
+    open_users();
+    expect("SELECT city, sum(sum) FROM users u JOIN orders ON user = u.key GROUP BY 1",
+           "[['K\xc3\xb6ln',7],['Oslo',12]]");
+    expect("SELECT u.key, count(sum) FROM orders o RIGHT JOIN users u ON user = u.key GROUP BY 1",
+           "[['a',2],['b',0],['c',1],['d',0]]");
+    expect("SELECT key FROM users WHERE key NOT IN (SELECT user FROM orders) ORDER BY 1",
+           "[['b'],['d']]");
+    expect("SELECT key, rank() OVER (ORDER BY age DESC) FROM users WHERE city = 'Oslo'",
+           "[['b',1],['a',2]]");
+    expect("SELECT count(*) FROM orders a JOIN orders b ON b.sum = CAST(a.sum AS INTEGER)",
+           "[[5]]");
+    expect("SELECT count(*) FROM (SELECT 1 FROM orders WHERE sum = CAST(7 AS INTEGER))", "[[2]]");
+    expect(
+        "EXPLAIN SELECT 1 FROM users a, users b WHERE a.age > 35 AND b.city = 'Oslo' AND 0 < 1",
+        "[['map','one replica of each partition','SELECT \\'age\\', \\'city\\' FROM \\'users\\' "
+        "WHERE \\'age\\' > 35 OR \\'city\\' = 'Oslo''],['reduce','the entry peer','SELECT 1 FROM "
+        "users a, users b WHERE a.age > 35 AND b.city = 'Oslo' AND 0 < 1']]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_columns)
+{
+    open_users();
+    expect("SELECT action FROM users WHERE action", "[[1]]");
+    expect("SELECT tags, tags ->> 1, CITY, size, modified, expires FROM users WHERE key = 'a'",
+           "[['[1,2]',2,'Oslo',38,'2026-09-21 14:13:19.000',null]]");
+    expect("SELECT datetime('now')", "[['2026-09-21 14:13:20']]");
+    expect_field("SELECT * FROM orders", "columns", "['key','user','sum','$.size']");
+    expect("SELECT \"$.size\" FROM orders ORDER BY key LIMIT 1", "[['XL']]");
+    expect_field("SELECT max(size) FROM orders", "warnings",
+                 "['orders has 1 key with a field that has the name of a built-in column in the "
+                 "statement; write \\'$.size\\' for the field `size`']");
+    /* The field wins over the alias, as it would in a table. */
+    expect("SELECT 1 AS city FROM users GROUP BY city", "[[1],[1],[1]]");
+    sql_fixture_put(&fixture, "orders", "4", "\xff");
+    expect("SELECT value, user FROM orders WHERE key = '4'", "[[{'b64':'/w=='},null]]");
+    expect_field(
+        "SELECT count(user) FROM orders", "warnings",
+        "['orders has 1 key whose value is not a JSON object, so that all fields are NULL']");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_parameters)
+{
+    open_users();
+    expect("{\"sql\":\"SELECT key FROM users WHERE city = ? AND age >-? ORDER BY ?, key LIMIT ?\","
+           "\"params\":[\"Oslo\",-31,7,5]}",
+           "[['b']]");
+    expect("{\"sql\":\"SELECT :a, @b, '?'\",\"params\":{\"b\":{\"x\": 1},\"a\":\"it's \\u00e4\"}}",
+           "[['it's \xc3\xa4','{\\'x\\':1}','?']]");
+    expect_error("{\"sql\":\"SELECT ?, ?\",\"params\":[1]}", STATUS_BAD, "no value", "");
+    expect_error("{\"sql\":\"SELECT ?\",\"params\":[1,2]}", STATUS_BAD, "more values", "");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_map_reduce)
+{
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 1;
+    sql_fixture_put(&fixture, "books", "1", " the cat\nthe ");
+    sql_fixture_put(&fixture, "books", "2", "a cat");
+    expect("{\"map\":\"SELECT part AS word, count(*) AS n FROM books, split(value) GROUP BY 1\","
+           "\"reduce\":\"SELECT word, sum(n) FROM map GROUP BY 1\"}",
+           "[['a',1],['cat',2],['the',2]]");
+    expect("SELECT part FROM split('a,,b,', ',')", "[['a'],[''],['b'],['']]");
+    expect_error("{\"map\":\"SELECT key FROM books\",\"reduce\":\"SELECT x FROM map\"}", STATUS_BAD,
+                 "reduce, line 1, column 8: no such column: x", "");
+    expect_error("{\"map\":\"SELECT a.key FROM books a JOIN books\"}", STATUS_BAD, "once", "");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_errors)
+{
+    open_users();
+    expect_error("SELECT '\xc3\xa4',\n '\xc3\xa4' x y", STATUS_BAD, "line 2, column 8: near \"y\"",
+                 "");
+    expect_error("SELECT 1 +", STATUS_BAD, "line 1, column 11: incomplete", "");
+    expect_error("SELECT citty FROM users", STATUS_BAD, "column 8: no such column: citty",
+                 "\"city\"");
+    expect_error("SELECT u.ag FROM users u, orders", STATUS_BAD, "no such column", "\"age\"");
+    expect_error("SELECT rowid FROM users", STATUS_BAD, "no such column", "");
+    expect_error("SELECT 1 FROM users WHERE city = \"Oslo\"", STATUS_BAD, "Oslo", "single quotes");
+    expect_error("SELECT count(*) FROM Usres", STATUS_BAD, "no such namespace", "\"users\"");
+    expect_error("SELECT 1 FROM _txn", STATUS_BAD, "no such namespace", "");
+    expect_error("SELECT 1; SELECT 2", STATUS_BAD, "one statement", "");
+    expect_error("ATTACH 'x' AS y", STATUS_BAD, "only read", "");
+    expect_error("WITH x AS (SELECT 1) DELETE FROM users", STATUS_BAD, "", "");
+    expect_error("SELECT * FROM pragma_database_list", STATUS_BAD, "not authorized", "");
+    expect_error("SELECT load_extension('x')", STATUS_BAD, "not authorized", "");
+    expect_error("SELECT json('{') FROM users WHERE json(city)", STATUS_BAD, "malformed JSON", "");
+    fixture.is_configured = true;
+    expect("SELECT count(x), max(y) FROM empty", "[[0,null]]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_tokens_limit_the_keys)
+{
+    open_users();
+    fixture.scope = "users/a";
+    expect("SELECT count(*) FROM users", "[[1]]");
+    expect_error("SELECT action FROM users", STATUS_BAD, "no such column", "");
+    expect_error("SELECT 1 FROM users, orders", STATUS_PERMISSION, "orders", "");
+    fixture.scope = "users2";
+    expect_error("SELECT 1 FROM users", STATUS_PERMISSION, "users", "");
+    sql_fixture_close(&fixture);
+}
+
+#define COUNT_TO(n) "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x + 1 FROM c LIMIT " n ") "
+
+TEST(test_memory_is_bounded)
+{
+    sql_fixture_open(&fixture);
+    fixture.sql_memory = 4u << 20;
+    expect_error(COUNT_TO("-1") "SELECT zeroblob(1000) FROM c", STATUS_TOO_LARGE, "sql.memory", "");
+    expect_error(COUNT_TO("-1") "SELECT hex(zeroblob(999)) FROM c ORDER BY -x", STATUS_TOO_LARGE,
+                 "sorting", "sql.memory");
+    fixture.sql_memory = 512u << 20;
+    expect_error("SELECT zeroblob(1e9)", STATUS_TOO_LARGE, "32 MiB", "");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_streams_limits_and_rare_fields)
+{
+    char key[16], value[256];
+    json_t *result;
+
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 1;
+    for (unsigned i = 0; i < 4000; i++) {
+        snprintf(key, sizeof(key), "%u", i);
+        snprintf(value, sizeof(value), "{\"n\":%u,\"text\":\"%0200u\"}", i, i);
+        sql_fixture_put(&fixture, "big", key, value);
+    }
+    sql_fixture_put(&fixture, "big", "y", "{\"rare\":1}");
+    result = run("SELECT text, rare FROM big");
+    assert_int_equal(json_array_size(json_object_get(result, "rows")), 4001);
+    assert_true(fixture.pages > 1);
+    json_decref(result);
+    expect("SELECT n < 0 FROM big WHERE n LIMIT 2", "[[0],[0]]");
+    assert_int_equal(fixture.maps, 1);
+    expect("SELECT count(*) FROM big a JOIN big b ON a.n = b.n + 1 WHERE b.rare IS NULL",
+           "[[3999]]");
+    fixture.space.store_rows = 1u << 30; /* now it is read through the key index */
+    expect("SELECT count(*), sum(n) FROM big", "[[4001,7998000]]");
+    sql_fixture_close(&fixture);
+}
+
+static void put_element(const char *name, size_t size, enum crdt_kind kind, const char *body)
+{
+    sql_fixture_row(&fixture, "maps", slice_of(name, size - 1),
+                    &(struct crdt_value){.kind = kind, .body = slice_text(body)});
+}
+#define ELEMENT(name, kind, body) put_element(name, sizeof(name), kind, body)
+
+TEST(test_maps_and_expiry)
+{
+    sql_fixture_open(&fixture);
+    ELEMENT("m", CRDT_MAP, "");
+    ELEMENT("m\0\4age\0\7", CRDT_REGISTER, "25");
+    ELEMENT("m\0\4gone\0\7", CRDT_TOMBSTONE, "");
+    ELEMENT("m\0\4in\0\4a\0\3x", CRDT_VALUE, "");
+    ELEMENT("m\0\4in\0\4a\0\3y", CRDT_VALUE, "");
+    ELEMENT("m\0\4in\0\4b\0\6", CRDT_FLAG, "\1");
+    ELEMENT("m\0\4zip\0\7", CRDT_REGISTER, "007");
+    ELEMENT("s", CRDT_SET, "");
+    ELEMENT("s\0\3e", CRDT_VALUE, "");
+    sql_fixture_row(&fixture, "maps", slice_text("t"),
+                    &(struct crdt_value){.kind = CRDT_VALUE,
+                                         .expires = SQL_FIXTURE_NOW + 1,
+                                         .body = slice_text("1")});
+    for (unsigned i = 0; i < 2; i++, fixture.space.store_rows = 1u << 30)
+        expect("SELECT value, age FROM maps ORDER BY key",
+               "[['{\\'age\\':25,\\'in\\':{\\'a\\':[\\'x\\',\\'y\\'],\\'b\\':true},\\'zip\\':\\'"
+               "007\\'}',"
+               "25],['[\\'e\\']',null],['1',null]]");
+    fixture.wall_ms++;
+    expect("SELECT count(*) FROM maps", "[[2]]");
+    sql_fixture_close(&fixture);
+}
