@@ -230,13 +230,19 @@ static struct slice parameter_value(struct parameters *params, const struct sql_
 static bool parameters_put(sqlite3_str *out, const struct sql_text *text, struct parameters *params,
                            struct sql_error *error)
 {
-    bool is_sorting = false; /* here, an integer alone would be the number of a column */
+    const struct sql_token *by = NULL; /* in its list, an integer alone is the number of a column */
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         struct slice value;
+        bool is_sorting;
 
-        if (sql_token_is(token, "by limit where select"))
-            is_sorting = sql_token_is(token, "by");
+        if (by && (token->depth < by->depth ||
+                   (token->depth == by->depth && sql_token_is(token, "limit select"))))
+            by = NULL;
+        if (!by && sql_token_is(token, "by"))
+            by = token;
+        /* The bounds of a window frame must not be function calls. */
+        is_sorting = by && !sql_token_is(token + 1, "preceding following");
         if (token->kind != TOKEN_PARAMETER) {
             token_put(out, token, token + 1 == text->end);
             continue;
