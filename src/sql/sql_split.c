@@ -133,11 +133,33 @@ static bool split_clauses(struct splitter *splitter, const struct sql_text *text
            from->to - from->from <= 2 + sql_token_is(from->from + 1, "as");
 }
 
+static bool is_json_call(const struct sql_token *token)
+{
+    return token->name.size >= 4 && sql_name_equal(slice_of(token->name.data, 4), "json") &&
+           sql_token_is(token + 1, "(");
+}
+
+/* Returns whether an expression has a JSON function or the operator ->. */
+static bool may_be_json(const struct sql_token *from, const struct sql_token *to)
+{
+    for (; from < to; from++)
+        if (is_json_call(from) || (sql_token_is(from, "-") && sql_token_is(from + 1, ">") &&
+                                   !sql_token_is(from + 2, ">")))
+            return true;
+    return false;
+}
+
 static void split_survey(struct splitter *splitter, struct span span)
 {
+    const struct sql_token *json_end = span.from;
+
     for (const struct sql_token *token = span.from, *end; token < span.to; token++) {
         const struct aggregate *aggregate = aggregate_at(token, &end);
 
+        if (token >= json_end && is_json_call(token))
+            json_end = closing(token + 1);
+        /* SQLite marks values as JSON for its JSON functions. A partial minimum loses that mark. */
+        splitter->needs_rows |= aggregate && token < json_end && may_be_json(token, end);
         splitter->is_random |=
             sql_name_equal(token->name, "random") || sql_name_equal(token->name, "randomblob");
         splitter->has_aggregates |= aggregate != NULL;
