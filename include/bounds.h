@@ -220,6 +220,11 @@
 #define ROUTE_MAX 12                 /* peers named in Gossamer-Route */
 #define LIST_LIMIT_MAX 10000         /* items of one listing page */
 #define LIST_LIMIT_DEFAULT 1000
+#define SQL_TIMEOUT_MS 60000u /* the default for a query */
+#define SQL_TIMEOUT_MAX_MS 3600000u
+#define SQL_BODY_MAX (256u << 10)  /* bytes of a request; 4,096 of them may wait */
+#define INDEXES_MAX 64u            /* of a cluster; each write of a row checks them all */
+#define INDEX_FIELD_MAX 128u       /* bytes */
 #define SCAN_ROWS_MAX 1000         /* rows of one page read from the store: no long iterator */
 #define LISTS_MAX 32               /* listings in flight at one peer; each asks every owner */
 #define LIST_PEERS_MAX 255         /* peers one listing asks; counts in an answer are one byte */

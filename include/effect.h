@@ -23,6 +23,7 @@ enum effect_kind {
     EFFECT_COUNT,    /* how many requests of ours are at an instance? COUNTED */
     EFFECT_SPENT,    /* what a client of the proxy has asked for everywhere */
     EFFECT_CHECK,    /* look whether an instance of a service answers, then CHECKED */
+    EFFECT_WORK,     /* run a long computation, then WORKED */
 };
 
 struct effect {
@@ -68,6 +69,7 @@ struct effect {
             uint64_t marked, asker; /* given back */
         } count;
         struct spent spent;
+        struct work *work;
         struct {
             uint64_t number;
             struct slice target;  /* http:// or https:// URL; without "//": host:port, of TCP */

@@ -5,6 +5,7 @@
 
 #include "op.h"
 #include "store.h"
+#include "work.h"
 
 /* Names one TCP connection between peers. Outbound ones are numbered by the core (bit 31 clear),
  * inbound ones by the driver (bit 31 set). Never reused within one process. */
@@ -32,7 +33,8 @@ enum event_kind {
     EVENT_TAKEN,     /* the client took all that was said under a ticket that stays open */
     EVENT_COUNTED,   /* exactly one per EFFECT_COUNT, at once */
     EVENT_CHECKED,   /* exactly one per EFFECT_CHECK, within its timeout and a second */
-    EVENT_SPENT, /* requests that clients of the proxy made: EFFECT_SPENT follows, or does not */
+    EVENT_SPENT,  /* requests that clients of the proxy made: EFFECT_SPENT follows, or does not */
+    EVENT_WORKED, /* exactly one per EFFECT_WORK; the driver may have cancelled it */
 };
 
 /* What a client of the proxy has asked for, at a route with a rate (bucket.h). */
@@ -113,6 +115,7 @@ struct event {
             const struct store_row *rows;
             uint32_t count;
         } loaded;
+        const struct work *work;
     };
 };
 

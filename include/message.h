@@ -87,6 +87,7 @@ struct self_record {
 #define FEATURE_MESH 16u          /* answers MESH */
 #define FEATURE_CHANNELS 32u      /* passes on what is published */
 #define FEATURE_TXN_REPLICAS 256u /* finds transaction records in _txn1 to _txn7 */
+#define FEATURE_SQL 1024u         /* answers SQL_MAP and INDEXES */
 #define FEATURE_BULK 2048u        /* accepts a second link for large messages */
 #define FEATURE_GC_STAMP 512u /* votes to drop no row that is newer than the GC round proposes */
 #define FEATURE_COUNTS FEATURE_TXN_REPLICAS  /* counts subscribers for scripts; same release */

@@ -53,6 +53,7 @@ struct node_config {
     uint8_t hedge_percent, retry_percent; /* of what is asked: how much is asked again */
     enum balance_policy balance;          /* where nothing else is said; DEFAULT: hcl */
     uint32_t chunks_inline_max; /* bytes of a large Redis value that lie in its own row; 0: 32 KB */
+    uint64_t sql_memory;        /* bytes: the setting sql.memory */
     struct place_cache *tables; /* borrowed; shared by the nodes of one process */
 };
 
@@ -70,7 +71,7 @@ struct kad;
  * MEMORY; BAD for a configuration that contradicts itself. */
 enum status node_new(struct node **node, const struct node_config *config,
                      const struct node_ports *ports) MUST_USE;
-/* node_delete frees the node. Tickets still open end without a reply. */
+/* node_delete frees the node. Open requests get no reply. The driver must have stopped all work. */
 void node_delete(struct node *node);
 /* node_configure takes over what may change while a node runs: request_timeout_ms,
  * sync_interval_ms, forget_after_ms, scrub_period_s, sync_rate, rebalance_rate,

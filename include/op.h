@@ -47,6 +47,9 @@ enum op_kind {
      * older. NO_ORDER: the cluster has cells. With `lock`, it unlocks them, and succeeds only if
      * the lock has held. The lock also ends when no request has carried its id for a second. */
     OP_NSLOCK = 46,
+    /* Runs a query (sql, sql). A large result comes in several parts, each after EVENT_TAKEN. */
+    OP_SQL = 47,
+    OP_INDEXES = 48, /* with `ns`, adds or drops an index; then lists all (indexes, indexes) */
     /* The settings of the namespace `ns`; "_default" names the defaults: */
     OP_SPACE_GET = 15,    /* (-, spaces) */
     OP_SPACE_PUT = 16,    /* replaces them; CONDITION_ABSENT: only if it has none (space, spaces) */
@@ -88,7 +91,7 @@ enum op_kind {
      * run, and set the wall clock, before it takes this client's next request. (-, -) */
     OP_PAUSE = 45,
 };
-#define OP_KINDS (OP_NSLOCK + 1)
+#define OP_KINDS (OP_INDEXES + 1)
 
 /* The type of a value, numbered as enum crdt_kind. */
 enum value_type {
@@ -274,6 +277,14 @@ struct op_scan {
     bool is_degraded_only; /* it reads only degraded partitions */
 };
 
+struct op_sql {
+    struct slice body;      /* the JSON of POST /v1/sql */
+    struct slice scope;     /* the prefix of the client's token */
+    uint32_t split, splits; /* it reads only this part of a namespace; 0 splits: all of it */
+    bool is_partial;        /* partitions without a quorum are left out */
+    bool has_progress;      /* results without rows report the progress */
+};
+
 struct op_restore {
     struct slice rows; /* encoded as in rows.h */
     /* If not 0, the rows supersede the present ones. The client draws one random number for the
@@ -430,6 +441,7 @@ struct op {
         struct op_erase erase;
         struct op_scan scan;
         struct op_restore restore;
+        struct op_sql sql;
         struct op_space space;
         struct op_publish publish;
         struct op_subscribe subscribe;
@@ -447,6 +459,10 @@ struct op {
             struct slice names;  /* of the namespaces, separated by spaces */
             struct slice prefix; /* only the keys that begin with this */
         } nslock;
+        struct {
+            struct slice field; /* in lower case */
+            bool is_drop;
+        } indexes;
         struct {
             uint32_t mask; /* NOTIFY_* bits */
         } notify;
@@ -611,6 +627,23 @@ struct result_restore {
     uint32_t kept_count;  /* those of the unchanged rows that differ from the archive */
 };
 
+#define SQL_SHARE_ALL 10000u
+
+struct result_sql {
+    const char *detail, *hint; /* of an error in the query; NULL: the status explains it */
+    bool has_rows;             /* otherwise, it only reports `progress` */
+    struct slice columns;      /* a JSON array, with the first rows */
+    struct slice rows;         /* one JSON array per line */
+    struct slice warnings;     /* a JSON array, with the last rows */
+    uint32_t progress; /* the share of the partitions that has been read, of SQL_SHARE_ALL */
+    uint32_t missing;  /* the share that a partial result lacks */
+};
+
+struct result_index {
+    struct slice ns, field;
+    uint32_t progress; /* of the slowest peer, of SQL_SHARE_ALL */
+};
+
 struct result_space {
     struct slice name;
     struct space_settings own;  /* the settings of the namespace itself */
@@ -684,6 +717,11 @@ struct result {
         uint64_t lock; /* OP_NSLOCK: the id for op.lock */
         const struct result_gossip *gossip;
         const struct result_mesh *mesh;
+        const struct result_sql *sql; /* NULL if the query was refused at once */
+        struct {
+            const struct result_index *items;
+            uint32_t count;
+        } indexes;
         struct {
             const struct result_owner *owners;
             uint64_t layout;

@@ -18,7 +18,7 @@ enum store_family {
     STORE_ELEM,   /* reserved */
     STORE_IDX,    /* ns | class | key -> nothing, or its end: listing in byte order */
     STORE_HINT,   /* owner id8 | OBJ row key -> wall ms: which owner lacks what */
-    STORE_DUE,    /* reserved */
+    STORE_TERM,   /* index id | hash of a value | key -> nothing: secondary indexes */
     STORE_TRIE,   /* reserved */
     STORE_SYS,    /* name -> what the peer knows about itself and the cluster */
     STORE_STRONG, /* reserved */

@@ -161,6 +161,9 @@ static void host_effect(struct host *host, const struct effect *effect)
     case EFFECT_READ:
         host_read_range(host, effect);
         return;
+    case EFFECT_WORK:
+        host_storage_work(host->storage, effect->work);
+        return;
     case EFFECT_REPLY:
         host_reply(host, effect);
         return;

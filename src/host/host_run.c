@@ -283,6 +283,7 @@ static void host_end(struct host *host)
         effects_reset(&host->effects); /* pins go back before the store does */
     edge_delete(host->edge);
     host->log.node = NULL;
+    host_storage_stop_work(host->storage);
     node_delete(host->node);
     host_storage_close(host->storage);
     if (host->tables)

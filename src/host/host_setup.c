@@ -371,6 +371,7 @@ static void host_setup_changing(const struct host *host, struct node_config *nod
     node->sync_interval_ms = (uint32_t)host_number(host, SETTING_SYNC_INTERVAL);
     node->forget_after_ms = host_number(host, SETTING_CLUSTER_FORGET_AFTER);
     node->scrub_period_s = (uint32_t)(host_number(host, SETTING_STORAGE_SCRUB_PERIOD) / 1000);
+    node->sql_memory = host_number(host, SETTING_SQL_MEMORY);
     node->sync_rate = host_number(host, SETTING_SYNC_RATE_MAX);
     node->rebalance_rate = host_number(host, SETTING_REBALANCE_RATE_MAX);
     node->is_rebalance_paused = node->rebalance_rate == 0;

@@ -17,6 +17,7 @@
 #include "bulk/node_bulk.h"
 #include "admin/node_admin.h"
 #include "service/node_service.h"
+#include "sql/node_sql.h"
 #include "strong/node_strong.h"
 
 /* What each peer looks at once a second. */
@@ -103,6 +104,9 @@ static void node_timer_due(struct node *node, struct node_timer *timer)
     case TIMER_LEASE:
         node_leases_tick(node);
         break;
+    case TIMER_SQL:
+        node_sql_tick(node);
+        break;
     case TIMER_NSLOCK:
         node_nslock_tick(node, node_ask);
         break;
@@ -144,6 +148,7 @@ static void node_cancel(struct node *node, ticket asker)
     node_nslock_cancel(node, asker);
     node_listen_cancel(node, asker);
     node_service_cancel(node, asker);
+    node_sql_cancel(node, asker);
 }
 
 /* What the driver knows of services and their clients. */
@@ -192,6 +197,10 @@ static void node_handle(struct node *node, const struct event *event)
         break;
     case EVENT_TAKEN:
         node_watch_taken(node, event->cancel.ticket);
+        node_sql_taken(node, event->cancel.ticket);
+        break;
+    case EVENT_WORKED:
+        node_sql_worked(node, event->work);
         break;
     case EVENT_STORED:
         node_stored(node, event);

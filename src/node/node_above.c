@@ -7,7 +7,20 @@
 #include "channel/node_channel.h"
 #include "request/node_request.h"
 #include "admin/node_admin.h"
+#include "sql/node_sql.h"
 #include "strong/node_strong.h"
+
+static void above_peer_lost(struct node *node, uint64_t id8, bool was_ready)
+{
+    node_forward_lost(node, id8, was_ready);
+    node_sql_lost(node, id8);
+}
+
+static void above_linked(struct node *node, struct node_link *link)
+{
+    node_sequence_linked(node, link);
+    node_sql_linked(node, link->peer);
+}
 
 const struct node_above node_above = {.propose = node_strong_propose,
                                       .proposer = node_strong_proposer,
@@ -25,9 +38,10 @@ const struct node_above node_above = {.propose = node_strong_propose,
                                       .key_changed = node_notes_tell,
                                       .spaces_changed = node_spaces_changed,
                                       .member_changed = node_watchers_member,
-                                      .peer_lost = node_forward_lost,
+                                      .peer_lost = above_peer_lost,
                                       .message = node_message,
-                                      .linked = node_sequence_linked,
+                                      .linked = above_linked,
+                                      .index_rows = node_index_rows,
                                       .seed_linked = node_join_linked,
                                       .seed_failed = node_join_failed,
                                       .link_refused = node_keys_refused,

@@ -13,6 +13,7 @@
 #include "bulk/node_bulk.h"
 #include "admin/node_admin.h"
 #include "service/node_service.h"
+#include "sql/node_sql.h"
 #include "strong/node_strong.h"
 
 typedef void ask_begin(struct node *node, struct node_task *task);
@@ -233,6 +234,8 @@ static const struct ask_kind {
     [OP_ERASE] = {.serve = ask_erase},
     [OP_NSLOCK] = {.serve = node_nslock_ask, .needs_open = true},
     [OP_SCAN] = {.begin = ask_row},
+    [OP_SQL] = {.serve = node_sql_ask, .needs_open = true},
+    [OP_INDEXES] = {.serve = node_index_ask, .needs_open = true},
     [OP_RESTORE] = {.begin = ask_row},
     [OP_SPACE_GET] = {.answer = node_space_query},
     [OP_SPACE_PUT] = {.serve = ask_space},

@@ -5,7 +5,7 @@
  *                  +---> SCANNING -----+   no founding: are there rows all the same?
  *
  * Rows of `sys` as they are read: clock, founding (twice), founding/parted (node_cell.c),
- * gc/<partition>, hlc, incarnation, member/<id>, owed, place/<id>, seeds, sequence,
+ * gc/<partition>, hlc, incarnation, indexes, member/<id>, owed, place/<id>, seeds, sequence,
  * service/<home><id>, space/<name>, sums/<page>. Datagrams are answered from READING on; client
  * work and replica work wait for OPEN.
  */
@@ -16,6 +16,7 @@
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "keys/node_keys.h"
+#include "sql/node_sql.h"
 #include "service/node_service.h"
 
 /* What we heard before the crash is at least so much older than what `sys` says of our clock:
@@ -115,6 +116,7 @@ void node_opened(struct node *node, const struct event *event)
     if (node->is_swimming)
         swim_renew(node->swim, node->now); /* the record names the actor of this opening */
     store_recent_clear(node->recent);
+    node_sql_reopened(node);
     node_gc_reset(node);
     node_hints_unsave(node);
     node->is_dirty = true; /* what was being written may be lost */
@@ -184,6 +186,8 @@ static void boot_sys_row(struct node *node, const struct store_row *row)
         node_place_received(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_SEEDS))) {
         node_join_keep(node, body);
+    } else if (slice_equal(row->key, slice_text(NODE_SYS_INDEXES))) {
+        node_index_load(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_OWED))) {
         node_owed_row(node, body);
     } else if (slice_equal(row->key, slice_text(NODE_SYS_SEQUENCE))) {

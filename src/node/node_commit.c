@@ -8,6 +8,7 @@
 #include "repair/node_repair.h"
 #include "move/node_move.h"
 #include "request/node_request.h"
+#include "sql/node_sql.h"
 #include "strong/node_strong.h"
 
 /* A commit failed or its outcome is unknown. Nothing is stored until the store is reopened. */
@@ -50,6 +51,8 @@ void node_stored(struct node *node, const struct event *event)
         node_row_stored(node, &done, blob_slice(done.row_key), status);
     if (done.gc)
         node_gc_stored(node, &done, status);
+    if (done.is_index)
+        node_index_stored(node, status);
     node_task_stored(node, done.task, status);
     if (event->stored.status != STATUS_OK && event->stored.status != STATUS_NO_SPACE)
         write_unknown(node);
@@ -133,6 +136,8 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
                      enum status status)
 {
     node_row_changed(node, row_key);
+    if (node->sql)
+        node_sql_stored(node, done, row_key);
     if (done->ticket && !done->is_delete && node_row_is_misplaced(node, row_key))
         node_misplaced_wake(node); /* it was under way when its namespace changed */
     node_gc_touch(node, done->partition, row_key);

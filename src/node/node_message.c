@@ -10,6 +10,7 @@
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
 #include "admin/node_admin.h"
+#include "sql/node_sql.h"
 #include "strong/node_strong.h"
 #include "service/node_service.h"
 
@@ -152,6 +153,8 @@ static bool message_of_placement(struct node *node, uint64_t peer, const struct 
         node_lag_answered(node, frame->request, &message->hint_kept);
     else if (message->kind == MESSAGE_NSLOCK || message->kind == MESSAGE_NSLOCKED)
         node_nslock_message(node, peer, message);
+    else if (message->kind >= MESSAGE_SQL_MAP && message->kind <= MESSAGE_INDEXES)
+        node_sql_message(node, peer, frame, message);
     else if (message->kind == MESSAGE_PREPARE)
         node_strong_prepare(node, peer, frame, &message->prepare);
     else

@@ -12,6 +12,7 @@
 #include "request/node_request.h"
 #include "bulk/node_bulk.h"
 #include "admin/node_admin.h"
+#include "sql/node_sql.h"
 #include "strong/node_strong.h"
 #include "service/node_service.h"
 #include "redis.h"
@@ -42,8 +43,8 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .tags = node->config.tags,
         .features = FEATURE_LABELS | FEATURE_SERVICES | FEATURE_STRONG | FEATURE_MESH |
                     FEATURE_CHANNELS | FEATURE_NOTIFY | FEATURE_TXN_REPLICAS | FEATURE_WITNESS};
-    record->features |=
-        FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK | FEATURE_REPLICAS | node->config.features;
+    record->features |= FEATURE_SQL | FEATURE_NSLOCK | FEATURE_GC_STAMP | FEATURE_BULK |
+                        FEATURE_REPLICAS | node->config.features;
     memcpy(record->public_key, node->config.identity->public_key, PUBLIC_KEY_SIZE);
     memcpy(record->addresses, node->config.addresses, sizeof(record->addresses));
     ensure(wire_self_encode(record, node->keyring.cluster_id, &out) == STATUS_OK);
@@ -83,7 +84,7 @@ static bool rooms_pools(struct node *node)
            pool_init(&node->quarantine->pool, sizeof(struct node_quarantined),
                      NODE_QUARANTINED_MAX) == STATUS_OK &&
            pool_init(&node->peers, sizeof(struct node_peer), peers) == STATUS_OK &&
-           heap_init(&node->timers, tasks + config->links_max + 24) == STATUS_OK;
+           heap_init(&node->timers, tasks + config->links_max + 25) == STATUS_OK;
 }
 
 /* The rooms that exist before the cluster is known. */
@@ -353,6 +354,7 @@ void node_delete(struct node *node)
     node_erase_forget(node);
     node_roots_close(node);
     node_nslocks_close(node);
+    node_sql_close(node);
     node_gc_delete(node);
     node_hints_delete(node);
     swim_delete(node->swim);

@@ -76,6 +76,7 @@ enum sim_kind {
     SIM_APP,      /* an application of profile services acts */
     SIM_CHECKED,  /* a peer has looked at one */
     SIM_STRONG,   /* a client of profile strong acts */
+    SIM_WORKED,   /* work of a peer runs and finishes */
     SIM_PROFILE,  /* delivered to the `act` hook of the profile */
 };
 
@@ -92,6 +93,7 @@ struct sim_event {
     struct slice bytes; /* owned copy behind the struct */
     struct store_range range;
     bool is_point;
+    struct work *work; /* WORKED */
     uint8_t data[];
 };
 
@@ -417,6 +419,9 @@ void sim_disk_write(struct sim *sim, struct sim_node *peer, const struct effect 
 void sim_disk_read(struct sim *sim, struct sim_node *peer, const struct effect *effect);
 void sim_disk_synced(struct sim *sim, struct sim_node *peer, const struct sim_event *event);
 void sim_disk_loaded(struct sim *sim, struct sim_node *peer, const struct sim_event *event);
+/* Schedules work, and runs it on what the disk holds then. */
+void sim_disk_work(struct sim *sim, struct sim_node *peer, struct work *work);
+void sim_disk_worked(struct sim *sim, struct sim_node *peer, const struct sim_event *event);
 /* Sets the capacity so that the disk is at `level`, far from the next one. */
 void sim_disk_fill(struct sim_node *peer, enum sim_space_left level);
 /* Sets the capacity so that the disk reaches its reserve when it has grown by `bytes`. */

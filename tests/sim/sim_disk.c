@@ -311,6 +311,38 @@ void sim_disk_loaded(struct sim *sim, struct sim_node *peer, const struct sim_ev
         memory.release(memory.context, &pin);
 }
 
+static void disk_work_after(struct sim *sim, struct sim_node *peer, struct work *work, bool has_run)
+{
+    uint64_t most_us = prng_chance(&sim->rng, 1, 10) ? INSTANT_MS(200) : 4u * sim->plan.disk_us;
+    struct sim_event *event =
+        sim_after(sim, prng_below(&sim->rng, most_us + 1), SIM_WORKED, SLICE_NONE);
+
+    event->node = peer->index;
+    event->boot = peer->boot;
+    event->work = work;
+    event->ticket = has_run;
+}
+
+void sim_disk_work(struct sim *sim, struct sim_node *peer, struct work *work)
+{
+    disk_work_after(sim, peer, work, false);
+}
+
+/* Writes can be committed both before the work reads the disk, and before its end is reported. */
+void sim_disk_worked(struct sim *sim, struct sim_node *peer, const struct sim_event *event)
+{
+    struct store store;
+
+    if (event->ticket) {
+        sim_step(sim, peer, &(struct event){.kind = EVENT_WORKED, .work = event->work});
+        return;
+    }
+    disk_ports(&peer->disk, &store);
+    if (!event->work->is_cancelled)
+        event->work->run(event->work, &store);
+    disk_work_after(sim, peer, event->work, true);
+}
+
 bool sim_disk_crash(struct sim *sim, struct sim_node *peer, bool is_wiped)
 {
     struct sim_disk *disk = &peer->disk;

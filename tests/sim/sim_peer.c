@@ -76,6 +76,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .clock_drift = sim->plan.skew ? 250 : 0,
                                    .sync_interval_ms = sim->plan.sync_ms ? sim->plan.sync_ms : 5000,
                                    .hedge_percent = 5,
+                                   .sql_memory = 64u << 20,
                                    .chunks_inline_max = 6000,
                                    .retry_percent = 20,
                                    .hints_count_max = sim->plan.hints,
@@ -221,6 +222,9 @@ static void peer_effect(struct sim *sim, struct sim_node *peer, const struct eff
         break;
     case EFFECT_READ:
         sim_disk_read(sim, peer, effect);
+        break;
+    case EFFECT_WORK:
+        sim_disk_work(sim, peer, effect->work);
         break;
     case EFFECT_REPLY:
         peer_reply(sim, peer, effect->reply.ticket, effect->reply.result);

@@ -168,6 +168,9 @@ static void world_happen(struct sim *sim, struct sim_event *event)
     case SIM_LOADED:
         sim_disk_loaded(sim, peer, event);
         break;
+    case SIM_WORKED:
+        sim_disk_worked(sim, peer, event);
+        break;
     case SIM_CHECKED:
         sim_services_found(sim, peer, event);
         break;
@@ -202,7 +205,7 @@ static bool world_is_for_nobody(struct sim *sim, const struct sim_event *event)
     const struct sim_node *peer = &sim->nodes[event->node];
     bool is_personal = event->kind == SIM_TIMER || event->kind == SIM_STORED ||
                        event->kind == SIM_LOADED || event->kind == SIM_SEEDS ||
-                       event->kind == SIM_KEYRING;
+                       event->kind == SIM_KEYRING || event->kind == SIM_WORKED;
 
     if (is_personal)
         return !peer->node || peer->boot != event->boot;
@@ -214,8 +217,8 @@ static bool world_is_paused(struct sim *sim, struct sim_event *event)
     struct sim_node *peer = &sim->nodes[event->node];
     bool is_step = event->kind == SIM_TIMER || event->kind == SIM_STORED ||
                    event->kind == SIM_LOADED || event->kind == SIM_SEEDS ||
-                   event->kind == SIM_KEYRING || event->kind == SIM_DATAGRAM ||
-                   event->kind == SIM_REFUSED;
+                   event->kind == SIM_KEYRING || event->kind == SIM_WORKED ||
+                   event->kind == SIM_DATAGRAM || event->kind == SIM_REFUSED;
 
     if (!is_step || peer->paused_until <= sim->now)
         return false;

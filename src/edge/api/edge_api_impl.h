@@ -43,6 +43,14 @@ void edge_json_data(json_t *object, struct slice body);
 /* edge_watch_id makes the text of a place among changes: the id of an event (edge_watch.c). */
 json_t *edge_watch_id(const struct watch_cursor *cursor);
 
+/* --- edge_sql.c */
+enum edge_verdict edge_sql(struct edge_call *call);
+enum edge_verdict edge_sql_body(struct edge_call *call, struct slice body);
+void edge_sql_reply(struct edge_answer *answer, const struct result *result);
+enum edge_verdict edge_indexes(struct edge_call *call);
+enum edge_verdict edge_index_change(struct edge_call *call);
+void edge_indexes_reply(struct edge_answer *answer, const struct result *result);
+
 /* --- edge_txn.c, edge_txn_reply.c, edge_table.c */
 enum edge_verdict edge_txn(struct edge_call *call);
 enum edge_verdict edge_txn_body(struct edge_call *call, struct slice body);

@@ -84,6 +84,16 @@ static const struct edge_route EDGE_ROUTES[] = {
      "200 /v1/batch "
      "{\"ops\":[{\"op\":\"put\",\"ns\":\"app\",\"key\":\"a\",\"data\":\"x\"},{\"op\":\"get\","
      "\"ns\":\"app\",\"key\":\"b\"}]}"},
+    {"/v1/sql", EDGE_POST, SCOPE_READ, false, SQL_BODY_MAX, "timeout partial split", "", edge_sql,
+     edge_sql_body, edge_sql_reply, "Run an SQL query or a MapReduce",
+     "200 /v1/sql {\"sql\":\"SELECT ? + 1 AS n\",\"params\":[1]}"},
+    {"/v1/indexes", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_indexes, NULL, edge_indexes_reply,
+     "List the secondary indexes and their progress", "200 /v1/indexes"},
+    {"/v1/indexes/{ns}/{field}", EDGE_PUT, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "",
+     edge_index_change, NULL, edge_indexes_reply, "Build an index on a field",
+     "202 /v1/indexes/app/city"},
+    {"/v1/indexes/{ns}/{field}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_index_change,
+     NULL, edge_indexes_reply, "Drop an index", "200 /v1/indexes/app/city"},
     {"/livez", GET_HEAD, SCOPE_NONE, false, 0, "verbose exclude", "", edge_page_alive, NULL,
      edge_page_live, "Check that the process is running", "200 /livez"},
     {"/readyz", GET_HEAD, SCOPE_NONE, false, 0, "verbose exclude", "", edge_cluster_ready, NULL,

@@ -190,9 +190,11 @@ enum edge_verdict edge_auth_reach(struct edge_call *call, enum edge_verdict verd
 {
     const struct op *op = call->op;
 
-    if (verdict == VERDICT_FAULT || !call->token || call->slot->is_batch || /* each op is asked */
+    if (verdict == VERDICT_FAULT || !call->token ||
         token_covers(call->token, op->ns, op_key_prefix(op)))
         return verdict;
+    if (call->slot->is_batch || op->kind == OP_SQL)
+        return verdict; /* each operation or namespace is checked later */
     return edge_call_fault(call, PROBLEM_FORBIDDEN, "this token is limited to certain keys, and ",
                            op->ns.size > 0 ? "does not allow access to these keys"
                                            : "this request concerns the whole cluster");

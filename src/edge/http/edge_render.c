@@ -34,6 +34,7 @@ static const struct {
     {416, " Range Not Satisfiable"},
     {417, " Expectation Failed"},
     {421, " Misdirected Request"},
+    {422, " Unprocessable Content"},
     {423, " Locked"},
     {429, " Too Many Requests"},
     {431, " Request Header Fields Too Large"},

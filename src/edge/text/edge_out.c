@@ -1,5 +1,6 @@
 /* edge_out.c: the few forms in which the edge spells numbers and bytes. */
 #include "edge_text.h"
+#include "text.h"
 #include "ensure.h"
 #include "field.h"
 
@@ -139,7 +140,13 @@ void edge_put_json(struct edge_out *out, struct slice text)
     EDGE_PUT(out, "\"");
     for (size_t i = 0; i < text.size; i++) {
         char c = (char)text.data[i];
+        size_t size = text_character_size(text.data + i, text.size - i);
 
+        if (size > 1) {
+            edge_put(out, text.data + i, size);
+            i += size - 1;
+            continue;
+        }
         if (c == '"' || c == '\\' || (c == '/' && i > 0 && text.data[i - 1] == '<'))
             edge_put_char(out, '\\');
         if (text.data[i] < 0x20) {

@@ -66,8 +66,7 @@ void edge_put_base64_padded(struct edge_out *out, struct slice bytes);
 /* edge_put_etag appends an entity tag with its quotes: 11 characters of base64url, and the name of
  * a coding behind a "-"; "": none. */
 void edge_put_etag(struct edge_out *out, uint64_t etag, const char *coding);
-/* edge_put_json appends a quoted JSON string. Bytes above ASCII become '?': only our own text and
- * targets of requests pass here, values with words of people go through jansson. */
+/* edge_put_json appends a quoted JSON string. Bytes that are not UTF-8 become '?'. */
 void edge_put_json(struct edge_out *out, struct slice text);
 /* edge_put_escaped appends text percent-encoded, as a query value or a path segment. */
 void edge_put_escaped(struct edge_out *out, struct slice text);

@@ -25,7 +25,7 @@ struct edge_problem_row {
 /* A refusal on its way to the client. */
 struct edge_fault {
     enum edge_problem problem;
-    char detail[EDGE_DETAIL_MAX]; /* what, where, how many; ASCII */
+    char detail[EDGE_DETAIL_MAX]; /* what, where, how many */
     char hint[EDGE_HINT_MAX];     /* the next step; may be empty */
 };
 

@@ -26,7 +26,7 @@
 
 const char *const host_rocks_families[FAMILIES] = {
     [STORE_OBJ] = "obj",   [STORE_ELEM] = "elem",     [STORE_IDX] = "idx",
-    [STORE_HINT] = "hint", [STORE_DUE] = "due",       [STORE_TRIE] = "trie",
+    [STORE_HINT] = "hint", [STORE_TERM] = "due",      [STORE_TRIE] = "trie",
     [STORE_SYS] = "sys",   [STORE_STRONG] = "strong", [FAMILY_DEFAULT] = "default",
 };
 

@@ -9,6 +9,7 @@
 #include "host_pool.h"
 #include "host_rocks.h"
 #include "host_rocks_sizes.h"
+#include "host_work.h"
 #include "os/host_clock.h"
 
 /* A completion of the memory engine, or one that was saved across a reopening. */
@@ -26,6 +27,8 @@ struct host_storage {
     struct host_rocks *rocks;                /* owned */
     struct host_commit *commit;              /* owned; NULL while the store could not be reopened */
     struct host_pool *pool;                  /* owned; same */
+    struct host_work *work;                  /* owned */
+    struct host_shared shared;               /* of the memory engine */
     struct store store;                      /* of the loop */
     struct host_storage_done *first, **last; /* completions that no thread will bring */
     struct host_storage_done *spare;         /* owned: the memory of one that was told */
@@ -71,13 +74,19 @@ static enum status host_storage_start_threads(struct host_storage *storage)
     return STATUS_MEMORY;
 }
 
+static enum status host_storage_open_work(struct host_storage *storage, struct store store)
+{
+    storage->work = host_work_new(&store, storage->config.wake, storage->config.wake_context);
+    return storage->work ? STATUS_OK : STATUS_MEMORY;
+}
+
 static enum status host_storage_open_memory(struct host_storage *storage)
 {
     storage->memory = store_memory_new(storage->config.memory_max);
     if (!storage->memory)
         return STATUS_MEMORY;
     storage->store = store_memory_ports(storage->memory);
-    return STATUS_OK;
+    return host_storage_open_work(storage, host_shared_init(&storage->shared, &storage->store));
 }
 
 static enum status host_storage_open_rocks(struct host_storage *storage, bool *is_recovering,
@@ -99,7 +108,8 @@ static enum status host_storage_open_rocks(struct host_storage *storage, bool *i
     if (status != STATUS_OK)
         return status;
     storage->store = host_rocks_ports(storage->rocks);
-    return host_storage_start_threads(storage);
+    status = host_storage_open_work(storage, host_rocks_ports_blocking(storage->rocks));
+    return status == STATUS_OK ? host_storage_start_threads(storage) : status;
 }
 
 enum status host_storage_open(struct host_storage **storage,
@@ -131,6 +141,12 @@ enum status host_storage_open(struct host_storage **storage,
     return STATUS_OK;
 }
 
+void host_storage_stop_work(struct host_storage *storage)
+{
+    if (storage && storage->work)
+        host_work_stop(storage->work);
+}
+
 /* Ends the threads and keeps what they still owe. */
 static void host_storage_stop_threads(struct host_storage *storage)
 {
@@ -138,6 +154,7 @@ static void host_storage_stop_threads(struct host_storage *storage)
     enum status status;
     uint64_t write;
 
+    host_storage_stop_work(storage);
     if (storage->commit) {
         host_commit_stop(storage->commit);
         while (host_commit_poll(storage->commit, &write, &status))
@@ -179,6 +196,7 @@ void host_storage_close(struct host_storage *storage)
             host_read_delete(done->read);
         free(done);
     }
+    host_work_delete(storage->work);
     host_rocks_close(storage->rocks);
     store_memory_delete(storage->memory);
     free(storage->spare);
@@ -235,8 +253,13 @@ void host_storage_read(struct host_storage *storage, uint64_t read, bool is_poin
     }
     found = host_read_new(read, is_point, range);
     if (storage->memory)
-        host_read_run(found, &storage->store);
+        host_read_run(found, &storage->shared.store);
     host_storage_push(storage, 0, STATUS_OK, found);
+}
+
+void host_storage_work(struct host_storage *storage, struct work *work)
+{
+    host_work_add(storage->work, work);
 }
 
 bool host_storage_is_done(const struct host_storage *storage)
@@ -307,6 +330,8 @@ uint32_t host_storage_poll(struct host_storage *storage, uint32_t max, host_stor
 {
     uint32_t count = 0;
 
+    for (struct work *work; count < max && (work = host_work_poll(storage->work)); count++)
+        visit(context, &(struct event){.kind = EVENT_WORKED, .work = work});
     while (count < max && host_storage_poll_one(storage, visit, context))
         count++;
     return count;

@@ -51,14 +51,18 @@ void host_storage_write(struct host_storage *storage, uint64_t write, const stru
                         uint32_t count);
 void host_storage_read(struct host_storage *storage, uint64_t read, bool is_point,
                        const struct store_range *range);
+/* host_storage_work takes over EFFECT_WORK. host_storage_stop_work cancels all work and waits for
+ * it, after which the node may be deleted; `storage` may be NULL. */
+void host_storage_work(struct host_storage *storage, struct work *work);
+void host_storage_stop_work(struct host_storage *storage);
 /* host_storage_is_done tells whether completions wait that no wake will come for. */
 bool host_storage_is_done(const struct host_storage *storage);
 /* host_storage_flush hands the turn's work to the threads: call it once after the effects of a
  * turn. True: completions wait already and no wake will come for them (memory engine); poll again
  * before sleeping. */
 bool host_storage_flush(struct host_storage *storage) MUST_USE;
-/* Called per completion with EVENT_STORED or EVENT_LOADED, in which now and wall_ms are zero. What
- * it points at lives for the call. */
+/* Called per completion with EVENT_STORED, EVENT_LOADED or EVENT_WORKED, in which now and wall_ms
+ * are zero. What it points at lives for the call. */
 typedef void host_storage_visit(void *context, struct event *event);
 /* host_storage_poll visits the completions that wait, at most `max`, and returns how many it was.
  * Stopping at `max` loses nothing, but the next poll must come without a wake. The visitor may

@@ -7,6 +7,12 @@
 #include "node_erase.h"
 #include "node_group.h"
 
+/* --- node_cover.c */
+
+/* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
+bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
+                      const uint64_t *peers, unsigned count);
+
 /* --- node_erase.c */
 
 /* Starts a deletion by prefix, and describes the job in `result`. */

@@ -42,11 +42,6 @@ void node_group_heard(struct node *node, struct node_task *child,
                       const struct node_outcome *outcome);
 void node_group_run(struct node *node, struct node_group *group);
 
-/* node_cover.c */
-/* Returns whether these peers are a quorum of both sets of owners in every partition of a class. */
-bool node_list_covers(struct node *node, unsigned class, enum consistency consistency,
-                      const uint64_t *peers, unsigned count);
-
 /* node_nslock_holder.c */
 /* Returns whether the lock `id` is held here, and relies on the peer `id8`. */
 bool node_nslock_has_member(struct node *node, uint64_t id, uint64_t id8);

@@ -232,15 +232,15 @@ void node_scan_done(struct node *node, struct node_task *task, const struct quor
             items[i].ns.size == 0)
             outcome.status = STATUS_CORRUPT; /* no row of ours is named so */
     }
-    if (task->done && outcome.status == STATUS_OK) {
+    if (task->done) {
         struct result page = {.scan.items = items,
                               .scan.item_count = done->item_count,
                               .scan.is_truncated = done->is_truncated,
                               .scan.next = done->reach};
 
-        node_group_scanned(node, task, &page);
-    }
-    if (task->done) {
+        outcome.page = &page.scan;
+        if (task->done == node_group_heard && outcome.status == STATUS_OK)
+            node_group_scanned(node, task, &page);
         node_finish(node, task, &outcome);
         return;
     }

@@ -33,6 +33,10 @@ struct node_above {
     void (*chunks_scan)(struct node *node, const struct store_row *rows, uint32_t count,
                         struct blob **kept);
 
+    /* Returns the entries of secondary indexes to commit with a row: sql/node_index_rows.c */
+    struct store_row *(*index_rows)(struct node *node, struct slice row_key, struct slice object,
+                                    uint32_t reserved, uint32_t *count);
+
     /* --- notifications */
     void (*row_corrupt)(struct node *node, const struct node_task *task); /* on loading its row */
     void (*traced)(struct node *node, const struct result_event *event);  /* a trace point */

@@ -26,6 +26,8 @@ static bool bulk_is_large(const struct node *node, const struct message *message
         return message->rows.items.size > min;
     case MESSAGE_SCANNED:
         return message->scanned.items.size > min;
+    case MESSAGE_SQL_MAPPED:
+        return message->sql_mapped.output.size > min;
     case MESSAGE_AE_ITEMS:
         return message->ae_items.items.size > (min < BULK_ITEMS_MIN ? min : BULK_ITEMS_MIN);
     default:

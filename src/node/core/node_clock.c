@@ -240,7 +240,7 @@ void node_clock_reached(struct node *node)
     node->clocks.since = 0;
 }
 
-bool node_clock_holds(struct node *node, struct node_task *task)
+bool node_clock_waits(struct node *node)
 {
     struct node_clock *clock = &node->clocks;
 
@@ -252,6 +252,13 @@ bool node_clock_holds(struct node *node, struct node_task *task)
         clock->asked = node->now;
         clock_ask(node);
     }
+    return true;
+}
+
+bool node_clock_holds(struct node *node, struct node_task *task)
+{
+    if (!node_clock_waits(node))
+        return false;
     node_task_pause_for(node, task, PAUSE_US);
     return true;
 }

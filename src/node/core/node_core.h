@@ -72,7 +72,9 @@ void node_clock_reached(struct node *node);
 /* Returns whether too few peers have reported their time since the start, and none of them agrees
  * with this peer's clock. */
 bool node_clock_is_unconfirmed(const struct node *node);
-/* Tells whether a task has to wait until it is known what time it is. */
+/* Returns whether requests must wait for the clocks of other peers, and asks for them if so. */
+bool node_clock_waits(struct node *node);
+/* Does the same, and pauses the task if it must wait. */
 bool node_clock_holds(struct node *node, struct node_task *task);
 /* The clock that is farthest from that of most, for people. */
 void node_clock_show(struct node *node, struct result_cluster *cluster);

@@ -73,6 +73,7 @@ struct node_write {
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */
     bool is_quiet;  /* of a key with one order: clients see no change */
 
+    bool is_index;        /* background work of node_index_rows.c */
     bool changes_listing; /* it creates, deletes or locks a key, or changes its expiry */
     bool had_before, was_dead, is_dead, was_split, is_split; /* nothing live; several values */
     uint32_t gc, partition;                                  /* gc: a round's, 0: none */
@@ -259,6 +260,7 @@ struct node {
     struct node_erase_queue *erase_queue;
     struct node_roots *roots;     /* owned; NULL until a set or map is deleted */
     struct node_nslocks *nslocks; /* owned; NULL until a namespace is locked */
+    struct node_sql *sql;         /* owned; NULL until there is a query or an index */
     struct node_availability *availability;
     struct node_copies *copies;
     struct node_pace *pace;

@@ -128,18 +128,33 @@ static bool write_is_quiet(const struct node_task *task, const struct crdt_objec
            crdt_order_is_closed(object) && crdt_order_revision(object) == task->old.revision;
 }
 
-/* A write of an object: its row, then the index row. */
+/* The rows of a write of an object: its own, the row of the key index unless that is up to date,
+ * and the entries of secondary indexes. */
 struct write_rows {
-    struct store_row rows[2];
+    struct store_row *all, own[2];
+    uint32_t count, own_count;
     uint8_t index[STORE_INDEX_SIZE];
 };
+
+/* Finds the number of rows. It reads the old object, so the new one must not be queued yet. */
+static void write_count(struct node *node, struct slice row_key, struct slice object,
+                        bool is_indexed, struct write_rows *out)
+{
+    out->count = 0;
+    out->own_count = is_indexed ? 1 : 2;
+    out->all = node->sql
+                   ? node->above->index_rows(node, row_key, object, out->own_count, &out->count)
+                   : NULL;
+    out->all = out->all ? out->all : out->own;
+    out->count += out->own_count;
+}
 
 /* Fills in the rows of such a write. */
 static void write_rows(const struct node_write *write, const struct node_task *task,
                        struct slice row_key, const struct crdt_object *object,
                        struct write_rows *out)
 {
-    struct store_row *rows = out->rows;
+    struct store_row *rows = out->all;
 
     rows[0] = (struct store_row){.family = STORE_OBJ,
                                  .replaced = (uint32_t)write->had_bytes,
@@ -147,10 +162,12 @@ static void write_rows(const struct node_write *write, const struct node_task *t
                                  .value = blob_slice(write->record),
                                  .blob = write->record};
     write_reserve(task, object, &rows[0]);
-    rows[1] = (struct store_row){.family = STORE_IDX,
-                                 .may_use_reserve = rows[0].may_use_reserve,
-                                 .key = store_key_listed(row_key)};
-    rows[1].value = store_index_value(rows[1].key, crdt_object_gone(object), out->index);
+    if (out->own_count > 1) {
+        rows[1] = (struct store_row){.family = STORE_IDX, .key = store_key_listed(row_key)};
+        rows[1].value = store_index_value(rows[1].key, crdt_object_gone(object), out->index);
+    }
+    for (uint32_t i = 1; i < out->count; i++)
+        rows[i].may_use_reserve = rows[0].may_use_reserve;
 }
 
 enum status node_write_object(struct node *node, struct node_task *task, struct slice bytes,
@@ -170,9 +187,10 @@ enum status node_write_object(struct node *node, struct node_task *task, struct 
     bool is_queued = store_pending_get(node->pending, row_key) != NULL;
     bool is_indexed = write_is_indexed(task, object, before) &&
                       (store_name_is_element(task->op.key) || !is_queued);
-    struct node_write *write =
-        record ? node_write_start(node, out->rows, is_indexed ? 1 : 2) : NULL;
+    struct node_write *write;
 
+    write_count(node, row_key, bytes, is_indexed, out);
+    write = record ? node_write_start(node, out->all, out->count) : NULL;
     if (!write) {
         blob_drop(&record);
         return STATUS_OVERLOAD;
@@ -201,7 +219,6 @@ enum status node_write_now(struct node *node, const struct node_task *task, stru
     struct writer out;
     struct node_write write = {.before = *before,
                                .record = store_record_new(crdt_object_size(object), &out)};
-    uint32_t count = write_is_indexed(task, object, before) ? 1 : 2;
     struct write_rows rows;
     enum status status;
 
@@ -211,15 +228,16 @@ enum status node_write_now(struct node *node, const struct node_task *task, stru
     if (crdt_object_encode(object, &out) != STATUS_OK)
         ensure_unreachable();
     store_record_seal(STORE_OBJ, row_key, write.record);
+    write_count(node, row_key, writer_done(&out), write_is_indexed(task, object, before), &rows);
     write_note(node, &write, task, row_key, object);
     write_rows(&write, task, row_key, object, &rows);
-    status = store->apply(store->context, rows.rows, count);
+    status = store->apply(store->context, rows.all, rows.count);
     if (status != STATUS_OK) {
         blob_drop(&write.record);
         return status;
     }
     metric_add(&node->metrics, METRIC_STORE_COMMITS, 1);
-    metric_add(&node->metrics, METRIC_STORE_COMMIT_ROWS, count);
+    metric_add(&node->metrics, METRIC_STORE_COMMIT_ROWS, rows.count);
     node->above->row_stored(node, &write, row_key, STATUS_OK);
     return STATUS_OK;
 }

@@ -27,6 +27,7 @@ enum node_timer_kind {
     TIMER_LEASE,
     TIMER_NSLOCK,
     TIMER_NOTIFY,
+    TIMER_SQL,
 };
 struct node_timer {
     struct heap_node in_timers;

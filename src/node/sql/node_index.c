@@ -1,0 +1,295 @@
+/* node_index.c: the definitions of secondary indexes. They are last-writer-wins records, and a peer
+ * sends its whole list when it changes one and over every new link. No result depends on the
+ * lists being equal, because a query uses only the indexes that are complete at their peers.
+ *
+ *   list   n x (length u8 | namespace | length u8 | field | stamp u64 | dropped u8 | progress u16)
+ *   disk   boot counter u64 | list */
+#include "node_sql_impl.h"
+
+#define ENTRY_SIZE_MAX (NS_SIZE_MAX + INDEX_FIELD_MAX + 13u)
+#define POLL_US INSTANT_S(1)
+
+/* A client's request, while the other peers report their progress. */
+struct index_poll {
+    struct list in_polls;
+    ticket asker;
+    uint64_t request;
+    uint32_t open;
+    instant due;
+    struct {
+        uint64_t stamp; /* of the index that had this place */
+        uint16_t progress;
+    } least[INDEXES_MAX];
+};
+
+struct node_index *node_index_find(struct node_indexes *indexes, struct slice ns,
+                                   struct slice field)
+{
+    for (struct node_index *index = indexes->items; index < indexes->items + indexes->count;
+         index++)
+        if (slice_equal(slice_of(index->ns, index->ns_size), ns) &&
+            slice_equal(slice_of(index->field, index->field_size), field))
+            return index;
+    return NULL;
+}
+
+/* Returns a free place, or that of the oldest dropped index whose entries are gone; or NULL. */
+static struct node_index *index_place(struct node_indexes *indexes)
+{
+    struct node_index *oldest = NULL;
+
+    if (indexes->count < INDEXES_MAX)
+        return &indexes->items[indexes->count++];
+    for (struct node_index *index = indexes->items; index < indexes->items + INDEXES_MAX; index++)
+        if (index->is_dropped && index->is_settled && (!oldest || index->stamp < oldest->stamp))
+            oldest = index;
+    return oldest;
+}
+
+/* Takes a definition if it is newer. Returns its place, or NULL if the list is full. */
+static struct node_index *index_merge(struct node *node, struct slice ns, struct slice field,
+                                      uint64_t stamp, bool is_dropped)
+{
+    struct node_indexes *indexes = &node->sql->indexes;
+    struct node_index *index = node_index_find(indexes, ns, field);
+    bool was_maintained = index && index->is_maintained;
+
+    if (index &&
+        (stamp < index->stamp || (stamp == index->stamp && is_dropped <= index->is_dropped)))
+        return index;
+    if (!index &&
+        ((is_dropped && indexes->count == INDEXES_MAX) || !(index = index_place(indexes))))
+        return NULL;
+    blob_drop(&index->cursor);
+    /* Until the disk knows of a drop, it may list the index as complete. */
+    *index = (struct node_index){.ns_size = (uint8_t)ns.size,
+                                 .field_size = (uint8_t)field.size,
+                                 .stamp = stamp,
+                                 .is_dropped = is_dropped,
+                                 .is_maintained = !is_dropped || was_maintained};
+    memcpy(index->ns, ns.data, ns.size);
+    memcpy(index->field, field.data, field.size);
+    indexes->version++;
+    node_sql_wake(node, node->now);
+    return index;
+}
+
+/* --- lists */
+
+static uint16_t index_progress(struct node *node, const struct node_index *index)
+{
+    uint64_t keys = node_sql_space(node, slice_of(index->ns, index->ns_size)).keys;
+
+    if (index->is_settled)
+        return SQL_SHARE_ALL;
+    return index->visited < keys ? (uint16_t)(index->visited * SQL_SHARE_ALL / keys)
+           : index->cursor       ? SQL_SHARE_ALL - 1
+                                 : 0;
+}
+
+static void index_put_name(struct writer *out, const struct node_index *index)
+{
+    write_u8(out, index->ns_size);
+    write_bytes(out, index->ns, index->ns_size);
+    write_u8(out, index->field_size);
+    write_bytes(out, index->field, index->field_size);
+}
+
+void node_index_names(const struct node_indexes *indexes, struct buffer *out)
+{
+    for (uint32_t i = 0; i < indexes->count; i++) {
+        uint8_t name[ENTRY_SIZE_MAX];
+        struct writer writer = writer_over(name, sizeof(name));
+
+        index_put_name(&writer, &indexes->items[i]);
+        if (!indexes->items[i].is_dropped)
+            (void)buffer_append(out, name, writer.size);
+    }
+}
+
+struct slice node_index_list(struct node *node)
+{
+    const struct node_indexes *indexes = &node->sql->indexes;
+    struct writer out = effects_writer(node->fx, indexes->count * ENTRY_SIZE_MAX + 1);
+
+    for (const struct node_index *index = indexes->items; index < indexes->items + indexes->count;
+         index++) {
+        index_put_name(&out, index);
+        write_u64(&out, index->stamp);
+        write_u8(&out, index->is_dropped);
+        write_u16(&out, index_progress(node, index));
+    }
+    return writer_done(&out);
+}
+
+/* Merges the next entry of a list. Returns the index if the entry describes its current version. */
+static struct node_index *index_take(struct node *node, struct reader *in, uint16_t *progress)
+{
+    struct slice ns = read_slice(in, read_u8(in)), field = read_slice(in, read_u8(in));
+    uint64_t stamp = read_u64(in);
+    bool is_dropped = read_u8(in);
+    struct node_index *index;
+
+    *progress = read_u16(in);
+    if (in->is_bad || ns.size - 1 >= NS_SIZE_MAX || field.size - 1 >= INDEX_FIELD_MAX)
+        return NULL;
+    index = index_merge(node, ns, field, stamp, is_dropped);
+    return index && index->stamp == stamp ? index : NULL;
+}
+
+/* A version that knows no indexes may have run in between, and added no entries for its writes. */
+void node_index_load(struct node *node, struct slice body)
+{
+    struct reader in = reader_over(body);
+    bool is_current = read_u64(&in) + 1 == node->boot_counter && !node->is_recovering;
+    uint16_t progress;
+
+    (void)node_sql(node);
+    while (reader_left(&in) > 0) {
+        struct node_index *index = index_take(node, &in, &progress);
+
+        if (index)
+            index->is_settled = is_current && progress == SQL_SHARE_ALL;
+    }
+}
+
+/* --- peers */
+
+static bool index_send(struct node *node, uint64_t peer, const struct frame *frame)
+{
+    return node_send(
+        node, peer, frame,
+        &(struct message){.kind = MESSAGE_INDEXES, .indexes.list = node_index_list(node)});
+}
+
+void node_index_send(struct node *node, uint64_t peer)
+{
+    if (peer != node->self)
+        (void)index_send(node, peer, &(struct frame){.priority = 0});
+}
+
+void node_index_message(struct node *node, uint64_t peer, const struct frame *frame,
+                        const struct message_indexes *message)
+{
+    struct node_indexes *indexes = &node->sql->indexes;
+    struct index_poll *poll = NULL;
+    uint16_t progress;
+
+    if (node->phase == NODE_READING)
+        return; /* the list on the disk comes first */
+    list_for_each (&indexes->polls, link) {
+        if (frame->flags & FRAME_REPLY &&
+            list_entry(link, struct index_poll, in_polls)->request == frame->request)
+            poll = list_entry(link, struct index_poll, in_polls);
+    }
+    for (struct reader in = reader_over(message->list); reader_left(&in) > 0;) {
+        struct node_index *index = index_take(node, &in, &progress);
+        size_t at = index ? (size_t)(index - indexes->items) : 0;
+
+        if (poll && index &&
+            (poll->least[at].stamp != index->stamp || progress < poll->least[at].progress)) {
+            poll->least[at].stamp = index->stamp;
+            poll->least[at].progress = progress;
+        }
+    }
+    if (poll)
+        poll->open -= poll->open > 0;
+    else if (frame->request != 0 && !(frame->flags & FRAME_REPLY))
+        (void)index_send(
+            node, peer,
+            &(struct frame){.flags = FRAME_REPLY, .priority = 1, .request = frame->request});
+}
+
+/* --- clients */
+
+static enum status index_change(struct node *node, const struct op *op)
+{
+    const struct node_index *index =
+        node_index_find(&node->sql->indexes, op->ns, op->indexes.field);
+    bool is_dropped = op->indexes.is_drop;
+    uint64_t stamp = node_stamp(node);
+
+    if (is_dropped == (!index || index->is_dropped))
+        return is_dropped ? STATUS_MISSING : STATUS_OK;
+    if (index && index->stamp >= stamp)
+        stamp = index->stamp + 1;
+    return index_merge(node, op->ns, op->indexes.field, stamp, is_dropped) ? STATUS_OK
+                                                                           : STATUS_FULL;
+}
+
+void node_index_ask(struct node *node, const struct op *op, ticket asker)
+{
+    struct node_indexes *indexes = &node_sql(node)->indexes;
+    enum status status = op->ns.size > 0 ? index_change(node, op) : STATUS_OK;
+    struct index_poll *poll = status == STATUS_OK ? calloc(1, sizeof(*poll)) : NULL;
+
+    if (!poll) {
+        (void)node_reply_client(
+            node, op, asker,
+            &(struct node_outcome){.status = status == STATUS_OK ? STATUS_OVERLOAD : status});
+        return;
+    }
+    poll->asker = asker;
+    poll->request = ++node->serial;
+    poll->due = node->now + POLL_US;
+    list_push_back(&indexes->polls, &poll->in_polls);
+    for (uint32_t i = 0; i < swim_count(node->swim); i++) {
+        uint64_t peer = id_prefix(&swim_at(node->swim, i)->id);
+
+        if (peer != node->self && node_sql_can_ask(node, peer))
+            poll->open +=
+                index_send(node, peer, &(struct frame){.priority = 1, .request = poll->request});
+    }
+    node_sql_wake(node, node->now);
+}
+
+static void poll_reply(struct node *node, const struct index_poll *poll)
+{
+    const struct node_indexes *indexes = &node->sql->indexes;
+    struct result_index *items = effects_alloc(node->fx, (indexes->count + 1) * sizeof(*items));
+    struct result *result = node_reply_client(node, &(struct op){.kind = OP_INDEXES}, poll->asker,
+                                              &(struct node_outcome){.status = STATUS_OK});
+
+    result->indexes.items = items;
+    for (uint32_t i = 0; i < indexes->count; i++) {
+        const struct node_index *index = &indexes->items[i];
+        uint16_t progress = index_progress(node, index);
+
+        if (poll->least[i].stamp == index->stamp && poll->least[i].progress < progress)
+            progress = poll->least[i].progress;
+        if (poll->open > 0 && progress == SQL_SHARE_ALL)
+            progress--; /* a peer that seems alive has not replied */
+        if (!index->is_dropped)
+            items[result->indexes.count++] = (struct result_index){
+                effects_copy(node->fx, slice_of(index->ns, index->ns_size)),
+                effects_copy(node->fx, slice_of(index->field, index->field_size)), progress};
+    }
+}
+
+void node_index_polls_tick(struct node *node)
+{
+    const struct node_indexes *indexes = &node->sql->indexes;
+
+    list_for_each_safe (&indexes->polls, link) {
+        struct index_poll *poll = list_entry(link, struct index_poll, in_polls);
+
+        if (node->now < poll->due && (poll->open > 0 || indexes->saved < indexes->version)) {
+            node_sql_wake(node, poll->due);
+            continue;
+        }
+        poll_reply(node, poll);
+        list_remove(link);
+        free(poll);
+    }
+}
+
+void node_indexes_close(struct node_indexes *indexes)
+{
+    struct list *link;
+
+    while ((link = list_pop_front(&indexes->polls)))
+        free(list_entry(link, struct index_poll, in_polls));
+    for (uint32_t i = 0; i < indexes->count; i++)
+        blob_drop(&indexes->items[i].cursor);
+    node_index_page_delete(indexes->page);
+}

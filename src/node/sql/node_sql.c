@@ -1,0 +1,196 @@
+/* node_sql.c: the state that queries and indexes share, and the events that reach them. Handlers
+ * only record what has happened and wake the timer, so that nothing is entered recursively. */
+#include "node_sql_impl.h"
+#include "repair/node_repair.h"
+
+struct node_sql *node_sql(struct node *node)
+{
+    struct node_sql *sql = node->sql;
+
+    if (sql)
+        return sql;
+    sql = node->sql = calloc(1, sizeof(*sql));
+    ensure(sql);
+    sql->timer.kind = TIMER_SQL;
+    list_init(&sql->queued);
+    list_init(&sql->running);
+    list_init(&sql->jobs);
+    list_init(&sql->digests);
+    list_init(&sql->columns);
+    list_init(&sql->indexes.polls);
+    return sql;
+}
+
+void node_sql_wake(struct node *node, instant when)
+{
+    struct heap_node *timer = &node->sql->timer.in_timers;
+
+    if (when != INSTANT_NEVER && (timer->place == 0 || when < timer->when))
+        heap_set(&node->timers, timer, when);
+}
+
+void node_sql_tick(struct node *node)
+{
+    list_for_each (&node->sql->jobs, link) {
+        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
+
+        if (node->now >= job->deadline)
+            job->work->is_cancelled = true;
+        else
+            node_sql_wake(node, job->deadline);
+    }
+    node_runs_tick(node);
+    node_memos_tick(node);
+    node_index_tick(node);
+    node_index_polls_tick(node);
+}
+
+/* --- work */
+
+void node_sql_work(struct node *node, struct sql_job *job)
+{
+    list_push_back(&node->sql->jobs, &job->in_jobs);
+    node->sql->job_count++;
+    node_sql_wake(node, job->deadline);
+    effects_push(node->fx, EFFECT_WORK)->work = job->work;
+}
+
+void node_sql_worked(struct node *node, const struct work *work)
+{
+    list_for_each (&node->sql->jobs, link) {
+        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
+
+        if (job->work != work)
+            continue;
+        list_remove(link);
+        node->sql->job_count--;
+        job->finish(node, job);
+        node_sql_wake(node, node->now);
+        return;
+    }
+    ensure_unreachable();
+}
+
+struct sql_space node_sql_space(struct node *node, struct slice ns)
+{
+    const struct node_size *size = map_get(&node->sizes->by_name, ns);
+    struct sql_space space = {.ns = ns,
+                              .cut = node_cut(node),
+                              .class = (uint8_t)node_class(node, ns),
+                              .is_lww = node_space_is_lww(node, ns, SLICE_NONE),
+                              .keys = size && size->keys > 0 ? (uint64_t)size->keys : 0,
+                              .store_rows = node->keys,
+                              .store_bytes = node->bytes};
+
+    memcpy(space.seed, node->founding.hash_seed, HASH_SEED_SIZE);
+    return space;
+}
+
+/* --- peers */
+
+bool node_sql_can_ask(struct node *node, uint64_t id8)
+{
+    return id8 == node->self || (node_peer_is_reachable(node, id8) &&
+                                 (swim_find(node->swim, id8)->record->features & FEATURE_SQL));
+}
+
+bool node_sql_send(struct node *node, uint64_t peer, const struct frame *frame,
+                   const struct message *message)
+{
+    if (peer != node->self)
+        return node_send(node, peer, frame, message);
+    node_sql_message(node, peer, frame, message);
+    return true;
+}
+
+void node_sql_message(struct node *node, uint64_t peer, const struct frame *frame,
+                      const struct message *message)
+{
+    struct node_sql *sql = node_sql(node);
+
+    if (message->kind == MESSAGE_SQL_MAP) {
+        node_sql_serve(node, peer, frame->request, &message->sql_map);
+        return;
+    }
+    if (message->kind == MESSAGE_INDEXES)
+        node_index_message(node, peer, frame, &message->indexes);
+    list_for_each (&sql->running, link) {
+        struct sql_run *run = list_entry(link, struct sql_run, in_runs);
+
+        if (message->kind == MESSAGE_SQL_MAPPED && run->gathering.request == frame->request)
+            node_gathering_answered(node, run, peer, &message->sql_mapped);
+    }
+    node_sql_wake(node, node->now);
+}
+
+void node_sql_lost(struct node *node, uint64_t id8)
+{
+    if (!node->sql)
+        return;
+    list_for_each (&node->sql->running, link) {
+        node_gathering_answered(node, list_entry(link, struct sql_run, in_runs), id8,
+                                &(struct message_sql_mapped){.status = STATUS_CLOSED});
+        node_sql_wake(node, node->now);
+    }
+    list_for_each (&node->sql->jobs, link) {
+        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
+
+        if (job->peer == id8)
+            job->work->is_cancelled = true;
+    }
+}
+
+void node_sql_linked(struct node *node, uint64_t id8)
+{
+    if (node->sql && node->sql->indexes.count > 0)
+        node_index_send(node, id8);
+}
+
+/* --- the store */
+
+void node_sql_stored(struct node *node, const struct node_write *write, struct slice row_key)
+{
+    struct slice ns, name;
+    uint64_t prefix;
+
+    if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+        return;
+    node_memos_changed(node->sql, ns, write->partition);
+    if (node->sql->indexes.count > 0 && !store_name_is_element(name))
+        node_index_changed(node, write, ns, name);
+}
+
+void node_sql_reopened(struct node *node)
+{
+    struct node_sql *sql = node->sql;
+
+    if (!sql)
+        return;
+    sql->reopened = ++sql->ticks;
+    node_memos_drop(sql, INSTANT_NEVER);
+    for (uint32_t i = 0; i < sql->indexes.count; i++) {
+        sql->indexes.items[i].is_settled &= !node->is_recovering;
+        sql->indexes.items[i].is_pruning = false;
+        blob_drop(&sql->indexes.items[i].cursor);
+    }
+    sql->indexes.version += sql->indexes.count > 0;
+    node_sql_wake(node, node->now);
+}
+
+void node_sql_close(struct node *node)
+{
+    struct node_sql *sql = node->sql;
+    struct list *link;
+
+    if (!sql)
+        return;
+    while ((link = list_pop_front(&sql->jobs))) {
+        struct sql_job *job = list_entry(link, struct sql_job, in_jobs);
+
+        job->finish(NULL, job);
+    }
+    node_runs_close(sql);
+    node_memos_drop(sql, INSTANT_NEVER);
+    node_indexes_close(&sql->indexes);
+    free(sql);
+}
