@@ -139,11 +139,11 @@ static void front_add_clients(struct front *front, const struct front_workload *
     }
 }
 
-static void front_start(struct sim *sim)
+/* Creates the state of a run, without clients. */
+static struct front *front_open(struct sim *sim)
 {
     struct front *front = calloc(1, sizeof(*front));
     struct prng *rng;
-    uint32_t kinds;
 
     ensure(front != NULL);
     sim->state = front;
@@ -160,7 +160,15 @@ static void front_start(struct sim *sim)
     front_net_open(front);
     front->history = front_history_new(front);
     front->habit = prng_chance(rng, 1, 3) ? prng_next(rng) & ~1ull : 0;
-    kinds = (uint32_t)prng_between(rng, 1, 3);
+    return front;
+}
+
+static void front_start(struct sim *sim)
+{
+    struct front *front = front_open(sim);
+    struct prng *rng = &front->rng;
+    uint32_t kinds = (uint32_t)prng_between(rng, 1, 3);
+
     if (sim->seed % 16 == 13) {
         kinds = 0; /* FLUSHALL would delete the keys of other workloads */
         front_add_clients(front, &FRONT_KEYS, 5);
@@ -376,3 +384,41 @@ const struct sim_profile SIM_FRONTEND = {.name = "frontend",
                                          .reply = front_reply,
                                          .lost = front_lost,
                                          .close = front_close};
+
+/* --- the profile `query`, with the workload of sim_edge_query.c */
+
+static void query_draw(uint64_t seed, struct sim_plan *plan)
+{
+    front_draw(seed | 1, plan);
+    plan->partition_bits = (uint8_t)(3 + seed % 3);
+    plan->elastic = !plan->is_calm && seed % 4 < 2;
+    plan->hints = seed % 8 < 4 ? 0 : plan->hints; /* replicas then differ for longer */
+    plan->skew = seed % 8 == 7 ? plan->skew : 0;
+    plan->has_equal_clocks = plan->skew == 0;
+    plan->safety_s = 8;
+}
+
+/* With little memory, a map takes only a few documents, and a query needs several rounds. */
+static void query_configure(const struct sim_node *peer, struct node_config *config)
+{
+    config->sql_memory = peer->sim->seed % 5 < 3 ? 2u << 20 : config->sql_memory;
+}
+
+static void query_start(struct sim *sim)
+{
+    struct front *front = front_open(sim);
+
+    front->think_us = 2 * front->think_us + 20000;
+    front_add_clients(front, &FRONT_QUERY, 10);
+    front_make_strong(front);
+}
+
+const struct sim_profile SIM_QUERY = {.name = "query",
+                                      .draw = query_draw,
+                                      .configure = query_configure,
+                                      .start = query_start,
+                                      .run = front_run,
+                                      .act = front_act,
+                                      .reply = front_reply,
+                                      .lost = front_lost,
+                                      .close = front_close};

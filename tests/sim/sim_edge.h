@@ -9,7 +9,7 @@
  *   sim_edge_history  the list-append history and its checker (sim_edge_history.h)
  *   sim_edge_trips    the profile `trips`, which uses the same connections
  *   sim_edge_append, _cas, _queue, _bank, _mset, _drop, _watch, _lock, _whole, _notify, _order
- *   sim_edge_counter, _pubsub, _expiry
+ *   sim_edge_counter, _pubsub, _expiry, _query
  *                     the workloads */
 #ifndef GOSSAMER_SIM_EDGE_H
 #define GOSSAMER_SIM_EDGE_H
@@ -115,7 +115,7 @@ struct front {
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
     FRONT_QUEUE, FRONT_BANK, FRONT_MSET, FRONT_DROP, FRONT_WATCH, FRONT_LOCK, FRONT_KEYS,
     FRONT_FLUSH, FRONT_PIPELINE, FRONT_COUNTER, FRONT_TREE, FRONT_PUBSUB, FRONT_EXPIRY,
-    FRONT_NOTIFY, FRONT_ORDER;
+    FRONT_NOTIFY, FRONT_ORDER, FRONT_QUERY;
 
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */
