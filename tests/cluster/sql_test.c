@@ -1,0 +1,92 @@
+/* sql_test.c: the command-line client against three peers: import, queries, an index, and an export
+ * that is imported again. The results stay the same when a peer is killed. */
+#include <unistd.h>
+
+#include "test.h"
+#include "cluster.h"
+#include "proc.h"
+
+#define USERS 300u
+
+/* Runs a shell command in the cluster's directory, and fails unless it succeeds and prints `want`.
+ * In the command, `g` runs the client against the first peer. */
+static void expect(const char *command, const char *want)
+{
+    const char *build = getenv("BUILD") ? getenv("BUILD") : "build";
+    char tool[512], script[2048], log[128], got[4096];
+    char *argv[] = {"bash", "-c", script, NULL};
+    FILE *file;
+    int code;
+
+    snprintf(tool, sizeof tool, "%s/asan/gossamer", build);
+    if (access(tool, X_OK) != 0)
+        snprintf(tool, sizeof tool, "%s/gossamer", build);
+    snprintf(script, sizeof script,
+             "set -eo pipefail; tool=$(realpath '%s'); cd '%s'; export TMPDIR=. LC_ALL=C\n"
+             "g() { \"$tool\" --addr 127.0.0.1:%u \"$@\"; }\n%s",
+             tool, cluster.directory, cluster.peers[0].http, command);
+    snprintf(log, sizeof log, "%s/tool.log", cluster.directory);
+    (void)unlink(log);
+    code = proc_wait(proc_start(argv, log), 60000);
+    file = fopen(log, "r");
+    assert_non_null(file);
+    got[fread(got, 1, sizeof got - 1, file)] = 0;
+    fclose(file);
+    if (code != 0 || !strstr(got, want))
+        fail_msg("%s\nexited with %d, and printed:\n%s\nexpected:\n%s", command, code, got, want);
+}
+
+static void write_users(void)
+{
+    static const char *const cities[] = {"Oslo", "東京", "=1+1"};
+    char path[128];
+    FILE *file;
+
+    snprintf(path, sizeof path, "%s/users.ndjson", cluster.directory);
+    file = fopen(path, "w");
+    assert_non_null(file);
+    for (unsigned i = 0; i < USERS; i++)
+        fprintf(file, "{\"key\":\"u%u\",\"value\":{\"city\":\"%s\",\"age\":%u%s}}\n", i,
+                cities[i % 3], i,
+                i == 7 ? ",\"id\":9007199254740993,\"zip\":\"10115\",\"tags\":[true,null]" : "");
+    fputs(
+        "{\"key\":\"text\",\"value\":\"-a,\\n\"}\n{\"key_b64\":\"/wo=\",\"value_b64\":\"+/8A\"}\n",
+        file);
+    assert_int_equal(fclose(file), 0);
+}
+
+static void expect_cities(void)
+{
+    expect("g sql -o csv 'SELECT city, count(*) n, sum(age) s FROM users WHERE age >= 0 GROUP BY 1 "
+           "ORDER BY 1'",
+           "city,n,s\n'=1+1,100,15050\nOslo,100,14850\n東京,100,14950\n");
+    expect(
+        "g sql -o json 'SELECT count(*) n FROM users WHERE city = :c' --params '{\"c\":\"Oslo\"}'",
+        "[{\"n\":100}]\n");
+}
+
+TEST_CLUSTER(3, NULL);
+
+TEST(test_import_query_export)
+{
+    write_users();
+    expect("g import users.ndjson --ns users", "stored 302 of 302");
+    expect_cities();
+    expect("echo 'SELECT id FROM users WHERE id > ?;' | g sql --params '[9007199254740992]'",
+           "id\n9007199254740993\n");
+    expect(
+        "g sql -o ndjson --map 'SELECT max(age) a FROM users' --reduce 'SELECT max(a) a FROM map'",
+        "{\"a\":299}\n");
+    expect("g sql 'SELECT age FROM users WHERE ) 1' || test $? = 2",
+           "  SELECT age FROM users WHERE ) 1\n                              ^\n");
+    expect("g export users -o csv >users.csv; g import users.csv --ns copy\n"
+           "g export copy | sort | diff - <(sort users.ndjson)",
+           "exported 302 keys");
+    expect("g index add users city; g index ls", "users     city  ready");
+    expect_cities();
+
+    peer_kill(&cluster.peers[2]);
+    expect_cities();
+    expect("g export users | sort | diff - <(sort users.ndjson)", "exported 302 keys");
+    expect("g index rm users city; g index ls", "there are no indexes");
+}
