@@ -54,6 +54,12 @@ bench-size: $(BUILD)/gossamerd $(BUILD)/bench/load ## gigabytes per peer and the
 	@.ci/deps etcd-server redis-server
 	@tests/bench/size.py $(BUILD)
 
+PROVIDES += bench-sql
+.PHONY: bench-sql
+bench-sql: $(BUILD)/gossamerd $(BUILD)/bench/load ## SQL queries at three peers, compared with PostgreSQL
+	@.ci/deps postgresql python3-psycopg2
+	@/usr/bin/python3 tests/bench/sql.py $(BUILD)
+
 PROVIDES += bench-proxy
 .PHONY: bench-proxy
 bench-proxy: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## requests to a service through a peer, nginx and haproxy
