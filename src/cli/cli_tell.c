@@ -112,6 +112,8 @@ static const char *const tell_words[][2] = {
     {"with consistency=one", "with --consistency one"},
     {"write with its new ETag", "write again"},
     {"this route takes", "it takes"},
+    {"use partial=true", "use `gossamer sql --partial`"},
+    {"the parameter `timeout`", "--timeout"},
     {"wait=30s waits", "--wait 30s waits"},
 };
 

@@ -22,10 +22,11 @@ TEST(test_an_error_after_rows)
 
     QUERY(&told, "200 OK",
           BEGUN "{\"error\":{\"title\":\"Unavailable\",\"status\":503,\"detail\":\"no "
-                "replica\",\"hint\":\"wait\"}}\n",
+                "replica\",\"hint\":\"use partial=true\"}}\n",
           "sql", "SELECT 1", "-o", "json");
     assert_int_equal(told.code, CLI_UNAVAILABLE);
-    assert_string_equal(told.err, "error: Unavailable: no replica (503)\nhint: wait\n");
+    assert_string_equal(
+        told.err, "error: Unavailable: no replica (503)\nhint: use `gossamer sql --partial`\n");
     assert_string_equal(told.out, "[{\"a\":1}");
 }
 
