@@ -2,13 +2,17 @@
  *
  * SQLite builds no automatic indexes on virtual tables, so a join would be quadratic. This table
  * therefore builds a hash table for a column when it is first searched for equality. The hash only
- * narrows the search, and SQLite checks the condition itself. */
+ * narrows the search, and SQLite checks the condition itself.
+ *
+ * SQLite groups rows by sorting them. For a map, the table brings equal rows together by hashing
+ * instead, which is several times faster. */
 #include <stdio.h>
 
 #include "hash.h"
 #include "sql_private.h"
 
 #define ROW_COLUMN "#row" /* the primary key; a table without one would have a column `rowid` */
+#define GROUP_COLUMNS_MAX 4
 #define CELL_MISSING UINT32_MAX
 #define CELL_ROW (UINT32_MAX - 1)
 
@@ -28,6 +32,7 @@ struct table {
 struct cursor {
     sqlite3_vtab_cursor base;
     const uint32_t *next; /* the chain of a hash table; NULL: a full scan */
+    uint32_t *groups;     /* owned: from table_group */
     uint32_t row, segment, left;
     const uint8_t *at;
     struct sql_cell cells[];
@@ -149,6 +154,23 @@ static int table_record(struct table *table, sqlite3_index_info *info)
     return is_ok && info->idxStr ? SQLITE_OK : SQLITE_NOMEM;
 }
 
+/* Offers the order of a GROUP BY. A negative plan number lists its cells, plus one, in 7 bits each.
+ */
+static void table_offer_groups(const struct table *table, sqlite3_index_info *info)
+{
+    int cells = 0;
+
+    if (sqlite3_vtab_distinct(info) != 1 || info->nOrderBy > GROUP_COLUMNS_MAX)
+        return;
+    for (int i = 0; i < info->nOrderBy; i++) {
+        if (info->aOrderBy[i].iColumn < 0 || table->columns[info->aOrderBy[i].iColumn].cell >= 127)
+            return;
+        cells = cells << 7 | (int)(table->columns[info->aOrderBy[i].iColumn].cell + 1);
+    }
+    info->idxNum = -cells;
+    info->orderByConsumed = cells != 0;
+}
+
 static int table_best_index(sqlite3_vtab *base, sqlite3_index_info *info)
 {
     struct table *table = (struct table *)base;
@@ -157,6 +179,8 @@ static int table_best_index(sqlite3_vtab *base, sqlite3_index_info *info)
         return table_record(table, info);
     info->estimatedRows = table->total + 1ll;
     info->estimatedCost = table->total + 20.;
+    if (!table->table->is_joined)
+        table_offer_groups(table, info);
     for (int i = 0; table->table->is_joined && i < info->nConstraint; i++) {
         sqlite3_value *value;
 
@@ -251,6 +275,72 @@ static uint32_t *table_chains(struct table *table, int column)
     return table->columns[column].chains = chains;
 }
 
+/* --- groups */
+
+/* Reads the cells of a row that a plan number lists, so that equal values have equal cells. Returns
+ * their hash. */
+static uint64_t group_key(const uint8_t *row, int listed, struct sql_cell *key)
+{
+    uint64_t hash = 0;
+
+    for (; listed > 0; listed >>= 7, key++) {
+        const uint8_t *at = row;
+
+        for (int c = listed & 127; c > 0; c--)
+            at = sql_cell_take(at, key);
+        if (key->type == SQLITE_FLOAT && key->real >= -0x1p63 && key->real < 0x1p63 &&
+            (double)(int64_t)key->real == key->real)
+            *key = (struct sql_cell){.type = SQLITE_INTEGER, .integer = (int64_t)key->real};
+        if (key->type == SQLITE_TEXT || key->type == SQLITE_BLOB)
+            hash = hash_xxh64(hash, key->bytes.data, key->bytes.size);
+        else if (key->type != SQLITE_NULL)
+            hash = hash_xxh64(hash, &key->integer, sizeof(key->integer));
+    }
+    return hash;
+}
+
+static bool group_has(const uint8_t *first, int listed, const struct sql_cell *key)
+{
+    struct sql_cell cells[GROUP_COLUMNS_MAX], *cell = cells;
+
+    (void)group_key(first, listed, cells);
+    for (; listed > 0; listed >>= 7, key++, cell++)
+        if (cell->type != key->type ||
+            (key->type == SQLITE_TEXT || key->type == SQLITE_BLOB
+                 ? !slice_equal(cell->bytes, key->bytes)
+                 : key->type != SQLITE_NULL && cell->integer != key->integer))
+            return false;
+    return true;
+}
+
+/* Returns a chain through all rows in which those of a group are adjacent. It begins at its last
+ * entry, and each entry is the next row + 1. */
+static uint32_t *table_group(struct table *table, int listed)
+{
+    size_t size = table->starts || table_find_rows(table) ? 2 * (table->mask + 1ull) : 0;
+    uint32_t *next = size ? sqlite3_malloc64((table->total + 1ull) * sizeof(*next)) : NULL;
+    uint32_t *lasts = next ? calloc(size, sizeof(*lasts)) : NULL; /* the last row + 1 of a group */
+
+    if (!lasts) {
+        sqlite3_free(next);
+        return NULL;
+    }
+    next[table->total] = 0;
+    for (uint32_t row = 0; row < table->total; row++) {
+        struct sql_cell key[GROUP_COLUMNS_MAX];
+        size_t at = group_key(table->starts[row], listed, key) & (size - 1);
+        uint32_t previous;
+
+        while (lasts[at] && !group_has(table->starts[lasts[at] - 1], listed, key))
+            at = (at + 1) & (size - 1);
+        previous = lasts[at] ? lasts[at] - 1 : table->total;
+        next[row] = next[previous];
+        next[previous] = lasts[at] = row + 1;
+    }
+    free(lasts);
+    return next;
+}
+
 /* --- cursors */
 
 static int cursor_open(sqlite3_vtab *base, sqlite3_vtab_cursor **out)
@@ -266,6 +356,7 @@ static int cursor_open(sqlite3_vtab *base, sqlite3_vtab_cursor **out)
 
 static int cursor_close(sqlite3_vtab_cursor *cursor)
 {
+    sqlite3_free(((struct cursor *)cursor)->groups);
     free(cursor);
     return SQLITE_OK;
 }
@@ -305,6 +396,11 @@ static int cursor_filter(sqlite3_vtab_cursor *base, int column, const char *text
     cursor->segment = cursor->left = 0;
     if (column == 0)
         return cursor_load(cursor, 0);
+    if (column < 0) {
+        cursor->next = cursor->groups =
+            cursor->groups ? cursor->groups : table_group(table, -column);
+        return cursor->next ? cursor_load(cursor, cursor->next[table->total] - 1) : SQLITE_NOMEM;
+    }
     chains = table_chains(table, column - 1);
     if (!chains)
         return SQLITE_NOMEM;

@@ -189,6 +189,7 @@ void node_sql_close(struct node *node)
 
         job->finish(NULL, job);
     }
+    heap_remove(&node->timers, &sql->timer.in_timers);
     node_runs_close(sql);
     node_memos_drop(sql, INSTANT_NEVER);
     node_indexes_close(&sql->indexes);

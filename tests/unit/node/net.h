@@ -32,11 +32,13 @@ enum net_kind {
     NET_KEYRING,
     NET_CHECKED,
     NET_COUNTED,
+    NET_WORK,
 };
 
 /* Something that will happen to a peer. Owns its bytes and rows. */
 struct net_item {
     enum net_kind kind;
+    struct work *work;
     uint32_t number; /* in the order they were asked for */
     instant due;
     unsigned peer, life, from;

@@ -467,6 +467,9 @@ void net_effect(struct net *net, struct net_peer *peer, const struct effect *eff
         net_push(net, NET_CHECKED, peer->index, effect->check.target)->ticket =
             effect->check.number;
         break;
+    case EFFECT_WORK:
+        net_push(net, NET_WORK, peer->index, SLICE_NONE)->work = effect->work;
+        break;
     case EFFECT_REOPEN:
         peer->reopens++;
         break;
@@ -627,6 +630,10 @@ static void net_happen(struct net *net, const struct net_item *item)
         break;
     case NET_KEYRING:
         net_keyring(net, peer, item);
+        break;
+    case NET_WORK:
+        item->work->run(item->work, (struct store[]){store_memory_ports(peer->memory)});
+        net_step(net, peer, &(struct event){.kind = EVENT_WORKED, .work = item->work});
         break;
     case NET_CHECKED:
     case NET_COUNTED:
