@@ -214,6 +214,9 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
         /* Any error may come from the columns that SELECT * lacks so far. */
         for (uint32_t i = 0; plan->has_star && i < plan->input_count; i++)
             *wanted = plan->inputs[i].is_sampled ? *wanted : &plan->inputs[i];
+        /* SQLite takes an undeclared field for the alias of an aggregate with the same name. */
+        for (uint32_t i = 0; !*wanted && strstr(message, "aggregate") && i < plan->input_count; i++)
+            *wanted = plan->inputs[i].is_complete ? NULL : &plan->inputs[i];
         unknown = *wanted ? NULL : plan_unknown_column(&plan->given, message);
         if (unknown && plan_assume(plan, unknown->name, wanted))
             continue;

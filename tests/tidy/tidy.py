@@ -26,7 +26,7 @@ FUNCTION_LINES_MAX = 70
 PARAMETERS_MAX = 5
 # Libraries say what these take.
 CALLED_BY_LIBRARIES = {"tls_choose_protocol", "h2_on_header", "h2_on_data", "h2_on_wanted",
-                       "host_rocks_map"}
+                       "host_rocks_map", "table_connect", "words_connect", "engine_authorize"}
 COLUMNS_MAX = 100
 OUTER_ROOMS = {"host", "cli", "ui", "client"}  # every other room is core
 HERE = os.path.dirname(os.path.abspath(__file__))
@@ -245,7 +245,7 @@ class Tidy:
 
     def integers_only(self):
         for s in self.core:
-            if s.room in ("script", "redis"):  # the numbers of Lua, and scores
+            if s.room in ("script", "redis", "sql"):  # the numbers of Lua and SQL, and scores
                 continue
             for number, line in enumerate(s.code, 1):
                 if re.search(r"\b(float|double)\b", line):

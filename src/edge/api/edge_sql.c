@@ -102,7 +102,10 @@ static void sql_fault(struct edge_fault *fault, const struct result *result)
     }
     edge_fault_of_result(fault, result);
     if (fault->problem == PROBLEM_QUORUM_TIMEOUT || fault->problem == PROBLEM_QUORUM_UNREACHABLE)
-        edge_fault_hint(fault, "retry, or use partial=true to read the reachable partitions", NULL);
+        edge_fault_hint(fault,
+                        "`gossamer status` shows which peers are down; partial=true reads "
+                        "the partitions that have a quorum, if there are any",
+                        NULL);
 }
 
 static void sql_put_warnings(struct edge_out *out, const struct result_sql *sql)
@@ -277,10 +280,10 @@ void edge_indexes_reply(struct edge_answer *answer, const struct result *result)
         const struct result_index *index = &result->indexes.items[i];
 
         (void)json_array_append_new(
-            list, json_pack("{sososssf}", "ns", edge_json_text(index->ns), "field",
+            list, json_pack("{sosossso}", "ns", edge_json_text(index->ns), "field",
                             edge_json_text(index->field), "state",
                             index->progress == SQL_SHARE_ALL ? "ready" : "building", "progress",
-                            (double)index->progress / SQL_SHARE_ALL));
+                            edge_json_thousandths(index->progress / 10)));
     }
     edge_json_reply(answer, answer->slot->is_echo ? 202 : 200, result,
                     json_pack("{so}", "indexes", list));
