@@ -10,6 +10,7 @@ import * as key from "./key.js";
 import * as keys from "./keys.js";
 import * as peer from "./peer.js";
 import * as services from "./services.js";
+import * as sql from "./sql.js";
 import * as trace from "./trace.js";
 
 const VIEWS = {
@@ -19,6 +20,7 @@ const VIEWS = {
   keys,
   key,
   conflicts: keys,
+  sql,
   services,
   events,
   thread: trace,
@@ -29,6 +31,7 @@ const TABS = [
   ["", "Overview", []],
   ["peers", "Peers", ["peer", "thread", "trace"]],
   ["keys", "Keys", ["key", "conflicts"]],
+  ["sql", "SQL", []],
   ["services", "Services", []],
   ["events", "Events", []],
 ];

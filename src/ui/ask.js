@@ -122,7 +122,8 @@ function enter(wasWrong) {
   return entering;
 }
 
-/* ask returns the answer if it is one: below 400. A read is repeated at another peer, a write is not. */
+/* ask returns the answer if it is one: below 400. A read is repeated at another peer, a write is not.
+ * `options.isRead` marks a POST that changes nothing. */
 export async function ask(path, options = {}) {
   if (entering) await entering;
   const shown = token,
@@ -138,7 +139,7 @@ export async function ask(path, options = {}) {
       await moveOn().catch(() => {
         throw new Error(`${silent} is not responding, and no other peer is reachable`);
       });
-    if (options.method && options.method !== "GET")
+    if (options.method && options.method !== "GET" && !options.isRead)
       throw new Error(
         `${silent} did not respond, so the change may or may not have been applied. Check before you retry. The web UI is now using ${asked.name}`,
       );

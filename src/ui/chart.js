@@ -2,9 +2,9 @@
 import { clock, draw, el, number } from "./dom.js";
 import { seriesOf, store, timeOfSample } from "./store.js";
 
-const WIDTH = 240,
-  HEIGHT = 100,
-  SPANS = [30, 90, 360]; /* samples: 5 minutes, 15 minutes, 1 hour */
+export const WIDTH = 240,
+  HEIGHT = 100;
+const SPANS = [30, 90, 360]; /* samples: 5 minutes, 15 minutes, 1 hour */
 
 /* Polylines for a series, with a gap at each null. */
 export function line(values, top, height = HEIGHT) {
@@ -20,10 +20,17 @@ export function line(values, top, height = HEIGHT) {
 }
 
 /* The top of the value axis: a round number whose half is round too. */
-function axisTop(most) {
+export function axisTop(most) {
   const unit = 10 ** Math.floor(Math.log10(most));
   return unit * [1, 2, 3, 4, 6, 8, 10].find((factor) => factor * unit >= most);
 }
+
+export const axis = (name, labels) =>
+  el(
+    "div",
+    { class: name, "aria-hidden": "true" },
+    labels.map((text) => el("span", {}, text)),
+  );
 
 /* `series` has [CSS class, label, values]; each has `count` values. */
 function chart(title, count, series) {
@@ -42,12 +49,6 @@ function chart(title, count, series) {
     [0, HEIGHT / 2, HEIGHT].map((y) => draw("line", { x1: 0, x2: WIDTH, y1: y, y2: y })),
     series.map(([kind, , values]) => draw("g", { class: kind }, line(values, top))),
   );
-  const axis = (name, labels) =>
-    el(
-      "div",
-      { class: name, "aria-hidden": "true" },
-      labels.map((text) => el("span", {}, text)),
-    );
   return el(
     "figure",
     { class: "chart card" },

@@ -36,6 +36,8 @@ ui_files:
     file redis.js
     file replay.js
     file services.js
+    file sql.js
+    file sqlchart.js
     file store.js
     file style.css
     file trace.js

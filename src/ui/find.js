@@ -10,6 +10,7 @@ const DEEDS = [
   ["Keys with conflicts", to("conflicts")],
   ["Events", to("events")],
   ["Services", to("services")],
+  ["SQL query", to("sql")],
   ["Peers", to("peers")],
   ["Namespaces", to("keys")],
 ];

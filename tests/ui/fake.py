@@ -5,6 +5,7 @@ from __future__ import annotations
 
 import json
 import math
+import queue
 import threading
 import time
 from dataclasses import dataclass, field
@@ -36,6 +37,7 @@ class Scene:
     hot: list[dict[str, Any]] = field(default_factory=list)
     calm: bool = False  # no request in the last moments
     idle: bool = False  # nor in the last hour
+    sql: queue.Queue[bytes] = field(default_factory=queue.Queue)  # see Answer.do_POST
 
     def state(self, i: int) -> str:
         """How the others see a peer."""
@@ -227,6 +229,16 @@ class Answer(BaseHTTPRequestHandler):
         if body is None:
             return self.put(404, b'{"detail":"made up"}', "application/problem+json")
         return self.put(200, json.dumps(body).encode(), "application/json")
+
+    def do_POST(self) -> None:
+        """Answers a query with the chunks in scene.sql. An empty chunk ends the response."""
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.send_response(200)
+        self.send_header("Content-Type", "application/x-ndjson")
+        self.send_header("Connection", "close")
+        self.end_headers()
+        while chunk := self.scene.sql.get():
+            self.wfile.write(chunk)
 
     def put(self, status: int, body: bytes, kind: str) -> None:
         """Writes an answer."""
