@@ -78,7 +78,9 @@ function line(name, labels, positions, values) {
     [0, HEIGHT / 2, HEIGHT].map((y) => draw("line", { x1: 0, x2: WIDTH, y1: y, y2: y })),
     runs
       .filter((run) => run.length)
-      .map((run) => draw("polyline", { points: [run[0], ...run].join(" ") })),
+      .map((run) =>
+        draw("polyline", { class: run.length === 1 && "point", points: [run[0], ...run].join(" ") }),
+      ),
   );
   return [
     axis("y", [high, (high + low) / 2, low].map(rounded)),

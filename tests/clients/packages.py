@@ -52,6 +52,7 @@ def python(arguments: list[str], version: str) -> None:
         run(venv / "bin/python", "-m", "pip", "install", "--no-index", "--no-build-isolation",
             origin)
         assert list(venv.glob("lib/*/site-packages/gossamer/py.typed")), origin
+        assert list(venv.glob("lib/*/site-packages/gossamer_spark.py")), origin
         run(venv / "bin/python", program, *arguments)
     run("/usr/bin/mypy", "--strict", "--python-executable", venv / "bin/python", program)
 

@@ -22,8 +22,21 @@ $(BUILD)/interop/prometheus $(BUILD)/interop/consul-template:
 		go build -buildvcs=false -p 2 -tags '$(TAGS)' -o $(abspath $@) $(PACKAGE)
 
 .PHONY: interop
-interop: $(INTEROP_TESTS) $(PROMETHEUS) $(CONSUL_TEMPLATE) all ## Prometheus, consul-template, HAProxy and Patroni with real peers
+interop: $(INTEROP_TESTS) $(PROMETHEUS) $(CONSUL_TEMPLATE) all ## Prometheus, consul-template, HAProxy, Patroni, pandas and Spark with real peers
 	@.ci/deps haproxy patroni postgresql-15
 	@BUILD=$(BUILD) PROMETHEUS=$(abspath $(PROMETHEUS)) CONSUL_TEMPLATE=$(abspath $(CONSUL_TEMPLATE)) \
 		$(RUN) $(INTEROP_TESTS)
+	@$(SELF) interop-python
 	@$(SELF) interop-redis
+
+# pandas and PySpark come from PyPI, into a virtual environment.
+$(BUILD)/interop/python/done: tests/interop/python/requirements.txt
+	@.ci/deps python3-venv
+	@echo "  PIP   $(@D)"
+	@python3 -m venv $(@D) && $(@D)/bin/pip install -q --disable-pip-version-check -r $< && touch $@
+
+.PHONY: interop-python
+interop-python: $(BUILD)/gossamerd $(BUILD)/interop/python/done ## pandas and Spark with real peers
+	@.ci/deps openjdk-17-jre-headless
+	@BUILD=$(BUILD) PYTHONPATH=$(abspath src/client/python):$(abspath tests/ui) PYTHONDONTWRITEBYTECODE=1 \
+		$(BUILD)/interop/python/bin/python tests/interop/python/dataframes.py

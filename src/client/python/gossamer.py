@@ -7,6 +7,7 @@
     shop.get("greeting")                                    # b"hello"
     shop.change("list", lambda now: (now or b"") + b"tea,") # read-modify-write
     shop.add("visits")                                      # a counter; concurrent adds all count
+    shop.sql("SELECT count(*) FROM shop").rows              # [(3,)]
 
 A Store sends each request to one peer. If that peer is unreachable or overloaded, it retries at the
 next one for up to `patience` seconds. Use each Store from only one thread at a time.
@@ -23,10 +24,16 @@ import ssl
 import time
 import urllib.parse
 import uuid
-from collections.abc import Callable, Iterator, Sequence
+import warnings
+from collections.abc import Callable, Generator, Iterator, Mapping, Sequence
+from typing import Any, Union
 
 Merge = Callable[[list[bytes]], bytes]
 Answer = tuple[int, http.client.HTTPMessage, bytes]
+Cell = Union[int, float, str, bytes, None]  # noqa: UP007 (Python 3.9)
+Row = tuple[Cell, ...]
+Param = Union[int, float, str, None]  # noqa: UP007
+Params = Union[Sequence[Param], Mapping[str, Param], None]  # noqa: UP007
 
 PAUSE_S = 0.05  # before the second round of all peers; then twice as long each time
 PAUSE_MAX_S = 1.0
@@ -41,6 +48,7 @@ class Error(OSError):
 
     `status` is the HTTP status, or 0 if no peer responded. `kind` is the error's slug, such as
     "quorum-timeout". For a write, `outcome` is "not-stored", "stored-partial" or "unknown".
+    `hint` suggests a next step, and may be empty.
     """
 
     def __init__(self, status: int, body: bytes, before: str = "") -> None:
@@ -53,7 +61,32 @@ class Error(OSError):
         self.kind: str = str(problem.get("type", "")).rpartition("/")[2]
         likely = "not-stored" if 0 < status < 500 else "unknown"
         self.outcome: str = before or problem.get("outcome", likely)
-        super().__init__(f"{problem.get('detail', self.kind)}" + (f" ({status})" if status else ""))
+        self.hint: str = problem.get("hint", "")
+        message = f"{problem.get('detail', self.kind)}" + (f" ({status})" if status else "")
+        is_query = self.kind in ("invalid-query", "query-limit")
+        super().__init__(f"{message}; {self.hint}" if is_query and self.hint else message)
+
+
+class QueryWarning(UserWarning):
+    """A warning that a peer sent with the result of a query."""
+
+
+class Result(dict[str, list[Cell]]):
+    """The result of a query, as a dict from column name to values, which pandas.DataFrame accepts.
+
+    `columns`, `rows` and `warnings` hold the result as the peer sent it. If several columns have
+    the name "a", their dict keys are "a", "a.1", "a.2" and so on.
+    """
+
+    def __init__(self, columns: list[str], rows: list[Row], warnings: list[str]) -> None:
+        super().__init__()
+        self.columns, self.rows, self.warnings = columns, rows, warnings
+        for index, name in enumerate(columns):
+            unique, suffix = name, 0
+            while unique in self or (suffix and unique in columns):
+                suffix += 1
+                unique = f"{name}.{suffix}"
+            self[unique] = [row[index] for row in rows]
 
 
 class Store:
@@ -191,6 +224,119 @@ class Store:
                         known.add(key)
                         yield key, found
 
+    # --- queries
+
+    def sql(self, statement: str, params: Params = None, *, timeout: str = "",
+            partial: bool = False, split: tuple[int, int] | None = None) -> Result:
+        """Runs a SELECT statement, which may name any namespace, and returns the whole result.
+
+        params: a sequence for ? placeholders, or a mapping for :name placeholders.
+        timeout: the time limit, such as "5m". The default is 60 seconds.
+        partial: if partitions are unreachable, return the rest with a warning instead of failing.
+        split: (i, n) reads only the i-th of n disjoint parts of the namespace, counting from 0.
+        """
+        return self._result(_query_path(timeout, partial, split), _query_body(statement, params))
+
+    def map_reduce(self, map: str, reduce: str, *, timeout: str = "",
+                   partial: bool = False) -> Result:
+        """Runs the statement `map` on the peers that hold the data, and then `reduce` on the
+        combined rows, which form the table "map". The options are those of sql()."""
+        return self._result(_query_path(timeout, partial, None), {"map": map, "reduce": reduce})
+
+    def sql_rows(self, statement: str, params: Params = None, *, timeout: str = "",
+                 partial: bool = False,
+                 split: tuple[int, int] | None = None) -> Generator[Row, None, None]:
+        """Like sql(), but yields the rows as they arrive. After the first row, a failure raises
+        Error without a retry, because another peer would send the same rows again."""
+        path, body = _query_path(timeout, partial, split), _query_body(statement, params)
+        retry, has_rows = self._query_retry(), False
+        while True:
+            summary: dict[str, list[str]] = {}
+            try:
+                for row in self._query(path, body, summary):
+                    has_rows = True
+                    yield row
+            except Error as error:
+                if has_rows or not retry(error):
+                    raise
+            else:
+                for text in summary["warnings"]:
+                    warnings.warn(text, QueryWarning, stacklevel=2)
+                return
+
+    def _result(self, path: str, body: dict[str, Any]) -> Result:
+        """Collects a result. A retry discards the rows of the failed attempt."""
+        retry = self._query_retry()
+        while True:
+            summary: dict[str, list[str]] = {}
+            try:
+                rows = list(self._query(path, body, summary))
+            except Error as error:
+                if not retry(error):
+                    raise
+            else:
+                for text in summary["warnings"]:
+                    warnings.warn(text, QueryWarning, stacklevel=3)
+                return Result(summary["columns"], rows, summary["warnings"])
+
+    def _query_retry(self) -> Callable[[Error], bool]:
+        """Returns a function that decides whether to retry a query, and selects the next peer.
+        `patience` counts from the first failure, because one attempt may take longer than that."""
+        end, pause, tries, untrusted = 0.0, PAUSE_S, 0, 0
+
+        def retry(error: Error) -> bool:
+            nonlocal end, pause, tries, untrusted
+            end = end or time.monotonic() + self.patience
+            is_untrusted = isinstance(error.__cause__, ssl.SSLCertVerificationError)
+            untrusted = untrusted + 1 if is_untrusted else 0
+            is_final = (error.status and error.status not in AGAIN) or untrusted == len(self._peers)
+            if is_final or time.monotonic() + pause > end:
+                return False
+            if self._connection:
+                self._connection.close()
+            self._connection = None
+            self._at, tries = self._at + 1, tries + 1
+            if tries % len(self._peers) == 0:
+                pause = _rest(pause)
+            return True
+
+        return retry
+
+    def _query(self, path: str, body: dict[str, Any],
+               summary: dict[str, list[str]]) -> Iterator[Row]:
+        """Yields the rows of one attempt, and stores "columns" and "warnings" in `summary`."""
+        request = json.dumps(body, allow_nan=False).encode()
+        fields = {"Content-Type": "application/json", "Accept": "application/x-ndjson"}
+        peer = self._peers[self._at % len(self._peers)].geturl()
+        connection = self._connect(ASK_S)  # a running query reports progress twice a second
+        try:
+            connection.request("POST", path, request, self._fields(fields))
+            answer = connection.getresponse()
+            if answer.status != 200:
+                raise Error(answer.status, answer.read())
+            for line in answer:
+                if not line.strip() or not line.endswith(b"\n"):
+                    continue
+                item = json.loads(line)
+                if isinstance(item, list):
+                    yield tuple(base64.b64decode(cell["b64"]) if isinstance(cell, dict) else cell
+                                for cell in item)
+                elif "columns" in item:
+                    summary["columns"] = item["columns"]
+                elif "error" in item:
+                    problem = item["error"]
+                    raise Error(problem.get("status", 500), json.dumps(problem).encode())
+                elif item.get("done"):
+                    summary["warnings"] = item.get("warnings", [])
+                    return
+        except Error:
+            raise
+        except (http.client.HTTPException, OSError, ValueError) as error:
+            raise Error(0, f"{peer}: {str(error) or type(error).__name__}".encode()) from error
+        finally:
+            connection.close()
+        raise Error(0, f"{peer}: the response ended before the result was complete".encode())
+
     # --- requests
 
     def _path(self, key: str | None = None, room: str = "kv", **query: str) -> str:
@@ -308,6 +454,22 @@ def _rest(pause: float) -> float:
     """Sleeps about so long, and returns the next pause."""
     time.sleep(pause * random.uniform(0.5, 1))
     return min(2 * pause, PAUSE_MAX_S)
+
+
+def _query_path(timeout: str, partial: bool, split: tuple[int, int] | None) -> str:
+    options = {"timeout": timeout, "partial": "true" if partial else "",
+               "split": "{}/{}".format(*split) if split else ""}
+    query = urllib.parse.urlencode({name: text for name, text in options.items() if text})
+    return "/v1/sql" + ("?" + query if query else "")
+
+
+def _query_body(statement: str, params: Params) -> dict[str, Any]:
+    if isinstance(params, (str, bytes)):
+        raise TypeError("params must be a list, a tuple or a mapping")
+    if params is None:
+        return {"sql": statement}
+    return {"sql": statement,
+            "params": dict(params) if isinstance(params, Mapping) else list(params)}
 
 
 def _peer(name: str, scheme: str) -> urllib.parse.SplitResult:
