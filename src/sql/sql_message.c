@@ -106,8 +106,7 @@ bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
         [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
         [COUNT_PLAIN] = "whose value is not a JSON object, so that all fields are NULL",
         [COUNT_UNLISTED] = "with fields that SELECT * does not show; name them, or select `value`",
-        [COUNT_SHADOWED] = "with a field that has the name of a built-in column in the statement; "
-                           "write \"$.size\" for the field `size`",
+        [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
         [COUNT_AMBIGUOUS] =
             "with several fields for one column, whose names differ at most in case"};
     bool is_ok = buffer_append(out, "[", 1);
@@ -123,6 +122,10 @@ bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
             (void)snprintf(text, sizeof(text), "%s has %llu key%s %s", input->table.name,
                            (unsigned long long)input->counts[i], input->counts[i] == 1 ? "" : "s",
                            TEXTS[i]);
+            for (unsigned c = 0; i == COUNT_SHADOWED && c < SQL_BUILT_IN; c++)
+                if (input->table.columns[c].is_needed && input->table.columns[c].is_seen)
+                    (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), " \"$.%s\"",
+                                   input->table.columns[c].name);
             is_ok = (out->size == 1 || buffer_append(out, ",", 1)) &&
                     jsonscan_quote(out, slice_text(text));
         }

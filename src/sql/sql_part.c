@@ -80,6 +80,7 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
             continue;
         if (i < SQL_BUILT_IN) {
             counts |= (unsigned)column->is_needed << COUNT_SHADOWED;
+            column->is_seen = true;
             continue;
         }
         counts &= ~(1u << COUNT_SHADOWED | (unsigned)sql_is_declared(column) << COUNT_UNLISTED);

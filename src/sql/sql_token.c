@@ -1,5 +1,6 @@
 /* sql_token.c: divides a statement into tokens by SQLite's rules. It rejects nothing, because
  * SQLite parses the statement too. */
+#include <sodium.h>
 #include <stdio.h>
 
 #include "sql_private.h"
@@ -185,11 +186,34 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* --- parameters */
 
+/* Appends {"b64": "..."}, as results have it, as a blob. Returns false for any other value. */
+static bool literal_put_blob(sqlite3_str *out, struct slice value, uint8_t *scratch)
+{
+    struct slice code;
+    struct jsonscan scan;
+    size_t size;
+
+    if (!jsonscan_open(&scan, value, '{') || !jsonscan_next(&scan) || scan.value.data[0] != '"' ||
+        !slice_equal(scan.name, slice_text("\"b64\"")))
+        return false;
+    code = jsonscan_unquote(scan.value, scratch);
+    if (jsonscan_next(&scan) || sodium_base642bin(scratch, value.size, (const char *)code.data, code.size, NULL,
+                          &size, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
+        return false;
+    sqlite3_str_appendall(out, "x'");
+    for (size_t i = 0; i < size; i++)
+        sqlite3_str_appendf(out, "%02x", scratch[i]);
+    sqlite3_str_appendall(out, "'");
+    return true;
+}
+
 /* Appends a JSON value as an SQL literal. `scratch` has space for the value. */
 static void literal_put(sqlite3_str *out, struct slice value, uint8_t *scratch)
 {
     uint8_t first = value.data[0];
 
+    if (literal_put_blob(out, value, scratch))
+        return;
     if (first == '"' || first == '{' || first == '[') {
         struct slice text = first == '"' ? jsonscan_unquote(value, scratch)
                                          : slice_of(scratch, jsonscan_minify(value, scratch));

@@ -190,21 +190,34 @@ static unsigned gathering_choose(struct node *node, const struct sql_gathering *
 
 /* --- rounds */
 
+/* Returns how many partitions a round takes. For a sample or a LIMIT, a few are usually enough. */
+static uint64_t gathering_window(struct node *node, const struct sql_run *run)
+{
+    const struct sql_gathering *gathering = &run->gathering;
+    uint64_t keys = node_sql_space(node, run->query->gather.ns).keys;
+
+    if (gathering->rows_max == SQL_ROUND_ROWS || keys == 0)
+        return gathering->count;
+    return 1 + 3ull * gathering->rows_max * place_class_count(node->place, gathering->class) / 2 / keys;
+}
+
 static void gathering_begin_round(struct node *node, struct sql_run *run)
 {
     struct sql_gathering *gathering = &run->gathering;
     struct usable usable[USABLE_COUNT] = {{0}};
+    uint64_t window = gathering_window(node, run);
 
     gathering->layout = place_layout(node->place);
     gathering->pending_before = gathering->pending;
     gathering_stage(node, gathering, STAGE_DIGESTS);
-    for (uint32_t i = 0; i < gathering->count; i++) {
+    for (uint32_t i = 0; i < gathering->count && window > 0; i++) {
         struct sql_slot *slot = &gathering->slots[i];
         uint64_t chosen[SET_MAX];
         unsigned size;
 
         if (slot->state != SLOT_PENDING)
             continue;
+        window--;
         size = gathering->stalls < STALLS_MAX ? gathering_choose(node, gathering, i, usable, chosen)
                                               : 0;
         if (size == 0) {

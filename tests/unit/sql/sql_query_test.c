@@ -129,8 +129,7 @@ TEST(test_columns)
     expect_field("SELECT * FROM orders", "columns", "['key','user','sum','$.size']");
     expect("SELECT \"$.size\" FROM orders ORDER BY key LIMIT 1", "[['XL']]");
     expect_field("SELECT max(size) FROM orders", "warnings",
-                 "['orders has 1 key with a field that has the name of a built-in column in the "
-                 "statement; write \\'$.size\\' for the field `size`']");
+                 "['orders has 1 key with a field that has the name of a built-in column; to read it, write \\'$.size\\'']");
     /* The field wins over the alias, as it would in a table. */
     expect("SELECT 1 AS city FROM users GROUP BY city", "[[1],[1],[1]]");
     sql_fixture_put(&fixture, "orders", "4", "\xff");
@@ -149,6 +148,8 @@ TEST(test_parameters)
            "[['b']]");
     expect("{\"sql\":\"SELECT :a, @b, '?'\",\"params\":{\"b\":{\"x\": 1},\"a\":\"it's \\u00e4\"}}",
            "[['it's \xc3\xa4','{\\'x\\':1}','?']]");
+    expect("{\"sql\":\"SELECT hex(?)\",\"params\":[{\"b64\":\"/wA=\"}]}", "[['FF00']]");
+    expect("SELECT max(age) AS age FROM users WHERE age < 35", "[[30]]");
     expect_error("{\"sql\":\"SELECT ?, ?\",\"params\":[1]}", STATUS_BAD, "no value", "");
     expect_error("{\"sql\":\"SELECT ?\",\"params\":[1,2]}", STATUS_BAD, "more values", "");
     sql_fixture_close(&fixture);
