@@ -43,7 +43,7 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
         size_t skipped;
 
         rows[i] = (struct sql_rows){0};
-        if (parts[i].state != SQL_PART_DONE)
+        if (parts[i].state != SQL_PART_DONE || !parts[i].columns)
             continue;
         header = columns_header(parts[i].columns);
         for (unsigned c = 0; c < SQL_COUNTS; c++)
@@ -60,7 +60,7 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
         is_ok &= put_u32(out, counts[c]);
     is_ok = is_ok && buffer_append(out, seen, columns) && put_u32(out, deferred);
     for (uint32_t i = 0; is_ok && deferred > 0 && i < count; i++) {
-        if (parts[i].state == SQL_PART_DONE) {
+        if (parts[i].state == SQL_PART_DONE && parts[i].columns) {
             size_t size = columns_header(parts[i].columns)->deferred_size;
 
             is_ok = buffer_append(out, rows[i].cells.data - size, size);
@@ -112,13 +112,13 @@ static void mapping_run(struct mapping *mapping, struct sql_part *parts, uint32_
 
         mapping->map->output.size = 0;
         for (uint32_t i = 0; i < count; i++)
-            done += parts[i].state == SQL_PART_DONE;
+            done += parts[i].state == SQL_PART_DONE && parts[i].columns;
         if (done == 0 || !mapping->map->parts) {
             (void)sql_fail_rows(&mapping->error);
             break;
         }
         for (uint32_t i = 0; i < count; i++)
-            if (parts[i].state == SQL_PART_DONE && ++kept > done / 2)
+            if (parts[i].state == SQL_PART_DONE && parts[i].columns && ++kept > done / 2)
                 parts[i].state = done == 1 ? SQL_PART_TOO_LARGE : SQL_PART_SKIPPED;
     }
     if (!rows)
@@ -160,7 +160,7 @@ static void mapping_given(struct mapping *mapping, struct sql_extractor *extract
     while (row_read(&in, &row) == STATUS_OK)
         sql_extractor_row(extractor, row.name, row.object);
     part.columns = sql_extractor_end(extractor);
-    if (part.columns)
+    if (extractor->status == STATUS_OK)
         mapping_run(mapping, &part, 1);
     else
         (void)sql_fail(&mapping->error, STATUS_TOO_LARGE,

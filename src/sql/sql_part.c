@@ -379,7 +379,7 @@ struct blob *sql_extractor_end(struct sql_extractor *x)
     struct writer out;
 
     document_end(x);
-    if (!x->source || x->status != STATUS_OK)
+    if (!x->source || x->status != STATUS_OK || x->rows == 0)
         return NULL;
     x->header.deferred_size = (uint32_t)x->deferred.size;
     columns = blob_new(sizeof(x->header) + x->table->count + x->deferred.size + x->cells.size);

@@ -223,7 +223,7 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
 void sql_extractor_delete(struct sql_extractor *extractor);
 void sql_extractor_begin(struct sql_extractor *extractor);
 void sql_extractor_row(struct sql_extractor *extractor, struct slice name, struct slice object);
-/* Returns the columns, or NULL if there is no source or `status` is set. */
+/* Returns the columns, or NULL if there is no source, no row, or `status` is set. */
 struct blob *sql_extractor_end(struct sql_extractor *extractor);
 
 /* --- sql_read.c */

@@ -133,7 +133,7 @@ static void reading_fail(struct reading *reading)
 
 /* --- by ranges of partitions */
 
-static void reading_ranges(struct reading *reading, uint64_t partition_cost)
+static void reading_ranges(struct reading *reading, uint64_t gap_max)
 {
     const struct sql_map *map = reading->map;
     const struct sql_part *parts = map->parts;
@@ -150,7 +150,7 @@ static void reading_ranges(struct reading *reading, uint64_t partition_cost)
             continue;
         }
         for (uint32_t i = last + 1; i < map->part_count; i++) {
-            if ((parts[i].partition - parts[last].partition - 1) * partition_cost > COST_SEEK)
+            if (parts[i].partition - parts[last].partition - 1 > gap_max)
                 break; /* a new seek is cheaper than to read across the gap */
             last = part_is_wanted(&parts[i]) ? i : last;
         }
@@ -288,7 +288,7 @@ void sql_read(struct sql_map *map, const struct store *store, struct sql_extract
     if (space->keys > INDEXED_KEYS_MAX ||
         space->keys * (partitions + wanted * COST_GET) >= store_cost * wanted ||
         !reading_indexed(&reading))
-        reading_ranges(&reading, store_cost / partitions);
+        reading_ranges(&reading, COST_SEEK * partitions / (store_cost + 1));
     buffer_close(&reading.names);
     buffer_close(&reading.last);
 }

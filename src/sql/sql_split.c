@@ -218,7 +218,8 @@ static void split_partial(struct splitter *splitter, char name[16])
     (void)snprintf(name, 16, "\"#%u\"", ++splitter->partial_count);
     column = sql_column_add(&splitter->input->output, slice_of(name + 1, strlen(name) - 2),
                             COLUMN_KNOWN);
-    splitter->is_ok &= column != NULL;
+    splitter->is_ok &=
+        column && !sql_column_find(&splitter->input->table, slice_text(column->name));
     if (column)
         column->is_hidden = column->is_needed = true;
     sqlite3_str_appendf(splitter->partials, " AS %s, ", name);

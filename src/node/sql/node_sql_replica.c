@@ -85,10 +85,10 @@ static bool replica_recall(struct node *node, struct sql_map *map)
             continue;
         }
         part->digest = known->digest;
-        if (map->source.size == 0)
-            part->state = SQL_PART_DONE;
-        else if (part->is_checked && part->digest != part->expected)
+        if (part->is_checked && part->digest != part->expected)
             part->state = SQL_PART_DIFFERS;
+        else if (map->source.size == 0 || part->digest == 0) /* 0: it has no rows */
+            part->state = SQL_PART_DONE;
         else if (columns && sql_columns_are_current(columns, part->digest, map->source))
             part->columns = blob_take(columns);
     }

@@ -64,6 +64,7 @@ static void net_config(struct net *net, struct net_peer *peer, struct node_confi
                                    .operations_max = net_operations_max,
                                    .links_max = 32,
                                    .recent_rows = 1,
+                                   .sql_memory = 64u << 20,
                                    .value_max = VALUE_SIZE_DEFAULT,
                                    .request_timeout_ms = 2000,
                                    .sync_interval_ms = 1000,

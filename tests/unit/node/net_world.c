@@ -333,6 +333,10 @@ static void net_family_shown(struct net_reply *reply, const struct result *resul
         net_replied_keys(reply, result);
         net_cells_shown(reply, result->keys.cells, result->keys.cell_count);
         break;
+    case OP_SQL:
+        net_body_shown(reply->bodies[0], result->sql ? result->sql->rows : SLICE_NONE);
+        reply->number = result->sql ? result->sql->missing : 0;
+        break;
     case OP_INVITE:
         reply->expires_ms = result->invite.expires_ms;
         if (result->invite.secret.size)

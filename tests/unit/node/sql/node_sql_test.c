@@ -1,0 +1,253 @@
+/* node_sql_test.c: queries and indexes in situations that the profile `query` does not reach. */
+#include "cell_net.h"
+#include "sql/node_sql_impl.h"
+
+#define COUNT "SELECT count(*) FROM n"
+
+static struct op query(const char *statement)
+{
+    static char body[256];
+
+    (void)snprintf(body, sizeof(body), "{\"sql\":\"%s\"}", statement);
+    return (struct op){.kind = OP_SQL, .sql.body = slice_text(body)};
+}
+
+/* Returns the beginning of the rows. */
+static const char *rows(struct net *net, unsigned peer, const char *statement)
+{
+    struct op op = query(statement);
+
+    assert_int_equal(net_do(net, peer, &op)->status, STATUS_OK);
+    return net->reply.bodies[0];
+}
+
+static void forget_feature(struct net *net, unsigned viewer, unsigned subject)
+{
+    const struct swim_view *view =
+        swim_find(net->peers[viewer].node->swim, net->peers[subject].node->self);
+
+    ((struct self_record *)(uintptr_t)view->record)->features &= ~FEATURE_SQL;
+}
+
+TEST(test_every_cell_counts)
+{
+    struct net *net = cell_net_parted();
+
+    for (unsigned i = 0; i < 8; i += 3)
+        assert_string_equal(rows(net, i, COUNT), "[40]\n");
+    assert_true(net_metric(net, 0, METRIC_SQL_FETCHED) > 0);
+    net_delete(net);
+}
+
+TEST(test_older_peers_are_scanned)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_fill(net, 3, 30);
+    forget_feature(net, 0, 1);
+    assert_string_equal(rows(net, 0, COUNT), "[30]\n");
+    assert_int_equal(net_metric(net, 0, METRIC_SQL_FETCHED), 0);
+    forget_feature(net, 0, 2);
+    assert_string_equal(rows(net, 0, COUNT), "[30]\n");
+    assert_true(net_metric(net, 0, METRIC_SQL_FETCHED) > 0);
+    assert_null(net->peers[1].node->sql);
+    net_delete(net);
+}
+
+TEST(test_a_missing_partition_is_an_error_unless_partial)
+{
+    struct net *net = net_formed(3, 1);
+    struct op op = query(COUNT);
+
+    net_fill(net, 3, 60);
+    net_kill(net, 2);
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_UNREACHABLE);
+    op.sql.is_partial = true;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    assert_in_range(strtol(net->reply.bodies[0] + 1, NULL, 10), 1, 59);
+    assert_in_range(net->reply.number, 1, SQL_SHARE_ALL - 1);
+    net_delete(net);
+}
+
+TEST(test_splits_are_disjoint_and_complete)
+{
+    struct net *net = net_formed(4, 3);
+    struct op op = query(COUNT);
+    long sum = 0;
+
+    net_fill(net, 4, 60);
+    for (op.sql.splits = 37; op.sql.split < op.sql.splits; op.sql.split++) {
+        assert_int_equal(net_do(net, op.sql.split % 4, &op)->status, STATUS_OK);
+        sum += strtol(net->reply.bodies[0] + 1, NULL, 10);
+    }
+    assert_int_equal(sum, 60);
+    net_delete(net);
+}
+
+TEST(test_identical_queries_share_the_next_execution)
+{
+    struct net *net = net_formed(3, 3);
+    struct op op = query(COUNT);
+    uint32_t before;
+
+    net_fill(net, 3, 10);
+    before = net->peers[0].replies;
+    (void)net_ask(net, 0, &op);
+    net_run(net, 1);
+    for (unsigned i = 0; i < 50; i++)
+        (void)net_ask(net, 0, &op);
+    net_run(net, 200);
+    assert_int_equal(net->peers[0].replies - before, 51);
+    assert_string_equal(net->reply.bodies[0], "[10]\n");
+    assert_int_equal(net_metric(net, 0, METRIC_SQL_EXECUTIONS), 2);
+    net_delete(net);
+}
+
+TEST(test_a_large_result_waits_for_its_client)
+{
+    struct net *net = net_formed(1, 1);
+    struct op op = query("SELECT hex(zeroblob(100000)) FROM n");
+    struct event event = {.kind = EVENT_TAKEN};
+    uint32_t before;
+
+    net_fill(net, 1, 20);
+    before = net->peers[0].replies;
+    event.cancel.ticket = net_ask(net, 0, &op);
+    net_run(net, 200);
+    assert_int_equal(net->peers[0].replies - before, 1);
+    net_step(net, &net->peers[0], &event);
+    net_run(net, 200);
+    assert_int_equal(net->peers[0].replies - before, 2);
+    event.kind = EVENT_CANCEL;
+    net_step(net, &net->peers[0], &event);
+    net_run(net, 1);
+    assert_true(list_is_empty(&net->peers[0].node->sql->running));
+    net_delete(net);
+}
+
+TEST(test_an_idle_peer_frees_its_cache)
+{
+    struct net *net = net_formed(1, 1);
+
+    net_fill(net, 1, 20);
+    assert_string_equal(rows(net, 0, COUNT), "[20]\n");
+    assert_true(net->peers[0].node->sql->cached > 0);
+    net_run(net, 400 * 1000);
+    assert_int_equal(net->peers[0].node->sql->cached, 0);
+    net_delete(net);
+}
+
+/* --- indexes */
+
+#define LOOKUP "SELECT count(*) FROM n WHERE a = 1"
+
+static bool count_row(void *count, const struct store_row *row)
+{
+    (void)row;
+    return ++*(unsigned *)count;
+}
+
+static unsigned entries(struct net *net, unsigned peer)
+{
+    struct store store = store_memory_ports(net->peers[peer].memory);
+    struct store_range all = {.family = STORE_TERM, .rows_max = 1000, .bytes_max = 1u << 20};
+    unsigned count = 0;
+
+    assert_int_equal(store.scan(store.context, &all, count_row, &count), STATUS_END);
+    return count;
+}
+
+static void change_index(struct net *net, bool is_drop)
+{
+    struct op op = {
+        .kind = OP_INDEXES, .ns = slice_text("n"), .indexes = {slice_text("a"), is_drop}};
+
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_OK);
+    net_run(net, 200);
+}
+
+static struct net *net_indexed(unsigned peers)
+{
+    struct net *net = net_formed(peers, 3);
+
+    (void)net_put(net, 0, "w", "{\"a\":1}");
+    (void)net_put(net, 0, "x", "{\"A\":1.0}");
+    (void)net_put(net, 0, "y", "{\"a\":\"1\"}");
+    (void)net_put(net, 0, "z", "{\"b\":1}");
+    change_index(net, false);
+    return net;
+}
+
+TEST(test_an_index_follows_writes_and_is_dropped)
+{
+    struct net *net = net_indexed(3);
+    struct op delete = net_op(OP_DELETE, "w", NULL);
+
+    assert_int_equal(entries(net, 2), 3);
+    assert_string_equal(rows(net, 1, LOOKUP), "[2]\n");
+    (void)net_put(net, 2, "y", "{\"a\":true}");
+    (void)net_do(net, 2, &delete);
+    assert_string_equal(rows(net, 1, LOOKUP), "[2]\n");
+    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 2);
+    assert_int_equal(entries(net, 2), 2);
+    change_index(net, true);
+    assert_int_equal(entries(net, 2), 0);
+    assert_string_equal(rows(net, 1, LOOKUP), "[2]\n");
+    assert_int_equal(net_metric(net, 1, METRIC_SQL_INDEX_LOOKUPS), 2);
+    net_delete(net);
+}
+
+TEST(test_stale_entries_are_pruned)
+{
+    struct net *net = net_indexed(1);
+    struct node_sql *sql = net->peers[0].node->sql;
+    struct store store = store_memory_ports(net->peers[0].memory);
+    uint8_t key[STORE_KEY_SIZE_MAX];
+    struct store_row drop = {.family = STORE_OBJ, .is_delete = true};
+
+    drop.key = node_row_key(net->peers[0].node, slice_text("n"), slice_text("w"), key);
+    assert_int_equal(store.apply(store.context, &drop, 1), STATUS_OK);
+    sql->indexes.items[0].stale = 1000;
+    node_sql_wake(net->peers[0].node, 0);
+    net_run(net, 100);
+    assert_int_equal(entries(net, 0), 2);
+    net_delete(net);
+}
+
+/* Restarts the peer, and returns whether its index is complete as soon as the store is open. */
+static bool restart_keeps_index(struct net *net)
+{
+    net_kill(net, 0);
+    net_boot(net, 0);
+    while (!net->peers[0].node->sql)
+        net_run(net, 1);
+    return net->peers[0].node->sql->indexes.items[0].is_settled;
+}
+
+TEST(test_an_index_is_rebuilt_after_a_start_that_did_not_maintain_it)
+{
+    struct net *net = net_indexed(1);
+
+    assert_true(restart_keeps_index(net));
+    net_run(net, 2000);
+    net->peers[0].boots++;
+    assert_false(restart_keeps_index(net));
+    net_run(net, 2000);
+    assert_string_equal(rows(net, 0, LOOKUP), "[2]\n");
+    assert_int_equal(net_metric(net, 0, METRIC_SQL_INDEX_LOOKUPS), 1);
+    net_delete(net);
+}
+
+TEST(test_a_peer_that_was_down_learns_of_an_index)
+{
+    struct net *net = net_formed(3, 3);
+
+    (void)net_put(net, 0, "w", "{\"a\":1}");
+    net_run(net, 100);
+    net_kill(net, 2);
+    change_index(net, false);
+    net_boot(net, 2);
+    net_run(net, 10000);
+    assert_int_equal(entries(net, 2), 1);
+    net_delete(net);
+}
