@@ -213,12 +213,12 @@ bool jsonscan_quote(struct buffer *out, struct slice text)
 
     for (size_t i = 0; i < text.size && is_ok; i++) {
         uint8_t c = text.data[i];
-        char escape[6] = {'\\', 'u', '0', '0', (char)('0' + c / 16), "0123456789abcdef"[c % 16]};
+        char escape[6] = {'\\', 'u', '0', '0', (char)('0' + c / 16), "0123456789ABCDEF"[c % 16]};
 
         if (c >= 0x20 && c != '"' && c != '\\')
             continue;
-        if (c >= 0x20 || c == '\n' || c == '\t')
-            escape[1] = (char)(c == '\n' ? 'n' : c == '\t' ? 't' : c);
+        if (c >= 0x20 || (c >= '\b' && c <= '\r'))
+            escape[1] = c >= 0x20 ? (char)c : "btnufr"[c - '\b'];
         is_ok = buffer_append(out, text.data + plain, i - plain) &&
                 buffer_append(out, escape, escape[1] == 'u' ? 6 : 2);
         plain = i + 1;
@@ -226,4 +226,20 @@ bool jsonscan_quote(struct buffer *out, struct slice text)
     return is_ok &&
            (plain == text.size || buffer_append(out, text.data + plain, text.size - plain)) &&
            buffer_append(out, "\"", 1);
+}
+
+#define DIGITS_MAX 18u      /* of an integer that certainly fits in 64 bits */
+#define REAL_DIGITS_MAX 24u /* 17 significant ones after some zeros */
+
+bool jsonscan_is_decimal(struct slice text)
+{
+    size_t digits = 0, points = 0;
+
+    for (size_t i = text.size > 0 && text.data[0] == '-'; i < text.size; i++) {
+        if (text.data[i] != '.' && (text.data[i] < '0' || text.data[i] > '9'))
+            return false;
+        *(text.data[i] == '.' ? &points : &digits) += 1;
+    }
+    return digits > 0 && digits <= (points ? REAL_DIGITS_MAX : DIGITS_MAX) &&
+           jsonscan_is_valid(text);
 }

@@ -76,6 +76,8 @@ const struct cli_option_row cli_options[OPTION_COUNT] = {
     [OPTION_VERBATIM] =
         {"verbatim", 0, NULL,
          "keep the apostrophe in cells such as '=A1, and treat `$key` as an ordinary column"},
+    [OPTION_NUMBERS] = {"numbers", 0, NULL,
+                        "store cells such as 9.50 as JSON numbers, and empty cells as null"},
     [OPTION_TARGET] = {"target", 0, "PERCENT", "target load per instance (default 70)"},
     [OPTION_SLOPPY] = {"sloppy", 0, NULL,
                        "let other peers store the write temporarily if replicas are down"},
@@ -236,7 +238,7 @@ static const struct cli_command commands[] = {
      "gossamer kv import prices.csv --ns shop --key sku --dry-run",
      OPTION(NS) | OPTION(VERIFY) | OPTION(CONNECTIONS) | OPTION(FORMAT) | OPTION(KEY) |
          OPTION(VALUE) | OPTION(HEADER) | OPTION(DELIMITER) | OPTION(ENCODING) | OPTION(REPLACE) |
-         OPTION(DRY_RUN) | OPTION(VERBATIM),
+         OPTION(DRY_RUN) | OPTION(VERBATIM) | OPTION(NUMBERS),
      1, 1, cli_kv_import},
     {"export", "NS", "write all keys and values of a namespace as NDJSON or CSV",
      "gossamer export app -o csv >app.csv", 0, 1, 1, cli_export},

@@ -395,7 +395,9 @@ static int parse_words(struct cli *cli, int argc, char **argv)
         if (!only_arguments && strcmp(argv[i], "--") == 0) {
             only_arguments = true;
         } else if (!only_arguments && argv[i][0] == '-' && argv[i][1] &&
-                   !(argv[i][1] >= '0' && argv[i][1] <= '9')) { /* -5 is a number */
+                   !(argv[i][1] >= '0' && argv[i][1] <= '9') &&     /* -5 is a number */
+                   !memchr(argv[i], '\n', strcspn(argv[i], "=")) && /* an SQL comment */
+                   strncmp(argv[i], "-- ", 3) != 0) {
             int code = parse_option(cli, argv[i], i + 1 < argc ? argv[i + 1] : NULL, &took_next);
 
             if (code != CLI_DONE)

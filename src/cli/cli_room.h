@@ -88,6 +88,7 @@ enum cli_option {
     OPTION_REDUCE,
     OPTION_PARTIAL,
     OPTION_VERBATIM,
+    OPTION_NUMBERS,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */

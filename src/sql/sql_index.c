@@ -54,9 +54,14 @@ static void index_document(struct slice text, struct slice field, sql_index_visi
     while (scratch && jsonscan_next(&scan)) {
         struct slice name = jsonscan_unquote(scan.name, scratch);
 
-        if (name.size == field.size && scan.value.data[0] != 'n' &&
-            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0)
-            visit(context, index_hash(scan.value, scratch));
+        if (name.size != field.size || scan.value.data[0] == 'n' ||
+            strncasecmp((const char *)name.data, (const char *)field.data, name.size) != 0)
+            continue;
+        visit(context, index_hash(scan.value, scratch));
+        /* Such a string is read as a number in a hash, and causes a warning elsewhere. */
+        if (scan.value.data[0] == '"' &&
+            jsonscan_is_decimal(slice_of(scan.value.data + 1, scan.value.size - 2)))
+            visit(context, index_hash(slice_of(scan.value.data + 1, scan.value.size - 2), scratch));
     }
     free(scratch);
 }

@@ -22,6 +22,10 @@ bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
         line += text->text[i] == '\n';
         column = text->text[i] == '\n' ? 1 : column + ((text->text[i] & 0xc0) != 0x80);
     }
+    if (strstr(message, "syntax error"))
+        (void)snprintf(engine->error->hint, sizeof(engine->error->hint),
+                       "the dialect is SQLite's; a name that is a keyword or contains \"-\" needs "
+                       "double quotes");
     if (plan->is_map_reduce)
         stage = text == &plan->given ? "map, " : "reduce, ";
     return sql_fail(engine->error, STATUS_BAD, "%sline %u, column %u: %s", stage, line, column,
@@ -65,19 +69,23 @@ static void suggestion_put(const struct suggestion *suggestion, struct sql_error
         (void)snprintf(error->hint, sizeof(error->hint), "%s", otherwise);
 }
 
-void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan, struct slice name)
+void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
+                        const struct sql_token *name)
 {
-    struct suggestion suggestion = {.wanted = name};
+    struct suggestion suggestion = {.wanted = name->name};
 
     for (uint32_t t = 0; t < plan->input_count; t++) {
         const struct sql_table *table = &plan->inputs[t].table;
 
         for (uint32_t i = 0; i < table->count; i++)
-            if (i != SQL_FIELDS && table->columns[i].state != COLUMN_WATCHED)
+            if (i != SQL_FIELDS && table->columns[i].state != COLUMN_WATCHED &&
+                table->columns[i].name[0] != '$')
                 suggestion_consider(&suggestion, slice_text(table->columns[i].name));
     }
     suggestion_put(&suggestion, error,
-                   "SELECT * shows the fields of a namespace; a string needs single quotes");
+                   sql_token_is(name - 1, ".")
+                       ? "check the name before the dot; a nested field is written a ->> 'b'"
+                       : "SELECT * shows the fields of a namespace; a string needs single quotes");
 }
 
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces)
@@ -87,7 +95,7 @@ bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice 
 
     while (reader_left(&in) > 0)
         suggestion_consider(&suggestion, read_slice(&in, read_u8(&in)));
-    suggestion_put(&suggestion, error, "`gossamer namespaces` lists the namespaces");
+    suggestion_put(&suggestion, error, SQL_LIST_HINT);
     return sql_fail(error, STATUS_BAD, "no such namespace: %s (it has no keys and no settings)",
                     name);
 }
@@ -98,6 +106,31 @@ static bool input_needs_fields(const struct sql_input *input)
         if (input->table.columns[i].is_needed)
             return true;
     return false;
+}
+
+static bool warning_put(struct buffer *out, const char *text)
+{
+    return (out->size == 1 || buffer_append(out, ",", 1)) && jsonscan_quote(out, slice_text(text));
+}
+
+/* Warns if the statement takes text for numbers, or numbers for text. */
+static bool warn_of_types(struct buffer *out, const struct sql_table *table, uint32_t index)
+{
+    const struct sql_column *column = &table->columns[index];
+    const char *fault = "text, which is greater than every number", *type = "numeric";
+    char text[384];
+
+    if ((column->uses & USE_TEXT) && (column->seen & SEEN_NUMBER)) {
+        fault = "numbers, which are less than all text";
+        type = "text";
+    } else if ((column->uses & USE_SORTED) && (column->seen & SEEN_DIGITS) && index != SQL_KEY) {
+        fault = "numbers stored as text, which sort alphabetically";
+    } else if (!(column->uses & USE_NUMBER) || !(column->seen & SEEN_TEXT)) {
+        return true;
+    }
+    (void)snprintf(text, sizeof(text), "%s.%.64s has %s; to convert, write CAST(\"%.64s\" AS %s)",
+                   table->name, column->name, fault, column->name, type);
+    return warning_put(out, text);
 }
 
 bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
@@ -123,12 +156,14 @@ bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
                            (unsigned long long)input->counts[i], input->counts[i] == 1 ? "" : "s",
                            TEXTS[i]);
             for (unsigned c = 0; i == COUNT_SHADOWED && c < SQL_BUILT_IN; c++)
-                if (input->table.columns[c].is_needed && input->table.columns[c].is_seen)
+                if (input->table.columns[c].is_needed &&
+                    (input->table.columns[c].seen & SEEN_FIELD))
                     (void)snprintf(text + strlen(text), sizeof(text) - strlen(text), " \"$.%s\"",
                                    input->table.columns[c].name);
-            is_ok = (out->size == 1 || buffer_append(out, ",", 1)) &&
-                    jsonscan_quote(out, slice_text(text));
+            is_ok = warning_put(out, text);
         }
+        for (uint32_t i = 0; is_ok && i < input->table.count; i++)
+            is_ok = warn_of_types(out, &input->table, i);
     }
     return is_ok && buffer_append(out, "]", 1);
 }

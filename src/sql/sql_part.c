@@ -54,7 +54,7 @@ void sql_extractor_begin(struct sql_extractor *x)
     x->cells.size = x->deferred.size = 0;
     x->cells.max = x->deferred.max = x->bytes_max;
     for (uint32_t i = 0; x->table && i < x->table->count; i++)
-        x->table->columns[i].is_seen = false;
+        x->table->columns[i].seen = 0;
 }
 
 /* --- fields */
@@ -78,13 +78,15 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
         if ((name.size > 0 && (name.data[0] | 0x20) != (field[0] | 0x20)) ||
             !sql_name_equal(name, field))
             continue;
+        if (i == SQL_KEY && value.size == x->name.size + 2 &&
+            memcmp(value.data + 1, x->name.data, x->name.size) == 0)
+            continue; /* a copy of the key */
+        column->seen |= SEEN_FIELD;
         if (i < SQL_BUILT_IN) {
             counts |= (unsigned)column->is_needed << COUNT_SHADOWED;
-            column->is_seen = true;
             continue;
         }
         counts &= ~(1u << COUNT_SHADOWED | (unsigned)sql_is_declared(column) << COUNT_UNLISTED);
-        column->is_seen = true;
         if (x->fields[i].size > 0)
             counts |= (unsigned)column->is_needed << COUNT_AMBIGUOUS;
         if (x->fields[i].size == 0 || memcmp(field, name.data, name.size) == 0)
@@ -137,11 +139,17 @@ static struct sql_cell field_number(struct sql_extractor *x, struct slice text)
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
 }
 
-/* Converts the JSON text of a field as SQLite's ->> operator does. */
-static struct sql_cell field_cell(struct sql_extractor *x, struct slice text)
+/* Converts the JSON text of a field as SQLite's ->> operator does. Hashes and maps can store a
+ * number only as a string. */
+static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
 {
+    struct slice text = x->fields[column];
     uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
 
+    if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
+        !(x->table->columns[column].uses & USE_EQUALS_TEXT) &&
+        jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2)))
+        return field_number(x, slice_of(text.data + 1, text.size - 2));
     if (first == '"')
         return sql_cell_text(jsonscan_unquote(text, scratch));
     if (first == '{' || first == '[')
@@ -187,7 +195,7 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
         return (struct sql_cell){.type = x->names.size ? SQLITE_TEXT : SQLITE_NULL,
                                  .bytes = slice_of(x->names.data, x->names.size)};
     default:
-        return field_cell(x, x->fields[column]);
+        return field_cell(x, column);
     }
 }
 
@@ -222,6 +230,11 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
         if (extractor_needs(x, i)) {
             struct sql_cell cell = document_cell(x, i, value, into);
 
+            if (cell.type == SQLITE_TEXT)
+                x->table->columns[i].seen |=
+                    SEEN_TEXT | (jsonscan_is_decimal(cell.bytes) ? SEEN_DIGITS : 0);
+            else if (cell.type == SQLITE_INTEGER || cell.type == SQLITE_FLOAT)
+                x->table->columns[i].seen |= SEEN_NUMBER;
             is_ok = sql_cell_put(&x->cells, &cell);
         }
     }
@@ -390,7 +403,7 @@ struct blob *sql_extractor_end(struct sql_extractor *x)
     out = writer_over(columns->data, columns->size);
     write_bytes(&out, &x->header, sizeof(x->header));
     for (uint32_t i = 0; i < x->table->count; i++)
-        write_u8(&out, x->table->columns[i].is_seen);
+        write_u8(&out, x->table->columns[i].seen);
     write_bytes(&out, x->deferred.data, x->deferred.size);
     write_bytes(&out, x->cells.data, x->cells.size);
     return columns;

@@ -69,7 +69,12 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
                         "this token is limited to certain keys, and does not allow access to %s",
                         name);
     for (unsigned i = 0; is_ok && i < SQL_BUILT_IN; i++) {
-        is_ok = sql_column_add(&input->table, slice_text(BUILT_IN[i]), COLUMN_KNOWN);
+        /* SQLite prefers a column to an alias, but the author may not know of a hidden column. */
+        bool is_alias = i != SQL_KEY && !(i == SQL_VALUE && plan->has_star) &&
+                        sql_usage_groups_by_alias(&plan->given, BUILT_IN[i]);
+
+        is_ok = sql_column_add(&input->table, slice_text(BUILT_IN[i]),
+                               is_alias ? COLUMN_WATCHED : COLUMN_KNOWN);
         if (is_ok)
             input->table.columns[i].is_hidden = i != SQL_KEY;
     }
@@ -155,6 +160,7 @@ static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_inp
     for (uint32_t i = 0; i < plan->input_count; i++) {
         struct sql_input *input = &plan->inputs[i];
         struct sql_column *column = sql_column_find(&input->table, name);
+        bool is_known;
 
         if (!column) { /* a keyword */
             column = sql_column_add(&input->table, name, COLUMN_WATCHED);
@@ -162,8 +168,9 @@ static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_inp
         }
         if (!column || sql_is_declared(column))
             continue;
-        if (input->is_empty || (plan->may_assume && plan->input_count == 1)) {
-            column->state = input->is_empty ? COLUMN_KNOWN : COLUMN_ASSUMED;
+        is_known = input->is_empty || column < &input->table.columns[SQL_BUILT_IN];
+        if (is_known || (plan->may_assume && plan->input_count == 1)) {
+            column->state = is_known ? COLUMN_KNOWN : COLUMN_ASSUMED;
             *wanted = NULL;
             return true;
         }
@@ -223,7 +230,7 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
         if (!*wanted)
             (void)sql_fail_at(engine, plan, &plan->given);
         if (!*wanted && unknown)
-            sql_suggest_column(engine->error, plan, unknown->name);
+            sql_suggest_column(engine->error, plan, unknown);
         return NULL;
     }
     for (uint32_t i = 0; plan->has_star && i < plan->input_count; i++)
@@ -414,6 +421,8 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
             table->columns[i].is_needed = false;
     }
     statement = plan_prepare(plan, engine, wanted);
+    for (uint32_t t = 0; statement && t < plan->input_count; t++)
+        sql_usage_find(&plan->bound, &plan->inputs[t].table);
     if (statement && !plan_name_columns(plan, statement, columns))
         (void)sql_fail_rows(engine->error);
     else if (statement && plan->is_map_reduce)

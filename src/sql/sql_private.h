@@ -1,7 +1,7 @@
 /* sql_private.h: what the files of the module share.
  *
  *   sql_query      the steps of a query; sql_plan resolves its names, sql_split divides it
- *   sql_token      the tokens of a statement, and its parameters
+ *   sql_token      the tokens of a statement, and its parameters; sql_usage examines its names
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats and sql_words
  *   sql_cell       the encoding of values and sources
@@ -41,12 +41,28 @@ enum sql_column_state {
     COLUMN_KNOWN = 3,
 };
 
+/* What the documents have for a column. These bits are sent to other peers. */
+enum {
+    SEEN_FIELD = 1,
+    SEEN_NUMBER = 2, /* this and the following only if the column is needed */
+    SEEN_TEXT = 4,
+    SEEN_DIGITS = 8, /* text that jsonscan_is_decimal accepts */
+};
+
+/* What a statement does with a column. */
+enum {
+    USE_NUMBER = 1,      /* compares it with a number */
+    USE_TEXT = 2,        /* with text that may be a number */
+    USE_EQUALS_TEXT = 4, /* the same for equality, so the strings of hashes are not converted */
+    USE_SORTED = 8,
+};
+
 struct sql_column {
     char *name; /* owned */
     enum sql_column_state state;
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
-    bool is_seen;   /* some document has this field */
+    uint8_t seen, uses;
 };
 
 /* Consecutive rows, each with one cell per needed column. */
@@ -118,7 +134,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source,
                      struct sql_table *table) MUST_USE;
 
 /* What a map counts. An output is a status u8. For STATUS_OK there follow: these counts as u32,
- * one byte per column of the source that is 1 if it was seen, the size u32 of the deferred keys and
+ * the byte `seen` of each column of the source, the size u32 of the deferred keys and
  * those keys, the number of rows u32, and their cells. Otherwise a message follows. */
 enum sql_count {
     COUNT_DOCUMENTS,
@@ -184,8 +200,8 @@ bool sql_is_hash(const struct crdt_value *value);
 
 /* --- sql_part.c */
 
-/* The beginning of the columns of a part. There follow: one byte per column that is 1 if it was
- * seen, the deferred keys, and the cells. */
+/* The beginning of the columns of a part. There follow: the byte `seen` of each column,
+ * the deferred keys, and the cells. */
 struct sql_part_header {
     uint64_t digest;
     uint64_t from_ms, until_ms; /* no value expires in this time */
@@ -281,6 +297,13 @@ const struct sql_token *sql_tokens_name(const struct sql_token *from, const stru
 bool sql_token_is_star(const struct sql_token *token);
 void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct sql_token *to);
 
+/* --- sql_usage.c */
+
+/* Sets `uses` in the columns of a table. */
+void sql_usage_find(const struct sql_text *text, struct sql_table *table);
+/* Returns whether a name is an alias that GROUP BY or HAVING mentions. */
+bool sql_usage_groups_by_alias(const struct sql_text *text, const char *name);
+
 /* --- sql_split.c */
 
 /* How one namespace of a query is read. */
@@ -343,11 +366,14 @@ void sql_plan_close(struct sql_plan *plan);
 
 /* --- sql_message.c */
 
+#define SQL_LIST_HINT "`gossamer namespaces list --all` lists the namespaces"
+
 /* Sets the error from SQLite's last one, with its place in `text`. */
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text);
-/* Adds a hint with the field that is most similar to `name`. */
-void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan, struct slice name);
+/* Adds a hint for an unknown column, usually the field with the most similar name. */
+void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
+                        const struct sql_token *name);
 /* Reports a namespace that does not exist, and suggests one of `namespaces`. */
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
 /* Appends the warnings of a finished query as a JSON array. */

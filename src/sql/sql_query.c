@@ -56,8 +56,16 @@ static bool query_check_text(const struct sql_text *text, struct sql_error *erro
         return sql_fail(error, STATUS_BAD, "the statement is empty");
     if (sql_tokens_find(text->first, text->end, ";"))
         return sql_fail(error, STATUS_BAD, "a request may have only one statement");
+    if (sql_token_is(text->first, "show describe desc pragma .") ||
+        sql_tokens_find(text->first, text->end, "sqlite_master sqlite_schema information_schema")) {
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       SQL_LIST_HINT ", and SELECT * shows the fields of one");
+        return sql_fail(error, STATUS_BAD, "there is no schema to query");
+    }
+    if (sql_token_is(text->first, "create drop") && sql_token_is(text->first + 1, "index unique"))
+        (void)snprintf(error->hint, sizeof(error->hint), "`gossamer index` manages indexes");
     if (sql_token_is(text->first, "alter analyze attach begin commit create delete detach drop end "
-                                  "explain insert pragma reindex release replace rollback "
+                                  "explain insert reindex release replace rollback "
                                   "savepoint update vacuum"))
         return sql_fail(error, STATUS_BAD, "a query can only read: use SELECT");
     return true;
@@ -122,7 +130,7 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
     query->source.size = input->cells.size = input->rows.count = 0;
     memset(input->counts, 0, sizeof(input->counts));
     for (uint32_t i = 0; i < input->table.count; i++)
-        input->table.columns[i].is_seen = false;
+        input->table.columns[i].seen = 0;
     if (!sql_source_put(&query->source, &source, &input->table))
         (void)sql_fail_rows(&query->base.error);
     query->base.next = SQL_GATHER;
@@ -168,7 +176,7 @@ bool sql_query_add(struct sql_query *base, struct slice output, struct slice *de
         input->counts[i] += read_u32(&in);
     for (uint32_t i = 0; i < input->table.count; i++)
         if (input->table.columns[i].state != COLUMN_IGNORED)
-            input->table.columns[i].is_seen |= read_u8(&in) != 0;
+            input->table.columns[i].seen |= read_u8(&in);
     *deferred = read_slice(&in, read_u32(&in));
     count = read_u32(&in);
     cells = read_slice(&in, reader_left(&in));
@@ -342,10 +350,10 @@ static bool query_verify(struct query *query, bool is_complete)
     for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++) {
         struct sql_column *column = &input->table.columns[i];
 
-        if (column->state == COLUMN_ASSUMED && !column->is_seen) {
+        if (column->state == COLUMN_ASSUMED && !column->seen) {
             query->plan.may_assume = is_confirmed = false;
             column->state = COLUMN_WATCHED;
-        } else if (column->is_seen) {
+        } else if (column->seen) {
             is_confirmed &= column->state != COLUMN_WATCHED;
             column->state = COLUMN_KNOWN;
         }

@@ -197,8 +197,9 @@ static bool literal_put_blob(sqlite3_str *out, struct slice value, uint8_t *scra
         !slice_equal(scan.name, slice_text("\"b64\"")))
         return false;
     code = jsonscan_unquote(scan.value, scratch);
-    if (jsonscan_next(&scan) || sodium_base642bin(scratch, value.size, (const char *)code.data, code.size, NULL,
-                          &size, NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
+    if (jsonscan_next(&scan) ||
+        sodium_base642bin(scratch, value.size, (const char *)code.data, code.size, NULL, &size,
+                          NULL, sodium_base64_VARIANT_ORIGINAL) != 0)
         return false;
     sqlite3_str_appendall(out, "x'");
     for (size_t i = 0; i < size; i++)
@@ -272,6 +273,9 @@ static bool parameters_put(sqlite3_str *out, const struct sql_text *text, struct
             continue;
         }
         value = parameter_value(params, token);
+        if (value.size == 0 && token->text.size == 1 && token->text.data[0] == ':')
+            return sql_fail(error, STATUS_BAD,
+                            "unexpected \":\"; a cast is written CAST(x AS type)");
         if (value.size == 0)
             return sql_fail(error, STATUS_BAD, "`params` has no value for the parameter %.*s",
                             (int)token->text.size, token->text.data);

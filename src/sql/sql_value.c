@@ -1,31 +1,13 @@
-/* sql_value.c: the values of CRDTs and Redis collections as JSON or numbers. Hashes and maps store
- * every field as a string, so a string that is a plain decimal number becomes a JSON number. */
+/* sql_value.c: the values of CRDTs and Redis collections as JSON or numbers. */
 #include <stdio.h>
 
 #include "ensure.h"
 #include "redis.h"
 #include "sql_private.h"
 
-#define DIGITS_MAX 18u /* of an integer that certainly fits in 64 bits */
-#define REAL_DIGITS_MAX 15u
-
 static bool json_put(struct sql_json *json, const char *text)
 {
     return buffer_append(&json->text, text, strlen(text));
-}
-
-static bool json_put_field(struct sql_json *json, struct slice text)
-{
-    size_t digits = 0, others = 0;
-
-    for (size_t i = 0; i < text.size && i <= DIGITS_MAX + 1; i++) {
-        digits += text.data[i] >= '0' && text.data[i] <= '9';
-        others += text.data[i] == '-' || text.data[i] == '.';
-    }
-    if (digits > 0 && digits + others == text.size && jsonscan_is_valid(text) &&
-        digits <= (memchr(text.data, '.', text.size) ? REAL_DIGITS_MAX + 2 : DIGITS_MAX))
-        return buffer_append(&json->text, text.data, text.size);
-    return jsonscan_quote(&json->text, text);
 }
 
 void sql_json_init(struct sql_json *json)
@@ -96,7 +78,7 @@ static bool json_leaf(struct sql_json *json, const struct crdt_object *object)
         ensure_unreachable();
     value = &object->values[index];
     if (!sql_value_number(object, value->kind, &cell))
-        return json_put_field(json, value->body);
+        return jsonscan_quote(&json->text, value->body);
     if (cell.type == SQLITE_NULL || value->kind == CRDT_FLAG)
         return json_put(json, cell.type == SQLITE_NULL ? "null" : cell.integer ? "true" : "false");
     (void)snprintf(text, sizeof(text), "%lld", (long long)cell.integer);
@@ -145,7 +127,7 @@ bool sql_is_hash(const struct crdt_value *value)
 }
 
 /* Converts one RESP3 value from redis_show. */
-static bool json_resp(struct sql_json *json, struct reader *in, bool is_field)
+static bool json_resp(struct sql_json *json, struct reader *in)
 {
     uint8_t type = read_u8(in);
     const uint8_t *end = memchr(in->data + in->at, '\r', reader_left(in));
@@ -163,12 +145,12 @@ static bool json_resp(struct sql_json *json, struct reader *in, bool is_field)
         struct slice text = read_slice(in, count);
 
         (void)read_slice(in, 2);
-        return is_field ? json_put_field(json, text) : jsonscan_quote(&json->text, text);
+        return jsonscan_quote(&json->text, text);
     }
     is_ok = is_ok && json_put(json, is_map ? "{" : "[");
     for (size_t i = 0; is_ok && i < count; i++)
-        is_ok = (i == 0 || json_put(json, ",")) && json_resp(json, in, false) &&
-                (!is_map || (json_put(json, ":") && json_resp(json, in, true)));
+        is_ok = (i == 0 || json_put(json, ",")) && json_resp(json, in) &&
+                (!is_map || (json_put(json, ":") && json_resp(json, in)));
     return is_ok && json_put(json, is_map ? "}" : "]");
 }
 
@@ -198,7 +180,7 @@ bool sql_json_redis(struct sql_json *json, struct slice body)
     buffer_init(&reply, SQL_VALUE_MAX);
     json->text.size = 0;
     is_ok = redis_show(body, &edit, &reply) &&
-            json_resp(json, &(struct reader){.data = reply.data, .size = reply.size}, false);
+            json_resp(json, &(struct reader){.data = reply.data, .size = reply.size});
     buffer_close(&reply);
     while (first) {
         struct allocation *next = first->next;

@@ -6,12 +6,14 @@
  *   key      --key, else the column "key", else the first one
  *   value    --value, else the other one of two, else the whole row as a JSON object
  *
- * Cells stay text: 007, 1.50 and =A1 are stored unchanged. Only the apostrophe that protects a
- * formula, as in '=A1, is removed (cli_cell.c). */
+ * Without --numbers, cells stay text: 007, 1.50 and =A1 are stored unchanged. Only the apostrophe
+ * that protects a formula, as in '=A1, is removed (cli_cell.c). */
 #include "cli_import.h"
 
 #include <stdlib.h>
 #include <strings.h>
+
+#include "jsonscan.h"
 
 #define HEADER_ROWS_MAX 10 /* rows above a named header: titles, notes */
 #define COLUMN_NONE CSV_COLUMNS_MAX
@@ -225,19 +227,33 @@ static void sheet_note_joined_rows(struct sheet *sheet)
     }
 }
 
-/* The whole row as an object of texts. */
+/* Appends one cell to a JSON object. */
+static bool sheet_put_field(struct sheet *sheet, unsigned column, struct buffer *object)
+{
+    bool is_typed = sheet->source->cli->options[OPTION_NUMBERS] && column != sheet->key;
+    struct slice cell = sheet_cell(sheet, column);
+
+    if ((object->size > 1 && !buffer_append(object, ",", 1)) ||
+        !jsonscan_quote(object, sheet->names[column]) || !buffer_append(object, ":", 1))
+        return false;
+    if (is_typed && cell.size == 0)
+        return buffer_append(object, "null", 4);
+    if (is_typed && jsonscan_is_decimal(sheet_trim(cell)))
+        return buffer_append(object, sheet_trim(cell).data, sheet_trim(cell).size);
+    return jsonscan_quote(object, cell);
+}
+
+/* Stores the whole row as a JSON object. */
 static int sheet_object(struct sheet *sheet, struct cli_record *record)
 {
-    json_t *object = json_object();
-    char *text = NULL;
+    struct buffer object = {.max = SIZE_MAX / 2};
+    bool is_open = buffer_append(&object, "{", 1);
     int code = CLI_DONE;
 
     for (unsigned i = 0; i < sheet->columns; i++) {
         struct slice name = sheet->names[i], cell = sheet_cell(sheet, i);
 
-        if (name.size > 0 &&
-            json_object_setn_new(object, (const char *)name.data, name.size,
-                                 json_stringn((const char *)cell.data, cell.size)) != 0)
+        if (name.size > 0 && !sheet_put_field(sheet, i, &object))
             code = cli_fail(CLI_FAILURE, NULL, "out of memory");
         if (name.size > 0)
             continue;
@@ -248,12 +264,11 @@ static int sheet_object(struct sheet *sheet, struct cli_record *record)
                 "\"%.*s\" is in column %u, which has no name",
                 (int)(cell.size < 40 ? cell.size : 40), (const char *)cell.data, i + 1);
     }
-    if (code == CLI_DONE)
-        text = json_dumps(object, JSON_COMPACT);
     record->is_json = true;
-    record->value = text ? cli_records_keep(&sheet->source->records, slice_text(text)) : SLICE_NONE;
-    free(text);
-    json_decref(object);
+    if (code == CLI_DONE && is_open && buffer_append(&object, "}", 1))
+        record->value =
+            cli_records_keep(&sheet->source->records, slice_of(object.data, object.size));
+    buffer_close(&object);
     return code;
 }
 

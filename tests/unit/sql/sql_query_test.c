@@ -129,7 +129,8 @@ TEST(test_columns)
     expect_field("SELECT * FROM orders", "columns", "['key','user','sum','$.size']");
     expect("SELECT \"$.size\" FROM orders ORDER BY key LIMIT 1", "[['XL']]");
     expect_field("SELECT max(size) FROM orders", "warnings",
-                 "['orders has 1 key with a field that has the name of a built-in column; to read it, write \\'$.size\\'']");
+                 "['orders has 1 key with a field that has the name of a built-in column; to read "
+                 "it, write \\'$.size\\'']");
     /* The field wins over the alias, as it would in a table. */
     expect("SELECT 1 AS city FROM users GROUP BY city", "[[1],[1],[1]]");
     sql_fixture_put(&fixture, "orders", "4", "\xff");
@@ -137,6 +138,43 @@ TEST(test_columns)
     expect_field(
         "SELECT count(user) FROM orders", "warnings",
         "['orders has 1 key whose value is not a JSON object, so that all fields are NULL']");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_an_alias_hides_a_hidden_column)
+{
+    open_users();
+    expect("SELECT city, count(*) AS size FROM users GROUP BY city HAVING size = 2",
+           "[['Oslo',2]]");
+    expect("SELECT (age > 0) value, count(*) FROM users GROUP BY value", "[[null,1],[1,3]]");
+    expect("SELECT max(size) AS size FROM users WHERE key = 'a' HAVING size > 0", "[[38]]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_mixed_numbers_and_text_cause_a_warning)
+{
+    static const char *const CASES[][2] = {
+        {"SELECT 1 FROM orders WHERE sum > 6", "orders.sum has text"},
+        {"SELECT 1 FROM orders o WHERE -1 < o.sum", "orders.sum has text"},
+        {"SELECT 1 FROM orders WHERE sum NOT BETWEEN 1 AND 2", "orders.sum has text"},
+        {"SELECT 1 FROM users WHERE age > '35'", "users.age has numbers"},
+        {"SELECT 1 FROM orders o JOIN users u ON u.age = o.key", "users.age has numbers"},
+        {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
+        {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
+        {"SELECT user, sum FROM orders WHERE sum + 0 > 1 AND 1 + sum > 1 ORDER BY key", NULL},
+        {"SELECT tags ->> 0 FROM users WHERE city > '1' AND age = 1 ORDER BY city", NULL}};
+
+    open_users();
+    for (size_t i = 0; i < SQL_COUNT(CASES); i++) {
+        json_t *result = run(CASES[i][0]);
+        const char *text =
+            json_string_value(json_array_get(json_object_get(result, "warnings"), 0));
+
+        assert_non_null(result);
+        if (CASES[i][1] ? !text || !strstr(text, CASES[i][1]) : text != NULL)
+            fail_msg("%s: %s", CASES[i][0], text);
+        json_decref(result);
+    }
     sql_fixture_close(&fixture);
 }
 
@@ -180,6 +218,10 @@ TEST(test_errors)
     expect_error("SELECT citty FROM users", STATUS_BAD, "column 8: no such column: citty",
                  "\"city\"");
     expect_error("SELECT u.ag FROM users u, orders", STATUS_BAD, "no such column", "\"age\"");
+    expect_error("SELECT tags.x FROM users", STATUS_BAD, "no such column", "->>");
+    expect_error("SELECT 1 FROM web-logs", STATUS_BAD, "syntax error", "double quotes");
+    expect_error("SELECT name FROM sqlite_master", STATUS_BAD, "no schema", "namespaces list");
+    expect_error("SELECT age::text FROM users", STATUS_BAD, "CAST", "");
     expect_error("SELECT rowid FROM users", STATUS_BAD, "no such column", "");
     expect_error("SELECT 1 FROM users WHERE city = \"Oslo\"", STATUS_BAD, "Oslo", "single quotes");
     expect_error("SELECT count(*) FROM Usres", STATUS_BAD, "no such namespace", "\"users\"");
@@ -271,10 +313,14 @@ TEST(test_maps_and_expiry)
                                          .expires = SQL_FIXTURE_NOW + 1,
                                          .body = slice_text("1")});
     for (unsigned i = 0; i < 2; i++, fixture.space.store_rows = 1u << 30)
-        expect("SELECT value, age FROM maps ORDER BY key",
-               "[['{\\'age\\':25,\\'in\\':{\\'a\\':[\\'x\\',\\'y\\'],\\'b\\':true},\\'zip\\':\\'"
-               "007\\'}',"
-               "25],['[\\'e\\']',null],['1',null]]");
+        expect(
+            "SELECT value, age FROM maps ORDER BY key",
+            "[['{\\'age\\':\\'25\\',\\'in\\':{\\'a\\':[\\'x\\',\\'y\\'],\\'b\\':true},\\'zip\\':\\'"
+            "007\\'}',"
+            "25],['[\\'e\\']',null],['1',null]]");
+    expect("SELECT age FROM maps WHERE age IN ('24', '25')", "[['25']]");
+    expect("SELECT age FROM maps m WHERE '25' = m.age", "[['25']]");
+    expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[[25]]");
     fixture.wall_ms++;
     expect("SELECT count(*) FROM maps", "[[2]]");
     sql_fixture_close(&fixture);

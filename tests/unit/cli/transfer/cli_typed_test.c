@@ -27,4 +27,6 @@ TEST(test_formula_escapes_in_other_tables)
         told.out, "{\"key\":\"-k\",\"value\":{\"key\":\"-k\",\"=a\":\"'+1\",\"b\":\"'tis\"}}\n");
     assert_has(told.err, "first on line 1; use --verbatim");
     ASSERT_READ("{\"key\":\"'-k\",\"value\":\"''+1\"}\n", table, "--verbatim", "--value=2");
+    ASSERT_READ("{\"key\":\"1\",\"value\":{\"key\":\"1\",\"a\":-9.5,\"b\":null,\"c\":\"007\"}}\n",
+                "key,a,b,c\n1,-9.5,,007\n", "--numbers");
 }
