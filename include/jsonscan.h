@@ -29,8 +29,8 @@ bool jsonscan_open(struct jsonscan *scan, struct slice text, uint8_t bracket);
 bool jsonscan_next(struct jsonscan *scan);
 /* jsonscan_is_valid returns whether the text is one JSON value of any type. */
 bool jsonscan_is_valid(struct slice text);
-/* jsonscan_is_decimal returns whether the text is a JSON number without an exponent, and not so
- * long that it must be an identifier. */
+/* jsonscan_is_decimal returns whether the text is a number as programs print it, and is unlikely to
+ * be an identifier such as 007, 1e5 or one of 20 digits. */
 bool jsonscan_is_decimal(struct slice text);
 /* jsonscan_unquote decodes a scanned string into `into`, which has space for `quoted.size` bytes.
  * A string without escapes is not copied. An unpaired surrogate becomes U+FFFD. */

@@ -236,6 +236,10 @@ bool jsonscan_is_decimal(struct slice text)
     size_t digits = 0, points = 0;
 
     for (size_t i = text.size > 0 && text.data[0] == '-'; i < text.size; i++) {
+        /* An exponent counts only with a sign, because 1e5 may be hexadecimal. */
+        if (text.data[i] == 'e' && i + 2 < text.size && text.size <= i + 5 &&
+            (text.data[i + 1] == '-' || text.data[i + 1] == '+'))
+            break;
         if (text.data[i] != '.' && (text.data[i] < '0' || text.data[i] > '9'))
             return false;
         *(text.data[i] == '.' ? &points : &digits) += 1;

@@ -136,8 +136,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
                      enum status status)
 {
     node_row_changed(node, row_key);
-    if (node->sql)
-        node_sql_stored(node, done, row_key);
+    node_sql_stored(node, row_key, done->partition, done->is_delete);
     if (done->ticket && !done->is_delete && node_row_is_misplaced(node, row_key))
         node_misplaced_wake(node); /* it was under way when its namespace changed */
     node_gc_touch(node, done->partition, row_key);

@@ -173,6 +173,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
 
         if (!column)
             return false;
+        column->is_key = table->count == SQL_KEY + 1;
         column->is_hidden = flags & FLAG_HIDDEN;
         column->uses = flags & FLAG_EQUALS_TEXT ? USE_EQUALS_TEXT : 0;
         column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);

@@ -9,8 +9,7 @@
 #include "text.h"
 
 #define UNIX_EPOCH_JULIAN_MS 210866760000000ll
-#define CANCEL_CHECK_STEPS 4096
-#define PATTERN_SIZE_MAX 1000 /* bytes; one LIKE or GLOB cannot be interrupted */
+#define CANCEL_CHECK_STEPS 32 /* few, because one step on long strings takes milliseconds */
 
 bool sql_fail(struct sql_error *error, enum status status, const char *format, ...)
 {
@@ -64,10 +63,12 @@ static int engine_open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *fi
     return SQLITE_CANTOPEN;
 }
 
-static int engine_authorize(void *context, int action, const char *first, const char *second,
+static int engine_authorize(void *work, int action, const char *first, const char *second,
                             const char *database, const char *view)
 {
-    (void)context, (void)database, (void)view;
+    (void)database, (void)view;
+    if (((struct work *)work)->is_cancelled) /* nothing else interrupts the planner */
+        return SQLITE_DENY;
     if (action == SQLITE_FUNCTION)
         return strcasecmp(second, "load_extension") && strncasecmp(second, "fts", 3) ? SQLITE_OK
                                                                                      : SQLITE_DENY;
@@ -106,13 +107,12 @@ bool sql_engine_open(struct sql_engine *engine)
         return sql_engine_fail(engine);
     db = engine->db;
     (void)sqlite3_limit(db, SQLITE_LIMIT_LENGTH, SQL_VALUE_MAX);
-    (void)sqlite3_limit(db, SQLITE_LIMIT_LIKE_PATTERN_LENGTH, PATTERN_SIZE_MAX);
     sqlite3_progress_handler(db, CANCEL_CHECK_STEPS, engine_is_cancelled, engine->work);
     if (sqlite3_exec(db, "PRAGMA temp_store = MEMORY", NULL, NULL, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
         sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
-        sqlite3_set_authorizer(db, engine_authorize, NULL) ||
+        sql_search_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine->work) ||
         sqlite3_prepare_v2(db, "SELECT CAST(? AS REAL)", -1, &engine->cast, NULL))
         return sql_engine_fail(engine);
     return true;
@@ -122,6 +122,7 @@ void sql_engine_close(struct sql_engine *engine)
 {
     (void)sqlite3_finalize(engine->cast);
     (void)sqlite3_close(engine->db);
+    sql_search_close(engine);
     if (engine->vfs.zName)
         (void)sqlite3_vfs_unregister(&engine->vfs);
 }

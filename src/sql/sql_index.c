@@ -28,15 +28,16 @@ static uint64_t index_hash(struct slice value, uint8_t *scratch)
 {
     uint8_t first = value.data[0];
 
-    if (first == '"')
-        return sql_index_text(jsonscan_unquote(value, scratch));
+    /* A decimal string is listed as its number, so that a lookup finds both types. */
+    if (first == '"' && !jsonscan_is_decimal(value = jsonscan_unquote(value, scratch)))
+        return sql_index_text(value);
     if (first == '{' || first == '[')
         return sql_index_text(slice_of(scratch, jsonscan_minify(value, scratch)));
     if (first == 't' || first == 'f')
         return sql_index_number(first == 't');
     if (value.size > NUMBER_SIZE_MAX)
         return SQL_INDEX_ANY;
-    ((uint8_t *)memcpy(scratch, value.data, value.size))[value.size] = 0;
+    ((uint8_t *)memmove(scratch, value.data, value.size))[value.size] = 0;
     return sql_index_number(strtod((const char *)scratch, NULL));
 }
 
@@ -54,14 +55,9 @@ static void index_document(struct slice text, struct slice field, sql_index_visi
     while (scratch && jsonscan_next(&scan)) {
         struct slice name = jsonscan_unquote(scan.name, scratch);
 
-        if (name.size != field.size || scan.value.data[0] == 'n' ||
-            strncasecmp((const char *)name.data, (const char *)field.data, name.size) != 0)
-            continue;
-        visit(context, index_hash(scan.value, scratch));
-        /* Such a string is read as a number in a hash, and causes a warning elsewhere. */
-        if (scan.value.data[0] == '"' &&
-            jsonscan_is_decimal(slice_of(scan.value.data + 1, scan.value.size - 2)))
-            visit(context, index_hash(slice_of(scan.value.data + 1, scan.value.size - 2), scratch));
+        if (name.size == field.size && scan.value.data[0] != 'n' &&
+            strncasecmp((const char *)name.data, (const char *)field.data, name.size) == 0)
+            visit(context, index_hash(scan.value, scratch));
     }
     free(scratch);
 }

@@ -24,7 +24,12 @@ static bool lookup_key(struct sql_input *input, const struct sql_token *literal)
     uint8_t into[KEY_SIZE_MAX];
     struct slice name;
 
-    if (literal->kind != TOKEN_STRING || !keyname_of(literal->name, into, &name))
+    /* SQLite compares the key with the text of a number, which it may write in another way. */
+    if (literal->kind != TOKEN_STRING &&
+        (!jsonscan_is_decimal(literal->name) ||
+         strspn((const char *)literal->name.data, "0123456789") < literal->name.size))
+        return false;
+    if (!keyname_of(literal->name, into, &name))
         return true; /* no key equals it */
     while (reader_left(&in) > 0)
         if (slice_equal(read_slice(&in, read_u16(&in)), name))
@@ -37,12 +42,12 @@ static bool lookup_key(struct sql_input *input, const struct sql_token *literal)
 /* Writes two hashes. SQLite's value of a number may differ from the nearest in the last bit. */
 static void lookup_hashes(struct writer *out, const struct sql_token *literal)
 {
-    bool is_negative = literal->kind == TOKEN_SYMBOL;
-    double number = strtod((const char *)literal[is_negative].text.data, NULL);
+    bool is_negative = literal->kind == TOKEN_SYMBOL, is_string = literal->kind == TOKEN_STRING;
+    double number = strtod((const char *)literal[is_negative].text.data + is_string, NULL);
 
     for (int side = -1; side <= 1; side += 2)
         write_u64(out,
-                  literal->kind == TOKEN_STRING
+                  is_string && !jsonscan_is_decimal(literal->name)
                       ? sql_index_text(literal->name)
                       : sql_index_number((is_negative ? -number : number) * (1 + side * 5e-16)));
 }

@@ -113,24 +113,46 @@ static bool warning_put(struct buffer *out, const char *text)
     return (out->size == 1 || buffer_append(out, ",", 1)) && jsonscan_quote(out, slice_text(text));
 }
 
+bool sql_check_types(const struct sql_table *table, struct sql_error *error)
+{
+    for (const struct sql_column *column = table->columns; column < table->columns + table->count;
+         column++) {
+        if (!(column->seen & SEEN_IN_HASH) ||
+            !((column->uses & USE_RANGE_OF_TEXT) ||
+              ((column->uses & USE_EQUALS_TEXT) &&
+               (column->uses & (USE_NUMBER | USE_EXPRESSION | USE_ORDER)))))
+            continue;
+        (void)snprintf(error->hint, sizeof(error->hint),
+                       "compare it with numbers, without quotes, or use value ->> '%.32s' for the "
+                       "stored text",
+                       column->name);
+        return sql_fail(error, STATUS_BAD,
+                        "%s.%s has numbers in hashes, and it is unclear whether the statement "
+                        "means them as numbers or as text",
+                        table->name, column->name);
+    }
+    return true;
+}
+
 /* Warns if the statement takes text for numbers, or numbers for text. */
 static bool warn_of_types(struct buffer *out, const struct sql_table *table, uint32_t index)
 {
     const struct sql_column *column = &table->columns[index];
-    const char *fault = "text, which is greater than every number", *type = "numeric";
+    const char *fault = NULL;
     char text[384];
 
-    if ((column->uses & USE_TEXT) && (column->seen & SEEN_NUMBER)) {
-        fault = "numbers, which are less than all text";
-        type = "text";
-    } else if ((column->uses & USE_SORTED) && (column->seen & SEEN_DIGITS) && index != SQL_KEY) {
-        fault = "numbers stored as text, which sort alphabetically";
-    } else if (!(column->uses & USE_NUMBER) || !(column->seen & SEEN_TEXT)) {
-        return true;
-    }
-    (void)snprintf(text, sizeof(text), "%s.%.64s has %s; to convert, write CAST(\"%.64s\" AS %s)",
-                   table->name, column->name, fault, column->name, type);
-    return warning_put(out, text);
+    if ((column->uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT)) && (column->seen & SEEN_NUMBER))
+        fault =
+            "numbers, but is compared with text; remove the quotes, or CAST the text AS numeric";
+    else if ((column->seen & SEEN_DIGITS) && index != SQL_KEY &&
+             (column->uses & (USE_NUMBER | USE_ORDER)))
+        fault = "numbers stored as text, which sort alphabetically and equal no number; CAST them "
+                "AS numeric";
+    else if ((column->uses & USE_NUMBER) && (column->seen & SEEN_TEXT) && index != SQL_KEY)
+        fault = "text, but is compared with a number; all text counts as greater";
+    if (fault)
+        (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
+    return !fault || warning_put(out, text);
 }
 
 bool sql_warnings(const struct sql_plan *plan, struct buffer *out)

@@ -1,8 +1,9 @@
 /* sql_part.c: computes the digest of a part, and extracts the columns of its documents.
  *
- * The digest is the sum of the fingerprints of the rows that matter: roots that hold a value or a
- * lock, and such elements of their collections. Tombstones are left out, because replicas drop them
- * at different times. Expired values count, so that the digest does not depend on a clock. */
+ * The digest is the sum of the fingerprints of the roots that hold a value, and of such elements of
+ * their collections. Expired values count, so that the digest does not depend on a clock.
+ * Tombstones count only for strong keys, whose deletion may have reached just one replica and never
+ * be chosen. Otherwise they are left out, because replicas drop them at different times. */
 #include "date.h"
 #include "keyname.h"
 #include "redis.h"
@@ -147,9 +148,11 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
     uint8_t first = text.size > 0 ? text.data[0] : 'n', *scratch = x->scratch.data;
 
     if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
-        !(x->table->columns[column].uses & USE_EQUALS_TEXT) &&
-        jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2)))
-        return field_number(x, slice_of(text.data + 1, text.size - 2));
+        jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
+        x->table->columns[column].seen |= SEEN_IN_HASH;
+        if (!(x->table->columns[column].uses & USE_EQUALS_TEXT))
+            return field_number(x, slice_of(text.data + 1, text.size - 2));
+    }
     if (first == '"')
         return sql_cell_text(jsonscan_unquote(text, scratch));
     if (first == '{' || first == '[')
@@ -295,7 +298,7 @@ static void document_begin(struct sql_extractor *x, struct slice name)
     SCRATCH struct crdt_order order;
     uint16_t index;
 
-    if (crdt_order_is_locked(object)) {
+    if (crdt_order_is_locked(object) && !x->is_final) { /* a read may pass a lock */
         document_defer(x, name);
         return;
     }
@@ -375,7 +378,8 @@ void sql_extractor_row(struct sql_extractor *x, struct slice name, struct slice 
         extractor_element(x, name, slice_of(name.data + key.size + 1, name.size - key.size - 1));
         return;
     }
-    if (crdt_object_is_dead(&x->object, 0) && !crdt_order_is_locked(&x->object))
+    if (crdt_object_is_dead(&x->object, 0) &&
+        (!crdt_order_is_closed(&x->object) || x->object.value_count == 0))
         return;
     extractor_digest(x, name);
     x->is_collection = crdt_object_types(&x->object) & CRDT_ROOT_TYPES;

@@ -71,12 +71,14 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
     for (unsigned i = 0; is_ok && i < SQL_BUILT_IN; i++) {
         /* SQLite prefers a column to an alias, but the author may not know of a hidden column. */
         bool is_alias = i != SQL_KEY && !(i == SQL_VALUE && plan->has_star) &&
-                        sql_usage_groups_by_alias(&plan->given, BUILT_IN[i]);
+                        sql_usage_hides_column(&plan->given, BUILT_IN[i]);
 
         is_ok = sql_column_add(&input->table, slice_text(BUILT_IN[i]),
                                is_alias ? COLUMN_WATCHED : COLUMN_KNOWN);
-        if (is_ok)
+        if (is_ok) {
+            input->table.columns[i].is_key = i == SQL_KEY;
             input->table.columns[i].is_hidden = i != SQL_KEY;
+        }
     }
     for (const struct sql_token *token = plan->given.first; is_ok && token < plan->given.end;
          token++) {
@@ -212,6 +214,10 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
            sqlite3_prepare_v2(engine->db, plan->given.text, -1, &statement, NULL) != SQLITE_OK) {
         const char *message = sqlite3_errmsg(engine->db);
 
+        if (engine->work->is_cancelled) {
+            (void)sql_engine_fail(engine);
+            return NULL;
+        }
         if (strncmp(message, NO_TABLE, sizeof(NO_TABLE) - 1) == 0 &&
             !plan_has_input(plan, message + sizeof(NO_TABLE) - 1)) {
             if (!plan_add_input(plan, message + sizeof(NO_TABLE) - 1, engine->error))
@@ -270,6 +276,7 @@ static bool plan_copy_table(struct sql_input *input)
 
         if (!copy)
             return false;
+        copy->is_key = column->is_key;
         copy->is_hidden = column->is_hidden;
         copy->is_needed = column->is_needed;
     }

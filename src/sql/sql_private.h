@@ -3,7 +3,7 @@
  *   sql_query      the steps of a query; sql_plan resolves its names, sql_split divides it
  *   sql_token      the tokens of a statement, and its parameters; sql_usage examines its names
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
- *   sql_engine     a connection to SQLite, with sql_table, sql_stats and sql_words
+ *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_search
  *   sql_cell       the encoding of values and sources
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
@@ -46,20 +46,24 @@ enum {
     SEEN_FIELD = 1,
     SEEN_NUMBER = 2, /* this and the following only if the column is needed */
     SEEN_TEXT = 4,
-    SEEN_DIGITS = 8, /* text that jsonscan_is_decimal accepts */
+    SEEN_DIGITS = 8,   /* text that jsonscan_is_decimal accepts */
+    SEEN_IN_HASH = 16, /* such a string in a hash or map, whether it was converted or not */
 };
 
 /* What a statement does with a column. */
 enum {
-    USE_NUMBER = 1,      /* compares it with a number */
-    USE_TEXT = 2,        /* with text that may be a number */
-    USE_EQUALS_TEXT = 4, /* the same for equality, so the strings of hashes are not converted */
-    USE_SORTED = 8,
+    USE_NUMBER = 1,        /* compares it with a number */
+    USE_EQUALS_TEXT = 2,   /* with text that may be a number; strings in hashes then stay text */
+    USE_RANGE_OF_TEXT = 4, /* the same with < or > */
+    USE_WORDS = 8,         /* with other text, or NULL */
+    USE_EXPRESSION = 16,   /* with anything else */
+    USE_ORDER = 32,        /* may depend on the order of its values in another way */
 };
 
 struct sql_column {
     char *name; /* owned */
     enum sql_column_state state;
+    bool is_key;    /* it has the type TEXT */
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
     uint8_t seen, uses;
@@ -148,10 +152,16 @@ enum sql_count {
 
 /* --- sql_engine.c */
 
+#define SQL_SEARCHES 8
+
 struct sql_engine {
     sqlite3_vfs vfs; /* first: it reports `wall_ms` as the time */
     char vfs_name[32];
-    sqlite3 *db;
+    sqlite3 *db, *searcher; /* the second one is opened by sql_search.c when it is needed */
+    struct sql_search {
+        struct sql_engine *engine;
+        sqlite3_stmt *statement;
+    } searches[SQL_SEARCHES];
     sqlite3_stmt *cast; /* for sql_engine_real */
     uint64_t wall_ms, memory;
     struct work *work;
@@ -169,15 +179,16 @@ double sql_engine_real(struct sql_engine *engine, struct slice text);
 /* Appends a value as JSON. */
 bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell);
 
-/* --- sql_table.c, sql_stats.c, sql_words.c: each returns a result code of SQLite */
+/* --- sql_table.c, sql_stats.c, sql_words.c, sql_search.c: each returns a result code of SQLite */
 
 /* Makes a table available under its name, in place of an earlier one. */
 int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
-#define SQL_SCAN_MARK                                                                              \
-    "scan " /* in a program, followed by an offset in `scans` and a table name                     \
-             */
+/* In a program of SQLite, this is followed by an offset in `scans` and a table name. */
+#define SQL_SCAN_MARK "scan "
 int sql_stats_register(sqlite3 *db);
 int sql_words_register(sqlite3 *db);
+int sql_search_register(struct sql_engine *engine);
+void sql_search_close(struct sql_engine *engine);
 
 /* --- sql_value.c */
 
@@ -301,8 +312,8 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* Sets `uses` in the columns of a table. */
 void sql_usage_find(const struct sql_text *text, struct sql_table *table);
-/* Returns whether a name is an alias that GROUP BY or HAVING mentions. */
-bool sql_usage_groups_by_alias(const struct sql_text *text, const char *name);
+/* Returns whether a name is an alias that is mentioned later, except in the outermost WHERE. */
+bool sql_usage_hides_column(const struct sql_text *text, const char *name);
 
 /* --- sql_split.c */
 
@@ -317,6 +328,7 @@ struct sql_input {
     bool is_sampled;  /* the fields of some documents are known */
     bool is_complete; /* all documents were checked for the names in the statement */
     bool is_empty;
+    bool lists_lookup; /* the fields are listed again, of the documents that a lookup finds */
     uint64_t counts[SQL_COUNTS];
     struct buffer cells; /* gathered so far */
     struct sql_rows rows;
@@ -376,6 +388,8 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
                         const struct sql_token *name);
 /* Reports a namespace that does not exist, and suggests one of `namespaces`. */
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
+/* Fails if the statement treats the strings in a field of hashes both as text and as numbers. */
+bool sql_check_types(const struct sql_table *table, struct sql_error *error);
 /* Appends the warnings of a finished query as a JSON array. */
 bool sql_warnings(const struct sql_plan *plan, struct buffer *out);
 

@@ -21,7 +21,8 @@ struct query {
     struct sql_engine engine;
     struct sql_input *input; /* that is being gathered; NULL before the first run */
     bool is_listing;         /* its fields, and not its rows */
-    bool has_sent;           /* rows, so that the plan cannot change any more */
+    bool has_listed_lookup;
+    bool has_sent; /* rows, so that the plan cannot change any more */
     struct buffer source;
     uint8_t bytes[]; /* of the request */
 };
@@ -124,6 +125,7 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
                                 .prefix = input->prefix,
                                 .has_star = query->plan.has_star && !query->is_listing};
     bool is_short = query->is_listing ? !input->is_sampled : query->plan.limit != UINT64_MAX;
+    bool may_look_up = !query->is_listing || input->lists_lookup;
 
     query->input = input;
     source.width = query_width(query);
@@ -139,9 +141,9 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
         .source = slice_of(query->source.data, query->source.size),
         .rows_max = is_short ? SAMPLE_DOCUMENTS : SQL_ROUND_ROWS,
         .is_whole = query->is_listing,
-        .has_keys = input->has_keys && !query->is_listing,
+        .has_keys = input->has_keys && may_look_up,
         .keys = slice_of(input->keys.data, input->keys.size),
-        .terms = slice_of(input->terms.data, query->is_listing ? 0 : input->terms.size)};
+        .terms = slice_of(input->terms.data, may_look_up ? input->terms.size : 0)};
 }
 
 /* Gathers the names of the fields: first of a sample, and the next time of all documents. */
@@ -379,7 +381,9 @@ static void query_listed(struct query *query)
             input->table.columns[i].state = COLUMN_WATCHED;
     input->table.columns[SQL_VALUE].is_hidden &=
         input->counts[COUNT_PLAIN] == 0 && input->counts[COUNT_DOCUMENTS] > 0;
-    (void)query_verify(query, query->base.is_gathered);
+    (void)query_verify(query, query->base.is_gathered && !query->base.is_lookup);
+    query->has_listed_lookup |= input->lists_lookup;
+    input->lists_lookup = false;
     input->is_sampled = true;
     if (query->base.error.status == STATUS_OK)
         query_plan(query);
@@ -392,13 +396,16 @@ static void query_gathered(struct query *query)
     bool is_confirmed = query_verify(query, query->base.is_gathered && !query->base.is_lookup &&
                                                 !query->request.is_split);
 
-    if (query->base.error.status != STATUS_OK)
+    if (query->base.error.status != STATUS_OK ||
+        !sql_check_types(&input->table, &query->base.error))
         return;
+    input->lists_lookup = query->base.is_lookup && input->counts[COUNT_UNLISTED] > 0 &&
+                          !query->has_sent && !query->has_listed_lookup;
     if (!is_confirmed && query->has_sent)
         (void)sql_fail(&query->base.error, STATUS_BAD,
                        "an alias in the statement is also the name of a field: choose another");
-    else if (input->counts[COUNT_DOCUMENTS] == 0 && !input->is_sampled)
-        query_list_fields(query, input); /* to learn whether the namespace exists */
+    else if (input->lists_lookup || (input->counts[COUNT_DOCUMENTS] == 0 && !input->is_sampled))
+        query_list_fields(query, input); /* in the second case, to learn whether it exists */
     else if (!is_confirmed)
         query_plan(query);
     else if (input + 1 < plan->inputs + plan->input_count)

@@ -60,8 +60,8 @@ static int table_connect(sqlite3 *db, void *context, int argc, const char *const
 
         if (!sql_is_declared(column))
             continue;
-        sqlite3_str_appendf(schema, "\"%w\"%s,", column->name,
-                            column->is_hidden ? " BLOB HIDDEN" : "");
+        sqlite3_str_appendf(schema, "\"%w\" %s%s,", column->name, column->is_key ? "TEXT" : "BLOB",
+                            column->is_hidden ? " HIDDEN" : "");
         table->columns[table->count].index = i;
         table->columns[table->count++].cell = column->is_needed ? table->width++ : CELL_MISSING;
     }

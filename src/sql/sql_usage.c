@@ -6,35 +6,45 @@
 #include "sql_private.h"
 
 #define ARITHMETIC "+ - * / % | &"
+#define TEXT_NAMES "key substr substring replace printf format trim ltrim rtrim lower upper"
 
-/* Returns the use of a name that is compared with the operand at `other`. */
+/* Returns the use of a name that is compared with the operand that begins at `other`. */
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
-    bool is_text = sql_token_is(other, "key substr substring replace printf format trim") ||
-                   (other->kind == TOKEN_STRING && jsonscan_is_decimal(other->name));
-
     if (other->kind == TOKEN_NUMBER)
         return USE_NUMBER;
-    return is_text ? USE_TEXT | (is_equality ? USE_EQUALS_TEXT : 0) : 0;
+    if (other->kind == TOKEN_STRING && !jsonscan_is_decimal(other->name))
+        return USE_WORDS;
+    if (other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES))
+        return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
+    return sql_token_is(other, "null") ? USE_WORDS : USE_EXPRESSION;
 }
 
 /* Examines the comparison that follows a name if `step` is 1, or precedes it if `step` is -1. */
 static unsigned usage_comparison(const struct sql_token *token, int step)
 {
+    const char *operators = step > 0 ? "= < > ! is not in between like glob when" : "= < > !";
     const struct sql_token *first = token;
     unsigned less = 0, greater = 0, uses = 0;
 
-    for (; sql_token_is(token, step > 0 ? "= < > ! is not in between" : "= < > !"); token += step) {
+    for (; sql_token_is(token, operators); token += step) {
         less += sql_token_is(token, "< between");
         greater += sql_token_is(token, ">");
     }
-    if (token == first || less > 1 || greater > 1 || (step < 0 && sql_token_is(token, "-")))
-        return 0; /* no operator, a shift, or an arrow */
-    if (step < 0)
+    if (token == first || less > 1 || greater > 1 || (step < 0 && sql_token_is(token, "-")) ||
+        (sql_token_is(first, "when") && !sql_token_is(first - 2, "case .")))
+        return 0; /* no operator, a shift, an arrow, or the end of a THEN */
+    if (step < 0) {
+        if (sql_token_is(token, ")")) /* go to the name of the function */
+            for (token--; token->depth > first->depth || sql_token_is(token, "(");)
+                token--;
         return usage_operand(token, less == greater);
+    }
+    if (sql_token_is(token - 1, "like glob"))
+        return USE_WORDS;
     do {
         token += sql_token_is(token, "( ,");
-        token += sql_token_is(token, "-");
+        token += sql_token_is(token, "- select");
         if (token->kind != TOKEN_END && sql_token_is(token + 1, "."))
             token += 2;
         uses |= usage_operand(token, less == greater);
@@ -42,44 +52,61 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
     return uses;
 }
 
-static unsigned usage_at(const struct sql_token *name, bool is_in_order)
+/* Returns whether the order of values matters anywhere in a statement. */
+static bool usage_has_order(const struct sql_text *text, bool *has_column_number)
 {
-    const struct sql_token *before = name - (sql_token_is(name - 1, ".") ? 3 : 1);
-    bool is_sorted = is_in_order && sql_token_is(before, "by ,");
+    bool has_order = false, is_in_order = false;
 
-    if (sql_token_is(before, ARITHMETIC) || sql_token_is(name + 1, ARITHMETIC " ( ."))
-        return 0;
-    is_sorted |= sql_token_is(before, "(") && sql_token_is(before - 1, "min max");
-    return usage_comparison(name + 1, 1) | usage_comparison(before, -1) |
-           (is_sorted ? USE_SORTED : 0);
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        is_in_order =
+            sql_token_is(token, "order") || (is_in_order && !sql_token_is(token, "limit"));
+        *has_column_number |= is_in_order && token->kind == TOKEN_NUMBER;
+        has_order |= is_in_order || sql_token_is(token, "< between min max") ||
+                     (sql_token_is(token, ">") && !sql_token_is(token - 1, "- >"));
+    }
+    return has_order;
 }
 
 void sql_usage_find(const struct sql_text *text, struct sql_table *table)
 {
-    const struct sql_token *order = NULL;
+    bool has_column_number = false, has_order = usage_has_order(text, &has_column_number);
+    const struct sql_token *clause = text->first;
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
-        unsigned uses =
-            sql_token_is_name(token) ? usage_at(token, order && order->depth == token->depth) : 0;
-        struct sql_column *column = uses ? sql_column_find(table, token->name) : NULL;
+        const struct sql_token *before = token - (sql_token_is(token - 1, ".") ? 3 : 1);
+        struct sql_column *column;
+        unsigned uses;
 
-        if (column)
-            column->uses |= (uint8_t)uses;
-        if (sql_token_is(token, "order select"))
-            order = sql_token_is(token, "order") ? token : NULL;
+        if (sql_token_is(token, "select from where group having order"))
+            clause = token;
+        if (!sql_token_is_name(token) || sql_token_is(before, ARITHMETIC " as") ||
+            sql_token_is(token + 1, ARITHMETIC " ( .") ||
+            (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg")) ||
+            !(column = sql_column_find(table, token->name)))
+            continue;
+        uses = usage_comparison(token + 1, 1) | usage_comparison(before, -1);
+        if (sql_token_is(before, "(") && sql_token_is(before - 1, "using"))
+            uses = USE_EXPRESSION;
+        /* A plain result column or group has no order. Anything else may get one indirectly. */
+        if (has_order && (uses & ~(unsigned)USE_EXPRESSION) == 0 &&
+            !sql_token_is(clause, "group") &&
+            (has_column_number || token->depth > 0 || !sql_token_is(clause, "select") ||
+             !sql_token_is(token + 1, ", from")))
+            uses |= USE_ORDER;
+        column->uses |= (uint8_t)uses;
     }
 }
 
-bool sql_usage_groups_by_alias(const struct sql_text *text, const char *name)
+bool sql_usage_hides_column(const struct sql_text *text, const char *name)
 {
-    bool is_alias = false, is_grouping = false;
+    bool is_alias = false, is_where = false;
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
-        if (sql_token_is(token, "group having order select"))
-            is_grouping = sql_token_is(token, "group having");
+        if (sql_token_is(token, "select where group having order"))
+            is_where = sql_token_is(token, "where") && token->depth == 0;
         if (!sql_token_is_name(token) || !sql_name_equal(token->name, name))
             continue;
-        if (is_alias && is_grouping)
+        if (is_alias && !is_where)
             return true;
         is_alias |= sql_token_is(token - 1, "as ) end");
     }

@@ -4,8 +4,8 @@
  *   Q1 a query counts a key at most once, and shows a version that was written
  *   Q2 that version is at least the last one that was acknowledged before the query was sent; so a
  *      key that nobody changes meanwhile counts exactly once
- *   Q3 after a query has shown a version of a strong key, no later query shows an older one
- *   Q4 an expired key does not count
+ *   Q3 after a query has shown a version or the deletion of a strong key, no later query shows an
+ * older one Q4 an expired key does not count
  *
  * The versions of a key rise from 0, for absent, to DELETED. A key whose write may take effect
  * later is not written again. */
@@ -100,7 +100,9 @@ static void query_write(struct front_client *client, uint32_t space)
         key[1].is_busy = true;
         key[1].sent = key->sent;
         for (uint32_t i = 0; i < 2; i++) {
-            front_add(body, "%s{\"put\":\"k%u\",\"data\":\"", i ? "\"}," : "{\"then\":[", id + i);
+            front_add(body, "%s{\"put\":\"k%u\",\"data\":\"",
+                      i ? "\"}," : "{\"if\":[{\"name\":\"k0\",\"exists\":true}],\"then\":[",
+                      id + i);
             query_document(body, id + i, key + i, "\\\"");
         }
         front_add(body, "\"}]}");
@@ -139,13 +141,16 @@ static void query_check(struct front_client *client, uint32_t id, uint32_t shown
     if (shown > key->tried || (shown && !query_selects(form, id, shown)))
         sim_fail(sim, "Q1: %s/k%u has the unexpected version %u", NAMES[space], id, shown);
     else if (shown ? shown < floor : !may_lack)
-        sim_fail(sim, "Q2 Q3: form %u shows version %u of %s/k%u, which had %u before the query",
-                 form, shown, NAMES[space], id, floor);
+        sim_fail(sim, "Q%u: form %u shows version %u of %s/k%u, which had %u before the query",
+                 space == SPACE_LINEARIZABLE && key->acked < key->sent ? 3 : 2, form, shown,
+                 NAMES[space], id, floor);
     else if (shown && space == SPACE_EXPIRING && id > 0 && !sim->plan.skew && !key->is_busy &&
              state->queries[client->index].sent > key->acked + TTL_US + CLOCK_ERROR_US)
         sim_fail(sim, "Q4: the expired key %s/k%u counts", NAMES[space], id);
     if (space == SPACE_LINEARIZABLE && shown > key->floor)
         key->floor = shown;
+    if (space == SPACE_LINEARIZABLE && !shown && floor > 0 && form <= FORM_GENERAL)
+        key->floor = key->tried; /* it has been deleted */
 }
 
 static void query_on_result(struct front_client *client, uint32_t tag,

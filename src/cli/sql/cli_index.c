@@ -2,6 +2,7 @@
  * `index add` only stops the waiting. */
 #include "cli_room.h"
 
+#include <strings.h>
 #include <unistd.h>
 
 #define INDEX_POLL_US 250000
@@ -24,6 +25,7 @@ static int index_path(const struct cli *cli, char path[CLI_URL_MAX])
 /* Returns the index that the arguments name, or NULL. */
 static const json_t *index_find(const struct cli *cli, const json_t *json)
 {
+    const char *field = cli->arguments[1] + (strncmp(cli->arguments[1], "$.", 2) ? 0 : 2);
     json_t *index;
     char space[32];
     size_t at;
@@ -31,7 +33,7 @@ static const json_t *index_find(const struct cli *cli, const json_t *json)
     json_array_foreach(json_object_get(json, "indexes"), at, index)
     {
         if (strcmp(cli_text(index, "ns", space), cli->arguments[0]) == 0 &&
-            strcmp(cli_text(index, "field", space), cli->arguments[1]) == 0)
+            strcasecmp(cli_text(index, "field", space), field) == 0)
             return index;
     }
     return NULL;

@@ -166,8 +166,9 @@ int cli_sql(struct cli *cli)
         return cli_fail(CLI_USAGE,
                         "use '[30, \"Oslo\"]' for ?, or '{\"city\": \"Oslo\"}' for :city",
                         "--params is not a JSON array or object: %s", params);
-    if (!map != !reduce || (map && sql))
-        return cli_fail(CLI_USAGE, NULL, "specify either a statement, or both --map and --reduce");
+    if ((reduce && !map) || (map && sql))
+        return cli_fail(CLI_USAGE, NULL,
+                        "specify either a statement, or --map with an optional --reduce");
     if (map || (sql && strcmp(sql, "-") != 0))
         return cli_sql_run(cli, sql);
     return !sql && isatty(STDIN_FILENO) ? cli_prompt(cli, cli_sql_run) : sql_from_input(cli);

@@ -24,6 +24,7 @@ struct sheet {
     bool has_header;
     bool has_noted;      /* the warning about joined rows has been printed */
     bool has_unescaped;  /* the note about apostrophes has been printed */
+    bool has_numbers;    /* the note about --numbers has been printed */
     unsigned columns;    /* of the header, or the first row */
     unsigned key, value; /* COLUMN_NONE as value: all of them */
     struct slice names[CSV_COLUMNS_MAX];
@@ -236,6 +237,11 @@ static bool sheet_put_field(struct sheet *sheet, unsigned column, struct buffer 
     if ((object->size > 1 && !buffer_append(object, ",", 1)) ||
         !jsonscan_quote(object, sheet->names[column]) || !buffer_append(object, ":", 1))
         return false;
+    if (!is_typed && column != sheet->key && !sheet->has_numbers && jsonscan_is_decimal(cell)) {
+        sheet->has_numbers = true;
+        fputs("note: numbers are stored as text; use --numbers if SQL queries will compare them\n",
+              stderr);
+    }
     if (is_typed && cell.size == 0)
         return buffer_append(object, "null", 4);
     if (is_typed && jsonscan_is_decimal(sheet_trim(cell)))

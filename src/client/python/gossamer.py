@@ -305,7 +305,7 @@ class Store:
     def _query(self, path: str, body: dict[str, Any],
                summary: dict[str, list[str]]) -> Iterator[Row]:
         """Yields the rows of one attempt, and stores "columns" and "warnings" in `summary`."""
-        request = json.dumps(body, allow_nan=False).encode()
+        request = json.dumps(body, allow_nan=False, default=_parameter).encode()
         fields = {"Content-Type": "application/json", "Accept": "application/x-ndjson"}
         peer = self._peers[self._at % len(self._peers)].geturl()
         connection = self._connect(ASK_S)  # a running query reports progress twice a second
@@ -461,6 +461,15 @@ def _query_path(timeout: str, partial: bool, split: tuple[int, int] | None) -> s
                "split": "{}/{}".format(*split) if split else ""}
     query = urllib.parse.urlencode({name: text for name, text in options.items() if text})
     return "/v1/sql" + ("?" + query if query else "")
+
+
+def _parameter(value: Any) -> Any:
+    """Converts a parameter that JSON has no type for."""
+    if isinstance(value, (bytes, bytearray)):
+        return {"b64": base64.b64encode(value).decode()}
+    if hasattr(value, "item"):  # a scalar of NumPy
+        return value.item()
+    raise TypeError(f"a parameter cannot be of the type {type(value).__name__}")
 
 
 def _query_body(statement: str, params: Params) -> dict[str, Any]:

@@ -36,6 +36,9 @@ struct node_above {
     /* Returns the entries of secondary indexes to commit with a row: sql/node_index_rows.c */
     struct store_row *(*index_rows)(struct node *node, struct slice row_key, struct slice object,
                                     uint32_t reserved, uint32_t *count);
+    /* Garbage collection has removed a row, or tried to: sql/node_sql.c */
+    void (*row_collected)(struct node *node, struct slice row_key, uint32_t partition,
+                          bool is_dropped);
 
     /* --- notifications */
     void (*row_corrupt)(struct node *node, const struct node_task *task); /* on loading its row */

@@ -210,6 +210,7 @@ static void drop_stored(struct node *node, struct gc_round *round, uint64_t writ
             continue;
         item->is_going = false;
         node_row_changed(node, row_key);
+        node->above->row_collected(node, row_key, round->partition, status == STATUS_OK);
         store_pending_end(node->pending, row_key, write);
         if (status == STATUS_OK)
             drop_row_gone(node, round, item);

@@ -130,8 +130,7 @@ static uint32_t changed_bit(const struct node_indexes *indexes, struct slice nam
     return (uint32_t)(hash_xxh64(0, name.data, name.size) % (8 * sizeof(indexes->changed)));
 }
 
-void node_index_changed(struct node *node, const struct node_write *write, struct slice ns,
-                        struct slice name)
+void node_index_changed(struct node *node, struct slice ns, struct slice name, bool is_dropped)
 {
     struct node_indexes *indexes = &node->sql->indexes;
 
@@ -142,7 +141,7 @@ void node_index_changed(struct node *node, const struct node_write *write, struc
         indexes->changed[changed_bit(indexes, name) / 8] |=
             (uint8_t)(1u << changed_bit(indexes, name) % 8);
         /* Garbage collection and handoff drop rows without looking at their fields. */
-        if (write->is_delete && !write->was_dead && ++index->stale % STALE_MIN == 0)
+        if (is_dropped && ++index->stale % STALE_MIN == 0)
             node_sql_wake(node, node->now);
     }
 }

@@ -148,16 +148,16 @@ void node_sql_linked(struct node *node, uint64_t id8)
 
 /* --- the store */
 
-void node_sql_stored(struct node *node, const struct node_write *write, struct slice row_key)
+void node_sql_stored(struct node *node, struct slice row_key, uint32_t partition, bool is_dropped)
 {
     struct slice ns, name;
     uint64_t prefix;
 
-    if (store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
+    if (!node->sql || store_key_split(row_key, &prefix, &ns, &name) != STATUS_OK)
         return;
-    node_memos_changed(node->sql, ns, write->partition);
+    node_memos_changed(node->sql, ns, partition);
     if (node->sql->indexes.count > 0 && !store_name_is_element(name))
-        node_index_changed(node, write, ns, name);
+        node_index_changed(node, ns, name, is_dropped);
 }
 
 void node_sql_reopened(struct node *node)

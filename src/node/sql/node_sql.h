@@ -17,8 +17,8 @@ void node_sql_message(struct node *node, uint64_t peer, const struct frame *fram
 /* The link to a peer was lost, or established. */
 void node_sql_lost(struct node *node, uint64_t id8);
 void node_sql_linked(struct node *node, uint64_t id8);
-/* A write of a row has finished, with any status. This requires node->sql. */
-void node_sql_stored(struct node *node, const struct node_write *write, struct slice row_key);
+/* A write or removal of a row has finished, with any status. */
+void node_sql_stored(struct node *node, struct slice row_key, uint32_t partition, bool is_dropped);
 /* The store was opened again, and may hold other rows than before. */
 void node_sql_reopened(struct node *node);
 /* Frees everything. The driver has stopped all work. */

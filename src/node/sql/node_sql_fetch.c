@@ -113,7 +113,7 @@ static void lane_finish(struct sql_run *run, struct sql_lane *lane,
         if (!buffer_take(&gathering->rows[lane->key ? ROWS_READ : ROWS_SCANNED], &lane->rows) ||
             !buffer_take(&gathering->keys, &lane->keys))
             run->failure.status = STATUS_MEMORY;
-    } else if (!run->op.sql.is_partial || ++gathering->lost == gathering->count) {
+    } else if (!run->op.sql.is_partial || ++gathering->lost == gathering->needed) {
         run->failure = *outcome;
         run->failure.object = run->failure.context = run->failure.session = SLICE_NONE;
     }

@@ -198,7 +198,8 @@ static uint64_t gathering_window(struct node *node, const struct sql_run *run)
 
     if (gathering->rows_max == SQL_ROUND_ROWS || keys == 0)
         return gathering->count;
-    return 1 + 3ull * gathering->rows_max * place_class_count(node->place, gathering->class) / 2 / keys;
+    return 1 +
+           3ull * gathering->rows_max * place_class_count(node->place, gathering->class) / 2 / keys;
 }
 
 static void gathering_begin_round(struct node *node, struct sql_run *run)
@@ -293,16 +294,18 @@ static void gathering_add_key(struct node *node, struct sql_run *run, struct sli
     uint64_t prefix = node_key_prefix(node, run->query->gather.ns, name);
     uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
 
-    if (place_partition(node->place, prefix) - gathering->first < gathering->count &&
-        !(buffer_append(&gathering->keys, size, 2) &&
-          buffer_append(&gathering->keys, name.data, name.size)))
+    if (place_partition(node->place, prefix) - gathering->first >= gathering->count)
+        return;
+    gathering->needed++;
+    if (!buffer_append(&gathering->keys, size, 2) ||
+        !buffer_append(&gathering->keys, name.data, name.size))
         run->failure.status = STATUS_MEMORY;
 }
 
 static void gathering_only_keys(struct sql_run *run)
 {
     run->query->is_lookup = true;
-    run->gathering.pending = 0;
+    run->gathering.pending = run->gathering.needed = 0;
     run->gathering.done = run->gathering.count;
 }
 
@@ -337,11 +340,13 @@ static bool gathering_take_candidates(struct sql_gathering *gathering, struct sl
 }
 
 /* A write that a quorum has acknowledged is in the index of at least one peer of every read quorum.
- * So the keys from such a quorum of each partition are complete. Otherwise, all rows are read. */
+ * So the keys from such a quorum of each partition are complete. Otherwise, all rows are read.
+ * A strong key needs all replicas: one may have replaced its entry for a write that then failed. */
 static void gathering_step_lookup(struct node *node, struct sql_run *run)
 {
     struct sql_gathering *gathering = &run->gathering;
     uint64_t *peers = effects_alloc(node->fx, (gathering->ask_mask + 1) * sizeof(*peers));
+    bool is_strong = node_space_is_strong(node, run->query->gather.ns, SLICE_NONE);
     const struct map_entry *at = NULL;
     unsigned count = 0;
     struct slice name;
@@ -351,7 +356,8 @@ static void gathering_step_lookup(struct node *node, struct sql_run *run)
         if (gathering->asks[i].has_answered)
             peers[count++] = gathering->asks[i].peer;
     if (gathering->layout == place_layout(node->place) &&
-        node_list_covers(node, gathering->class, gathering->consistency, peers, count)) {
+        node_list_covers(node, gathering->class,
+                         is_strong ? CONSISTENCY_ALL : gathering->consistency, peers, count)) {
         gathering_only_keys(run);
         while ((at = map_next(&gathering->candidates, at, &name, &value)))
             gathering_add_key(node, run, name);
@@ -458,6 +464,7 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
     count = place_class_count(node->place, gathering->class);
     gathering->first = first + count * split / splits;
     gathering->pending = gathering->count = first + count * (split + 1) / splits - gathering->first;
+    gathering->needed = gathering->count;
     gathering->slots = calloc(gathering->count + 1, sizeof(*gathering->slots));
     ensure(gathering->slots);
     gathering->keys.max = gathering->rows[0].max = gathering->rows[1].max =

@@ -67,7 +67,8 @@ struct sql_gathering {
     uint8_t class;
     enum consistency consistency;
     uint32_t first, count; /* of its partitions */
-    uint32_t pending, to_fetch, done, lost;
+    uint32_t pending, to_fetch, done;
+    uint32_t needed, lost; /* partitions, or the keys of a lookup */
     struct sql_slot *slots;
     /* the round */
     enum { STAGE_IDLE, STAGE_INDEX, STAGE_DIGESTS, STAGE_MAPS } stage;
@@ -237,8 +238,7 @@ void node_indexes_close(struct node_indexes *indexes);
 /* --- node_index_rows.c */
 
 void node_index_tick(struct node *node);
-void node_index_changed(struct node *node, const struct node_write *write, struct slice ns,
-                        struct slice name);
+void node_index_changed(struct node *node, struct slice ns, struct slice name, bool is_dropped);
 /* Serves a SQL_MAP with a term. */
 void node_index_serve(struct node *node, uint64_t peer, uint64_t request,
                       const struct message_sql_map *ask);

@@ -312,7 +312,7 @@ static void run_work(struct node *node, struct sql_run *run)
 
     if (gathering->lost > 0) {
         uint32_t missing =
-            (gathering->lost * SQL_SHARE_ALL + gathering->count - 1) / gathering->count;
+            (gathering->lost * SQL_SHARE_ALL + gathering->needed - 1) / gathering->needed;
 
         run->missing = missing > run->missing ? missing : run->missing;
     }

@@ -33,7 +33,8 @@ static void documents_make(void)
         text_add(columns, ", \"%s\"", sql_random_field(i));
         text_add(cells, ", iif(json_valid(v), v ->> '$.\"%s\"', NULL)", sql_random_field(i));
     }
-    execute(sqlite3_mprintf("DROP TABLE IF EXISTS t; CREATE TABLE t(key, value, size%s)", columns));
+    execute(sqlite3_mprintf("DROP TABLE IF EXISTS t; CREATE TABLE t(key TEXT, value, size%s)",
+                            columns));
     for (unsigned i = 0; i < count; i++) {
         char key[16], text[TEXT_MAX] = "";
 

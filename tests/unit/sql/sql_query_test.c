@@ -125,6 +125,8 @@ TEST(test_columns)
     expect("SELECT action FROM users WHERE action", "[[1]]");
     expect("SELECT tags, tags ->> 1, CITY, size, modified, expires FROM users WHERE key = 'a'",
            "[['[1,2]',2,'Oslo',38,'2026-09-21 14:13:19.000',null]]");
+    expect("SELECT key FROM orders WHERE key IN (1, 3, 2.0) ORDER BY 1", "[['1'],['3']]");
+    expect("SELECT sum FROM orders WHERE key = 2", "[[7]]");
     expect("SELECT datetime('now')", "[['2026-09-21 14:13:20']]");
     expect_field("SELECT * FROM orders", "columns", "['key','user','sum','$.size']");
     expect("SELECT \"$.size\" FROM orders ORDER BY key LIMIT 1", "[['XL']]");
@@ -154,11 +156,18 @@ TEST(test_an_alias_hides_a_hidden_column)
 TEST(test_mixed_numbers_and_text_cause_a_warning)
 {
     static const char *const CASES[][2] = {
-        {"SELECT 1 FROM orders WHERE sum > 6", "orders.sum has text"},
-        {"SELECT 1 FROM orders o WHERE -1 < o.sum", "orders.sum has text"},
-        {"SELECT 1 FROM orders WHERE sum NOT BETWEEN 1 AND 2", "orders.sum has text"},
+        {"SELECT 1 FROM orders WHERE sum > 6", "orders.sum has numbers stored as text"},
+        {"SELECT 1 FROM orders o WHERE -1 < o.sum", "orders.sum has numbers stored as text"},
+        {"SELECT 1 FROM orders WHERE sum NOT BETWEEN 1 AND 2",
+         "orders.sum has numbers stored as text"},
         {"SELECT 1 FROM users WHERE age > '35'", "users.age has numbers"},
         {"SELECT 1 FROM orders o JOIN users u ON u.age = o.key", "users.age has numbers"},
+        {"SELECT 1 FROM users WHERE city > 1", "users.city has text"},
+        {"SELECT 1 FROM users WHERE age IN (SELECT key FROM orders)", "users.age has numbers"},
+        {"SELECT 1 FROM users WHERE substr(key, 2) = age", "users.age has numbers"},
+        {"SELECT sum FROM orders ORDER BY 1", "orders.sum has numbers stored"},
+        {"SELECT sum AS s FROM orders ORDER BY s", "orders.sum has numbers stored"},
+        {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", "orders.sum has numbers stored"},
         {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
         {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
         {"SELECT user, sum FROM orders WHERE sum + 0 > 1 AND 1 + sum > 1 ORDER BY key", NULL},
@@ -171,7 +180,7 @@ TEST(test_mixed_numbers_and_text_cause_a_warning)
             json_string_value(json_array_get(json_object_get(result, "warnings"), 0));
 
         assert_non_null(result);
-        if (CASES[i][1] ? !text || !strstr(text, CASES[i][1]) : text != NULL)
+        if (CASES[i][1] ? !text || !strstr(text, CASES[i][1]) : !!text)
             fail_msg("%s: %s", CASES[i][0], text);
         json_decref(result);
     }
@@ -259,6 +268,10 @@ TEST(test_memory_is_bounded)
     expect_error(COUNT_TO("-1") "SELECT hex(zeroblob(999)) FROM c ORDER BY -x", STATUS_TOO_LARGE,
                  "sorting", "sql.memory");
     fixture.sql_memory = 512u << 20;
+    expect_error("SELECT trim(hex(zeroblob(1e5)), hex(zeroblob(1e5)))", STATUS_TOO_LARGE,
+                 "lengths of the strings in trim", "");
+    expect("SELECT 'aB' LIKE 'A%', instr('ab', 'b'), replace(12, 1, 'x'), rtrim('ab', 'b')",
+           "[[1,2,'x2','a']]");
     expect_error("SELECT zeroblob(1e9)", STATUS_TOO_LARGE, "32 MiB", "");
     sql_fixture_close(&fixture);
 }
@@ -321,6 +334,10 @@ TEST(test_maps_and_expiry)
     expect("SELECT age FROM maps WHERE age IN ('24', '25')", "[['25']]");
     expect("SELECT age FROM maps m WHERE '25' = m.age", "[['25']]");
     expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[[25]]");
+    expect("SELECT CASE age WHEN '25' THEN 1 END FROM maps WHERE key = 'm'", "[[1]]");
+    expect_error("SELECT 1 FROM maps WHERE age > '3'", STATUS_BAD, "unclear", "without quotes");
+    expect_error("SELECT 1 FROM maps a JOIN maps b ON a.age = b.zip WHERE a.age = '25'", STATUS_BAD,
+                 "unclear", "");
     fixture.wall_ms++;
     expect("SELECT count(*) FROM maps", "[[2]]");
     sql_fixture_close(&fixture);

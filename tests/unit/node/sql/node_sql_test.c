@@ -125,6 +125,20 @@ TEST(test_a_large_result_waits_for_its_client)
     net_delete(net);
 }
 
+TEST(test_a_lookup_shows_the_fields_of_its_documents)
+{
+    struct net *net = net_formed(1, 1);
+    char key[16];
+
+    for (unsigned i = 0; i < 5000; i++) {
+        (void)snprintf(key, sizeof(key), "%u", i);
+        (void)net_put(net, 0, key, "{\"a\":1}");
+    }
+    (void)net_put(net, 0, "y", "{\"rare\":2}");
+    assert_string_equal(rows(net, 0, "SELECT * FROM n WHERE key = 'y'"), "[\"y\",null,2]\n");
+    net_delete(net);
+}
+
 TEST(test_an_idle_peer_frees_its_cache)
 {
     struct net *net = net_formed(1, 1);
