@@ -109,6 +109,8 @@ bool buffer_append(struct buffer *buffer, const void *data, size_t size);
 /* buffer_reserve makes room for `size` more bytes and returns it, NULL as above. Raise
  * buffer->size by what was filled. */
 uint8_t *buffer_reserve(struct buffer *buffer, size_t size);
+/* buffer_writer returns a writer over that space. Its `data` is NULL if there is none. */
+struct writer buffer_writer(struct buffer *buffer, size_t size);
 /* buffer_consume drops the first `size` bytes (at most buffer->size). */
 void buffer_consume(struct buffer *buffer, size_t size);
 /* buffer_clear forgets the bytes and keeps the room, unless it is larger than `keep_max`. */

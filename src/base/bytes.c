@@ -306,6 +306,13 @@ uint8_t *buffer_reserve(struct buffer *buffer, size_t size)
     return buffer->data + buffer->size;
 }
 
+struct writer buffer_writer(struct buffer *buffer, size_t size)
+{
+    uint8_t *data = buffer_reserve(buffer, size);
+
+    return writer_over(data, data ? size : 0);
+}
+
 bool buffer_append(struct buffer *buffer, const void *data, size_t size)
 {
     uint8_t *room;

@@ -13,9 +13,10 @@
 
 bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
 {
-    bool has_bytes = cell->type == SQLITE_TEXT || cell->type == SQLITE_BLOB;
+    bool has_bytes =
+        cell->type == SQLITE_TEXT || cell->type == SQLITE_BLOB || cell->type == SQL_UNREADABLE;
     size_t size = has_bytes ? 5 + cell->bytes.size : cell->type == SQLITE_NULL ? 1 : 9;
-    struct writer writer = writer_over(buffer_reserve(out, size), size);
+    struct writer writer = buffer_writer(out, size);
 
     if (!writer.data)
         return false;
@@ -131,7 +132,7 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
 
     for (uint32_t i = 0; i < table->count; i++)
         size += 3 + strlen(table->columns[i].name);
-    writer = writer_over(buffer_reserve(out, size), size);
+    writer = buffer_writer(out, size);
     if (!writer.data)
         return false;
     write_u64(&writer, source->wall_ms);

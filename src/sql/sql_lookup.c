@@ -66,7 +66,7 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
             input->has_keys = lookup_key(input, literal);
         return;
     }
-    out = writer_over(buffer_reserve(&input->terms, size), size);
+    out = buffer_writer(&input->terms, size);
     if (column < &input->table.columns[SQL_BUILT_IN] || field.size > UINT8_MAX || !out.data)
         return;
     write_u8(&out, (uint8_t)field.size);

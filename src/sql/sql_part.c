@@ -181,6 +181,9 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
 {
     bool has_bytes = value->type == SQLITE_TEXT;
 
+    if (value->type == SQL_UNREADABLE && (column == SQL_VALUE || column == SQL_SIZE ||
+                                          (column >= SQL_BUILT_IN && sql_is_hash(&x->winner))))
+        return *value;
     switch (column) {
     case SQL_KEY:
         return sql_cell_text(keyname_key(slice_of(x->name.data, x->name.size), into));
@@ -261,11 +264,6 @@ static void document_defer(struct sql_extractor *x, struct slice name)
 {
     uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
 
-    if (x->is_final)
-        (void)sql_fail(x->engine->error, STATUS_TOO_LARGE,
-                       "the Redis collection \"%.*s\" exceeds %u MiB, so only the columns key, "
-                       "modified and expires can be read",
-                       (int)name.size, name.data, VALUE_INLINED_MAX >> 20);
     if (!buffer_append(&x->deferred, size, 2) || !buffer_append(&x->deferred, name.data, name.size))
         x->status = STATUS_TOO_LARGE;
 }
@@ -320,7 +318,9 @@ static void document_begin(struct sql_extractor *x, struct slice name)
             x->status = STATUS_TOO_LARGE;
     } else if (x->winner.kind == CRDT_REDIS &&
                extractor_needs_contents(x, sql_is_hash(&x->winner))) {
-        if (redis_has_chunks(x->winner.body))
+        if (redis_has_chunks(x->winner.body) && x->is_final)
+            document_put(x, &(struct sql_cell){.type = SQL_UNREADABLE, .bytes = name});
+        else if (redis_has_chunks(x->winner.body))
             document_defer(x, name);
         else
             document_put_json(x, sql_json_redis(&x->json, x->winner.body));

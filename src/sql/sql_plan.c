@@ -313,6 +313,19 @@ static void plan_put_conditions(sqlite3_str *out, sqlite3_stmt *program,
     sqlite3_free(sqlite3_str_finish(conditions));
 }
 
+/* Finds the keys or index terms in the conditions of a map. */
+static bool plan_look_up(struct sql_input *input)
+{
+    struct sql_text text;
+    bool is_ok = sql_text_open(&text, slice_text(input->map));
+    const struct sql_token *where = sql_tokens_find(text.first, text.end, "where");
+
+    if (is_ok && where)
+        sql_lookup(input, where + 1, text.end);
+    sql_text_close(&text);
+    return is_ok;
+}
+
 static void plan_forget_maps(struct sql_plan *plan)
 {
     for (uint32_t i = 0; i < plan->input_count; i++) {
@@ -352,7 +365,7 @@ static bool plan_general(struct sql_plan *plan, struct sql_engine *engine,
         if (!has_cast)
             plan_put_conditions(map, program, &input->table, scans);
         input->map = sqlite3_str_finish(map);
-        is_ok = input->map && plan_copy_table(input);
+        is_ok = input->map && plan_copy_table(input) && plan_look_up(input);
     }
     plan->reduce = is_ok ? sqlite3_mprintf("%s", plan->bound.text) : NULL;
     if (!plan->reduce)

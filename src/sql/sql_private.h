@@ -58,6 +58,7 @@ enum {
     USE_WORDS = 8,         /* with other text, or NULL */
     USE_EXPRESSION = 16,   /* with anything else */
     USE_ORDER = 32,        /* may depend on the order of its values in another way */
+    USE_AS_ALIAS = 64,     /* names an alias, unless some document has such a field */
 };
 
 struct sql_column {
@@ -100,6 +101,7 @@ static inline bool sql_name_equal(struct slice a, const char *b)
 /* --- sql_cell.c */
 
 /* An SQL value. It is encoded as its type, then 8 bytes for a number, or a u32 length and bytes. */
+#define SQL_UNREADABLE 6 /* a type that never leaves a map; the bytes are the name of the key */
 struct sql_cell {
     int type; /* SQLITE_NULL and so on */
     union {

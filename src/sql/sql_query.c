@@ -236,6 +236,13 @@ static void query_finish(struct query *query)
         (void)sql_fail_rows(&query->base.error);
 }
 
+static bool query_uses_index(const struct query *query, const struct sql_input *input)
+{
+    struct slice terms = slice_of(input->terms.data, input->terms.size);
+
+    return sql_terms_use(terms, slice_text(input->table.name), query->base.indexes).size > 0;
+}
+
 static void query_explain_stage(struct query *query, const char *stage, const char *place,
                                 const char *statement)
 {
@@ -258,9 +265,7 @@ static void query_explain(struct query *query)
 
         if (input->has_keys)
             place = "the entry peer, which reads only the named keys";
-        else if (sql_terms_use(slice_of(input->terms.data, input->terms.size),
-                               slice_text(input->table.name), query->base.indexes)
-                     .size > 0)
+        else if (query_uses_index(query, input))
             place = "the entry peer, which reads the keys from an index unless they are too many";
         query_explain_stage(query, "map", place, input->map);
         memset(query->plan.inputs[i].counts, 0, sizeof(input->counts));
@@ -313,6 +318,18 @@ static void query_reduce(struct query *query)
 
 /* --- steps */
 
+/* Returns whether only some documents will be read, although any other could change what a name
+ * in the statement means. */
+static bool query_must_list(const struct query *query, const struct sql_input *input)
+{
+    bool has_alias = false;
+
+    for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++)
+        has_alias |= (input->table.columns[i].uses & USE_AS_ALIAS) != 0;
+    return has_alias && !input->is_complete &&
+           (query->request.is_split || input->has_keys || query_uses_index(query, input));
+}
+
 static void query_plan(struct query *query)
 {
     struct sql_plan *plan = &query->plan;
@@ -323,6 +340,8 @@ static void query_plan(struct query *query)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)
         return;
+    for (uint32_t i = 0; !wanted && i < plan->input_count; i++)
+        wanted = query_must_list(query, &plan->inputs[i]) ? &plan->inputs[i] : NULL;
     if (query->request.is_split && plan->input_count != 1)
         (void)sql_fail(&query->base.error, STATUS_BAD,
                        "the parameter `split` needs a statement on one namespace");

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "hash.h"
+#include "value_type.h"
 #include "sql_private.h"
 
 #define ROW_COLUMN "#row" /* the primary key; a table without one would have a column `rowid` */
@@ -422,6 +423,15 @@ static int cursor_is_done(sqlite3_vtab_cursor *base)
     return ((struct cursor *)base)->row >= ((struct table *)base->pVtab)->total;
 }
 
+static void cursor_refuse(const struct table *table, sqlite3_context *context, struct slice key)
+{
+    (void)sql_fail(table->engine->error, STATUS_TOO_LARGE,
+                   "the Redis collection \"%.*s\" exceeds %u MiB, so a query cannot read its "
+                   "contents or size; exclude that key with WHERE",
+                   (int)key.size, key.data, VALUE_INLINED_MAX >> 20);
+    sqlite3_result_error_toobig(context);
+}
+
 static int cursor_column(sqlite3_vtab_cursor *base, sqlite3_context *context, int column)
 {
     const struct cursor *cursor = (struct cursor *)base;
@@ -432,6 +442,8 @@ static int cursor_column(sqlite3_vtab_cursor *base, sqlite3_context *context, in
         sqlite3_result_int64(context, cursor->row);
     else if (!cell)
         sqlite3_result_error(context, "the statement uses a column that was not read", -1);
+    else if (cell->type == SQL_UNREADABLE)
+        cursor_refuse((struct table *)base->pVtab, context, cell->bytes);
     else if (cell->type == SQLITE_INTEGER)
         sqlite3_result_int64(context, cell->integer);
     else if (cell->type == SQLITE_FLOAT)

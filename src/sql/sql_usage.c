@@ -72,6 +72,8 @@ void sql_usage_find(const struct sql_text *text, struct sql_table *table)
     bool has_column_number = false, has_order = usage_has_order(text, &has_column_number);
     const struct sql_token *clause = text->first;
 
+    for (uint32_t i = 0; i < table->count; i++)
+        table->columns[i].uses = 0;
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         const struct sql_token *before = token - (sql_token_is(token - 1, ".") ? 3 : 1);
         struct sql_column *column;
@@ -79,10 +81,15 @@ void sql_usage_find(const struct sql_text *text, struct sql_table *table)
 
         if (sql_token_is(token, "select from where group having order"))
             clause = token;
-        if (!sql_token_is_name(token) || sql_token_is(before, ARITHMETIC " as") ||
-            sql_token_is(token + 1, ARITHMETIC " ( .") ||
-            (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg")) ||
-            !(column = sql_column_find(table, token->name)))
+        if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
+            continue;
+        /* As a whole term of ORDER BY, an alias takes precedence over a column. */
+        if (column->state == COLUMN_WATCHED && sql_token_is(clause, "where group having order") &&
+            !(sql_token_is(clause, "order") && sql_token_is(before, "by ,") &&
+              (token + 1 == text->end || sql_token_is(token + 1, ", asc desc limit"))))
+            column->uses |= USE_AS_ALIAS;
+        if (sql_token_is(before, ARITHMETIC " as") || sql_token_is(token + 1, ARITHMETIC " ( .") ||
+            (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg")))
             continue;
         uses = usage_comparison(token + 1, 1) | usage_comparison(before, -1);
         if (sql_token_is(before, "(") && sql_token_is(before - 1, "using"))

@@ -101,7 +101,7 @@ static void query_write(struct front_client *client, uint32_t space)
         key[1].sent = key->sent;
         for (uint32_t i = 0; i < 2; i++) {
             front_add(body, "%s{\"put\":\"k%u\",\"data\":\"",
-                      i ? "\"}," : "{\"if\":[{\"name\":\"k0\",\"exists\":true}],\"then\":[",
+                      i ? "\"}," : "{\"if\":[{\"name\":\"x\",\"exists\":false}],\"then\":[",
                       id + i);
             query_document(body, id + i, key + i, "\\\"");
         }

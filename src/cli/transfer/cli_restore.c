@@ -133,7 +133,7 @@ static void restore_note_seeded(struct restore *restore, struct row row,
     if (crdt_hll_is_portable(&hll))
         return;
     row.object.size = 1; /* only the name is needed, but an object is never empty */
-    out = writer_over(buffer_reserve(&restore->seeded, row_size(&row)), row_size(&row));
+    out = buffer_writer(&restore->seeded, row_size(&row));
     if (!out.data)
         return;
     row_write(&out, &row);

@@ -23,6 +23,7 @@ from pyspark.sql.datasource import DataSource, DataSourceReader, InputPartition
 BUILT_IN = ("key", "value", "modified", "size", "expires")
 SPLITS_PER_PEER = 4
 SPLITS_MAX = 4096
+DECIMAL = re.compile(r"-?(0|[1-9][0-9]*)(\.[0-9]+)?(e[-+][0-9]+)?")
 INTEGER_BITS = {"byte": 8, "short": 16, "integer": 32, "long": 64}
 TYPE_NAMES = {"string", "binary", "boolean", "double", *INTEGER_BITS}
 
@@ -162,6 +163,9 @@ def _common_type(kinds: set[Cell]) -> str:
 def _convert(column: types.StructField, value: object, text: str) -> object:
     """Converts a value, whose JSON text is `text`, to the type of a column, or raises."""
     wanted = column.dataType.typeName()
+    if (isinstance(value, str) and (wanted in INTEGER_BITS or wanted == "double")
+            and DECIMAL.fullmatch(value)):  # a Redis hash can hold a number only as a string
+        value = json.loads(value)
     if value is None:
         if column.nullable:
             return None

@@ -369,7 +369,7 @@ static void deletions_add(struct node *node, const struct node_task *round, cons
     uint8_t row[CHUNK_ROW_MAX];
     struct slice key = chunk_row(round->op.key, name, row);
     size_t size = 11 + round->op.ns.size + key.size;
-    struct writer out = writer_over(buffer_reserve(names, size), size);
+    struct writer out = buffer_writer(names, size);
 
     if (!out.data)
         return; /* it will be found as an orphan */

@@ -45,7 +45,7 @@ void node_fetch_close(struct sql_gathering *gathering)
 static bool lane_add_row(struct sql_lane *lane, const struct row *row)
 {
     size_t size = row_size(row);
-    struct writer out = writer_over(buffer_reserve(&lane->rows, size), size);
+    struct writer out = buffer_writer(&lane->rows, size);
 
     if (out.data)
         row_write(&out, row);

@@ -467,8 +467,8 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
     gathering->needed = gathering->count;
     gathering->slots = calloc(gathering->count + 1, sizeof(*gathering->slots));
     ensure(gathering->slots);
-    gathering->keys.max = gathering->rows[0].max = gathering->rows[1].max =
-        node->config.sql_memory / 4;
+    gathering->keys.max = node->config.sql_memory / 4;
+    gathering->rows[0].max = gathering->rows[1].max = SIZE_MAX / 2; /* the lanes are bounded */
     map_init(&gathering->candidates, SQL_CANDIDATES_MAX, node->founding.hash_seed);
     run->query->is_lookup = false;
     if (gather->has_keys) {

@@ -5,7 +5,7 @@
  *                |   v                    | a stream has more
  *              GATHERING <----------------'
  *
- * A request joins an identical one that is still queued, and a run does not start while an
+ * A request joins an identical one that is still queued, and a run waits a while if an
  * identical one is running. So a burst of equal queries costs two executions, and no client gets a
  * result that was read before it asked. */
 #include <stdio.h>
@@ -18,6 +18,7 @@
 #define ASKERS_MAX 4096u
 #define PAGE_BYTES (1u << 20)
 #define PROGRESS_US INSTANT_MS(500)
+#define SHARE_WAIT_US INSTANT_S(2) /* for an identical query to finish */
 #define CLOCK_WAIT_US INSTANT_MS(5)
 
 static size_t run_asker_count(const struct sql_run *run)
@@ -101,11 +102,12 @@ static void run_queue(struct node *node, const struct op *op, ticket asker, bool
         run->is_alone = is_alone;
         run->started = node->now;
         run->progress_at = node->now + PROGRESS_US;
-        run->deadline = node->now + INSTANT_MS(op->timeout_ms ? op->timeout_ms : SQL_TIMEOUT_MS);
         buffer_init(&run->names, SIZE_MAX / 2);
         if (node_op_keep(&run->op, &run->memory, op))
             buffer_init(&run->askers, ASKERS_MAX * sizeof(asker));
     }
+    if (run) /* each request gets at least its own timeout */
+        run->deadline = node->now + INSTANT_MS(op->timeout_ms ? op->timeout_ms : SQL_TIMEOUT_MS);
     if (run && sql->asker_count < ASKERS_MAX && buffer_append(&run->askers, &asker, sizeof(asker)))
         sql->asker_count++;
     else
@@ -419,10 +421,13 @@ void node_runs_tick(struct node *node)
 
         if (running < RUNNING_MAX && busy < BUSY_MAX && run_asker_count(run) > 0 &&
             node->now < run->deadline &&
-            (run->is_alone || !run_shared(&sql->running, &run->name))) {
+            (run->is_alone || node->now >= run->started + SHARE_WAIT_US ||
+             !run_shared(&sql->running, &run->name))) {
             run_start(node, run);
             running++;
             busy++;
+        } else if (node->now < run->started + SHARE_WAIT_US) {
+            node_sql_wake(node, run->started + SHARE_WAIT_US);
         }
         run_step(node, run);
     }

@@ -211,6 +211,46 @@ TEST(test_an_index_follows_writes_and_is_dropped)
     net_delete(net);
 }
 
+TEST(test_an_index_does_not_change_what_an_alias_means)
+{
+    struct net *net = net_indexed(3);
+
+    assert_string_equal(rows(net, 0, "SELECT count(*), 1 AS b FROM n WHERE a = 1 AND b"),
+                        "[0,1]\n");
+    assert_string_equal(rows(net, 0, "SELECT count(*), 1 AS c FROM n WHERE a = 1 AND c"),
+                        "[2,1]\n");
+    assert_string_equal(rows(net, 0, "SELECT (SELECT count(*) FROM n WHERE a = 1)"), "[2]\n");
+    assert_int_equal(net_metric(net, 0, METRIC_SQL_INDEX_LOOKUPS), 3);
+    net_delete(net);
+}
+
+TEST(test_outputs_beyond_the_size_of_a_message)
+{
+    struct net *net = net_formed(3, 3);
+    char key[16];
+
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].node->config.sql_memory = 512u << 20;
+    for (unsigned i = 0; i < 4; i++) {
+        (void)snprintf(key, sizeof(key), "%u", i);
+        (void)net_put(net, 0, key, "1");
+    }
+    /* The first output fits in no message, and the second one only for a single document. */
+    for (unsigned size = 13; size >= 7; size -= 6) {
+        char body[160];
+
+        (void)snprintf(body, sizeof(body),
+                       "{\"map\":\"SELECT zeroblob(%u << 20), key FROM n\","
+                       "\"reduce\":\"SELECT count(*) FROM map\"}",
+                       size);
+        assert_int_equal(
+            net_do(net, 0, &(struct op){.kind = OP_SQL, .sql.body = slice_text(body)})->status,
+            STATUS_OK);
+        assert_string_equal(net->reply.bodies[0], "[4]\n");
+    }
+    net_delete(net);
+}
+
 TEST(test_stale_entries_are_pruned)
 {
     struct net *net = net_indexed(1);
