@@ -134,21 +134,38 @@ bool sql_check_types(const struct sql_table *table, struct sql_error *error)
     return true;
 }
 
-/* Warns if the statement takes text for numbers, or numbers for text. */
-static bool warn_of_types(struct buffer *out, const struct sql_table *table, uint32_t index)
+/* Returns whether a column that is compared with an expression has numbers stored as text. */
+static bool plan_compares_digits(const struct sql_plan *plan, const struct sql_column *other)
 {
-    const struct sql_column *column = &table->columns[index];
+    for (const struct sql_input *input = plan->inputs; input < plan->inputs + plan->input_count;
+         input++)
+        for (uint32_t i = 0; i < input->table.count; i++)
+            if (&input->table.columns[i] != other &&
+                (input->table.columns[i].uses & USE_EXPRESSION) &&
+                (input->table.columns[i].seen & SEEN_DIGITS))
+                return true;
+    return false;
+}
+
+/* Warns if the statement takes text for numbers, or numbers for text. */
+static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
+                          const struct sql_table *table, const struct sql_column *column)
+{
+    unsigned as_text =
+        USE_EQUALS_TEXT | USE_RANGE_OF_TEXT | (column->seen & SEEN_IN_HASH ? USE_NEAR_TEXT : 0);
+    unsigned as_number = column->is_key ? 0 : USE_NUMBER;
     const char *fault = NULL;
     char text[384];
 
-    if ((column->uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT)) && (column->seen & SEEN_NUMBER))
+    if ((column->seen & SEEN_NUMBER) &&
+        ((column->uses & as_text) ||
+         ((column->uses & USE_EXPRESSION) && plan_compares_digits(plan, column))))
         fault =
-            "numbers, but is compared with text; remove the quotes, or CAST the text AS numeric";
-    else if ((column->seen & SEEN_DIGITS) && index != SQL_KEY &&
-             (column->uses & (USE_NUMBER | USE_ORDER)))
+            "numbers, which equal no text; use numbers on both sides, or CAST the text AS numeric";
+    else if ((column->seen & SEEN_DIGITS) && (column->uses & (as_number | USE_ORDER)))
         fault = "numbers stored as text, which sort alphabetically and equal no number; CAST them "
                 "AS numeric";
-    else if ((column->uses & USE_NUMBER) && (column->seen & SEEN_TEXT) && index != SQL_KEY)
+    else if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
         fault = "text, but is compared with a number; all text counts as greater";
     if (fault)
         (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
@@ -185,7 +202,7 @@ bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
             is_ok = warning_put(out, text);
         }
         for (uint32_t i = 0; is_ok && i < input->table.count; i++)
-            is_ok = warn_of_types(out, &input->table, i);
+            is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]);
     }
     return is_ok && buffer_append(out, "]", 1);
 }

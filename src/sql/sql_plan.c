@@ -71,7 +71,7 @@ static bool plan_add_input(struct sql_plan *plan, const char *name, struct sql_e
     for (unsigned i = 0; is_ok && i < SQL_BUILT_IN; i++) {
         /* SQLite prefers a column to an alias, but the author may not know of a hidden column. */
         bool is_alias = i != SQL_KEY && !(i == SQL_VALUE && plan->has_star) &&
-                        sql_usage_hides_column(&plan->given, BUILT_IN[i]);
+                        sql_usage_of_alias(&plan->given, BUILT_IN[i]) != ALIAS_UNUSED;
 
         is_ok = sql_column_add(&input->table, slice_text(BUILT_IN[i]),
                                is_alias ? COLUMN_WATCHED : COLUMN_KNOWN);
@@ -183,6 +183,20 @@ static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_inp
     return false;
 }
 
+/* Fails if the statement needs a built-in column that an alias has hidden, and a clause could mean
+ * either of them. */
+static bool plan_check_alias(const struct sql_plan *plan, struct slice name,
+                             struct sql_error *error)
+{
+    for (unsigned i = SQL_VALUE; i < SQL_FIELDS; i++)
+        if (sql_name_equal(name, BUILT_IN[i]) &&
+            sql_usage_of_alias(&plan->given, BUILT_IN[i]) == ALIAS_IN_CLAUSE)
+            return sql_fail(error, STATUS_BAD,
+                            "%s is both a built-in column and an alias: choose another alias",
+                            BUILT_IN[i]);
+    return true;
+}
+
 /* --- preparing */
 
 static int plan_attach(struct sql_plan *plan, struct sql_engine *engine)
@@ -231,6 +245,8 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
         for (uint32_t i = 0; !*wanted && strstr(message, "aggregate") && i < plan->input_count; i++)
             *wanted = plan->inputs[i].is_complete ? NULL : &plan->inputs[i];
         unknown = *wanted ? NULL : plan_unknown_column(&plan->given, message);
+        if (unknown && !plan_check_alias(plan, unknown->name, engine->error))
+            return NULL;
         if (unknown && plan_assume(plan, unknown->name, wanted))
             continue;
         if (!*wanted)

@@ -59,6 +59,7 @@ enum {
     USE_EXPRESSION = 16,   /* with anything else */
     USE_ORDER = 32,        /* may depend on the order of its values in another way */
     USE_AS_ALIAS = 64,     /* names an alias, unless some document has such a field */
+    USE_NEAR_TEXT = 128,   /* may compare it indirectly with a number in quotes */
 };
 
 struct sql_column {
@@ -154,7 +155,7 @@ enum sql_count {
 
 /* --- sql_engine.c */
 
-#define SQL_SEARCHES 8
+#define SQL_SEARCHES 9
 
 struct sql_engine {
     sqlite3_vfs vfs; /* first: it reports `wall_ms` as the time */
@@ -314,8 +315,9 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* Sets `uses` in the columns of a table. */
 void sql_usage_find(const struct sql_text *text, struct sql_table *table);
-/* Returns whether a name is an alias that is mentioned later, except in the outermost WHERE. */
-bool sql_usage_hides_column(const struct sql_text *text, const char *name);
+/* Returns how a name is mentioned after it has been defined as an alias. */
+enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
+enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
 
 /* --- sql_split.c */
 

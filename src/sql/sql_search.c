@@ -8,11 +8,15 @@
 static const struct search {
     const char *name, *statement;
     int arguments;
-} SEARCHES[SQL_SEARCHES] = {
-    {"instr", "SELECT instr(?, ?)", 2}, {"replace", "SELECT replace(?, ?, ?)", 3},
-    {"trim", "SELECT trim(?, ?)", 2},   {"ltrim", "SELECT ltrim(?, ?)", 2},
-    {"rtrim", "SELECT rtrim(?, ?)", 2}, {"glob", "SELECT glob(?, ?)", 2},
-    {"like", "SELECT like(?, ?)", 2},   {"like", "SELECT like(?, ?, ?)", 3}};
+} SEARCHES[SQL_SEARCHES] = {{"instr", "SELECT instr(?, ?)", 2},
+                            {"replace", "SELECT replace(?, ?, ?)", 3},
+                            {"trim", "SELECT trim(?, ?)", 2},
+                            {"ltrim", "SELECT ltrim(?, ?)", 2},
+                            {"rtrim", "SELECT rtrim(?, ?)", 2},
+                            {"glob", "SELECT glob(?, ?)", 2},
+                            {"like", "SELECT like(?, ?)", 2},
+                            {"like", "SELECT like(?, ?, ?)", 3},
+                            {"json_patch", "SELECT json_patch(?, ?)", 2}};
 
 static int64_t search_length(sqlite3_value *value)
 {

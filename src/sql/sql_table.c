@@ -129,18 +129,19 @@ static int table_record(struct table *table, sqlite3_index_info *info)
             info->colUsed >> (i < 63 ? i : 63) & 1;
     for (int i = 0; i < info->nConstraint; i++) {
         const char *symbol = table_operator(info->aConstraint[i].op);
+        const struct sql_column *column;
         sqlite3_value *value;
         int type;
 
         if (!symbol || !table_may_use(table, info, i) || sqlite3_vtab_rhs_value(info, i, &value))
             continue;
         type = sqlite3_value_type(value);
-        if (type != SQLITE_INTEGER && type != SQLITE_TEXT)
+        column = &source->columns[table->columns[info->aConstraint[i].iColumn].index];
+        /* SQLite reports 7.0 as an integer, whose text is another key. */
+        if (type != SQLITE_TEXT && (type != SQLITE_INTEGER || column->is_key))
             continue;
-        sqlite3_str_appendf(
-            text, type == SQLITE_TEXT ? "%s\"%w\" %s %Q" : "%s\"%w\" %s %s", used ? " AND " : "",
-            source->columns[table->columns[info->aConstraint[i].iColumn].index].name, symbol,
-            sqlite3_value_text(value));
+        sqlite3_str_appendf(text, type == SQLITE_TEXT ? "%s\"%w\" %s %Q" : "%s\"%w\" %s %s",
+                            used ? " AND " : "", column->name, symbol, sqlite3_value_text(value));
         info->aConstraintUsage[i].argvIndex = ++used;
     }
     is_ok =

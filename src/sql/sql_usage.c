@@ -12,7 +12,7 @@
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
     if (other->kind == TOKEN_NUMBER)
-        return USE_NUMBER;
+        return is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER;
     if (other->kind == TOKEN_STRING && !jsonscan_is_decimal(other->name))
         return USE_WORDS;
     if (other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES))
@@ -52,24 +52,29 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
     return uses;
 }
 
-/* Returns whether the order of values matters anywhere in a statement. */
-static bool usage_has_order(const struct sql_text *text, bool *has_column_number)
+/* Returns the uses that a column may have through an alias, a function or a subquery. */
+static unsigned usage_indirect(const struct sql_text *text, bool *has_column_number)
 {
-    bool has_order = false, is_in_order = false;
+    bool is_in_order = false;
+    unsigned uses = 0;
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         is_in_order =
             sql_token_is(token, "order") || (is_in_order && !sql_token_is(token, "limit"));
         *has_column_number |= is_in_order && token->kind == TOKEN_NUMBER;
-        has_order |= is_in_order || sql_token_is(token, "< between min max") ||
-                     (sql_token_is(token, ">") && !sql_token_is(token - 1, "- >"));
+        if (is_in_order || sql_token_is(token, "< between min max") ||
+            (sql_token_is(token, ">") && !sql_token_is(token - 1, "- >")))
+            uses |= USE_ORDER;
+        if (token->kind == TOKEN_STRING && jsonscan_is_decimal(token->name))
+            uses |= USE_NEAR_TEXT;
     }
-    return has_order;
+    return uses;
 }
 
 void sql_usage_find(const struct sql_text *text, struct sql_table *table)
 {
-    bool has_column_number = false, has_order = usage_has_order(text, &has_column_number);
+    bool has_column_number = false;
+    unsigned indirect = usage_indirect(text, &has_column_number);
     const struct sql_token *clause = text->first;
 
     for (uint32_t i = 0; i < table->count; i++)
@@ -92,30 +97,34 @@ void sql_usage_find(const struct sql_text *text, struct sql_table *table)
             (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg")))
             continue;
         uses = usage_comparison(token + 1, 1) | usage_comparison(before, -1);
-        if (sql_token_is(before, "(") && sql_token_is(before - 1, "using"))
-            uses = USE_EXPRESSION;
-        /* A plain result column or group has no order. Anything else may get one indirectly. */
-        if (has_order && (uses & ~(unsigned)USE_EXPRESSION) == 0 &&
-            !sql_token_is(clause, "group") &&
+        if (sql_token_is(before - 1, "using") ||
+            (sql_token_is(before, "select") && sql_token_is(before - 2, "in")))
+            uses |= USE_EXPRESSION;
+        /* A plain result column or group is not compared. Keys are often sorted on purpose. */
+        if ((uses & ~(unsigned)USE_EXPRESSION) == 0 && !sql_token_is(clause, "group") &&
+            !column->is_key &&
             (has_column_number || token->depth > 0 || !sql_token_is(clause, "select") ||
              !sql_token_is(token + 1, ", from")))
-            uses |= USE_ORDER;
+            uses |= indirect;
         column->uses |= (uint8_t)uses;
     }
 }
 
-bool sql_usage_hides_column(const struct sql_text *text, const char *name)
+enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name)
 {
-    bool is_alias = false, is_where = false;
+    enum sql_alias_use use = ALIAS_UNUSED;
+    bool is_alias = false, is_in_clause = false;
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
-        if (sql_token_is(token, "select where group having order"))
-            is_where = sql_token_is(token, "where") && token->depth == 0;
+        if (sql_token_is(token, "select from where group having order over"))
+            is_in_clause = sql_token_is(token, "where group having over") ||
+                           (sql_token_is(token, "order") && token->depth > 0);
         if (!sql_token_is_name(token) || !sql_name_equal(token->name, name))
             continue;
-        if (is_alias && !is_where)
-            return true;
+        if (is_alias && is_in_clause && !sql_token_is(token - 1, "."))
+            return ALIAS_IN_CLAUSE;
+        use = is_alias ? ALIAS_SELECTED : use;
         is_alias |= sql_token_is(token - 1, "as ) end");
     }
-    return false;
+    return use;
 }

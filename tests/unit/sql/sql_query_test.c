@@ -149,7 +149,12 @@ TEST(test_an_alias_hides_a_hidden_column)
     expect("SELECT city, count(*) AS size FROM users GROUP BY city HAVING size = 2",
            "[['Oslo',2]]");
     expect("SELECT (age > 0) value, count(*) FROM users GROUP BY value", "[[null,1],[1,3]]");
-    expect("SELECT max(size) AS size FROM users WHERE key = 'a' HAVING size > 0", "[[38]]");
+    expect("SELECT age * 2 AS size FROM users WHERE size = 60", "[[60]]");
+    expect("SELECT max(size) AS size FROM users WHERE key = 'a' ORDER BY size", "[[38]]");
+    expect_error("SELECT max(size) AS size FROM users HAVING size", STATUS_BAD, "another alias",
+                 "");
+    expect_error("SELECT count(*) AS size, rank() OVER (ORDER BY size) FROM users GROUP BY city",
+                 STATUS_BAD, "another alias", "");
     sql_fixture_close(&fixture);
 }
 
@@ -168,6 +173,10 @@ TEST(test_mixed_numbers_and_text_cause_a_warning)
         {"SELECT sum FROM orders ORDER BY 1", "orders.sum has numbers stored"},
         {"SELECT sum AS s FROM orders ORDER BY s", "orders.sum has numbers stored"},
         {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", "orders.sum has numbers stored"},
+        {"SELECT 1 FROM orders WHERE key > 2", "orders.key has numbers stored"},
+        {"SELECT 1 FROM orders WHERE sum > (SELECT avg(sum) FROM orders)",
+         "orders.sum has numbers stored"},
+        {"SELECT 1 FROM orders WHERE key IN (SELECT age FROM users)", "users.age has numbers"},
         {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
         {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
         {"SELECT user, sum FROM orders WHERE sum + 0 > 1 AND 1 + sum > 1 ORDER BY key", NULL},
@@ -270,6 +279,7 @@ TEST(test_memory_is_bounded)
     fixture.sql_memory = 512u << 20;
     expect_error("SELECT trim(hex(zeroblob(1e5)), hex(zeroblob(1e5)))", STATUS_TOO_LARGE,
                  "lengths of the strings in trim", "");
+    expect("SELECT json_array(json_patch('{}', '[1]'))", "[['[[1]]']]");
     expect("SELECT 'aB' LIKE 'A%', instr('ab', 'b'), replace(12, 1, 'x'), rtrim('ab', 'b')",
            "[[1,2,'x2','a']]");
     expect_error("SELECT zeroblob(1e9)", STATUS_TOO_LARGE, "32 MiB", "");
