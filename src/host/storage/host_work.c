@@ -9,7 +9,7 @@
 #include "list.h"
 
 #define THREADS_MAX 12u /* more than the queries that a peer runs at once, so that maps get one */
-#define THREAD_NICE 10
+#define THREAD_NICE 15
 #define SHARED_PAGE_ROWS 256u
 
 struct host_task {

@@ -79,9 +79,10 @@ static struct hash16 run_name(const struct node *node, const struct op *op)
     return hash_sip128(seed, parts, sizeof(parts));
 }
 
+/* Returns the latest run that an identical request could share. */
 static struct sql_run *run_shared(const struct list *runs, const struct hash16 *name)
 {
-    list_for_each (runs, link) {
+    for (struct list *link = runs->prev; link != runs; link = link->prev) {
         struct sql_run *run = list_entry(link, struct sql_run, in_runs);
 
         if (!run->is_alone && memcmp(&run->name, name, sizeof(*name)) == 0)
@@ -95,7 +96,11 @@ static void run_queue(struct node *node, const struct op *op, ticket asker, bool
     struct node_sql *sql = node_sql(node);
     struct hash16 name = run_name(node, op);
     struct sql_run *run = is_alone ? NULL : run_shared(&sql->queued, &name);
+    instant timeout = INSTANT_MS(op->timeout_ms ? op->timeout_ms : SQL_TIMEOUT_MS);
 
+    /* A run ends at the deadline of its last request, so the first must not be much older. */
+    if (run && node->now > run->started + timeout / 8)
+        run = NULL;
     if (!run && sql->asker_count < ASKERS_MAX && (run = calloc(1, sizeof(*run)))) {
         list_push_back(&sql->queued, &run->in_runs);
         run->name = name;
@@ -106,8 +111,8 @@ static void run_queue(struct node *node, const struct op *op, ticket asker, bool
         if (node_op_keep(&run->op, &run->memory, op))
             buffer_init(&run->askers, ASKERS_MAX * sizeof(asker));
     }
-    if (run) /* each request gets at least its own timeout */
-        run->deadline = node->now + INSTANT_MS(op->timeout_ms ? op->timeout_ms : SQL_TIMEOUT_MS);
+    if (run)
+        run->deadline = node->now + timeout;
     if (run && sql->asker_count < ASKERS_MAX && buffer_append(&run->askers, &asker, sizeof(asker)))
         sql->asker_count++;
     else
