@@ -243,6 +243,17 @@ def strong(call: Checker) -> None:
         call("POST /v1/txn/strong/t", {"then": [{"delete": "last"}]})
 
 
+def queries(call: Checker) -> None:
+    call("PUT /v1/kv/documents/a", {"n": 1})
+    call("PUT /v1/indexes/documents/n")
+    call("GET /v1/indexes")
+    call("POST /v1/sql", {"sql": "SELECT key, n FROM documents"})
+    call("POST /v1/sql", {"sql": "SELECT key, n FROM documents"}, Accept=LINES)
+    endless = "WITH RECURSIVE c(x) AS (SELECT 1 UNION ALL SELECT x FROM c) SELECT max(x) FROM c"
+    call("POST /v1/sql?timeout=2s", {"sql": endless}, Accept=LINES)  # progress, then an error
+    call("DELETE /v1/indexes/documents/n")
+
+
 def services(call: Checker) -> None:
     instance = "/v1/services/shop/one"
     for _ in range(2):
@@ -351,7 +362,7 @@ def main() -> int:
                    lambda: call("GET /v1/cluster")["members"]["active"] == 3)
         wait_until("a peer reports its CPU use",
                    lambda: any("cpu_percent" in peer for peer in call("GET /v1/mesh")["peers"]))
-        for part in (keys, strong, services, administration, status):
+        for part in (keys, strong, queries, services, administration, status):
             part(call)
         membership(call, second, third)
         call.peer = stack.enter_context(daemon(folder, "alone"))

@@ -36,7 +36,8 @@ class QueryTest(unittest.TestCase):
         rows = self.store.sql("SELECT ?, ?, ?, ?, x'ff00'", cells).rows
         self.assertEqual(repr(rows), repr([(*cells, b"\xff\x00")]))
         self.assertEqual(self.store.sql("SELECT :n, 9e999", {"n": 1}).rows, [(1, float("inf"))])
-        for params in ("a", [b"a"]):
+        self.assertEqual(self.store.sql("SELECT ?", [b"\xff"]).rows, [(b"\xff",)])
+        for params in ("a", [object()]):
             self.assertRaises(TypeError, self.store.sql, "SELECT ?", params)
 
     def test_map_reduce(self):

@@ -403,7 +403,7 @@ TEST(test_H5_every_route_of_every_listener_with_every_token)
     static const struct listener LISTENERS[] = {
         {LISTENER_HTTP,
          " /livez /readyz /version / /ui{file...} /problems /problems/{slug} /openapi.json ",
-         " /v1/batch "},
+         " /v1/batch /v1/sql "},
         {LISTENER_CONSUL, "", ""},
         {LISTENER_ETCD, " /version /health /{api}/cluster/member/list /{api}/auth/authenticate ",
          " /{api}/kv/range /{api}/watch /{api}/lease/timetolive /{api}/kv/lease/timetolive"

@@ -81,8 +81,8 @@ TEST(test_invalid_arguments)
     tool(&told, "sql", "SELECT ?", "--params", "Oslo", NULL);
     assert_int_equal(told.code, CLI_USAGE);
     assert_has(told.err, "not a JSON array or object");
-    tool(&told, "sql", "--map", "SELECT 1", NULL);
-    assert_has(told.err, "both --map and --reduce");
+    tool(&told, "sql", "--reduce", "SELECT 1", NULL);
+    assert_has(told.err, "--map with an optional --reduce");
     tool(&told, "sql", NULL);
     assert_has(told.err, "no statement on standard input");
     tool(&told, "sql", "SELECT 1", "-o", "xml", NULL);
