@@ -32,7 +32,7 @@ Merge = Callable[[list[bytes]], bytes]
 Answer = tuple[int, http.client.HTTPMessage, bytes]
 Cell = Union[int, float, str, bytes, None]  # noqa: UP007 (Python 3.9)
 Row = tuple[Cell, ...]
-Param = Union[int, float, str, None]  # noqa: UP007
+Param = Union[int, float, str, bytes, None]  # noqa: UP007
 Params = Union[Sequence[Param], Mapping[str, Param], None]  # noqa: UP007
 
 PAUSE_S = 0.05  # before the second round of all peers; then twice as long each time
