@@ -279,6 +279,13 @@ class Store:
                     warnings.warn(text, QueryWarning, stacklevel=3)
                 return Result(summary["columns"], rows, summary["warnings"])
 
+    def _next_peer(self) -> None:
+        """Closes the connection, so that the next request goes to another peer."""
+        if self._connection:
+            self._connection.close()
+        self._connection = None
+        self._at += 1
+
     def _query_retry(self) -> Callable[[Error], bool]:
         """Returns a function that decides whether to retry a query, and selects the next peer.
         `patience` counts from the first failure, because one attempt may take longer than that."""
@@ -292,10 +299,8 @@ class Store:
             is_final = (error.status and error.status not in AGAIN) or untrusted == len(self._peers)
             if is_final or time.monotonic() + pause > end:
                 return False
-            if self._connection:
-                self._connection.close()
-            self._connection = None
-            self._at, tries = self._at + 1, tries + 1
+            self._next_peer()
+            tries += 1
             if tries % len(self._peers) == 0:
                 pause = _rest(pause)
             return True
@@ -442,10 +447,8 @@ class Store:
                 raise failure
             if is_sent and failure.outcome != "not-stored":
                 before = failure.outcome
-            if self._connection:
-                self._connection.close()
-            self._connection = None
-            self._at, tries = self._at + 1, tries + 1
+            self._next_peer()
+            tries += 1
             if tries % len(self._peers) == 0:
                 pause = _rest(pause)
 
