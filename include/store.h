@@ -182,6 +182,8 @@ enum status store_pending_put(struct store_pending *pending, struct blob *row_ke
                               struct blob *record, uint64_t write) MUST_USE;
 /* store_pending_get returns the newest queued record of a key, or NULL. */
 struct blob *store_pending_get(const struct store_pending *pending, struct slice row_key);
+/* store_pending_write returns the ticket of the write that carries that record, or 0. */
+uint64_t store_pending_write(const struct store_pending *pending, struct slice row_key);
 /* store_pending_end drops the entry if it is still the one of `write`: it is committed now (or
  * failed). */
 void store_pending_end(struct store_pending *pending, struct slice row_key, uint64_t write);

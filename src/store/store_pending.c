@@ -119,6 +119,14 @@ struct blob *store_pending_get(const struct store_pending *pending, struct slice
     return !entry ? NULL : entry->record;
 }
 
+uint64_t store_pending_write(const struct store_pending *pending, struct slice row_key)
+{
+    const struct store_pending_entry *entry =
+        *store_pending_find(pending, row_key, store_key_hash(row_key));
+
+    return entry ? entry->write : 0;
+}
+
 void store_pending_end(struct store_pending *pending, struct slice row_key, uint64_t write)
 {
     struct store_pending_entry **link;
