@@ -19,12 +19,8 @@ static void write_unknown(struct node *node)
     node_store_reopen(node);
 }
 
-void node_stored(struct node *node, const struct event *event)
+static void write_finish(struct node *node, struct node_write *write, const struct event *event)
 {
-    struct node_write *write = pool_at(&node->writes, (uint32_t)event->stored.write);
-
-    if (!write || write->ticket != event->stored.write)
-        return;
     ensure(!write->is_object || (write->row_key && write->record));
 
     struct node_write done = *write;
@@ -60,6 +56,37 @@ void node_stored(struct node *node, const struct event *event)
         node_store_reopen(node);
     if (node->phase == NODE_ENDING)
         node_sums_step(node, event->stored.status);
+}
+
+/* Finishes all parts of an atomic write, and then resumes the tasks that wait for such rows. */
+static void write_finish_atomic(struct node *node, const struct event *event)
+{
+    struct list waiters, *link;
+
+    for (uint64_t next = event->stored.write; next != 0;) {
+        struct node_write *write = pool_at(&node->writes, (uint32_t)next);
+
+        next = write->next_joined;
+        write_finish(node, write, event);
+        if (node->phase == NODE_STOPPED)
+            return;
+    }
+    node->atomic_writes--;
+    list_take_all(&waiters, &node->atomic_waiters);
+    while ((link = list_pop_front(&waiters)))
+        node_task_load(node, list_entry(link, struct node_task, in_load));
+}
+
+void node_stored(struct node *node, const struct event *event)
+{
+    struct node_write *write = pool_at(&node->writes, (uint32_t)event->stored.write);
+
+    if (!write || write->ticket != event->stored.write)
+        return;
+    if (write->is_joined)
+        write_finish_atomic(node, event);
+    else
+        write_finish(node, write, event);
 }
 
 static void row_counts(struct node *node, const struct node_write *done)

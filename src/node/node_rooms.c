@@ -280,6 +280,7 @@ enum status node_new(struct node **made, const struct node_config *config,
     list_init(&node->relayed);
     list_init(&node->facts);
     list_init(&node->group_queue);
+    list_init(&node->atomic_waiters);
     list_init(&node->packed);
     list_init(&node->open_names);
     list_init(&node->watches->others);

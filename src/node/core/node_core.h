@@ -8,6 +8,16 @@
 #include "node_state.h"
 #include "node_value.h"
 
+/* --- node_atomic.c */
+
+/* Joins all writes among the effects from index `first` on into one atomic write. There must be
+ * at least one. Each of them still finishes in node_stored, with the same status. */
+void node_atomic_join(struct node *node, uint32_t first);
+/* Returns the newest queued write of a row, or NULL. */
+const struct node_write *node_row_write(const struct node *node, struct slice row_key);
+/* Returns whether a row must not be loaded, because an atomic write of it is in flight. */
+bool node_atomic_holds(const struct node *node, struct slice row_key);
+
 /* --- node_balance.c */
 
 /* Callback of quorum: returns whether it may query one more owner. */

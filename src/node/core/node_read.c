@@ -83,6 +83,10 @@ bool node_row_wait(struct node *node, struct node_task *task, struct slice row_k
 
     ensure(task->step == STEP_LOAD);
     task->old.headed = 0; /* it gets all of the row */
+    if (node_atomic_holds(node, row_key)) {
+        list_push_back(&node->atomic_waiters, &task->in_load);
+        return true;
+    }
     if (!read) {
         struct store_range range = {.family = STORE_OBJ, .from = row_key, .rows_max = 1};
 

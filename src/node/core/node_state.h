@@ -68,6 +68,8 @@ enum node_phase { NODE_CLOSED, NODE_READING, NODE_SCANNING, NODE_OPEN, NODE_ENDI
 /* One EFFECT_WRITE in flight: one object row and its index row, or rows of our own. */
 struct node_write {
     uint64_t ticket, task; /* task 0: nobody waits */
+    uint64_t next_joined;  /* the ticket of the next write in the same effect; 0: none */
+    bool is_joined;        /* it is part of an atomic write (node_atomic.c) */
     bool is_object;
     bool is_delete; /* of the row and its index row; `record` is empty */
     bool is_copy;   /* fetched by anti-entropy: no client is about to read it */
@@ -210,6 +212,8 @@ struct node {
     struct list peer_list;
     struct node_peer *near[NODE_NEAR]; /* of those whose id8 ends alike, the one asked for last */
     struct list group_queue;           /* tasks that wait for a group */
+    struct list atomic_waiters;        /* tasks that wait for a row of an atomic write */
+    uint32_t atomic_writes;            /* in flight */
     uint64_t write_ticket, read_ticket, serial; /* serial: of the last request number */
     link_id link_next;
     struct list packed;                          /* links with frames that wait for node_flush */

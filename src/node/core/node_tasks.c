@@ -281,7 +281,7 @@ void node_task_load(struct node *node, struct node_task *task)
         row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, room);
     enum status status = STATUS_COLD;
 
-    if (!node_row_read(node, row_key))
+    if (!node_row_read(node, row_key) && !node_atomic_holds(node, row_key))
         status = node_head_row(node, task, row_key, &object);
     if (status != STATUS_COLD) {
         task_row(node, task, status, object);
