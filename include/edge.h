@@ -170,6 +170,7 @@ struct edge_config {
     edge_distance_to *distance; /* NULL: all peers are equally far */
     edge_ns_test *ordered;      /* the namespace is strong; NULL: none is */
     edge_ns_test *awaited;      /* it is about to become strong (resp.conflict); NULL: never */
+    edge_ns_test *batches;      /* the peer can run local batches (txn.h) in it; NULL: never */
     edge_is_joined *joined;     /* NULL: always */
     edge_member_at *member;     /* NULL: no members are known */
     edge_memory_of *memory;     /* NULL: unknown */

@@ -100,6 +100,8 @@ const struct metrics *node_metrics(struct node *node);
 
 /* node_is_ordered tells whether the keys of a namespace have one order. */
 bool node_is_ordered(const struct node *node, struct slice ns);
+/* node_takes_batches returns whether the node can run local batches (txn.h) in a namespace now. */
+bool node_takes_batches(struct node *node, struct slice ns);
 /* node_is_joined returns whether the node knows its cluster's peers and namespaces. */
 bool node_is_joined(const struct node *node);
 /* node_tokens returns the API tokens the node knows, for whoever lets clients in; the list lives as

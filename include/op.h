@@ -205,6 +205,7 @@ struct op_kv {
         uint8_t script;        /* enum script_step (txn.h) */
         bool is_drop;          /* it only deletes keys, and writes no transaction record */
         bool is_optional;      /* it fails with CONFLICT if separate writes would be better */
+        bool is_local;         /* it is a local batch of pipelined writes */
         bool locks_reads;      /* SCRIPT_COMMIT: it locks its keys even if it only reads */
         bool will_take;        /* with wait_ms: the client will consume what it waits for */
     } txn;                     /* an UPDATE_TXN from a client */

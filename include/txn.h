@@ -11,6 +11,11 @@
  * condition or an `other` branch. The transaction changes nothing and fails with CONFLICT if its
  * keys are contended, or if locking them is too expensive.
  *
+ * With op.kv.txn.is_local, the request is a local batch: writes in op.ns that have short replies,
+ * in the order of a pipeline. A key may repeat. A single peer commits the first few parts
+ * atomically, or all or none of them, and ignores the rest. The reply consists of their answers
+ * (edit.h).
+ *
  * All functions are pure. Slices point into the bytes from which they were read. */
 #ifndef GOSSAMER_TXN_H
 #define GOSSAMER_TXN_H
@@ -29,6 +34,10 @@ struct txn_part {
      * (table.h) that has the conditions and both branches, and `other` is empty. */
     struct slice then, other;
 };
+
+/* The type of the parts of a local batch in an eventual namespace. `then` is the value, `other` is
+ * ttl_ms u64 | expires_ms u64 as in op.h, and the answer is ANSWER_NOTHING. */
+#define TXN_PART_PUT 0u
 
 /* txn_part_put appends a part. txn_part_take reads the next one, or returns false. */
 void txn_part_put(struct writer *out, const struct txn_part *part);

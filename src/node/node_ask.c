@@ -94,6 +94,8 @@ static void ask_write(struct node *node, struct node_task *task)
         ask_row(node, task);
     else if (op->kv.update != UPDATE_TXN)
         node_group_begin(node, task);
+    else if (op->kv.txn.is_local)
+        node_pipeline_begin(node, task);
     else if (op->kv.txn.script != 0)
         node_script_begin(node, task);
     else

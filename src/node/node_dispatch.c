@@ -21,6 +21,11 @@ static bool op_changes_space(const struct op *op)
     return op->kind == OP_SPACE_PUT || op->kind == OP_SPACE_DELETE;
 }
 
+static bool op_is_local_batch(const struct op *op)
+{
+    return op_is_update(op, UPDATE_TXN) && op->kv.txn.is_local;
+}
+
 static void op_begin(struct node *node, struct node_task *task)
 {
     if (!node_request_prepare(node, task))
@@ -43,6 +48,8 @@ static void op_stored(struct node *node, struct node_task *task, enum status sta
         node_tokens_stored(node, task, status);
     else if (task->op.kind == OP_SERVICE)
         node_services_stored(node, task, status);
+    else if (op_is_local_batch(&task->op))
+        node_pipeline_stored(node, task, status);
     else
         node_local_stored(node, task, status);
 }
@@ -65,7 +72,8 @@ static void op_expired(struct node *node, struct node_task *task)
         node_group_expired(node, task);
     else if (task->txn)
         node_txn_expired(node, task);
-    else if (node_request_fails_over(node, task))
+    else if (op_is_local_batch(&task->op) ? node_txn_extend(node, task, true)
+                                          : node_request_fails_over(node, task))
         return;
     else if (task->op.kind == OP_LOOKUP && task->step == STEP_LIST)
         node_verify_finish(node, task);

@@ -3,7 +3,7 @@
  * seed adds large deletions, the next one long pipelines, and another Consul trees. Every sixteenth
  * runs only commands on whole databases, every 32nd only keyspace notifications, and another only
  * eventual counters. A third one in 32 runs only eventual pipelines, in every second case on a
- * single peer.
+ * single peer. One in eight runs with long pipelines has a single peer too.
  *
  *   F9  every request is answered, every workload makes progress, and after the faults have ended
  *       every key can be read
@@ -50,7 +50,7 @@ static void front_draw(uint64_t seed, struct sim_plan *plan)
     }
     plan->is_calm = prng_chance(&rng, 1, 3);
     plan->is_immediate = prng_chance(&rng, 1, 2);
-    if (seed % 64 == 26) {
+    if (seed % 64 == 26 || seed % 64 == 57) {
         plan->peers = plan->hosts = 1;
         plan->elastic = 0;
     }

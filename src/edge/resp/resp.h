@@ -166,7 +166,8 @@ struct resp {
     struct resp_atomic atomic;       /* of the command in flight */
     uint32_t unbatched;              /* commands that run one by one, because their batch failed */
     uint32_t txn_pause;              /* commands that pass before one may begin a batch over keys */
-    uint32_t txn_backoff;            /* what the next failure of such a batch adds to that */
+    uint32_t local_pause;            /* the same for a local batch */
+    uint32_t txn_backoff;            /* what the next failed transaction adds to txn_pause */
     bool is_unblocked;               /* CLIENT UNBLOCK has answered the command in flight */
     bool is_database_uncreated;      /* SELECT lacked the scope to create its database */
     bool is_heavy;                   /* a slot holds more than should stay when all are free */
@@ -252,6 +253,8 @@ void resp_batch_close(struct resp *resp);
  * run one by one instead, beginning with the next step of `first`. */
 void resp_batch_end(struct resp_call *first);
 void resp_batch_split(struct resp_call *first);
+/* resp_batch_ask builds the op of a batch that has no parts. */
+enum resp_verdict resp_batch_ask(struct resp_call *call);
 /* resp_batched writes the replies of all of them, or has them run one by one. */
 enum resp_verdict resp_batched(struct resp_call *call, const struct result *result);
 

@@ -5,17 +5,22 @@
  * of reads, over different keys becomes an optional transaction (txn.h), so that no client sees
  * them out of order.
  *
+ * A single peer first tries a run of writes as a local batch (txn.h), which needs no locks and also
+ * works for plain SETs in an eventual namespace.
+ *
  * Only the first command has a slot. The others stay in the input until the result is known. If the
  * op changed nothing and failed, they run one by one, and each gets its own reply. */
 #include <stdlib.h>
 
 #include "redis.h"
 #include "resp.h"
+#include "txn.h"
 
 #define BATCH_COMMANDS_MAX 128u
 #define BATCH_SIZE_MOST 65536u  /* bytes of input, after which no further command is added */
 #define BATCH_GETS_MIN 4u       /* each key is read twice */
 #define BATCH_TXN_MIN 8u        /* separate ops that a transaction must replace */
+#define BATCH_LOCAL_MIN 8u      /* if a local batch ends sooner, its rest is not tried again */
 #define BATCH_BACKOFF_MAX 8192u /* commands */
 #define BATCH_KEY_AT_MAX 48u    /* bytes of a command before its first argument */
 
@@ -24,6 +29,7 @@ struct resp_batch {
     uint32_t count;
     bool is_write; /* at least one of them is */
     bool is_txn;   /* they use different keys */
+    bool is_local; /* a local batch, whose request is the text of the slot */
     struct {
         const struct resp_command *command;
         size_t end; /* of its bytes, counted from the first unread one */
@@ -49,21 +55,32 @@ static bool batch_is_short(const struct resp_call *call)
     return is_short;
 }
 
+static bool batch_has_arity(const struct resp_call *call)
+{
+    int arity = call->command->arity;
+
+    return arity > 0 ? call->count == (uint32_t)arity : call->count >= (uint32_t)-arity;
+}
+
+/* Returns whether the client may run the command on a key. It leaves that key in call->op. */
+static bool batch_may_use(struct resp_call *call, struct slice key)
+{
+    *call->op = (struct op){.kind = OP_GET, .ns = slice_of(call->resp->ns, call->resp->ns_size)};
+    return resp_may(call) && resp_key(call, key) && resp_reaches(call);
+}
+
 /* Returns whether a command can be in a batch, and sets `key` if so. */
 static bool batch_takes(struct resp_call *call, struct slice *key)
 {
     const struct resp_command *command = call->command;
     unsigned at = redis_key_at(slice_text(command->name));
 
-    if (at == 0 || at >= call->count ||
-        (command->arity > 0 ? call->count != (uint32_t)command->arity
-                            : call->count < (uint32_t)-command->arity) ||
+    if (at == 0 || at >= call->count || !batch_has_arity(call) ||
         (command->render != resp_value && !resp_is_edit(call)) ||
         (command->scope != SCOPE_READ && !batch_is_short(call)))
         return false;
     *key = call->args[at];
-    *call->op = (struct op){.kind = OP_GET, .ns = slice_of(call->resp->ns, call->resp->ns_size)};
-    return resp_may(call) && resp_key(call, *key) && resp_reaches(call);
+    return batch_may_use(call, *key);
 }
 
 /* Parses the command at `*at` of the unread input, and advances `*at`. False: there is none. */
@@ -187,6 +204,167 @@ static bool batch_may_repeat(const struct resp_call *first)
     return memmem(next.data, next.size < most ? next.size : most, key.data, key.size) != NULL;
 }
 
+/* --- local batches */
+
+/* Appends a part for the key of call->op to the request. */
+static bool batch_put_part(const struct resp_call *call, struct txn_part part)
+{
+    struct buffer *text = &call->slot->base.text;
+    struct writer out;
+    uint8_t *at;
+
+    part.ns = call->op->ns;
+    part.key = call->op->key;
+    if (!(at = buffer_reserve(text, txn_part_size(&part))))
+        return false;
+    out = writer_over(at, txn_part_size(&part));
+    txn_part_put(&out, &part);
+    text->size += out.size;
+    return true;
+}
+
+/* Adds a command in an eventual namespace, if it is a SET that does not depend on the old value. */
+static bool batch_add_set(struct resp_call *call)
+{
+    const struct op *op = call->op;
+    uint8_t expiry[16];
+
+    if (call->command->build != resp_set || !batch_has_arity(call) || !batch_is_short(call) ||
+        !batch_may_use(call, call->args[1]) || resp_set(call) != RESP_OP || op->kind != OP_PUT ||
+        op->condition != 0)
+        return false;
+    bytes_store_u64(expiry, op->kv.ttl_ms);
+    bytes_store_u64(expiry + 8, op->kv.expires_ms);
+    return batch_put_part(call, (struct txn_part){.type = TXN_PART_PUT,
+                                                  .then = op->kv.body,
+                                                  .other = slice_of(expiry, sizeof expiry)});
+}
+
+/* The last part of a request in a strong namespace. */
+struct batch_part {
+    struct slice key;
+    struct buffer steps;
+    size_t start;                       /* its offset in the request */
+    const struct resp_command *command; /* its last command, if the key is the first argument */
+    uint32_t count;                     /* the arguments of that command */
+};
+
+/* Like batch_takes for a write, but it skips the lookups if the command has the last one's form. */
+static bool batch_takes_write(struct resp_call *call, struct batch_part *last, struct slice *key)
+{
+    if (call->command == last->command && call->count == last->count) {
+        *key = call->args[1];
+        return batch_is_short(call) && resp_key(call, *key) && resp_reaches(call);
+    }
+    if (call->command->scope == SCOPE_READ || !batch_takes(call, key))
+        return false;
+    last->command = key->data == call->args[1].data ? call->command : NULL;
+    last->count = call->count;
+    return true;
+}
+
+/* Adds a write in a strong namespace. Consecutive writes of a key share a part, and thus a row. */
+static bool batch_add_edit(struct resp_call *call, struct batch_part *last)
+{
+    struct buffer *text = &call->slot->base.text;
+    struct slice key;
+
+    if (!batch_takes_write(call, last, &key))
+        return false;
+    if (!slice_equal(key, last->key)) {
+        last->key = key;
+        last->steps.size = 0;
+        last->start = text->size;
+    }
+    if (!redis_step_put(&last->steps, EDIT_CALL, call->resp->is_resp3, call->args, call->count))
+        return false;
+    text->size = last->start;
+    return batch_put_part(call,
+                          (struct txn_part){.type = UPDATE_EDIT,
+                                            .then = slice_of(last->steps.data, last->steps.size)});
+}
+
+/* Makes a local batch of the writes from `first` on. False: there are fewer than two. */
+static bool batch_open_local(struct resp_call *first)
+{
+    struct resp_batch batch = {.is_write = true, .is_local = true};
+    struct buffer *text = &first->slot->base.text;
+    struct resp_call next = *first;
+    struct batch_part last = {0};
+    size_t at = 0;
+
+    text->max = VALUE_SIZE_MAX;
+    buffer_init(&last.steps, VALUE_SIZE_MAX);
+    while (first->slot->resp.is_edit ? batch_add_edit(&next, &last) : batch_add_set(&next)) {
+        batch.members[batch.count].command = next.command;
+        batch.members[batch.count++].end = at;
+        if (batch.count == BATCH_COMMANDS_MAX || !batch_read(&next, &at) || at >= BATCH_SIZE_MOST)
+            break;
+    }
+    buffer_close(&last.steps);
+    resp_args(first); /* parsing the others has overwritten them */
+    if (batch.count < 2 || !(first->resp->batch = malloc(sizeof batch))) {
+        text->size = 0;
+        return false;
+    }
+    *first->resp->batch = batch;
+    return true;
+}
+
+static bool batch_may_be_local(const struct resp_call *first)
+{
+    const struct edge_config *config = &first->conn->edge->config;
+    struct resp *resp = first->resp;
+
+    if (resp->local_pause > 0) {
+        resp->local_pause--;
+        return false;
+    }
+    return !resp->track && first->command->scope == SCOPE_WRITE &&
+           (first->slot->resp.is_edit || first->command->build == resp_set) &&
+           edge_conn_unread(first->conn).size > 0 && config->batches &&
+           config->batches(config->context, slice_of(resp->ns, resp->ns_size));
+}
+
+/* Writes the replies of the commands that the peer has run, and leaves the others in the input.
+ * False: it has run none. */
+static bool batch_reply_local(struct resp_call *call, struct slice answers)
+{
+    struct resp_batch *batch = call->resp->batch;
+    struct reader in = reader_over(answers);
+    uint32_t done = 0, left;
+
+    for (; reader_left(&in) > 0; done++) {
+        struct edit_answer answer = edit_take_answer(&in);
+
+        if (answer.kind == ANSWER_NOTHING)
+            EDGE_PUT(call->out, "+OK\r\n");
+        else
+            edge_put(call->out, answer.text.data, answer.text.size);
+    }
+    if (done == 0)
+        return false;
+    left = batch->count - done;
+    batch->count = done;
+    resp_batch_end(call);
+    call->resp->local_pause = done < BATCH_LOCAL_MIN ? left : left > 0;
+    return true;
+}
+
+/* --- the life of a batch */
+
+RESP_BUILD(resp_batch_ask)
+{
+    const struct buffer *text = &call->slot->base.text;
+
+    if (!call->resp->batch->is_local)
+        return resp_group_ask(call);
+    resp_edit_ask(call, slice_of(text->data, text->size));
+    call->op->kv.update = UPDATE_TXN;
+    call->op->kv.is_multi_row = call->op->kv.txn.is_local = true;
+    return RESP_OP;
+}
+
 void resp_batch_open(struct resp_call *first)
 {
     struct resp *resp = first->resp;
@@ -200,6 +378,8 @@ void resp_batch_open(struct resp_call *first)
         resp->unbatched--;
         return;
     }
+    if (batch_may_be_local(first) && size < BATCH_SIZE_MOST && batch_open_local(first))
+        return;
     if (resp->track || edge_conn_unread(first->conn).size == 0 ||
         (first->slot->resp.is_edit ? !may_be_txn && !batch_may_repeat(first)
                                    : !resp_is_ordered(first)) ||
@@ -239,6 +419,8 @@ void resp_batch_split(struct resp_call *first)
         resp->txn_backoff = 2 * resp->txn_backoff + resp->batch->count;
         if (resp->txn_backoff > BATCH_BACKOFF_MAX)
             resp->txn_backoff = BATCH_BACKOFF_MAX;
+    } else if (resp->batch->is_local) {
+        resp->local_pause = resp->batch->count - 1;
     } else {
         resp->unbatched = resp->batch->count - 1;
     }
@@ -253,6 +435,7 @@ void resp_batch_end(struct resp_call *first)
     for (uint32_t i = 1; i < batch->count; i++) {
         resp_count(first->conn->edge, batch->members[i].command);
         first->resp->txn_pause -= first->resp->txn_pause > 0;
+        first->resp->local_pause -= first->resp->local_pause > 0;
     }
     if (batch->is_txn)
         first->resp->txn_backoff /= 2;
@@ -264,10 +447,13 @@ void resp_batch_end(struct resp_call *first)
 RESP_RENDER(resp_batched)
 {
     const struct resp_batch *batch = call->resp->batch;
-    const struct slice *replies = resp_group_replies(call->resp, result);
+    const struct slice *replies = batch->is_local ? NULL : resp_group_replies(call->resp, result);
+    bool has_answers = batch->is_local && result->status == STATUS_OK;
 
+    if (has_answers && batch_reply_local(call, result->values[0].body))
+        return RESP_DONE;
     if (!replies && (!batch->is_write || result->outcome == OUTCOME_NOT_STORED ||
-                     result->status == STATUS_TYPE)) {
+                     result->status == STATUS_TYPE || has_answers)) {
         resp_batch_split(call);
         call->slot->resp.step = UINT32_MAX; /* the next step is the first */
         return RESP_OP;

@@ -223,7 +223,7 @@ enum edge_step resp_build(struct resp_call *call)
     if (call->slot->resp.hollow == HOLLOW_ASKED || call->slot->resp.hollow == HOLLOW_CLEARED)
         verdict = resp_hollow_build(call);
     else if (call->resp->batch && !call->slot->part)
-        verdict = resp_group_ask(call);
+        verdict = resp_batch_ask(call);
     else if (call->resp->atomic.way == WAY_SIZES)
         verdict = resp_atomic_size_ask(call);
     else if (call->resp->atomic.way == WAY_TXN)

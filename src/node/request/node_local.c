@@ -53,7 +53,8 @@ static bool local_get(struct node *node, const struct op *op, ticket asker)
         owners.target_count != owners.base_count)
         return false;
     outcome.total = owners.base_count;
-    if (node_row_read(node, row_key) || node_row_is_quarantined(node, row_key))
+    if (node_row_read(node, row_key) || node_atomic_holds(node, row_key) ||
+        node_row_is_quarantined(node, row_key))
         return false;
     status = node_row_get(node, row_key, false, &outcome.object);
     if ((status != STATUS_OK && status != STATUS_MISSING) ||
@@ -69,10 +70,24 @@ bool node_local_get(struct node *node, const struct op *op, ticket asker)
            node_clock_is_known(node) && local_get(node, op, asker);
 }
 
+bool node_local_may_write(struct node *node, struct slice ns)
+{
+    return !node->is_read_only && !node->is_place_due && !node->quotas &&
+           node_clock_is_known(node) && !node_notify_classes(node, ns);
+}
+
 bool node_local_is_immediate(struct node *node, const struct op *op)
 {
     return node->ports.store.is_immediate && op->session.size == 0 && op->idempotency.size == 0 &&
-           !node->is_read_only && !node->is_place_due && !node->quotas && node_clock_is_known(node);
+           node_local_may_write(node, op->ns);
+}
+
+/* Returns whether a write of the row is queued, other than by an earlier part of the same batch. */
+static bool local_is_queued(const struct node *node, const struct node_task *task,
+                            struct slice row_key)
+{
+    return store_pending_get(node->pending, row_key) &&
+           (task->id == 0 || node_row_write(node, row_key)->task != task->id);
 }
 
 bool node_local_is_free(struct node *node, struct node_task *task, struct slice row_key)
@@ -81,7 +96,7 @@ bool node_local_is_free(struct node *node, struct node_task *task, struct slice 
 
     if (!node_key_is_in_cell(node, task->hash_prefix) ||
         node_lacks_prefix(node, task->hash_prefix) || node_gc_is_purging(node, task->hash_prefix) ||
-        store_pending_get(node->pending, row_key) || node_row_read(node, row_key) ||
+        local_is_queued(node, task, row_key) || node_row_read(node, row_key) ||
         node_row_is_quarantined(node, row_key))
         return false;
     place_owners(node->place, place_partition(node->place, task->hash_prefix), &owners);
@@ -89,34 +104,56 @@ bool node_local_is_free(struct node *node, struct node_task *task, struct slice 
     return task->coord.alone != 0;
 }
 
+enum status node_local_commit(struct node *node, struct node_task *task, struct slice row_key,
+                              const struct hash16 *before)
+{
+    const struct crdt_object *object = &node->object_a;
+    struct writer out;
+
+    if (node->ports.store.is_immediate)
+        return node_write_now(node, task, row_key, object, before);
+    out = effects_writer(node->fx, crdt_object_size(object));
+    if (crdt_object_encode(object, &out) != STATUS_OK)
+        ensure_unreachable();
+    return node_write_object(node, task, writer_done(&out), object, before);
+}
+
+bool node_local_set(struct node *node, struct node_task *task, struct node_outcome *outcome)
+{
+    struct crdt_object *object = &node->object_a;
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct slice row, row_key = store_key_obj(task->hash_prefix, task->op.ns, task->op.key, buffer);
+    struct hash16 before;
+    enum status status;
+
+    if (!node_local_is_free(node, task, row_key))
+        return false;
+    status = node_row_get(node, row_key, true, &row);
+    task->old.size = (uint32_t)row.size;
+    node_space_complete(node, &task->op);
+    if ((status != STATUS_OK && status != STATUS_MISSING) ||
+        !node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, &before) ||
+        node_coord_apply(node, task, object) != STATUS_OK)
+        return false;
+    node_space_resolve(node, &task->op, object);
+    if (outcome)
+        node_coord_wrote(node, task, object, outcome); /* the commit may overwrite `object` */
+    if (node_local_commit(node, task, row_key, &before) != STATUS_OK)
+        return false;
+    node_lag_seen(node, 0);
+    return true;
+}
+
 /* False: nothing is written; the ordinary way does it, or tells why not. */
 static bool local_write(struct node *node, const struct op *op, ticket asker)
 {
     struct node_outcome outcome = {.total = 1};
     struct node_task task = {.kind = TASK_CLIENT, .op = *op};
-    struct crdt_object *object = &node->object_a;
-    SCRATCH uint8_t room[STORE_KEY_SIZE_MAX];
-    struct slice row_key, row;
-    struct hash16 before;
-    enum status status;
 
     node_task_hash(node, &task);
-    row_key = store_key_obj(task.hash_prefix, op->ns, op->key, room);
-    if (!node_local_is_free(node, &task, row_key))
-        return false;
-    status = node_row_get(node, row_key, false, &row);
-    task.old.size = (uint32_t)row.size;
-    node_space_complete(node, &task.op);
-    if ((status != STATUS_OK && status != STATUS_MISSING) ||
-        !node_coord_found(node, &task, row_key, status == STATUS_OK ? &row : NULL, &before) ||
-        node_coord_apply(node, &task, object) != STATUS_OK)
-        return false;
-    node_space_resolve(node, op, object);
-    node_coord_wrote(node, &task, object, &outcome); /* whoever hears of it may use `object` */
-    if (node_write_now(node, &task, row_key, object, &before) != STATUS_OK)
+    if (!node_local_set(node, &task, &outcome))
         return false;
     node->asked++;
-    node_lag_seen(node, 0);
     node_local_answer(node, op, asker, &outcome);
     return true;
 }
@@ -124,8 +161,7 @@ static bool local_write(struct node *node, const struct op *op, ticket asker)
 bool node_local_write(struct node *node, const struct op *op, ticket asker)
 {
     return op->kind == OP_PUT && node_local_is_immediate(node, op) &&
-           !node_space_is_strong(node, op->ns, op->key) && !node_notify_classes(node, op->ns) &&
-           local_write(node, op, asker);
+           !node_space_is_strong(node, op->ns, op->key) && local_write(node, op, asker);
 }
 
 /* Notes whether nobody else owns the row of a task. */

@@ -46,6 +46,8 @@ void node_strong_quorum_done(struct node *node, struct node_task *round,
 /* Runs a Redis command and replies within this step, if this peer is the key's only replica and its
  * store is in memory. False: nothing has happened, and the request needs a round. */
 bool node_strong_local(struct node *node, const struct op *op, ticket asker);
+/* Runs one part of a local batch, and appends its answers. False: nothing has happened. */
+bool node_strong_local_edit(struct node *node, struct node_task *task, struct buffer *replies);
 
 /* --- node_strong_acceptor.c */
 

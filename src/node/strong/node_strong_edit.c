@@ -31,7 +31,6 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
     call.chunks = node_chunks_store(node, node_strong_round(node, task));
     call.events = node_notify_classes(node, task->op.ns) ? &events : NULL;
     events.count = 0;
-    buffer_init(&answers->bytes, ANSWERS_MAX);
     if (!crdt_object_is_dead(object, call.wall_ms))
         old = object->values[0];
     status = node->value_type->apply(object, &task->coord.next, &call, &answers->bytes);
@@ -44,7 +43,7 @@ enum status node_strong_run_steps(struct node *node, struct node_task *task,
 
 enum status node_strong_edit(struct node *node, struct node_task *task, struct crdt_object *object)
 {
-    struct strong_answers answers;
+    struct strong_answers answers = {.bytes.max = ANSWERS_MAX};
     enum status status = node_strong_run_steps(node, task, object, &answers);
 
     if (status == STATUS_OK || status == STATUS_NOT_MODIFIED)

@@ -70,7 +70,7 @@ struct strong_answers {
     struct buffer bytes;
     uint64_t revision;
 };
-/* Like node_strong_edit, but returns the answers. The caller always closes their buffer. */
+/* Like node_strong_edit, but appends the answers to the buffer of the caller. */
 enum status node_strong_run_steps(struct node *node, struct node_task *task,
                                   struct crdt_object *object, struct strong_answers *answers);
 

@@ -1,6 +1,7 @@
 /* node_strong_local.c: runs a Redis command without a Paxos round. If a key's only replica is this
  * peer and its store is in memory, then loading the row, both phases and the reply fit into one
  * step, and nothing can come in between. The row is written exactly as a round would write it.
+ * A local batch (node_pipeline.c) does the same on a disk, and hides the row until it is committed.
  *
  * Only the common case is handled here. If the key is locked, expired or chunked, has waiting
  * requests or subscribers, or if anything fails, nothing is written and a round takes the request.
@@ -18,7 +19,7 @@ static bool immediate_load(struct node *node, struct node_task *task, struct sli
     if (node_strong_round(node, task) ||
         sync_is_outdated(node->sync, place_partition(node->place, task->hash_prefix)))
         return false;
-    status = node_row_get(node, row_key, false, &row);
+    status = node_row_get(node, row_key, true, &row);
     task->old.size = (uint32_t)row.size;
     if ((status != STATUS_OK && status != STATUS_MISSING) ||
         !node_coord_found(node, task, row_key, status == STATUS_OK ? &row : NULL, before))
@@ -83,18 +84,17 @@ static void immediate_reply(struct node *node, struct node_task *task, ticket as
     result->value_count = 1;
 }
 
-static bool immediate_run(struct node *node, struct node_task *task, ticket asker)
+/* False: nothing is written. */
+static bool immediate_run(struct node *node, struct node_task *task, struct strong_answers *answers)
 {
     struct crdt_object *object = &node->object_a;
     SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX], meta[META_SIZE_MAX];
     SCRATCH struct crdt_order order;
     struct slice row_key = strong_key(task, buffer);
-    struct strong_answers answers;
     struct strong_chosen *chosen;
     struct hash16 before;
     enum status status;
     uint64_t row, version;
-    bool is_done;
 
     if (!node_local_is_free(node, task, row_key) || !node_strong_state(node))
         return false;
@@ -108,16 +108,23 @@ static bool immediate_run(struct node *node, struct node_task *task, ticket aske
     if (order.version <= 1 && node_strong_collected(node, task) > order.forgotten)
         order.forgotten = node_strong_collected(node, task);
     task->coord.next = (struct dot){CRDT_SHOWN_ACTOR, version};
-    status = node_strong_run_steps(node, task, object, &answers);
+    status = node_strong_run_steps(node, task, object, answers);
     if (status == STATUS_OK) {
         immediate_close(node, task, &order, meta);
-        status = node_write_now(node, task, row_key, object, &before);
+        status = node_local_commit(node, task, row_key, &before);
         *chosen = (struct strong_chosen){status == STATUS_OK ? row : 0, version, task->coord.alone};
     }
-    is_done = status == STATUS_OK || status == STATUS_NOT_MODIFIED;
-    if (is_done)
-        immediate_reply(node, task, asker, &answers);
-    buffer_close(&answers.bytes);
+    return status == STATUS_OK || status == STATUS_NOT_MODIFIED;
+}
+
+bool node_strong_local_edit(struct node *node, struct node_task *task, struct buffer *replies)
+{
+    struct strong_answers answers = {.bytes = *replies};
+    bool is_done = immediate_run(node, task, &answers);
+
+    if (!is_done)
+        answers.bytes.size = replies->size;
+    *replies = answers.bytes;
     return is_done;
 }
 
@@ -127,12 +134,17 @@ bool node_strong_local(struct node *node, const struct op *op, ticket asker)
         op->kv.returns_value && !op->kv.is_multi_row && op->kv.context.size == 0 &&
         op->kv.fence.stamp == 0 && op->consistency == CONSISTENCY_DEFAULT &&
         op->sloppy != SLOPPY_YES && op->kv.ttl_ms == 0 && !node->is_full &&
-        node_local_is_immediate(node, op) && node_space_is_strong(node, op->ns, op->key) &&
-        !node_notify_classes(node, op->ns)) {
+        node_local_is_immediate(node, op) && node_space_is_strong(node, op->ns, op->key)) {
         struct node_task task = {.kind = TASK_CLIENT, .op = *op};
+        struct strong_answers answers = {.bytes.max = ANSWERS_MAX};
+        bool is_done;
 
         node_task_hash(node, &task);
-        return immediate_run(node, &task, asker);
+        is_done = immediate_run(node, &task, &answers);
+        if (is_done)
+            immediate_reply(node, &task, asker, &answers);
+        buffer_close(&answers.bytes);
+        return is_done;
     }
     return false;
 }

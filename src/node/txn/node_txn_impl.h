@@ -198,9 +198,6 @@ uint64_t node_txn_latency(struct node *node);
 uint64_t node_txn_slack(struct node *node);
 /* Restarts the default timeout of a client that is making progress in a queue. */
 void node_txn_renew(struct node *node, struct node_task *task);
-/* The time of a client has run out. Returns true if it gets more: it uses the Redis protocol, which
- * has no timeouts, and either this peer has just stalled or the outcome `is_pending`. */
-bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending);
 /* Returns the contents of a commit record, from which any peer can apply the transaction. */
 struct slice node_txn_record_value(struct node *node, const struct node_txn *txn);
 /* Returns the answers of all keys, in the order of the request. Empty: some are lost. */

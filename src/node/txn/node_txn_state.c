@@ -167,7 +167,7 @@ bool node_txn_extend(struct node *node, struct node_task *task, bool is_pending)
 {
     bool has_stalled = node->woke != 0 && node->now < node->woke + EXTEND_US;
 
-    if (!task->op.is_brief || task->op.timeout_ms > 0 || task->is_cancelled ||
+    if (!task->op.is_brief || task->op.timeout_ms > 0 || task->is_cancelled || !node_txns(node) ||
         !(has_stalled ||
           (is_pending && node->now < task->started + PENDING_US + node_txn_slack(node))))
         return false;

@@ -1,5 +1,6 @@
 /* resp_batch_test.c: consecutive pipelined commands run as one op. */
 #include "bounds.h"
+#include "conn/edge_conn.h"
 #include "resp_owner.h"
 
 static void says_all(struct owner *owner, const char *lines, unsigned ops, const char *reply)
@@ -235,4 +236,64 @@ TEST(test_GETs_are_read_until_two_passes_agree)
         continue;
     redis_hears(&owner->client, "$-1\r\n$-1\r\n$1\r\n8\r\n");
     owner_close(owner);
+}
+
+/* --- local batches */
+
+static bool takes_batches(void *context, struct slice ns)
+{
+    (void)context;
+    (void)ns;
+    return true;
+}
+
+/* Sends a pipeline to a single peer, and returns the number of parts in its local batch, or 0. */
+static uint32_t local_parts(struct client *client, const char *lines)
+{
+    client->conn->edge->config.batches = takes_batches;
+    assert_true(redis_ask_all(client, lines));
+    return client->op.kv.txn.is_local ? txn_count(client->op.kv.body) : 0;
+}
+
+TEST(test_an_eventual_batch_takes_only_unconditional_sets)
+{
+    static const char *const others[] = {"SET c 1 NX",      "SETNX c 1",    "SET c 1 GET", "SET c",
+                                         "SET c 1 KEEPTTL", "SET c 1 EX x", "INCR c",      "GET c"};
+
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        struct client client;
+        char lines[100];
+
+        redis_open(&client);
+        (void)snprintf(lines, sizeof lines, "SET a 1;SETEX b 9 1;%s;SET d 1", others[i]);
+        assert_int_equal(local_parts(&client, lines), 2);
+        client_close(&client);
+    }
+}
+
+TEST(test_consecutive_writes_of_a_key_share_a_part)
+{
+    struct client client;
+
+    redis_open_strong(&client);
+    assert_int_equal(local_parts(&client, "INCR a;EXPIRE a 9;INCR b;INCR a;LPOP c"), 3);
+    client_close(&client);
+}
+
+TEST(test_commands_that_a_local_batch_left_out_run_next)
+{
+    static const struct edit_answer stored[2];
+    static const char *const replies[] = {"", "+OK\r\n", "+OK\r\n+OK\r\n"};
+
+    for (unsigned done = 0; done < 3; done++) {
+        struct client client;
+
+        redis_open(&client);
+        assert_int_equal(local_parts(&client, "SET a 1;SET b 1;SET c 1;SET d 1"), 4);
+        assert_true(redis_answer(&client, stored, done));
+        redis_hears(&client, replies[done]);
+        assert_int_equal(client.op.kind, OP_PUT);
+        assert_int_equal(client.op.key.data[0], 'a' + done);
+        client_close(&client);
+    }
 }

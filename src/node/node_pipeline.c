@@ -1,0 +1,98 @@
+/* node_pipeline.c: runs pipelined writes on a single peer as a local batch (txn.h,
+ * docs/internals/transactions.md#local-batches). The parts run in order within one step, and their
+ * rows are committed as one atomic write. The batch ends before the first part that would have to
+ * wait, or that fails, so nothing is ever rolled back. */
+#include "edit.h"
+#include "node_room.h"
+#include "request/node_request.h"
+#include "strong/node_strong.h"
+#include "txn.h"
+
+#define PIPELINE_BYTES_MAX (1u << 20) /* of the rows that a batch replaces, and of its answers */
+
+bool node_takes_batches(struct node *node, struct slice ns)
+{
+    return node->phase == NODE_OPEN && node->is_founded && place_count(node->place) == 1 &&
+           node_cell_depth(node) == 0 && !node->is_full && node_local_may_write(node, ns);
+}
+
+/* Runs one part as the operation of `task`. False: nothing is written. */
+static bool pipeline_run(struct node *node, struct node_task *task, const struct txn_part *part,
+                         struct buffer *answers)
+{
+    struct reader expiry = reader_over(part->other);
+
+    task->op.ns = part->ns;
+    task->op.key = part->key;
+    task->op.kv.body = part->then;
+    node_task_hash(node, task);
+    if (part->type == UPDATE_EDIT) {
+        task->op.kind = OP_UPDATE;
+        task->op.kv.update = UPDATE_EDIT;
+        return node_strong_local_edit(node, task, answers);
+    }
+    task->op.kind = OP_PUT;
+    task->op.kv.ttl_ms = read_u64(&expiry);
+    task->op.kv.expires_ms = read_u64(&expiry);
+    if (!node_local_set(node, task, NULL))
+        return false;
+    if (!buffer_append(answers, &(uint8_t){ANSWER_NOTHING}, 1))
+        ensure_unreachable();
+    return true;
+}
+
+/* Runs as many parts as possible. Half of the write slots are left to other requests. */
+static void pipeline_run_all(struct node *node, const struct node_task *client,
+                             struct buffer *answers)
+{
+    uint8_t type = node_is_ordered(node, client->op.ns) ? UPDATE_EDIT : TXN_PART_PUT;
+    struct reader in = reader_over(client->op.kv.body);
+    struct txn_part part;
+    size_t loaded = 0;
+
+    while (txn_part_take(&in, &part) && part.type == type && loaded < PIPELINE_BYTES_MAX &&
+           pool_used(&node->writes) < node->writes.capacity / 2) {
+        struct node_task task = {.kind = TASK_CLIENT, .id = client->id};
+        bool is_first = answers->size == 0;
+
+        if (!pipeline_run(node, &task, &part, answers))
+            return;
+        loaded += task.old.size;
+        node_hot_seen(node, &task.op);
+        if (is_first) /* the batch itself counts as one request */
+            continue;
+        node->asked++;
+        node_pace_done(node, &task.op, node->now, STATUS_OK);
+    }
+}
+
+void node_pipeline_begin(struct node *node, struct node_task *task)
+{
+    uint32_t first = node->fx->count;
+    uint32_t pending = store_pending_count(node->pending);
+    struct buffer answers;
+
+    buffer_init(&answers, PIPELINE_BYTES_MAX);
+    if (node_takes_batches(node, task->op.ns))
+        pipeline_run_all(node, task, &answers);
+    node_task_answer(task, slice_of(answers.data, answers.size), 1);
+    buffer_close(&answers);
+    if (node->ports.store.is_immediate || store_pending_count(node->pending) == pending) {
+        node_pipeline_stored(node, task, STATUS_OK);
+        return;
+    }
+    node_atomic_join(node, first);
+    node_task_go(task, STEP_WRITE);
+    task->coord.is_sent = true;
+}
+
+void node_pipeline_stored(struct node *node, struct node_task *task, enum status status)
+{
+    struct node_outcome outcome = {.status = status};
+
+    if (status == STATUS_OK)
+        outcome.object = blob_slice(task->object);
+    else
+        outcome.outcome = status == STATUS_NO_SPACE ? OUTCOME_NOT_STORED : OUTCOME_UNKNOWN;
+    node_finish(node, task, &outcome);
+}
