@@ -488,6 +488,13 @@ static bool host_is_ordered(void *context, struct slice ns)
     return node_is_ordered(host->node, ns);
 }
 
+static bool host_takes_batches(void *context, struct slice ns)
+{
+    const struct host *host = context;
+
+    return node_takes_batches(host->node, ns);
+}
+
 static bool host_is_joined(void *context)
 {
     const struct host *host = context;
@@ -520,6 +527,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .id8 = id_prefix(&host->directory.identity.id),
         .distance = host_distance_to,
         .ordered = host_is_ordered,
+        .batches = host_takes_batches,
         .awaited = host_number(host, SETTING_RESP_CONFLICT) != 0 ? host_is_awaited : NULL,
         .member = host_member_at,
         .memory = host_memory,
