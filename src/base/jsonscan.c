@@ -2,6 +2,8 @@
  * well-formed. Bytes above ASCII are not checked. */
 #include "jsonscan.h"
 
+#include <endian.h>
+
 static const uint8_t *skip_space(const uint8_t *at, const uint8_t *end)
 {
     while (at < end && (*at == ' ' || *at == '\n' || *at == '\r' || *at == '\t'))
@@ -27,11 +29,31 @@ static int32_t read_hex4(const uint8_t *at, const uint8_t *end)
     return value;
 }
 
+/* Skips the bytes of a string up to a quote, backslash or control character. It tests eight bytes
+ * at a time, so it may stop early near the end of the text. */
+static const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
+{
+    const uint64_t ones = UINT64_MAX / 255;
+
+    for (; end - at >= 8; at += 8) {
+        uint64_t word, found;
+
+        memcpy(&word, at, sizeof(word));
+        word = le64toh(word);
+        found =
+            ((word - 0x20 * ones) | ((word ^ '"' * ones) - ones) | ((word ^ '\\' * ones) - ones)) &
+            ~word & 0x80 * ones;
+        if (found)
+            return at + __builtin_ctzll(found) / 8;
+    }
+    return at;
+}
+
 static const uint8_t *skip_string(const uint8_t *at, const uint8_t *end)
 {
     if (at == end || *at++ != '"')
         return NULL;
-    for (; at < end && *at != '"'; at++) {
+    for (; (at = skip_plain(at, end)) < end && *at != '"'; at++) {
         if (*at < 0x20)
             return NULL;
         if (*at != '\\')
