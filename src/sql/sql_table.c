@@ -14,6 +14,7 @@
 
 #define ROW_COLUMN "#row" /* the primary key; a table without one would have a column `rowid` */
 #define GROUP_COLUMNS_MAX 4
+#define PREFETCH_ROWS 8u
 #define CELL_MISSING UINT32_MAX
 #define CELL_ROW (UINT32_MAX - 1)
 
@@ -32,8 +33,9 @@ struct table {
 
 struct cursor {
     sqlite3_vtab_cursor base;
-    const uint32_t *next; /* the chain of a hash table; NULL: a full scan */
-    uint32_t *groups;     /* owned: from table_group */
+    const uint32_t *next;  /* the chain of a hash table, or NULL */
+    uint32_t *groups;      /* owned: from table_group */
+    const uint32_t *order; /* the position in `groups`, or NULL */
     uint32_t row, segment, left;
     const uint8_t *at;
     struct sql_cell cells[];
@@ -279,12 +281,9 @@ static uint32_t *table_chains(struct table *table, int column)
 
 /* --- groups */
 
-/* Reads the cells of a row that a plan number lists, so that equal values have equal cells. Returns
- * their hash. */
-static uint64_t group_key(const uint8_t *row, int listed, struct sql_cell *key)
+/* Reads the cells of a row that a plan number lists, so that equal values have equal cells. */
+static void group_key(const uint8_t *row, int listed, struct sql_cell *key)
 {
-    uint64_t hash = 0;
-
     for (; listed > 0; listed >>= 7, key++) {
         const uint8_t *at = row;
 
@@ -293,6 +292,14 @@ static uint64_t group_key(const uint8_t *row, int listed, struct sql_cell *key)
         if (key->type == SQLITE_FLOAT && key->real >= -0x1p63 && key->real < 0x1p63 &&
             (double)(int64_t)key->real == key->real)
             *key = (struct sql_cell){.type = SQLITE_INTEGER, .integer = (int64_t)key->real};
+    }
+}
+
+static uint64_t group_hash(int listed, const struct sql_cell *key)
+{
+    uint64_t hash = 0;
+
+    for (; listed > 0; listed >>= 7, key++) {
         if (key->type == SQLITE_TEXT || key->type == SQLITE_BLOB)
             hash = hash_xxh64(hash, key->bytes.data, key->bytes.size);
         else if (key->type != SQLITE_NULL)
@@ -305,7 +312,7 @@ static bool group_has(const uint8_t *first, int listed, const struct sql_cell *k
 {
     struct sql_cell cells[GROUP_COLUMNS_MAX], *cell = cells;
 
-    (void)group_key(first, listed, cells);
+    group_key(first, listed, cells);
     for (; listed > 0; listed >>= 7, key++, cell++)
         if (cell->type != key->type ||
             (key->type == SQLITE_TEXT || key->type == SQLITE_BLOB
@@ -315,32 +322,53 @@ static bool group_has(const uint8_t *first, int listed, const struct sql_cell *k
     return true;
 }
 
-/* Returns a chain through all rows in which those of a group are adjacent. It begins at its last
- * entry, and each entry is the next row + 1. */
-static uint32_t *table_group(struct table *table, int listed)
+/* Sets `leaders` to the first row of each row's group. Returns false if memory runs out. */
+static bool table_find_leaders(const struct table *table, int listed, uint32_t *leaders)
 {
-    size_t size = table->starts || table_find_rows(table) ? 2 * (table->mask + 1ull) : 0;
-    uint32_t *next = size ? sqlite3_malloc64((table->total + 1ull) * sizeof(*next)) : NULL;
-    uint32_t *lasts = next ? calloc(size, sizeof(*lasts)) : NULL; /* the last row + 1 of a group */
+    size_t size = 2 * (table->mask + 1ull);
+    uint32_t *buckets = calloc(size, sizeof(*buckets)); /* a leader + 1 */
 
-    if (!lasts) {
-        sqlite3_free(next);
-        return NULL;
-    }
-    next[table->total] = 0;
+    if (!buckets)
+        return false;
     for (uint32_t row = 0; row < table->total; row++) {
         struct sql_cell key[GROUP_COLUMNS_MAX];
-        size_t at = group_key(table->starts[row], listed, key) & (size - 1);
-        uint32_t previous;
+        size_t at;
 
-        while (lasts[at] && !group_has(table->starts[lasts[at] - 1], listed, key))
+        group_key(table->starts[row], listed, key);
+        at = group_hash(listed, key) & (size - 1);
+        while (buckets[at] && !group_has(table->starts[buckets[at] - 1], listed, key))
             at = (at + 1) & (size - 1);
-        previous = lasts[at] ? lasts[at] - 1 : table->total;
-        next[row] = next[previous];
-        next[previous] = lasts[at] = row + 1;
+        if (!buckets[at])
+            buckets[at] = row + 1;
+        leaders[row] = buckets[at] - 1;
     }
-    free(lasts);
-    return next;
+    free(buckets);
+    return true;
+}
+
+/* Returns the numbers of all rows after a counting sort by group, followed by `total`. */
+static uint32_t *table_group(struct table *table, int listed)
+{
+    size_t total = table->total;
+    uint32_t *order = sqlite3_malloc64((total + 1) * sizeof(*order));
+    uint32_t *leaders = calloc(2 * total + 1, sizeof(*leaders)), *offsets;
+
+    if (!order || !leaders || (!table->starts && !table_find_rows(table)) ||
+        !table_find_leaders(table, listed, leaders)) {
+        sqlite3_free(order);
+        free(leaders);
+        return NULL;
+    }
+    offsets = leaders + total;
+    for (uint32_t row = 0; row < total; row++)
+        offsets[leaders[row] + 1]++;
+    for (uint32_t row = 0; row < total; row++)
+        offsets[row + 1] += offsets[row];
+    for (uint32_t row = 0; row < total; row++)
+        order[offsets[leaders[row]]++] = row;
+    order[total] = table->total;
+    free(leaders);
+    return order;
 }
 
 /* --- cursors */
@@ -371,7 +399,13 @@ static int cursor_load(struct cursor *cursor, uint32_t row)
     cursor->row = row;
     if (row >= table->total)
         return SQLITE_OK;
-    if (cursor->next) {
+    /* The rows of a group are scattered, so each would miss the CPU cache twice. */
+    if (cursor->order && cursor->order - cursor->groups + 2 * PREFETCH_ROWS < table->total) {
+        __builtin_prefetch(&table->starts[cursor->order[2 * PREFETCH_ROWS]]);
+        __builtin_prefetch(table->starts[cursor->order[PREFETCH_ROWS]]);
+        __builtin_prefetch(table->starts[cursor->order[PREFETCH_ROWS]] + 32);
+    }
+    if (cursor->next || cursor->order) {
         cursor->at = table->starts[row];
     } else {
         for (; cursor->left == 0; cursor->segment++) {
@@ -394,14 +428,14 @@ static int cursor_filter(sqlite3_vtab_cursor *base, int column, const char *text
     struct sql_cell cell;
 
     (void)text, (void)argc;
-    cursor->next = NULL;
+    cursor->next = cursor->order = NULL;
     cursor->segment = cursor->left = 0;
     if (column == 0)
         return cursor_load(cursor, 0);
     if (column < 0) {
-        cursor->next = cursor->groups =
+        cursor->order = cursor->groups =
             cursor->groups ? cursor->groups : table_group(table, -column);
-        return cursor->next ? cursor_load(cursor, cursor->next[table->total] - 1) : SQLITE_NOMEM;
+        return cursor->order ? cursor_load(cursor, *cursor->order) : SQLITE_NOMEM;
     }
     chains = table_chains(table, column - 1);
     if (!chains)
@@ -416,6 +450,8 @@ static int cursor_next(sqlite3_vtab_cursor *base)
 {
     struct cursor *cursor = (struct cursor *)base;
 
+    if (cursor->order)
+        return cursor_load(cursor, *++cursor->order);
     return cursor_load(cursor, cursor->next ? cursor->next[cursor->row] - 1 : cursor->row + 1);
 }
 
