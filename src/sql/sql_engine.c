@@ -127,10 +127,35 @@ void sql_engine_close(struct sql_engine *engine)
         (void)sqlite3_vfs_unregister(&engine->vfs);
 }
 
+/* Converts a number with up to 15 digits, of which one to three follow the point. Such a quotient
+ * is never close to the middle between two doubles, so SQLite also arrives at the nearest one. */
+static bool engine_short_real(struct slice text, double *real)
+{
+    bool is_negative = text.size > 0 && text.data[0] == '-';
+    int64_t digits = 0, divisor = 0;
+
+    for (size_t i = is_negative; i < text.size; i++) {
+        if (text.data[i] == '.' && divisor == 0) {
+            divisor = 1;
+            continue;
+        }
+        if (text.data[i] < '0' || text.data[i] > '9' || i > 15)
+            return false;
+        digits = digits * 10 + (text.data[i] - '0');
+        divisor *= 10;
+    }
+    if (divisor < 10 || divisor > 1000)
+        return false;
+    *real = (double)digits / (double)(is_negative ? -divisor : divisor);
+    return true;
+}
+
 double sql_engine_real(struct sql_engine *engine, struct slice text)
 {
     double real = 0;
 
+    if (engine_short_real(text, &real))
+        return real;
     if (sqlite3_bind_text(engine->cast, 1, (const char *)text.data, (int)text.size,
                           SQLITE_STATIC) == SQLITE_OK &&
         sqlite3_step(engine->cast) == SQLITE_ROW)

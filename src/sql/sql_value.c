@@ -26,12 +26,12 @@ void sql_json_close(struct sql_json *json)
 
 bool sql_value_number(const struct crdt_object *object, enum crdt_kind kind, struct sql_cell *cell)
 {
-    struct crdt_hll hll;
-
     *cell = (struct sql_cell){.type = SQLITE_INTEGER};
     if (kind == CRDT_COUNTER && crdt_counter_value(object, &cell->integer) != STATUS_OK)
         cell->type = SQLITE_NULL;
     if (kind == CRDT_HLL) {
+        SCRATCH struct crdt_hll hll;
+
         crdt_hll_of_object(&hll, object);
         cell->integer = (int64_t)crdt_hll_estimate(&hll);
     }

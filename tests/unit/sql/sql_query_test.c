@@ -97,6 +97,27 @@ TEST(test_the_splitter_knows_every_aggregate)
     sql_engine_close(&engine);
 }
 
+TEST(test_short_reals_are_converted_as_by_sqlite)
+{
+    struct sql_error error = {0};
+    struct work work = {0};
+    struct sql_engine engine = {.memory = 1u << 29, .work = &work, .error = &error};
+
+    assert_true(sql_engine_open(&engine));
+    for (unsigned i = 0; i < 200000; i++) {
+        unsigned long long noise = i * 0x9e3779b97f4a7c15u;
+        char text[48];
+        int size = snprintf(text, sizeof(text), " %s%llu.%06llu", i % 3 ? "" : "-", noise >> i % 64,
+                            noise % 1000000);
+        struct slice padded = slice_of(text, (size_t)size - i % 7); /* SQLite skips the space */
+        double ours = sql_engine_real(&engine, slice_of(text + 1, padded.size - 1));
+        double theirs = sql_engine_real(&engine, padded);
+
+        assert_memory_equal(&ours, &theirs, sizeof(ours));
+    }
+    sql_engine_close(&engine);
+}
+
 TEST(test_joins_subqueries_and_windows)
 {
     open_users();
