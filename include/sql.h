@@ -6,6 +6,7 @@
  *   source     the encoded instructions for reading one namespace: columns and a map statement
  *   part       the documents of one partition at one replica
  *   digest     a hash of the rows of a part; replicas with equal digests hold equal documents
+ *   sync digest  the low 64 bits of a partition's anti-entropy digest, which covers all namespaces
  *   output     the encoded result of a map over some documents
  *   gather     to obtain outputs that together cover each document of a namespace once
  *
@@ -30,12 +31,19 @@ enum sql_part_state {
     SQL_PART_TOO_LARGE = 3,
 };
 
+/* These numbers are sent to other peers. */
+enum sql_check {
+    SQL_REPORT_DIGEST = 0,
+    SQL_EXPECT = 1,        /* the part is mapped only if one of its digests is `expected` */
+    SQL_REPORT_EITHER = 2, /* the sync digest may be reported in place of the digest */
+};
+
 struct sql_part {
     uint32_t partition;
-    bool is_checked; /* the part is mapped only if it has the digest `expected` */
-    bool is_read;    /* `digest` is that of the rows in the store */
+    enum sql_check check;
+    bool is_read; /* the digests are those of the rows that were read from the store */
     enum sql_part_state state;
-    uint64_t expected, digest;
+    uint64_t expected, digest, sync_digest;
     struct blob *columns; /* owned: the extracted columns; if given, the store is not read */
 };
 
@@ -66,6 +74,13 @@ struct sql_map {
 
 /* sql_map_init clears a map. The caller keeps its inputs alive, and closes `output`. */
 void sql_map_init(struct sql_map *map);
+/* sql_map_part returns the part of a partition, or NULL if the map has none. */
+struct sql_part *sql_map_part(const struct sql_map *map, uint32_t partition);
+/* sql_part_differs returns whether a part lacks the digest that is expected of it. */
+bool sql_part_differs(const struct sql_part *part);
+/* sql_space_is_scanned returns whether maps read the rows of all namespaces to find those of this
+ * one. Only then do they obtain sync digests. */
+bool sql_space_is_scanned(const struct sql_space *space);
 /* sql_source_shape returns the bytes of a source that determine the columns of a part. */
 struct slice sql_source_shape(struct slice source);
 /* sql_columns_are_current returns whether columns that were extracted for the same shape have this

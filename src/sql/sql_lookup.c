@@ -56,7 +56,7 @@ static void lookup_hashes(struct writer *out, const struct sql_token *literal)
 static void lookup_column(struct sql_input *input, const struct sql_column *column,
                           const struct sql_token *literal, uint32_t count)
 {
-    struct slice field = slice_text(column->name + (strncmp(column->name, "$.", 2) ? 0 : 2));
+    struct slice field = sql_column_field(column);
     size_t size = 3 + field.size + 16 * count;
     struct writer out;
 

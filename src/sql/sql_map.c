@@ -157,8 +157,11 @@ static void mapping_given(struct mapping *mapping, struct sql_extractor *extract
     extractor->bytes_max = mapping->map->output.max = mapping->map->memory / 4;
     extractor->is_final = mapping->map->is_final;
     sql_extractor_begin(extractor);
-    while (row_read(&in, &row) == STATUS_OK)
-        sql_extractor_row(extractor, row.name, row.object);
+    while (row_read(&in, &row) == STATUS_OK) {
+        if (crdt_object_decode(row.object, &extractor->object) != STATUS_OK)
+            extractor->status = STATUS_CORRUPT;
+        sql_extractor_row(extractor, row.name);
+    }
     part.columns = sql_extractor_end(extractor);
     if (extractor->status == STATUS_OK)
         mapping_run(mapping, &part, 1);
@@ -206,6 +209,22 @@ static void map_run(struct work *work, const struct store *store)
     sql_extractor_delete(extractor);
     sql_engine_close(&mapping.engine);
     sql_table_close(&mapping.table);
+}
+
+static int part_compare(const void *partition, const void *part)
+{
+    return (int)*(const uint32_t *)partition - (int)((const struct sql_part *)part)->partition;
+}
+
+struct sql_part *sql_map_part(const struct sql_map *map, uint32_t partition)
+{
+    return bsearch(&partition, map->parts, map->part_count, sizeof(*map->parts), part_compare);
+}
+
+bool sql_part_differs(const struct sql_part *part)
+{
+    return part->check == SQL_EXPECT && part->digest != part->expected &&
+           part->sync_digest != part->expected;
 }
 
 void sql_map_init(struct sql_map *map)

@@ -16,8 +16,8 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
                                         const struct sql_source *source, struct sql_table *table,
                                         struct sql_engine *engine)
 {
-    struct sql_extractor *x =
-        calloc(1, sizeof(*x) + (table ? table->count : 0) * sizeof(*x->fields));
+    size_t count = table ? table->count : 0;
+    struct sql_extractor *x = calloc(1, sizeof(*x) + 2 * count * sizeof(*x->fields));
 
     if (!x)
         return NULL;
@@ -26,6 +26,9 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
     x->table = table;
     x->engine = engine;
     x->fields = (struct slice *)(x + 1);
+    x->field_names = x->fields + count;
+    for (size_t i = 0; i < count; i++)
+        x->field_names[i] = sql_column_field(&table->columns[i]);
     buffer_init(&x->name, KEY_SIZE_MAX);
     buffer_init(&x->scratch, SQL_VALUE_MAX);
     buffer_init(&x->names, SQL_VALUE_MAX);
@@ -51,7 +54,7 @@ void sql_extractor_begin(struct sql_extractor *x)
     x->header = (struct sql_part_header){.until_ms = UINT64_MAX};
     x->status = STATUS_OK;
     x->is_collection = x->is_shown = false;
-    x->rows = 0;
+    x->sync_digest = x->rows = 0;
     x->cells.size = x->deferred.size = 0;
     x->cells.max = x->deferred.max = x->bytes_max;
     for (uint32_t i = 0; x->table && i < x->table->count; i++)
@@ -59,12 +62,6 @@ void sql_extractor_begin(struct sql_extractor *x)
 }
 
 /* --- fields */
-
-/* Returns the field that a column stands for; "$.size" is the field `size`. */
-static const char *column_field(const struct sql_column *column)
-{
-    return column->name + (column->name[0] == '$' && column->name[1] == '.' ? 2 : 0);
-}
 
 /* Assigns one field of a document to the columns that it matches. As in SQL, case is ignored, but
  * the exact spelling is preferred. Returns the bits of the counts that the field raises. */
@@ -74,10 +71,11 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
 
     for (uint32_t i = 0; i < x->table->count; i++) {
         struct sql_column *column = &x->table->columns[i];
-        const char *field = column_field(column);
+        struct slice field = x->field_names[i];
 
-        if ((name.size > 0 && (name.data[0] | 0x20) != (field[0] | 0x20)) ||
-            !sql_name_equal(name, field))
+        if (name.size != field.size ||
+            (name.size > 0 && (name.data[0] | 0x20) != (field.data[0] | 0x20)) ||
+            strncasecmp((const char *)name.data, (const char *)field.data, name.size) != 0)
             continue;
         if (i == SQL_KEY && value.size == x->name.size + 2 &&
             memcmp(value.data + 1, x->name.data, x->name.size) == 0)
@@ -90,7 +88,7 @@ static unsigned fields_match(struct sql_extractor *x, struct slice name, struct 
         counts &= ~(1u << COUNT_SHADOWED | (unsigned)sql_is_declared(column) << COUNT_UNLISTED);
         if (x->fields[i].size > 0)
             counts |= (unsigned)column->is_needed << COUNT_AMBIGUOUS;
-        if (x->fields[i].size == 0 || memcmp(field, name.data, name.size) == 0)
+        if (x->fields[i].size == 0 || slice_equal(field, name))
             x->fields[i] = value;
     }
     return counts;
@@ -131,7 +129,7 @@ static struct sql_cell field_number(struct sql_extractor *x, struct slice text)
     for (size_t i = is_negative; i < text.size; i++) {
         unsigned digit = text.data[i] - (unsigned)'0';
 
-        if (digit > 9 || number > (most - digit) / 10)
+        if (digit > 9 || number > most / 10 || number * 10 + digit > most)
             return (struct sql_cell){.type = SQLITE_FLOAT,
                                      .real = sql_engine_real(x->engine, text)};
         number = number * 10 + digit;
@@ -364,14 +362,12 @@ static void extractor_element(struct sql_extractor *x, struct slice name, struct
         x->status = STATUS_TOO_LARGE;
 }
 
-void sql_extractor_row(struct sql_extractor *x, struct slice name, struct slice object)
+void sql_extractor_row(struct sql_extractor *x, struct slice name)
 {
     struct slice key = store_name_key(name);
 
     if (key.size == name.size)
         document_end(x);
-    if (x->status == STATUS_OK && crdt_object_decode(object, &x->object) != STATUS_OK)
-        x->status = STATUS_CORRUPT;
     if (x->status != STATUS_OK)
         return;
     if (key.size < name.size) {

@@ -94,6 +94,12 @@ static inline bool sql_is_declared(const struct sql_column *column)
     return column->state >= COLUMN_ASSUMED;
 }
 
+/* Returns the field that a column stands for; "$.size" is the field `size`. */
+static inline struct slice sql_column_field(const struct sql_column *column)
+{
+    return slice_text(column->name + (strncmp(column->name, "$.", 2) ? 0 : 2));
+}
+
 static inline bool sql_name_equal(struct slice a, const char *b)
 {
     return strlen(b) == a.size && (a.size == 0 || !strncasecmp((const char *)a.data, b, a.size));
@@ -229,12 +235,14 @@ struct sql_extractor {
     const struct sql_source *source; /* NULL: only digests */
     struct sql_table *table;
     struct sql_engine *engine;
-    size_t bytes_max; /* of one part */
-    bool is_final;    /* as in struct sql_map */
+    struct slice *field_names; /* sql_column_field of each column */
+    size_t bytes_max;          /* of one part */
+    bool is_final;             /* as in struct sql_map */
     /* of the current part */
     struct sql_part_header header;
     enum status status; /* CORRUPT or TOO_LARGE once a row has failed */
     uint32_t rows;
+    uint64_t sync_digest; /* of the rows that sql_read has decoded */
     struct buffer cells, deferred;
     /* of the current document */
     struct buffer name, scratch, names;
@@ -252,7 +260,8 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
                                         struct sql_engine *engine);
 void sql_extractor_delete(struct sql_extractor *extractor);
 void sql_extractor_begin(struct sql_extractor *extractor);
-void sql_extractor_row(struct sql_extractor *extractor, struct slice name, struct slice object);
+/* Takes the row that the caller has decoded into `object`. */
+void sql_extractor_row(struct sql_extractor *extractor, struct slice name);
 /* Returns the columns, or NULL if there is no source, no row, or `status` is set. */
 struct blob *sql_extractor_end(struct sql_extractor *extractor);
 

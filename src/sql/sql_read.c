@@ -1,6 +1,6 @@
 /* sql_read.c: reads the parts of a map from the store. Row keys begin with a hash, so a range of
  * partitions holds the rows of all namespaces. A namespace that is a small share of the store is
- * therefore read through the key index instead. Both ways give the same digests. */
+ * therefore read through the key index instead. Both ways give the same `digest`. */
 #include "sql_private.h"
 
 /* Costs, in units of one row of a range scan. */
@@ -39,10 +39,11 @@ static void reading_next(struct reading *reading)
         return;
     part->columns = sql_extractor_end(extractor);
     part->digest = extractor->header.digest;
+    part->sync_digest = extractor->sync_digest;
     part->is_read = extractor->status == STATUS_OK;
     if (extractor->status == STATUS_TOO_LARGE)
         part->state = SQL_PART_TOO_LARGE;
-    else if (!part->is_read || (part->is_checked && part->digest != part->expected))
+    else if (!part->is_read || sql_part_differs(part))
         part->state = SQL_PART_DIFFERS;
     else
         part->state = SQL_PART_DONE;
@@ -77,19 +78,28 @@ static uint32_t reading_partition(const struct reading *reading, const uint8_t *
 static bool reading_row(struct reading *reading, const struct store_row *row)
 {
     size_t skipped = HASH_PREFIX_SIZE + reading->space.size;
+    struct sql_extractor *extractor = reading->extractor;
+    struct hash16 fingerprint;
     struct slice object;
+    bool is_ours;
 
     reading->cost += 1 + row->value.size / COST_BYTES;
     if (row->key.size < HASH_PREFIX_SIZE ||
-        !reading_reach(reading, reading_partition(reading, row->key.data)) ||
-        row->key.size <= skipped ||
-        memcmp(row->key.data + HASH_PREFIX_SIZE, reading->space.data, reading->space.size) != 0)
+        !reading_reach(reading, reading_partition(reading, row->key.data)))
         return !reading->is_stopped;
-    if (store_record_open(STORE_OBJ, row->key, row->value, &object) != STATUS_OK)
-        reading->extractor->status = STATUS_CORRUPT;
-    else
-        sql_extractor_row(reading->extractor,
-                          slice_of(row->key.data + skipped, row->key.size - skipped), object);
+    is_ours = row->key.size > skipped && memcmp(row->key.data + HASH_PREFIX_SIZE,
+                                                reading->space.data, reading->space.size) == 0;
+    if (!is_ours && !extractor->source)
+        return true; /* only a mapper needs the sync digest */
+    if (store_record_open(STORE_OBJ, row->key, row->value, &object) != STATUS_OK ||
+        crdt_object_decode(object, &extractor->object) != STATUS_OK) {
+        extractor->status = is_ours ? STATUS_CORRUPT : extractor->status;
+        return true;
+    }
+    fingerprint = crdt_object_fingerprint(extractor->space->seed, row->key, &extractor->object);
+    extractor->sync_digest += bytes_load_u64(fingerprint.bytes + 8);
+    if (is_ours)
+        sql_extractor_row(extractor, slice_of(row->key.data + skipped, row->key.size - skipped));
     return true;
 }
 
@@ -168,11 +178,6 @@ static void reading_ranges(struct reading *reading, uint64_t gap_max)
 
 /* --- by the key index */
 
-static int part_compare(const void *partition, const void *part)
-{
-    return (int)*(const uint32_t *)partition - (int)((const struct sql_part *)part)->partition;
-}
-
 /* Keeps the row key of an index row, as length u16 | row key, if its partition is wanted. */
 static bool reading_name(struct reading *reading, const struct store_row *row)
 {
@@ -182,7 +187,6 @@ static bool reading_name(struct reading *reading, const struct store_row *row)
     SCRATCH uint8_t entry[2 + STORE_KEY_SIZE_MAX];
     const struct sql_part *part;
     struct hash16 hash;
-    uint32_t partition;
     uint64_t prefix;
     uint16_t size;
 
@@ -192,9 +196,8 @@ static bool reading_name(struct reading *reading, const struct store_row *row)
         return false;
     hash = hash_key(space->seed, space->ns, name);
     prefix = prefix_of(&space->cut, hash_key_prefix(&hash), space->class);
-    partition = prefix_partition(&space->cut, prefix);
-    part = bsearch(&partition, reading->map->parts, reading->end, sizeof(*part), part_compare);
-    if (!part || !part_is_wanted(part))
+    part = sql_map_part(reading->map, prefix_partition(&space->cut, prefix));
+    if (!part || part >= reading->map->parts + reading->end || !part_is_wanted(part))
         return true;
     size = (uint16_t)store_key_obj(prefix, space->ns, name, entry + 2).size;
     memcpy(entry, &size, 2);
@@ -262,6 +265,16 @@ static bool reading_indexed(struct reading *reading)
     return true;
 }
 
+static uint64_t space_scan_cost(const struct sql_space *space)
+{
+    return space->store_rows + space->store_bytes / COST_BYTES;
+}
+
+bool sql_space_is_scanned(const struct sql_space *space)
+{
+    return space->keys > INDEXED_KEYS_MAX || space->keys * (1 + COST_GET) >= space_scan_cost(space);
+}
+
 void sql_read(struct sql_map *map, const struct store *store, struct sql_extractor *extractor,
               struct sql_budget *budget)
 {
@@ -273,7 +286,7 @@ void sql_read(struct sql_map *map, const struct store *store, struct sql_extract
                               .budget = budget,
                               .space = slice_of(name, space->ns.size + 1)};
     uint64_t partitions = prefix_class_count(&space->cut, space->class), wanted = 0;
-    uint64_t store_cost = space->store_rows + space->store_bytes / COST_BYTES;
+    uint64_t store_cost = space_scan_cost(space);
 
     ((uint8_t *)memcpy(name, space->ns.data, space->ns.size))[space->ns.size] = space->class;
     /* The index is read for as many parts as are likely to fit in the budget. */
@@ -285,7 +298,7 @@ void sql_read(struct sql_map *map, const struct store *store, struct sql_extract
     buffer_init(&reading.names, NAMES_MAX);
     buffer_init(&reading.last, STORE_KEY_SIZE_MAX + 1);
     sql_extractor_begin(extractor);
-    if (space->keys > INDEXED_KEYS_MAX ||
+    if (sql_space_is_scanned(space) ||
         space->keys * (partitions + wanted * COST_GET) >= store_cost * wanted ||
         !reading_indexed(&reading))
         reading_ranges(&reading, COST_SEEK * partitions / (store_cost + 1));

@@ -6,8 +6,8 @@
  *
  * A partition is done when its mapper has mapped rows with the digest of all its witnesses. One
  * that a peer has not reached, or that a failed peer was to read, stays pending for the next round.
- * One whose replicas differ is tried with other replicas, and finally fetched (node_sql_fetch.c).
- */
+ * One whose replicas differ is tried again without sync digests, which other namespaces change too.
+ * It is then tried with other replicas, and finally fetched (node_sql_fetch.c). */
 #include "bulk/node_bulk.h"
 #include "node_sql_impl.h"
 
@@ -62,7 +62,9 @@ static void gathering_add_part(struct sql_gathering *gathering, uint64_t peer, u
     ask->peer = peer;
     ask->parts.max = SIZE_MAX / 2;
     write_u16(&out, (uint16_t)(gathering->first + index));
-    write_u8(&out, slot->has_digest);
+    write_u8(&out, slot->has_digest ? SQL_EXPECT
+                   : slot->is_retry ? SQL_REPORT_DIGEST
+                                    : SQL_REPORT_EITHER);
     write_u64(&out, slot->digest);
     if (!buffer_append(&ask->parts, part, sizeof(part)))
         ensure_unreachable(); /* a few bytes per partition */
@@ -228,6 +230,7 @@ static void gathering_begin_round(struct node *node, struct sql_run *run)
         *slot = (struct sql_slot){.mapper = chosen[0],
                                   .state = SLOT_ASKED,
                                   .tries = slot->tries,
+                                  .is_retry = slot->is_retry,
                                   .awaited = (uint8_t)(size - 1)};
         for (unsigned witness = 1; witness < size; witness++)
             gathering_add_part(gathering, chosen[witness], i);
@@ -274,7 +277,8 @@ static void gathering_take_parts(struct sql_gathering *gathering, struct slice p
         } else if (state != SQL_PART_DONE || (gathering->stage == STAGE_DIGESTS &&
                                               slot->has_digest && slot->digest != digest)) {
             slot->state = SLOT_PENDING;
-            slot->tries++;
+            slot->tries += slot->is_retry;
+            slot->is_retry = true;
         } else if (gathering->stage == STAGE_MAPS) {
             slot_settle(gathering, slot, SLOT_READ);
         } else {

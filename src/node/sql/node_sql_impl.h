@@ -41,9 +41,10 @@ struct sql_slot {
     uint64_t digest; /* that the witnesses have reported in this round */
     uint64_t mapper;
     uint8_t state;   /* enum slot_state */
-    uint8_t tries;   /* rounds in which its replicas have differed */
+    uint8_t tries;   /* retries in which its replicas have differed again */
     uint8_t awaited; /* witnesses that have not replied */
     bool has_digest;
+    bool is_retry; /* its replicas have differed */
 };
 
 /* The request of one stage of a round to one peer. */
@@ -117,7 +118,7 @@ struct sql_memo {
     instant used;
     size_t size;
     struct sql_digest {
-        uint64_t digest;
+        uint64_t digest, sync_digest; /* from the same read */
         uint64_t changed; /* the tick of the last write; DIGEST_KNOWN: `digest` is current */
     } * digests;
     struct blob **columns;

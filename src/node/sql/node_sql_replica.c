@@ -2,6 +2,7 @@
  * some partitions. With a source, it asks to map those that have the expected digests. The replica
  * keeps nothing for the query, so any request can be repeated or sent elsewhere. */
 #include "node_sql_impl.h"
+#include "repair/node_repair.h"
 #include "request/node_request.h"
 
 #define JOBS_MAX 256u
@@ -31,11 +32,6 @@ enum status node_sql_admits(struct node *node, uint64_t peer, uint64_t layout, u
     return node_replica_admits(node, peer, layout);
 }
 
-static int part_compare(const void *partition, const void *part)
-{
-    return (int)*(const uint32_t *)partition - (int)((const struct sql_part *)part)->partition;
-}
-
 /* Refuses the partitions in which this peer may lack rows. Returns whether one of them was done. */
 static bool replica_distrust(struct node *node, struct sql_map *map)
 {
@@ -56,14 +52,26 @@ static bool replica_distrust(struct node *node, struct sql_map *map)
 
         if (store_key_split(row_key, &prefix, &ns, &name) == STATUS_OK &&
             slice_equal(ns, map->space.ns))
-            part = bsearch(&(uint32_t){place_partition(node->place, prefix)}, map->parts,
-                           map->part_count, sizeof(*part), part_compare);
+            part = sql_map_part(map, place_partition(node->place, prefix));
         if (part) {
             was_done |= part->state == SQL_PART_DONE;
             part->state = SQL_PART_DIFFERS;
         }
     }
     return was_done;
+}
+
+/* Answers for a witness with the sync digest, if that is allowed and the digest is accurate. */
+static void replica_report_sync(const struct node *node, struct sql_part *part)
+{
+    struct hash16 digest;
+    uint32_t rows;
+
+    if (part->check != SQL_REPORT_EITHER || node_recount_is_due(node, part->partition))
+        return;
+    digest = sync_fingerprint(node->sync, part->partition, &rows);
+    part->digest = bytes_load_u64(digest.bytes + 8);
+    part->state = SQL_PART_DONE;
 }
 
 /* Settles what the memos can. Returns whether the store must be read or a map be run. */
@@ -73,6 +81,7 @@ static bool replica_recall(struct node *node, struct sql_map *map)
     const struct sql_memo *cache =
         map->source.size ? node_memo(node, &map->space, map->source) : NULL;
     bool has_work = map->source.size > 0;
+    bool may_report_sync = !has_work && node_is_counted(node) && sql_space_is_scanned(&map->space);
 
     for (uint32_t i = 0; i < map->part_count; i++) {
         struct sql_part *part = &map->parts[i];
@@ -80,12 +89,17 @@ static bool replica_recall(struct node *node, struct sql_map *map)
             digests ? &digests->digests[part->partition - digests->first] : NULL;
         struct blob *columns = cache ? cache->columns[part->partition - cache->first] : NULL;
 
-        if (part->state != SQL_PART_SKIPPED || !known || known->changed != DIGEST_KNOWN) {
+        if (part->state != SQL_PART_SKIPPED)
+            continue;
+        if (!known || known->changed != DIGEST_KNOWN) {
+            if (may_report_sync)
+                replica_report_sync(node, part);
             has_work |= part->state == SQL_PART_SKIPPED;
             continue;
         }
         part->digest = known->digest;
-        if (part->is_checked && part->digest != part->expected)
+        part->sync_digest = known->sync_digest;
+        if (sql_part_differs(part))
             part->state = SQL_PART_DIFFERS;
         else if (map->source.size == 0 || part->digest == 0) /* 0: it has no rows */
             part->state = SQL_PART_DONE;
@@ -107,7 +121,7 @@ static void replica_remember(struct node *node, struct replica_job *job)
             digests ? &digests->digests[part->partition - digests->first] : NULL;
 
         if (part->is_read && known && known->changed < job->tick)
-            *known = (struct sql_digest){part->digest, DIGEST_KNOWN};
+            *known = (struct sql_digest){part->digest, part->sync_digest, DIGEST_KNOWN};
         if (part->is_read && cache && part->columns)
             node_memo_keep(node, cache, part->partition, part->columns);
     }
@@ -182,7 +196,7 @@ static struct replica_job *replica_job_new(struct node *node, const struct messa
         struct sql_part *part = &job->parts[map->part_count];
 
         part->partition = read_u16(&in);
-        part->is_checked = read_u8(&in);
+        part->check = read_u8(&in);
         part->expected = read_u64(&in);
         if (part->partition < next || part->partition >= end) {
             free(job);

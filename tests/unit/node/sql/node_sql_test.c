@@ -139,6 +139,38 @@ TEST(test_a_lookup_shows_the_fields_of_its_documents)
     net_delete(net);
 }
 
+/* Returns how many digests of partitions the peers have computed from their rows. */
+static unsigned digests_read(struct net *net)
+{
+    unsigned count = 0;
+
+    for (unsigned peer = 0; peer < net->count; peer++) {
+        const struct sql_memo *memo =
+            list_entry(net->peers[peer].node->sql->digests.next, struct sql_memo, in_memos);
+
+        for (uint32_t i = 0; i < memo->count; i++)
+            count += memo->digests[i].changed == DIGEST_KNOWN;
+    }
+    return count;
+}
+
+TEST(test_witnesses_read_only_where_sync_digests_differ)
+{
+    struct net *net = net_formed(3, 3);
+    struct op other = net_op(OP_PUT, "k", "1");
+    uint32_t partitions = place_class_count(net->peers[0].node->place, 0);
+
+    net_fill(net, 3, 30);
+    other.ns = slice_text("other");
+    for (unsigned changed = 0; changed < 2; changed++) {
+        assert_int_equal(net_do(net, 0, &other)->status, STATUS_OK);
+        net_run(net, 100);
+        assert_string_equal(rows(net, 0, COUNT), "[30]\n");
+        assert_int_equal(digests_read(net), partitions + changed);
+    }
+    net_delete(net);
+}
+
 TEST(test_an_idle_peer_frees_its_cache)
 {
     struct net *net = net_formed(1, 1);
