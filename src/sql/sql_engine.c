@@ -112,7 +112,7 @@ bool sql_engine_open(struct sql_engine *engine)
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
         sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
-        sql_search_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine->work) ||
+        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine->work) ||
         sqlite3_prepare_v2(db, "SELECT CAST(? AS REAL)", -1, &engine->cast, NULL))
         return sql_engine_fail(engine);
     return true;
@@ -122,7 +122,7 @@ void sql_engine_close(struct sql_engine *engine)
 {
     (void)sqlite3_finalize(engine->cast);
     (void)sqlite3_close(engine->db);
-    sql_search_close(engine);
+    sql_guard_close(engine);
     if (engine->vfs.zName)
         (void)sqlite3_vfs_unregister(&engine->vfs);
 }

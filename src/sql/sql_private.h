@@ -3,7 +3,7 @@
  *   sql_query      the steps of a query; sql_plan resolves its names, sql_split divides it
  *   sql_token      the tokens of a statement, and its parameters; sql_usage examines its names
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
- *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_search
+ *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
@@ -161,16 +161,16 @@ enum sql_count {
 
 /* --- sql_engine.c */
 
-#define SQL_SEARCHES 9
+#define SQL_GUARDS 13
 
 struct sql_engine {
     sqlite3_vfs vfs; /* first: it reports `wall_ms` as the time */
     char vfs_name[32];
-    sqlite3 *db, *searcher; /* the second one is opened by sql_search.c when it is needed */
-    struct sql_search {
+    sqlite3 *db, *unguarded; /* the second one is opened by sql_guard.c when it is needed */
+    struct sql_guard {
         struct sql_engine *engine;
         sqlite3_stmt *statement;
-    } searches[SQL_SEARCHES];
+    } guards[SQL_GUARDS];
     sqlite3_stmt *cast; /* for sql_engine_real */
     uint64_t wall_ms, memory;
     struct work *work;
@@ -188,7 +188,7 @@ double sql_engine_real(struct sql_engine *engine, struct slice text);
 /* Appends a value as JSON. */
 bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell);
 
-/* --- sql_table.c, sql_stats.c, sql_words.c, sql_search.c: each returns a result code of SQLite */
+/* --- sql_table.c, sql_stats.c, sql_words.c, sql_guard.c: each returns a result code of SQLite */
 
 /* Makes a table available under its name, in place of an earlier one. */
 int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
@@ -196,8 +196,8 @@ int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
 #define SQL_SCAN_MARK "scan "
 int sql_stats_register(sqlite3 *db);
 int sql_words_register(sqlite3 *db);
-int sql_search_register(struct sql_engine *engine);
-void sql_search_close(struct sql_engine *engine);
+int sql_guard_register(struct sql_engine *engine);
+void sql_guard_close(struct sql_engine *engine);
 
 /* --- sql_value.c */
 

@@ -1,6 +1,7 @@
 /* host_work.c: one queue with a lock serves all threads, because work takes milliseconds. */
 #include "host_work.h"
 
+#include <sqlite3.h>
 #include <stdlib.h>
 #include <sys/resource.h>
 
@@ -10,6 +11,7 @@
 
 #define THREADS_MAX 12u /* more than the queries that a peer runs at once, so that maps get one */
 #define THREAD_NICE 15
+#define LARGE_ALLOCATION (64 << 10)
 #define SHARED_PAGE_ROWS 256u
 
 struct host_task {
@@ -31,6 +33,39 @@ struct host_work {
     void *wake_context;
 };
 
+/* SQLite checks for cancellation only between rows, but the expressions of one row can work on
+ * large strings for minutes. Cancelled work therefore gets no more large allocations. */
+static _Thread_local const struct work *host_work_current;
+static sqlite3_mem_methods host_work_allocator;
+
+static bool host_work_refuses(int size)
+{
+    return size >= LARGE_ALLOCATION && host_work_current && host_work_current->is_cancelled;
+}
+
+static void *host_work_malloc(int size)
+{
+    return host_work_refuses(size) ? NULL : host_work_allocator.xMalloc(size);
+}
+
+static void *host_work_realloc(void *memory, int size)
+{
+    return host_work_refuses(size) ? NULL : host_work_allocator.xRealloc(memory, size);
+}
+
+/* This has an effect only once, and only before SQLite is first used. */
+static void host_work_wrap_allocator(void)
+{
+    sqlite3_mem_methods wrapper;
+
+    if (host_work_allocator.xMalloc || sqlite3_config(SQLITE_CONFIG_GETMALLOC, &wrapper))
+        return;
+    host_work_allocator = wrapper;
+    wrapper.xMalloc = host_work_malloc;
+    wrapper.xRealloc = host_work_realloc;
+    (void)sqlite3_config(SQLITE_CONFIG_MALLOC, &wrapper);
+}
+
 /* Runs the first queued task. The caller holds the lock. */
 static void host_work_next(struct host_work *threads)
 {
@@ -39,8 +74,10 @@ static void host_work_next(struct host_work *threads)
 
     list_push_back(&threads->running, link);
     pthread_mutex_unlock(&threads->lock);
+    host_work_current = work;
     if (!work->is_cancelled)
         work->run(work, &threads->store);
+    host_work_current = NULL;
     pthread_mutex_lock(&threads->lock);
     list_remove(link);
     list_push_back(&threads->done, link);
@@ -78,6 +115,7 @@ struct host_work *host_work_new(const struct store *store, host_wake *wake, void
                                   .store = *store,
                                   .wake = wake,
                                   .wake_context = wake_context};
+    host_work_wrap_allocator();
     list_init(&threads->queued);
     list_init(&threads->running);
     list_init(&threads->done);

@@ -307,6 +307,22 @@ TEST(test_memory_is_bounded)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_single_calls_are_bounded)
+{
+    sql_fixture_open(&fixture);
+    expect_error("SELECT printf('%.2000000000c', 'a')", STATUS_TOO_LARGE, "in printf", "");
+    expect_error("SELECT format('%%%d%.*c', 1, -2e9, 'a')", STATUS_TOO_LARGE, "in format", "");
+    expect_error("SELECT printf('%.20000000g%.20000000g')", STATUS_TOO_LARGE, "in printf", "");
+    expect_error("SELECT printf('%.9000000c', char(128512))", STATUS_TOO_LARGE, "32 MiB", "");
+    expect("SELECT printf('%*d%% 99999999', 11, 2e9), printf('%.1f%', 1), printf(), printf(NULL)",
+           "[[' 2000000000% 99999999','1.0%',null,null]]");
+    expect_error("SELECT json_set('{}', '$' || replace(hex(zeroblob(5e5)), '00', '.a'), 1)",
+                 STATUS_TOO_LARGE, "path in json_set", "");
+    expect("SELECT json_insert('[]', '$[0]', json_insert('[]', '$[0]', '[]'))",
+           "[['[[\\'[]\\']]']]");
+    sql_fixture_close(&fixture);
+}
+
 TEST(test_streams_limits_and_rare_fields)
 {
     char key[16], value[256];
