@@ -13,8 +13,7 @@ enum { ROWS_SCANNED, ROWS_READ };
 struct fetch_job {
     struct sql_job base;
     struct sql_map map;
-    struct buffer rows;
-    uint8_t bytes[]; /* the namespace and the source */
+    uint8_t bytes[]; /* the namespace, the source and the rows */
 };
 
 static bool buffer_take(struct buffer *into, const struct buffer *from)
@@ -208,15 +207,29 @@ static void fetch_mapped(struct node *node, struct sql_job *base)
         node_run_add(node, run, slice_of(job->map.output.data, job->map.output.size));
     }
     buffer_close(&job->map.output);
-    buffer_close(&job->rows);
     free(job);
+}
+
+/* Returns the first whole documents that fill a batch. All lanes together may have read far more.
+ */
+static struct slice fetch_batch(const struct buffer *rows)
+{
+    struct reader in = reader_over(slice_of(rows->data, rows->size));
+    struct row row;
+
+    for (size_t size = 0; row_read(&in, &row) == STATUS_OK; size = in.at)
+        if (size >= BATCH_BYTES && !store_name_is_element(row.name))
+            return slice_of(rows->data, size);
+    return slice_of(rows->data, rows->size);
 }
 
 static void fetch_map(struct node *node, struct sql_run *run, unsigned kind)
 {
     const struct sql_gather *gather = &run->query->gather;
     struct buffer *rows = &run->gathering.rows[kind];
-    struct fetch_job *job = calloc(1, sizeof(*job) + gather->ns.size + gather->source.size);
+    struct slice batch = fetch_batch(rows);
+    size_t batch_at = gather->ns.size + gather->source.size;
+    struct fetch_job *job = calloc(1, sizeof(*job) + batch_at + batch.size);
 
     if (!job) {
         run->failure.status = STATUS_MEMORY;
@@ -224,12 +237,12 @@ static void fetch_map(struct node *node, struct sql_run *run, unsigned kind)
     }
     memcpy(job->bytes, gather->ns.data, gather->ns.size);
     memcpy(job->bytes + gather->ns.size, gather->source.data, gather->source.size);
-    job->rows = *rows;
-    buffer_init(rows, rows->max);
+    memcpy(job->bytes + batch_at, batch.data, batch.size);
+    buffer_consume(rows, batch.size);
     sql_map_init(&job->map);
     job->map.space = node_sql_space(node, slice_of(job->bytes, gather->ns.size));
     job->map.source = slice_of(job->bytes + gather->ns.size, gather->source.size);
-    job->map.given = slice_of(job->rows.data, job->rows.size);
+    job->map.given = slice_of(job->bytes + batch_at, batch.size);
     job->map.is_final = kind == ROWS_READ;
     job->map.memory = node->config.sql_memory;
     job->base = (struct sql_job){.work = &job->map.work,

@@ -283,6 +283,20 @@ TEST(test_outputs_beyond_the_size_of_a_message)
     net_delete(net);
 }
 
+TEST(test_a_lookup_maps_large_documents_in_batches)
+{
+    struct net *net = net_indexed(1);
+    static char body[900000];
+
+    net->peers[0].node->config.sql_memory = 32u << 20;
+    (void)snprintf(body, sizeof(body), "{\"a\":2,\"b\":\"%0899000d\"}", 0);
+    for (char key[] = "a"; key[0] < 'a' + 20; key[0]++)
+        assert_int_equal(net_put(net, 0, key, body)->status, STATUS_OK);
+    assert_string_equal(rows(net, 0, "SELECT count(b) FROM n WHERE a = 2"), "[20]\n");
+    assert_int_equal(net_metric(net, 0, METRIC_SQL_INDEX_LOOKUPS), 1);
+    net_delete(net);
+}
+
 TEST(test_stale_entries_are_pruned)
 {
     struct net *net = net_indexed(1);
