@@ -172,6 +172,20 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
     return !fault || warning_put(out, text);
 }
 
+static bool warn_of_alias(struct buffer *out, const struct sql_plan *plan,
+                          const struct sql_column *column)
+{
+    char text[320];
+
+    if (!column->is_needed || !sql_usage_misses_alias(&plan->given, column->name))
+        return true;
+    (void)snprintf(text, sizeof(text),
+                   "%.64s is both a field and the alias of an aggregate; in HAVING and in "
+                   "expressions it means the field of one row, so choose another alias",
+                   column->name);
+    return warning_put(out, text);
+}
+
 bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
 {
     static const char *const TEXTS[SQL_COUNTS] = {
@@ -202,7 +216,8 @@ bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
             is_ok = warning_put(out, text);
         }
         for (uint32_t i = 0; is_ok && i < input->table.count; i++)
-            is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]);
+            is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]) &&
+                    warn_of_alias(out, plan, &input->table.columns[i]);
     }
     return is_ok && buffer_append(out, "]", 1);
 }

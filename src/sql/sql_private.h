@@ -327,6 +327,9 @@ void sql_usage_find(const struct sql_text *text, struct sql_table *table);
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
+/* Returns whether a name is the alias of an aggregate, and appears in HAVING, ORDER BY or a window
+ * at a place where SQLite prefers a field of that name. */
+bool sql_usage_misses_alias(const struct sql_text *text, const char *name);
 
 /* --- sql_split.c */
 
@@ -364,6 +367,8 @@ struct sql_plan {
 /* Divides a statement on one table into plan->inputs[0].map and plan->reduce. Returns false if the
  * statement does not have a form for which that is certainly correct. */
 bool sql_split(struct sql_plan *plan);
+/* Returns the token after the call of an aggregate that begins at `token`, or NULL if none does. */
+const struct sql_token *sql_aggregate_end(const struct sql_token *token);
 /* Returns whether sql_split knows a function as an aggregate. */
 bool sql_split_knows(const char *aggregate);
 

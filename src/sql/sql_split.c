@@ -95,6 +95,13 @@ static const struct aggregate *aggregate_at(const struct sql_token *token,
     return NULL;
 }
 
+const struct sql_token *sql_aggregate_end(const struct sql_token *token)
+{
+    const struct sql_token *end;
+
+    return aggregate_at(token, &end) ? end : NULL;
+}
+
 bool sql_split_knows(const char *aggregate)
 {
     struct sql_token word = {.kind = TOKEN_WORD, .text = slice_text(aggregate)};

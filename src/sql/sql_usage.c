@@ -128,3 +128,49 @@ enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *n
     }
     return use;
 }
+
+/* Examines one SELECT without its subqueries. */
+static bool usage_select_misses_alias(const struct sql_token *select, const char *name)
+{
+    const struct sql_token *clause = select, *end;
+    bool has_aggregate = false, is_alias = false;
+
+    for (const struct sql_token *token = select + 1;
+         token->kind != TOKEN_END && token->depth >= select->depth; token++) {
+        bool is_top = token->depth == select->depth;
+
+        if (sql_token_is(token, "select")) {
+            for (uint32_t depth = token->depth;
+                 token[1].kind != TOKEN_END && token[1].depth >= depth;)
+                token++;
+        } else if ((end = sql_aggregate_end(token))) {
+            has_aggregate = true;
+            token = end - 1;
+        } else if (is_top && sql_token_is(token, ",")) {
+            has_aggregate = false;
+        } else if (is_top && sql_token_is(token, "from where group having window order") &&
+                   !sql_token_is(token - 1, "distinct")) {
+            clause = token;
+        } else if (sql_token_is_name(token) && sql_name_equal(token->name, name) &&
+                   !sql_token_is(token - 1, ".") && !sql_token_is(token + 1, "( .")) {
+            bool is_term = is_top && sql_token_is(token - 1, "by ,") &&
+                           (token[1].kind == TOKEN_END ||
+                            sql_token_is(token + 1, ", ) asc desc nulls collate limit"));
+
+            if (is_alias && !is_term && !sql_token_is(clause, "from where group"))
+                return true;
+            is_alias |= clause == select && has_aggregate && is_top &&
+                        sql_token_is(token + 1, ", from") &&
+                        (token[-1].kind != TOKEN_SYMBOL || sql_token_is(token - 1, ")"));
+        }
+    }
+    return false;
+}
+
+bool sql_usage_misses_alias(const struct sql_text *text, const char *name)
+{
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        if (sql_token_is(token, "select") && usage_select_misses_alias(token, name))
+            return true;
+    return false;
+}

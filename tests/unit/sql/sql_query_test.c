@@ -179,7 +179,7 @@ TEST(test_an_alias_hides_a_hidden_column)
     sql_fixture_close(&fixture);
 }
 
-TEST(test_mixed_numbers_and_text_cause_a_warning)
+TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
 {
     static const char *const CASES[][2] = {
         {"SELECT 1 FROM orders WHERE sum > 6", "orders.sum has numbers stored as text"},
@@ -200,6 +200,14 @@ TEST(test_mixed_numbers_and_text_cause_a_warning)
         {"SELECT 1 FROM orders WHERE key IN (SELECT age FROM users)", "users.age has numbers"},
         {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
         {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
+        {"SELECT sum(age) AS age FROM users GROUP BY city HAVING age > 1", "age is both"},
+        {"SELECT * FROM (SELECT count(*) age FROM users GROUP BY city ORDER BY -age)",
+         "age is both"},
+        {"SELECT sum(age) age, rank() OVER (ORDER BY age) FROM users GROUP BY city", "age is both"},
+        {"SELECT sum(age) age FROM users WHERE age GROUP BY city HAVING max(age) ORDER BY age",
+         NULL},
+        {"SELECT -age FROM (SELECT sum(age) age FROM users) ORDER BY -age", NULL},
+        {"SELECT count(*) n, age AS age FROM users GROUP BY age HAVING n AND age", NULL},
         {"SELECT user, sum FROM orders WHERE sum + 0 > 1 AND 1 + sum > 1 ORDER BY key", NULL},
         {"SELECT tags ->> 0 FROM users WHERE city > '1' AND age = 1 ORDER BY city", NULL}};
 
