@@ -67,8 +67,9 @@ struct sql_map {
     uint32_t part_count;
     uint32_t rows_max, bytes_max; /* after so many documents or bytes, no further part is begun */
     struct slice given;           /* as in rows.h; the elements of a collection follow its root */
-    bool is_final;   /* they are the results of reads, so no key may be deferred again */
-    uint64_t memory; /* sql.memory */
+    bool is_final;    /* they are the results of reads, so no key may be deferred again */
+    bool omits_large; /* as in struct sql_query */
+    uint64_t memory;  /* sql.memory */
     struct buffer output;
 };
 
@@ -123,6 +124,7 @@ struct sql_query {
     bool is_configured;      /* its namespace has settings, so it exists without keys too */
     size_t bytes_max;        /* limits sql_query_size */
     /* results */
+    bool omits_large; /* a Redis collection that is too large to read is NULL, and not an error */
     enum sql_next next;
     struct sql_gather gather;
     struct buffer columns, warnings; /* JSON arrays */

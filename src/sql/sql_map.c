@@ -156,6 +156,7 @@ static void mapping_given(struct mapping *mapping, struct sql_extractor *extract
 
     extractor->bytes_max = mapping->map->output.max = mapping->map->memory / 4;
     extractor->is_final = mapping->map->is_final;
+    extractor->omits_large = mapping->map->omits_large;
     sql_extractor_begin(extractor);
     while (row_read(&in, &row) == STATUS_OK) {
         if (crdt_object_decode(row.object, &extractor->object) != STATUS_OK)

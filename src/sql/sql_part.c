@@ -181,7 +181,7 @@ static struct sql_cell document_cell(struct sql_extractor *x, uint32_t column,
 
     if (value->type == SQL_UNREADABLE && (column == SQL_VALUE || column == SQL_SIZE ||
                                           (column >= SQL_BUILT_IN && sql_is_hash(&x->winner))))
-        return *value;
+        return x->omits_large ? (struct sql_cell){.type = SQLITE_NULL} : *value;
     switch (column) {
     case SQL_KEY:
         return sql_cell_text(keyname_key(slice_of(x->name.data, x->name.size), into));

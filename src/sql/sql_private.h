@@ -235,9 +235,9 @@ struct sql_extractor {
     const struct sql_source *source; /* NULL: only digests */
     struct sql_table *table;
     struct sql_engine *engine;
-    struct slice *field_names; /* sql_column_field of each column */
-    size_t bytes_max;          /* of one part */
-    bool is_final;             /* as in struct sql_map */
+    struct slice *field_names;  /* sql_column_field of each column */
+    size_t bytes_max;           /* of one part */
+    bool is_final, omits_large; /* as in struct sql_map */
     /* of the current part */
     struct sql_part_header header;
     enum status status; /* CORRUPT or TOO_LARGE once a row has failed */

@@ -88,6 +88,8 @@ static bool query_parse(struct query *query)
 
         if (sql_name_equal(name, "params"))
             params = scan.value;
+        else if (sql_name_equal(name, "omit_large"))
+            query->base.omits_large = scan.value.data[0] == 't';
         else if (scan.value.data[0] == '"')
             *(sql_name_equal(name, "reduce") ? &reduce : &sql) = scan.value;
         plan->is_map_reduce |= sql_name_equal(name, "map");

@@ -5,6 +5,7 @@
 #include "test.h"
 #include "cluster.h"
 #include "proc.h"
+#include "redis.h"
 
 #define USERS 300u
 
@@ -65,7 +66,34 @@ static void expect_cities(void)
         "[{\"n\":100}]\n");
 }
 
-TEST_CLUSTER(3, NULL);
+static uint16_t redis_port;
+
+FIXTURE(setup)
+{
+    cluster_open(0);
+    for (unsigned i = 0; i < 3; i++)
+        redis_port = redis_start(cluster_add(), "resp.conflict=strong");
+    cluster_await_full(3);
+    return 0;
+}
+
+TEST_FILE(setup, cluster_down);
+
+TEST(test_export_skips_a_large_collection)
+{
+    int redis = redis_connect(redis_port);
+
+    assert_string_equal(redis_ask(redis, "RPUSH small a"), ":1\r\n");
+    for (unsigned i = 0; i < 12; i++)
+        assert_int_equal(
+            *redis_ask(redis,
+                       "EVAL return~redis.call('RPUSH',KEYS[1],string.rep('x',1e5)) 1 large"),
+            ':');
+    close(redis);
+    expect("! g sql 'SELECT value FROM \"default\"'", "\"large\" exceeds 1 MiB");
+    expect("! g export default >redis.ndjson", "skipped: large: ");
+    expect("cat redis.ndjson", "{\"key\":\"small\",\"value\":[\"a\"]}\n");
+}
 
 TEST(test_import_query_export)
 {

@@ -267,7 +267,7 @@ static int export_take(void *context, struct slice row, bool is_header)
         export->skipped++;
         fputs("skipped: ", stderr);
         cli_plain(stderr, record.key, false);
-        fputs(": a value of this type cannot be exported\n", stderr);
+        fputs(": tables, locks and Redis collections above 1 MiB cannot be exported\n", stderr);
         return CLI_DONE;
     }
     export->rows++;
@@ -288,7 +288,7 @@ static int export_finish(void *context)
                 "in the column $value (%lu of them)\n",
                 export->irregular);
     if (export->skipped > 0)
-        return cli_fail(CLI_PARTIAL, "`gossamer backup` saves keys of every type",
+        return cli_fail(CLI_PARTIAL, "`gossamer backup` saves keys of every type and size",
                         "skipped %lu key%s", export->skipped, export->skipped == 1 ? "" : "s");
     return CLI_DONE;
 }
@@ -297,7 +297,8 @@ int cli_export(struct cli *cli)
 {
     const char *ns = cli->arguments[0], *format = cli->options[OPTION_OUTPUT];
     char sql[300];
-    struct cli_query query = {.sql = sql, .take = export_take, .finish = export_finish};
+    struct cli_query query = {
+        .sql = sql, .take = export_take, .finish = export_finish, .omits_large = true};
     struct export *export;
     int code = CLI_DONE;
 

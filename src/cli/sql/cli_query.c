@@ -279,11 +279,12 @@ static int query_end(struct query_stream *stream, struct cli_reply *reply)
 
 /* --- the request */
 
-static bool query_body(const struct cli *cli, const char *sql, struct buffer *body)
+static bool query_body(const struct cli *cli, const struct cli_query *query, struct buffer *body)
 {
-    const char *const fields[][2] = {{"\"sql\":", sql},
+    const char *const fields[][2] = {{"\"sql\":", query->sql},
                                      {"\"map\":", cli->options[OPTION_MAP]},
                                      {"\"reduce\":", cli->options[OPTION_REDUCE]}};
+    const char *end = query->omits_large ? ",\"omit_large\":true}" : "}";
     const char *params = cli->options[OPTION_PARAMS];
     bool is_good = true;
 
@@ -295,7 +296,7 @@ static bool query_body(const struct cli *cli, const char *sql, struct buffer *bo
     if (params)
         is_good = is_good && buffer_append(body, ",\"params\":", 10) &&
                   buffer_append(body, params, strlen(params));
-    return is_good && buffer_append(body, "}", 1);
+    return is_good && buffer_append(body, end, strlen(end));
 }
 
 int cli_query_run(const struct cli *cli, const struct cli_query *query)
@@ -325,9 +326,8 @@ int cli_query_run(const struct cli *cli, const struct cli_query *query)
     query_watchdog.checked_s = cli_now_s();
     query_watchdog.silent_s = 0;
     query_watchdog.limit_s = (double)timeout_ms / 1000 + QUERY_GRACE_S;
-    code = query_body(cli, query->sql, &body)
-               ? CLI_DONE
-               : cli_fail(CLI_FAILURE, NULL, "the statement is too long");
+    code = query_body(cli, query, &body) ? CLI_DONE
+                                         : cli_fail(CLI_FAILURE, NULL, "the statement is too long");
     request.body = slice_of(body.data, body.size);
     if (code == CLI_DONE)
         code = cli_ask(cli, &request, &reply);

@@ -19,6 +19,7 @@ struct cli_query {
     /* Called once after the last row, and only if the result is complete. */
     int (*finish)(void *taker);
     void *taker;
+    bool omits_large; /* Redis collections that are too large to read are NULL */
     bool prints_rows; /* `take` prints, so progress must not appear between rows on a terminal */
 };
 

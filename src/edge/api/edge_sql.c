@@ -62,6 +62,11 @@ static enum edge_verdict sql_check(struct edge_call *call, json_t *request)
         bool is_params = strcmp(name, "params") == 0;
         char text[40];
 
+        if (strcmp(name, "omit_large") == 0) {
+            if (!json_is_boolean(value))
+                return edge_call_fault(call, PROBLEM_BAD_REQUEST, "`omit_large` must be a boolean");
+            continue;
+        }
         edge_text_copy(text, sizeof text, slice_text(name));
         if (!edge_words_have("sql map reduce params", slice_text(name)))
             return edge_call_fault(call, PROBLEM_UNKNOWN_PARAMETER, "unknown field `", text,

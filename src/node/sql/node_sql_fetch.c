@@ -244,6 +244,7 @@ static void fetch_map(struct node *node, struct sql_run *run, unsigned kind)
     job->map.source = slice_of(job->bytes + gather->ns.size, gather->source.size);
     job->map.given = slice_of(job->bytes + batch_at, batch.size);
     job->map.is_final = kind == ROWS_READ;
+    job->map.omits_large = run->query->omits_large;
     job->map.memory = node->config.sql_memory;
     job->base = (struct sql_job){.work = &job->map.work,
                                  .finish = fetch_mapped,
