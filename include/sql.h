@@ -21,6 +21,9 @@
 #define SQL_ROUND_ROWS 131072u
 #define SQL_SOURCE_MAX (4u << 20) /* bytes */
 
+/* sql_keys_add appends length u16 | key to a list. It returns false if that does not fit. */
+bool sql_keys_add(struct buffer *keys, struct slice key) MUST_USE;
+
 /* --- maps */
 
 /* These numbers are sent to other peers. */

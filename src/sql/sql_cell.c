@@ -83,6 +83,12 @@ struct sql_cell sql_cell_text(struct slice bytes)
                              .bytes = bytes};
 }
 
+bool sql_keys_add(struct buffer *keys, struct slice key)
+{
+    return buffer_append(keys, (uint8_t[]){(uint8_t)(key.size >> 8), (uint8_t)key.size}, 2) &&
+           buffer_append(keys, key.data, key.size);
+}
+
 /* --- columns */
 
 struct sql_column *sql_column_add(struct sql_table *table, struct slice name,

@@ -34,9 +34,7 @@ static bool lookup_key(struct sql_input *input, const struct sql_token *literal)
     while (reader_left(&in) > 0)
         if (slice_equal(read_slice(&in, read_u16(&in)), name))
             return true;
-    return buffer_append(&input->keys, (uint8_t[]){(uint8_t)(name.size >> 8), (uint8_t)name.size},
-                         2) &&
-           buffer_append(&input->keys, name.data, name.size);
+    return sql_keys_add(&input->keys, name);
 }
 
 /* Writes two hashes. SQLite's value of a number may differ from the nearest in the last bit. */

@@ -260,9 +260,7 @@ static void document_put_json(struct sql_extractor *x, bool is_complete)
 /* Leaves a key to the entry peer, whose read resolves its lock or fetches its chunks. */
 static void document_defer(struct sql_extractor *x, struct slice name)
 {
-    uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
-
-    if (!buffer_append(&x->deferred, size, 2) || !buffer_append(&x->deferred, name.data, name.size))
+    if (!sql_keys_add(&x->deferred, name))
         x->status = STATUS_TOO_LARGE;
 }
 

@@ -184,11 +184,10 @@ static bool reading_name(struct reading *reading, const struct store_row *row)
     const struct sql_space *space = &reading->map->space;
     struct slice name =
         slice_of(row->key.data + reading->space.size, row->key.size - reading->space.size);
-    SCRATCH uint8_t entry[2 + STORE_KEY_SIZE_MAX];
+    SCRATCH uint8_t row_key[STORE_KEY_SIZE_MAX];
     const struct sql_part *part;
     struct hash16 hash;
     uint64_t prefix;
-    uint16_t size;
 
     reading->is_stopped = !store_name_is_sound(name) || reading->map->work.is_cancelled ||
                           ++reading->count > 2 * space->keys + SQL_ROUND_ROWS;
@@ -199,9 +198,8 @@ static bool reading_name(struct reading *reading, const struct store_row *row)
     part = sql_map_part(reading->map, prefix_partition(&space->cut, prefix));
     if (!part || part >= reading->map->parts + reading->end || !part_is_wanted(part))
         return true;
-    size = (uint16_t)store_key_obj(prefix, space->ns, name, entry + 2).size;
-    memcpy(entry, &size, 2);
-    reading->is_stopped = !buffer_append(&reading->names, entry, 2u + size);
+    reading->is_stopped =
+        !sql_keys_add(&reading->names, store_key_obj(prefix, space->ns, name, row_key));
     return !reading->is_stopped;
 }
 
@@ -249,12 +247,9 @@ static bool reading_indexed(struct reading *reading)
     reading->is_stopped = false;
     if (!keys)
         return false;
-    for (size_t at = 0; at < reading->names.size; at += 2 + keys[count++].size) {
-        uint16_t size;
-
-        memcpy(&size, reading->names.data + at, 2);
-        keys[count] = slice_of(reading->names.data + at + 2, size);
-    }
+    for (struct reader in = reader_over(slice_of(reading->names.data, reading->names.size));
+         reader_left(&in) > 0;)
+        keys[count++] = read_slice(&in, read_u16(&in));
     qsort(keys, count, sizeof(*keys), name_compare);
     reading->visit = reading_row;
     for (size_t i = 0; i < count && !reading->is_stopped; i++)

@@ -63,14 +63,12 @@ static bool lane_take_page(struct node *node, struct sql_lane *lane, const struc
     for (uint32_t i = 0; is_ok && i < page->item_count; i++) {
         const struct result_item *item = &page->items[i];
         struct slice key = store_name_key(item->key);
-        uint8_t size[2] = {(uint8_t)(key.size >> 8), (uint8_t)key.size};
         bool is_strong = node_space_is_strong(node, item->ns, key);
 
         if (is_strong && key.size < item->key.size)
             continue; /* a chunk */
         if (is_strong && item->is_apart)
-            is_ok = buffer_append(&lane->keys, size, 2) &&
-                    buffer_append(&lane->keys, key.data, key.size);
+            is_ok = sql_keys_add(&lane->keys, key);
         else
             is_ok = lane_add_row(lane, &(struct row){item->ns, item->key, item->object});
     }

@@ -296,13 +296,11 @@ static void gathering_add_key(struct node *node, struct sql_run *run, struct sli
 {
     struct sql_gathering *gathering = &run->gathering;
     uint64_t prefix = node_key_prefix(node, run->query->gather.ns, name);
-    uint8_t size[2] = {(uint8_t)(name.size >> 8), (uint8_t)name.size};
 
     if (place_partition(node->place, prefix) - gathering->first >= gathering->count)
         return;
     gathering->needed++;
-    if (!buffer_append(&gathering->keys, size, 2) ||
-        !buffer_append(&gathering->keys, name.data, name.size))
+    if (!sql_keys_add(&gathering->keys, name))
         run->failure.status = STATUS_MEMORY;
 }
 
