@@ -20,11 +20,11 @@ static inline void query_stub_close(struct stub *stub)
     stub_close(stub);
 }
 
-#define QUERY(told, status, body, ...)                                                             \
+#define QUERY(result, status, body, ...)                                                           \
     do {                                                                                           \
         struct stub query_stub;                                                                    \
         query_stub_open(&query_stub, status, body);                                                \
-        tool(told, __VA_ARGS__, NULL);                                                             \
+        tool(result, __VA_ARGS__, NULL);                                                           \
         query_stub_close(&query_stub);                                                             \
     } while (0)
 

@@ -33,11 +33,11 @@ static const char ODD_RECORDS[] = "{\"key\":\"count\",\"value\":\"5\"}\n"
                                   "{\"key_b64\":\"YQpi\",\"value\":\"x\"}\n"
                                   "{\"key_b64\":\"/w==\",\"value\":\"y\"}\n";
 
-static void assert_records(const struct told *told)
+static void assert_records(const struct told *result)
 {
-    assert_int_equal(told->code, CLI_DONE);
-    assert_has(told->out, RECORDS);
-    assert_has(told->out, ODD_RECORDS);
+    assert_int_equal(result->code, CLI_DONE);
+    assert_has(result->out, RECORDS);
+    assert_has(result->out, ODD_RECORDS);
 }
 
 TEST(test_ndjson)
@@ -80,26 +80,26 @@ TEST(test_csv)
 
 TEST(test_nothing_is_dropped_silently)
 {
-    struct told told;
+    struct told result;
 
-    QUERY(&told, "200 OK",
+    QUERY(&result, "200 OK",
           "{\"columns\":[\"key\",\"value\"]}\n"
           "[\"a\",\"1\"]\n"
           "[\"b\",null]\n" DONE,
           "export", "app");
-    assert_int_equal(told.code, CLI_PARTIAL);
-    assert_has(told.err, "skipped: b: ");
-    QUERY(&told, "200 OK",
+    assert_int_equal(result.code, CLI_PARTIAL);
+    assert_has(result.err, "skipped: b: ");
+    QUERY(&result, "200 OK",
           "{\"columns\":[\"key\",\"value\"]}\n"
           "[\"a\",\"1\"]\n",
           "export", "app", "-o", "csv");
-    assert_int_equal(told.code, CLI_UNREACHABLE);
-    assert_string_equal(told.out, "");
+    assert_int_equal(result.code, CLI_UNREACHABLE);
+    assert_string_equal(result.out, "");
     setenv("TMPDIR", "/dev/null", 1);
-    QUERY(&told, "200 OK", ROWS, "export", "app", "-o", "csv");
+    QUERY(&result, "200 OK", ROWS, "export", "app", "-o", "csv");
     unsetenv("TMPDIR");
-    assert_int_equal(told.code, CLI_FAILURE);
-    assert_has(told.err, "cannot use a temporary file in /dev/null");
-    tool(&told, "export", "a\" --", NULL);
-    assert_int_equal(told.code, CLI_USAGE);
+    assert_int_equal(result.code, CLI_FAILURE);
+    assert_has(result.err, "cannot use a temporary file in /dev/null");
+    tool(&result, "export", "a\" --", NULL);
+    assert_int_equal(result.code, CLI_USAGE);
 }

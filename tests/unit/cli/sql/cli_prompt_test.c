@@ -9,7 +9,7 @@ TEST(test_statements_and_history)
     char home[SCRATCH_SIZE], path[100], history[400], *before = getenv("HOME");
     struct stat about;
     struct stub stub;
-    struct told told;
+    struct told result;
 
     before = strdup(before ? before : "");
     scratch_make(home);
@@ -17,11 +17,12 @@ TEST(test_statements_and_history)
     query_stub_open(&stub, "200 OK",
                     "{\"columns\":[\"a\"]}\n"
                     "[1]\n" DONE);
-    tool_asked(&told, "-- it's;\nSELECT(';'\n/*;*/);;SELECT(2);\nquit\n", "sql", "-o", "csv", NULL);
-    assert_int_equal(told.code, CLI_DONE);
-    assert_string_equal(told.out, "a\n1\na\n1\n");
-    assert_has(told.err, "...> ");
-    tool_asked(&told, "SELECT(3);\n\\q\n", "sql", NULL);
+    tool_asked(&result, "-- it's;\nSELECT(';'\n/*;*/);;SELECT(2);\nquit\n", "sql", "-o", "csv",
+               NULL);
+    assert_int_equal(result.code, CLI_DONE);
+    assert_string_equal(result.out, "a\n1\na\n1\n");
+    assert_has(result.err, "...> ");
+    tool_asked(&result, "SELECT(3);\n\\q\n", "sql", NULL);
     query_stub_close(&stub);
     snprintf(path, sizeof(path), "%s/.gossamer_history", home);
     assert_int_equal(stat(path, &about), 0);

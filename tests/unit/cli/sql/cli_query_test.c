@@ -5,29 +5,29 @@
 
 TEST(test_a_stream_without_done_fails)
 {
-    struct told told;
+    struct told result;
 
-    QUERY(&told, "200 OK", BEGUN "[2", "sql", "SELECT 1");
-    assert_int_equal(told.code, CLI_UNREACHABLE);
-    assert_has(told.err, "the result is incomplete");
-    assert_string_equal(told.out, "");
-    QUERY(&told, "200 OK", BEGUN, "sql", "SELECT 1", "-o", "json");
-    assert_int_equal(told.code, CLI_UNREACHABLE);
-    assert_string_equal(told.out, "[{\"a\":1}");
+    QUERY(&result, "200 OK", BEGUN "[2", "sql", "SELECT 1");
+    assert_int_equal(result.code, CLI_UNREACHABLE);
+    assert_has(result.err, "the result is incomplete");
+    assert_string_equal(result.out, "");
+    QUERY(&result, "200 OK", BEGUN, "sql", "SELECT 1", "-o", "json");
+    assert_int_equal(result.code, CLI_UNREACHABLE);
+    assert_string_equal(result.out, "[{\"a\":1}");
 }
 
 TEST(test_an_error_after_rows)
 {
-    struct told told;
+    struct told result;
 
-    QUERY(&told, "200 OK",
+    QUERY(&result, "200 OK",
           BEGUN "{\"error\":{\"title\":\"Unavailable\",\"status\":503,\"detail\":\"no "
                 "replica\",\"hint\":\"use partial=true\"}}\n",
           "sql", "SELECT 1", "-o", "json");
-    assert_int_equal(told.code, CLI_UNAVAILABLE);
+    assert_int_equal(result.code, CLI_UNAVAILABLE);
     assert_string_equal(
-        told.err, "error: Unavailable: no replica (503)\nhint: use `gossamer sql --partial`\n");
-    assert_string_equal(told.out, "[{\"a\":1}");
+        result.err, "error: Unavailable: no replica (503)\nhint: use `gossamer sql --partial`\n");
+    assert_string_equal(result.out, "[{\"a\":1}");
 }
 
 TEST(test_malformed_streams_fail)
@@ -41,30 +41,30 @@ TEST(test_malformed_streams_fail)
                                           BEGUN "[{\"b64\":\"!\"}]\n" DONE,
                                           "<html>\n",
                                           DONE};
-    struct told told;
+    struct told result;
 
     for (size_t i = 0; i < sizeof(streams) / sizeof(streams[0]); i++) {
-        QUERY(&told, "200 OK", streams[i], "sql", "SELECT 1");
-        assert_int_equal(told.code, CLI_FAILURE);
-        assert_string_equal(told.out, "");
+        QUERY(&result, "200 OK", streams[i], "sql", "SELECT 1");
+        assert_int_equal(result.code, CLI_FAILURE);
+        assert_string_equal(result.out, "");
     }
 }
 
 TEST(test_a_caret_marks_the_place)
 {
-    struct told told;
+    struct told result;
 
-    QUERY(&told, "400 Bad Request",
+    QUERY(&result, "400 Bad Request",
           "{\"title\":\"Invalid query\",\"detail\":\"line 2, column 7: syntax error\"}", "sql",
           "SELECT\n\t'日本' FORM t\nLIMIT 1");
-    assert_int_equal(told.code, CLI_USAGE);
-    assert_has(told.err, "(400)\n   '日本' FORM t\n          ^\n");
-    QUERY(&told, "400 Bad Request",
+    assert_int_equal(result.code, CLI_USAGE);
+    assert_has(result.err, "(400)\n   '日本' FORM t\n          ^\n");
+    QUERY(&result, "400 Bad Request",
           "{\"title\":\"Invalid query\",\"detail\":\"reduce, line 1, column 9: incomplete input\"}",
           "sql", "--map", "SELECT 1", "--reduce", "SELECT (");
-    assert_has(told.err, "(400)\n  SELECT (\n          ^\n");
-    QUERY(&told, "400 Bad Request",
+    assert_has(result.err, "(400)\n  SELECT (\n          ^\n");
+    QUERY(&result, "400 Bad Request",
           "{\"title\":\"Invalid query\",\"detail\":\"line 9, column 1: syntax error\"}", "sql",
           "SELECT");
-    assert_null(strchr(told.err, '^'));
+    assert_null(strchr(result.err, '^'));
 }
