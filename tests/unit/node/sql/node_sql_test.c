@@ -1,6 +1,7 @@
 /* node_sql_test.c: queries and indexes in situations that the profile `query` does not reach. */
 #include "cell_net.h"
 #include "sql/node_sql_impl.h"
+#include "strong/strong_net.h"
 
 #define COUNT "SELECT count(*) FROM n"
 
@@ -349,5 +350,62 @@ TEST(test_a_peer_that_was_down_learns_of_an_index)
     net_boot(net, 2);
     net_run(net, 10000);
     assert_int_equal(entries(net, 2), 1);
+    net_delete(net);
+}
+
+/* --- writes of strong keys that only a minority has accepted */
+
+static bool copy_key(void *key, const struct store_row *row)
+{
+    return !buffer_append(key, row->key.data, row->key.size);
+}
+
+/* Removes the first row of a family from a peer's store, unnoticed by the peer. */
+static void remove_row(struct net *net, unsigned peer, enum store_family family)
+{
+    struct store store = store_memory_ports(net->peers[peer].memory);
+    struct store_range first = {.family = family, .rows_max = 1, .bytes_max = 1};
+    struct store_row drop = {.family = family, .is_delete = true};
+    struct buffer key = {.max = STORE_KEY_SIZE_MAX};
+
+    (void)store.scan(store.context, &first, copy_key, &key);
+    drop.key = slice_of(key.data, key.size);
+    assert_int_equal(store.apply(store.context, &drop, 1), STATUS_OK);
+    store_recent_drop(net->peers[peer].node->recent, drop.key);
+    buffer_close(&key);
+}
+
+/* Peer 0 has a tombstone and peer 1 has nothing, so the dead peer 2 may hold the chosen value. */
+TEST(test_a_deletion_is_chosen_before_a_query_shows_it)
+{
+    struct net *net = strong_net(3);
+
+    (void)strong_do(net, 0, OP_PUT, "1");
+    (void)strong_do(net, 0, OP_DELETE, NULL);
+    net_run(net, 100);
+    remove_row(net, 1, STORE_OBJ);
+    remove_row(net, 1, STORE_IDX);
+    net_fill(net, 3, 20); /* so that no sync digest is used, which still includes the row */
+    net_kill(net, 2);
+    assert_string_equal(rows(net, 0, "SELECT count(*) FROM " LOCKS), "[0]\n");
+    assert_int_equal(net_metric(net, 0, METRIC_SQL_FETCHED), 1);
+    assert_true(strong_version(net, 1) > 0);
+    net_delete(net);
+}
+
+/* Peer 0 has replaced its entry for a write that failed, and peer 1 has missed the chosen write. */
+TEST(test_a_lookup_of_strong_keys_needs_every_index)
+{
+    struct net *net = strong_net(3);
+    struct op index = {
+        .kind = OP_INDEXES, .ns = slice_text(LOCKS), .indexes = {slice_text("a"), false}};
+
+    (void)strong_do(net, 0, OP_PUT, "{\"a\":1}");
+    assert_int_equal(net_do(net, 0, &index)->status, STATUS_OK);
+    net_run(net, 200);
+    remove_row(net, 0, STORE_TERM);
+    remove_row(net, 1, STORE_TERM);
+    net_kill(net, 2);
+    assert_string_equal(rows(net, 0, "SELECT count(*) FROM " LOCKS " WHERE a = 1"), "[1]\n");
     net_delete(net);
 }
