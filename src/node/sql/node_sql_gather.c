@@ -210,6 +210,9 @@ static void gathering_begin_round(struct node *node, struct sql_run *run)
     struct usable usable[USABLE_COUNT] = {{0}};
     uint64_t window = gathering_window(node, run);
 
+    if (!gathering->slots) /* a lookup needs none */
+        gathering->slots = calloc(gathering->count, sizeof(*gathering->slots));
+    ensure(gathering->slots);
     gathering->layout = place_layout(node->place);
     gathering->pending_before = gathering->pending;
     gathering_stage(node, gathering, STAGE_DIGESTS);
@@ -467,8 +470,6 @@ void node_gathering_begin(struct node *node, struct sql_run *run)
     gathering->first = first + count * split / splits;
     gathering->pending = gathering->count = first + count * (split + 1) / splits - gathering->first;
     gathering->needed = gathering->count;
-    gathering->slots = calloc(gathering->count + 1, sizeof(*gathering->slots));
-    ensure(gathering->slots);
     gathering->keys.max = node->config.sql_memory / 4;
     gathering->rows[0].max = gathering->rows[1].max = SIZE_MAX / 2; /* the lanes are bounded */
     map_init(&gathering->candidates, SQL_CANDIDATES_MAX, node->founding.hash_seed);
