@@ -145,7 +145,7 @@ need_peer() {
 ask() { # ask I PATH: a short question, no talk
     curl -s --noproxy '*' --max-time 2 "$(url "$1")$2"
 }
-is_ready() { [[ $(curl -s -o /dev/null -w '%{http_code}' --noproxy '*' --max-time 2 "$(url "$1")/readyz") = 200 ]]; }
+is_ready() { [[ $(curl -s -o /dev/null -w '%{http_code}' --noproxy '*' --max-time 2 "$(url "$1")/readyz${2:-}") = 200 ]]; }
 alive_seen() { # how many members peer I sees alive; 0 when it does not answer
     local body
     body=$(ask "$1" /v1/members) || body=
@@ -260,7 +260,7 @@ wait_until() {
     [[ -z $shown || ! -t 2 ]] || printf '\n' >&2
 }
 is_gone() { ! is_up "$1"; }
-is_ready_or_gone() { is_gone "$1" || is_ready "$1"; }
+is_ready_or_gone() { is_gone "$1" || is_ready "$@"; }
 
 # stop_peer I: asks the process to stop, then insists. Nothing else is touched.
 stop_peer() {
