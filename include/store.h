@@ -73,6 +73,10 @@ struct store {
      * ask by EFFECT_READ. CORRUPT: the engine itself found damage. IO: cannot be read now. */
     enum status (*get)(void *context, enum store_family family, struct slice key,
                        struct store_pin *pin);
+    /* get_passing may be NULL. It is a get that waits for the disk, and adds nothing to the cache.
+     */
+    enum status (*get_passing)(void *context, enum store_family family, struct slice key,
+                               struct store_pin *pin);
     /* release ends a pin and clears it. */
     void (*release)(void *context, struct store_pin *pin);
     /* apply writes all rows or none, durably (as far as the engine promises). OK, NO_SPACE

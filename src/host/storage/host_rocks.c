@@ -76,6 +76,20 @@ static enum status host_rocks_get_blocking(void *context, enum store_family fami
     return host_rocks_get_by(rocks, rocks->settings.read_blocking, &row, pin);
 }
 
+static enum status host_rocks_get_passing(void *context, enum store_family family, struct slice key,
+                                          struct store_pin *pin)
+{
+    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
+    enum status status;
+
+    rocksdb_readoptions_set_verify_checksums(options, 1);
+    rocksdb_readoptions_set_fill_cache(options, 0);
+    status =
+        host_rocks_get_by(context, options, &(struct store_row){.family = family, .key = key}, pin);
+    rocksdb_readoptions_destroy(options);
+    return status;
+}
+
 void host_rocks_release(void *context, struct store_pin *pin)
 {
     (void)context;
@@ -262,5 +276,6 @@ struct store host_rocks_ports_blocking(struct host_rocks *rocks)
     struct store store = host_rocks_ports(rocks);
 
     store.get = host_rocks_get_blocking;
+    store.get_passing = host_rocks_get_passing;
     return store;
 }
