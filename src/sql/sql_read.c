@@ -9,6 +9,7 @@
 #define COST_BYTES 512u
 #define COST_MAX 1500000u         /* of one map: about a second */
 #define INDEXED_KEYS_MAX 4000000u /* each map reads the namespace's whole key index */
+#define SPARSE_ROWS 512u /* per key; keys this far apart share no blocks, so none are cached */
 #define NAMES_MAX (64u << 20)
 
 struct reading {
@@ -214,7 +215,10 @@ static void reading_key(struct reading *reading, struct slice row_key)
     const struct store *store = reading->store;
     uint8_t from[STORE_KEY_SIZE_MAX + 1], until[STORE_KEY_SIZE_MAX + 1];
     struct store_pin pin = {.handle = NULL};
-    enum status status = store->get(store->context, STORE_OBJ, row_key, &pin);
+    const struct sql_space *space = &reading->map->space;
+    bool is_passing = store->get_passing && space->keys * SPARSE_ROWS < space->store_rows;
+    enum status status =
+        (is_passing ? store->get_passing : store->get)(store->context, STORE_OBJ, row_key, &pin);
 
     if (status == STATUS_OK) {
         (void)reading_row(reading, &(struct store_row){.key = row_key, .value = pin.value});
