@@ -49,7 +49,7 @@ struct node_config {
     /* Bytes of rows a second asked for, while nothing moves and while something does; 0: any. */
     uint64_t sync_rate, rebalance_rate;
     bool is_rebalance_paused; /* while something moves nothing is asked for */
-    uint32_t recent_rows;     /* rows kept in memory after their commit: a power of two, 0: none */
+    uint64_t cache_limit;     /* initial limit of the row cache, in bytes; 0: no cache */
     uint8_t hedge_percent, retry_percent; /* of what is asked: how much is asked again */
     enum balance_policy balance;          /* where nothing else is said; DEFAULT: hcl */
     uint32_t chunks_inline_max; /* bytes of a large Redis value that lie in its own row; 0: 32 KB */
@@ -77,6 +77,10 @@ void node_delete(struct node *node);
  * sync_interval_ms, forget_after_ms, scrub_period_s, sync_rate, rebalance_rate,
  * is_rebalance_paused, balance. */
 void node_configure(struct node *node, const struct node_config *config);
+/* node_set_cache_limit sets the bytes that the row cache may use. A larger cache shrinks a little
+ * with each call. node_cache_size returns the bytes that it uses. */
+void node_set_cache_limit(struct node *node, uint64_t limit);
+uint64_t node_cache_size(const struct node *node);
 /* node_set_usage stores the resource usage that the node reports in mesh snapshots. */
 void node_set_usage(struct node *node, const struct mesh_usage *usage);
 /* node_step handles one event and appends effects. It cannot fail on anything from outside: bad

@@ -194,31 +194,36 @@ void store_pending_end(struct store_pending *pending, struct slice row_key, uint
 /* store_pending_count counts the entries. */
 uint32_t store_pending_count(const struct store_pending *pending);
 
-/* --- records committed last (store_recent.c), in front of an engine. Only what was reported
- * durable is put in, so a client may see it; whoever reopens the store clears it. */
+/* --- a cache of values by row key, bounded in bytes (store_cache.c) */
 
-#define STORE_RECENT_MAX 1024u /* bytes: with larger records the bound would mean nothing */
+#define STORE_CACHE_VALUE_MAX (16u << 10) /* bytes; copying a larger value costs too much */
 
-struct store_recent;
-/* store_recent_new makes an empty table of `slots`, a power of two, 0: nothing is kept; `seed` keys
- * its hash. NULL: no memory. */
-struct store_recent *store_recent_new(uint32_t slots, const uint8_t seed[HASH_SEED_SIZE]);
-void store_recent_delete(struct store_recent *recent);
-/* store_recent_put notes that `record` (a reference is taken) is what the engine holds of `row_key`
- * now. A large record is not kept, nor an empty one (the row is deleted), and an older one of the
- * key is forgotten. */
-void store_recent_put(struct store_recent *recent, struct slice row_key, struct blob *record);
-/* store_recent_get returns the record of a key, or NULL when it is not among the recent ones. */
-struct blob *store_recent_get(const struct store_recent *recent, struct slice row_key);
-/* store_recent_put_head keeps in the place of a large record what the caller wants to know of it,
- * at most STORE_RECENT_MAX bytes; the next record of the key takes its place. store_recent_head
- * returns that, or NULL. */
-void store_recent_put_head(struct store_recent *recent, struct slice row_key, struct blob *head);
-struct blob *store_recent_head(const struct store_recent *recent, struct slice row_key);
-/* store_recent_drop forgets one key: the row is gone, or what the engine holds is to be seen. */
-void store_recent_drop(struct store_recent *recent, struct slice row_key);
-/* store_recent_clear forgets everything. */
-void store_recent_clear(struct store_recent *recent);
+struct store_cache_config {
+    uint64_t seed; /* of the hash function; secret */
+    /* Receives each entry that is evicted for lack of space, and must not use this cache. May be
+     * NULL. */
+    void (*evicted)(void *context, struct slice key, struct slice value);
+    void *context;
+};
+
+struct store_cache;
+/* store_cache_new returns an empty cache with the limit 0. NULL: no memory. */
+struct store_cache *store_cache_new(const struct store_cache_config *config);
+void store_cache_delete(struct store_cache *cache);
+/* store_cache_set_limit sets the bytes that the cache may use. A larger cache shrinks by one
+ * segment with each such call and each new entry. */
+void store_cache_set_limit(struct store_cache *cache, uint64_t limit);
+/* store_cache_size returns the bytes that the cache uses. */
+uint64_t store_cache_size(const struct store_cache *cache);
+/* store_cache_put copies a value that is not empty. It returns false if the value does not fit.
+ * The previous value of the key is gone in either case. */
+bool store_cache_put(struct store_cache *cache, struct slice key, struct slice value);
+/* store_cache_get returns NULL if the key is absent. Otherwise it returns a reference, and `value`
+ * stays valid and unchanged until the caller drops that. */
+struct blob *store_cache_get(struct store_cache *cache, struct slice key, struct slice *value);
+/* store_cache_drop removes one key, and store_cache_clear removes all. */
+void store_cache_drop(struct store_cache *cache, struct slice key);
+void store_cache_clear(struct store_cache *cache);
 
 /* --- the memory engine (store_memory.c): an ordered map, bounded in bytes. No durability: what it
  * promises ends with the process. */

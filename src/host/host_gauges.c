@@ -28,7 +28,8 @@ void host_gauges(struct host *host)
     metric_set(&host->metrics, METRIC_FILES_MAX, (uint64_t)host_files_limit());
     metric_set(&host->metrics, METRIC_STORE_COMMIT_TOOK, host_storage_took_us(host->storage));
     metric_set(&host->metrics, METRIC_STORE_STALLED, host_storage_stalled_us(host->storage));
-    metric_set(&host->metrics, METRIC_STORE_MEMORY, host_storage_memory(host->storage));
+    metric_set(&host->metrics, METRIC_STORE_MEMORY,
+               host_storage_memory(host->storage) + node_cache_size(host->node));
     metric_set(&host->metrics, METRIC_STORE_MEMORY_BUDGET, host_storage_budget(host->storage));
     if (statvfs(host->directory.path, &disk) != 0)
         return;

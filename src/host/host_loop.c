@@ -109,6 +109,7 @@ static void host_on_timer(struct ev_loop *loop, ev_timer *watcher, int events)
     (void)loop;
     (void)events;
     host_http_expire(host->http);
+    node_set_cache_limit(host->node, host_storage_row_cache(host->storage));
     host_usage(host);
     host_members_save(host);
     if (host_udp_is_behind(host->udp) && host->timer_skips++ < TIMER_SKIPS_MAX)

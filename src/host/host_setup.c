@@ -451,7 +451,6 @@ struct node_config host_setup_node(struct host *host, const struct host_sockets 
         .cell_max = (uint32_t)host_number(host, SETTING_MESH_CELL_MAX),
         .operations_max = OPERATIONS_MAX,
         .links_max = HOST_LINKS_MAX,
-        .recent_rows = host_number(host, SETTING_STORAGE_ENGINE) == 1 ? 0 : HOST_RECENT_ROWS,
         .value_max = (uint32_t)host_number(host, SETTING_HTTP_VALUE_MAX),
         .hints_count_max = (uint32_t)host_number(host, SETTING_HINTS_COUNT_MAX),
         .hints_age_max_ms = host_number(host, SETTING_HINTS_AGE_MAX),

@@ -115,7 +115,7 @@ void node_opened(struct node *node, const struct event *event)
     }
     if (node->is_swimming)
         swim_renew(node->swim, node->now); /* the record names the actor of this opening */
-    store_recent_clear(node->recent);
+    node_cache_clear(node);
     node_sql_reopened(node);
     node_gc_reset(node);
     node_hints_unsave(node);

@@ -170,7 +170,7 @@ void node_row_stored(struct node *node, struct node_write *done, struct slice ro
     /* A GC round that began meanwhile has cleared the schedule, and has not seen this row. */
     node_gc_due_by(node, done->partition, done->gc_due);
     if (status == STATUS_OK)
-        node_head_stored(node, row_key, done->is_copy ? NULL : done->record);
+        node_cache_stored(node, row_key, done->is_copy ? SLICE_NONE : blob_slice(done->record));
     store_pending_end(node->pending, row_key, done->ticket);
     if (status == STATUS_OK && node->sync) {
         node_recount_stored(node, done, row_key);

@@ -26,7 +26,7 @@ static void row_loaded(struct node *node, struct node_read *read, const struct e
         struct slice record = row->blob ? row->value : effects_copy(node->fx, row->value);
 
         effects_hold_blob(node->fx, blob_take(row->blob));
-        status = store_record_open(STORE_OBJ, row_key, record, &object);
+        status = node_cache_loaded(node, row_key, record, &object);
     } else if (status == STATUS_OK || status == STATUS_END) {
         status = STATUS_MISSING;
     }

@@ -236,7 +236,7 @@ class Gossamer(System):
     def resources(self) -> str:
         if not self.budgets:
             return super().resources()
-        return (f"{super().resources()} with a budget of {self.budgets[0]}; RocksDB now uses "
+        return (f"{super().resources()} with a budget of {self.budgets[0]}; the store now uses "
                 f"{self.metric(0, 'gossamer_store_memory_bytes') >> 20:,} MiB")
 
     def restart(self) -> str:

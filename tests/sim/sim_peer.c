@@ -70,7 +70,7 @@ static void peer_config(struct sim *sim, struct sim_node *peer, struct node_conf
                                    .members_max = sim->plan.members ? sim->plan.members : peers + 8,
                                    .operations_max = sim->plan.mass ? 2048 : 256,
                                    .links_max = 4 * peers,
-                                   .recent_rows = sim->plan.cold ? 1 : 64,
+                                   .cache_limit = sim->plan.cold ? 1024 : 8192,
                                    .value_max = VALUE_SIZE_DEFAULT,
                                    .request_timeout_ms = 2000,
                                    .clock_drift = sim->plan.skew ? 250 : 0,

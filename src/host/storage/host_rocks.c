@@ -257,6 +257,11 @@ uint64_t host_rocks_memory(struct host_rocks *rocks)
     return total;
 }
 
+uint64_t host_rocks_row_cache(const struct host_rocks *rocks)
+{
+    return HOST_ROW_CACHE_MIN + rocks->reclaim.row_cache;
+}
+
 /* --- ports */
 
 struct store host_rocks_ports(struct host_rocks *rocks)

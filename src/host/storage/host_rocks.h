@@ -35,6 +35,8 @@ void host_rocks_close(struct host_rocks *rocks);
 /* host_rocks_settle notes whether the copies were compared with others, or must be: the next commit
  * puts into the mark whether an opening is in recovery. From any thread. */
 void host_rocks_settle(struct host_rocks *rocks, bool is_sound);
+/* host_rocks_row_cache returns the bytes that RocksDB leaves to the core's row cache. */
+uint64_t host_rocks_row_cache(const struct host_rocks *rocks);
 /* host_rocks_memory returns the bytes that the memtables and the cache use now. */
 uint64_t host_rocks_memory(struct host_rocks *rocks);
 

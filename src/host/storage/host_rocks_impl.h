@@ -23,7 +23,7 @@ struct host_reclaim {
     uint64_t blobs_left;           /* reclaim thread: blob garbage that the last collection left */
     _Atomic uint64_t logged;       /* bytes written to the log since it was last trimmed */
     struct host_rocks_sizes sizes; /* reclaim thread: those that RocksDB has */
-    bool caches_writes;            /* the same for host_rocks_caches_writes */
+    _Atomic uint64_t row_cache;    /* the latest result of host_rocks_row_cache_size */
     atomic_bool is_stopped;
     bool is_running;
     pthread_t thread;

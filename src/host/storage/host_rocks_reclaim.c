@@ -137,20 +137,6 @@ static bool reclaim_set_sizes(struct host_rocks *rocks, enum store_family family
     return false;
 }
 
-static void reclaim_cache_writes(struct host_rocks *rocks, bool is_wanted)
-{
-    const char *const name = "prepopulate_blob_cache";
-    const char *const value = is_wanted ? "kFlushOnly" : "kDisable";
-    char *error = NULL;
-
-    if (is_wanted == rocks->reclaim.caches_writes)
-        return;
-    rocksdb_set_options_cf(rocks->db, rocks->families[STORE_OBJ], 1, &name, &value, &error);
-    if (!error)
-        rocks->reclaim.caches_writes = is_wanted;
-    rocksdb_free(error);
-}
-
 /* Adapts the sizes to the store, and so that a compaction fits into `space` bytes. */
 static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
 {
@@ -164,7 +150,7 @@ static void reclaim_scale(struct host_rocks *rocks, uint64_t space)
     struct host_rocks_sizes sizes = host_rocks_sizes(&usage);
 
     rocksdb_cache_set_capacity(rocks->settings.cache, (size_t)host_rocks_cache_size(&usage));
-    reclaim_cache_writes(rocks, host_rocks_caches_writes(&usage));
+    rocks->reclaim.row_cache = host_rocks_row_cache_size(&usage);
     if (memcmp(&sizes, &rocks->reclaim.sizes, sizeof sizes) == 0)
         return;
     rocks->reclaim.sizes = sizes;
@@ -343,7 +329,6 @@ enum status host_rocks_reclaim_start(struct host_rocks *rocks)
     reclaim->logged = 0;
     reclaim->blobs_added = reclaim_blob_garbage(rocks);
     reclaim->blobs_left = 0;
-    reclaim->caches_writes = false;
     reclaim->sizes = host_rocks_sizes_initial();
     reclaim->is_stopped = false;
     if (rocks->options.min_free == 0)

@@ -4,12 +4,13 @@
 #define MEMTABLE_MAX (64 * MIB)  /* a restart after a crash replays two of them */
 #define MEMTABLE_HUGE (32 * MIB) /* smaller memtables would waste too much in huge pages */
 #define MEMTABLE_COUNT 3u /* two of obj, and two each of idx and hint at a quarter of the size */
-/* The process itself, the cache of recently committed rows, and buffers for flushes and scans. */
+/* The process itself, HOST_ROW_CACHE_MIN, and buffers for flushes and scans. */
 #define PROCESS_SIZE (56 * MIB)
 #define FRAGMENTED_PART 6u /* of the budget: free memory that the allocator cannot return */
 #define SHRINK_FACTOR 4u   /* bytes that the cache loses for each byte of that part in use */
 #define CACHE_MIN (8 * MIB)
 #define CACHE_SMALL (64 * MIB) /* the cache of an empty store */
+#define RESERVED_PART 16u      /* of the caches: for large values and scans */
 #define SMALL_BLOB_RATIO 256u  /* blob bytes per table byte when values have about 12 KiB */
 #define SPACE_MIN (64 * MIB)   /* the smallest storage.min_free */
 #define SPACE_MAX (4096 * MIB) /* more free space changes nothing */
@@ -80,19 +81,30 @@ struct host_rocks_sizes host_rocks_sizes_initial(void)
     return host_rocks_sizes(&(struct host_rocks_usage){.space = SPACE_MAX});
 }
 
-uint64_t host_rocks_cache_size(const struct host_rocks_usage *usage)
+/* Returns the bytes for both caches. */
+static uint64_t sizes_caches(const struct host_rocks_usage *usage)
 {
     uint64_t size = usage->budget.cache_size;
     uint64_t planned = usage->memory - usage->memory / FRAGMENTED_PART;
 
     if (usage->memory > 0 && usage->resident > planned)
         size -= sizes_min(SHRINK_FACTOR * (usage->resident - planned), size - size / 4);
-    /* Tables are compressed on the disk, but not in the cache. */
-    return sizes_min(size, CACHE_SMALL + 8 * usage->tables + 2 * usage->blobs);
+    return size;
 }
 
-bool host_rocks_caches_writes(const struct host_rocks_usage *usage)
+/* Tables come first, because every read that misses the row cache needs their blocks. */
+uint64_t host_rocks_row_cache_size(const struct host_rocks_usage *usage)
 {
-    return usage->blobs > 0 && usage->blobs < SMALL_BLOB_RATIO * usage->tables &&
-           usage->tables + usage->blobs < usage->budget.cache_size;
+    uint64_t size = sizes_caches(usage);
+    uint64_t reserved = CACHE_SMALL + size / RESERVED_PART + 2 * usage->tables;
+    uint64_t small_blobs = sizes_min(usage->blobs, SMALL_BLOB_RATIO * usage->tables);
+
+    return sizes_min(size - sizes_min(size, reserved), 4 * usage->tables + 2 * small_blobs);
+}
+
+uint64_t host_rocks_cache_size(const struct host_rocks_usage *usage)
+{
+    /* Tables are compressed on the disk, but not in the cache. */
+    return sizes_min(sizes_caches(usage) - host_rocks_row_cache_size(usage),
+                     CACHE_SMALL + 8 * usage->tables + 2 * usage->blobs);
 }

@@ -9,6 +9,7 @@
 /* Bytes; from here a value is stored in a blob file, so that compactions do not copy it. */
 #define HOST_BLOB_SIZE_MIN 512u
 #define HOST_MEMTABLE_MIN (UINT64_C(8) << 20)
+#define HOST_ROW_CACHE_MIN (UINT64_C(16) << 20)
 #define HOST_HUGE_PAGE (2u << 20)
 #define HOST_MEMTABLE_PART 4u /* the other column families get this part of the size of obj's */
 
@@ -58,8 +59,8 @@ struct host_rocks_sizes host_rocks_sizes_initial(void);
  * The cache also shrinks as resident memory nears the budget, so that a fragmented heap reuses the
  * freed blocks instead of growing. */
 uint64_t host_rocks_cache_size(const struct host_rocks_usage *usage);
-/* host_rocks_caches_writes returns whether a flush should put its blobs into the cache: if all of
- * them fit, and they are so small that a copy costs much less than a cold read. */
-bool host_rocks_caches_writes(const struct host_rocks_usage *usage);
+/* host_rocks_row_cache_size returns the part of the budget's cache_size that goes to the core's
+ * row cache instead, in addition to HOST_ROW_CACHE_MIN. */
+uint64_t host_rocks_row_cache_size(const struct host_rocks_usage *usage);
 
 #endif

@@ -354,6 +354,11 @@ uint64_t host_storage_memory(const struct host_storage *storage)
     return storage->rocks ? host_rocks_memory(storage->rocks) : 0;
 }
 
+uint64_t host_storage_row_cache(const struct host_storage *storage)
+{
+    return storage->rocks ? host_rocks_row_cache(storage->rocks) : 0;
+}
+
 uint64_t host_storage_budget(const struct host_storage *storage)
 {
     return storage->rocks ? storage->config.memory : 0;

@@ -73,6 +73,8 @@ uint32_t host_storage_poll(struct host_storage *storage, uint32_t max, host_stor
 uint32_t host_storage_took_us(const struct host_storage *storage);
 /* host_storage_stalled_us returns host_commit_stalled_us, summed over all reopenings. */
 uint64_t host_storage_stalled_us(struct host_storage *storage);
+/* host_storage_row_cache returns the bytes that the core's row cache may use now. */
+uint64_t host_storage_row_cache(const struct host_storage *storage);
 /* host_storage_memory returns the bytes that RocksDB's memtables and cache use, and
  * host_storage_budget the peer's memory budget. Both are 0 for the memory engine. */
 uint64_t host_storage_memory(const struct host_storage *storage);

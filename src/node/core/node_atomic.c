@@ -2,8 +2,8 @@
  * (docs/internals/transactions.md#local-batches).
  *
  * The store commits the rows of one effect atomically, but that does not isolate them. A condition
- * sees a row as soon as it is queued, the store shows it after the commit, and the cache of recent
- * rows only when the core has learned of the commit. Tasks therefore wait for these rows, as they
+ * sees a row as soon as it is queued, the store shows it after the commit, and the row cache
+ * only when the core has learned of the commit. Tasks therefore wait for these rows, as they
  * do for a cold row, until the write has finished. */
 #include "node_core_impl.h"
 

@@ -121,11 +121,18 @@ struct slice effects_keep(struct effects *effects, struct slice bytes);
 const struct crdt_object *node_seen(struct node *node, const struct op *op,
                                     const struct crdt_object *object);
 
-/* --- node_head.c */
+/* --- node_cache.c */
 
-/* Remembers what was committed last for a key, empty when it was deleted. NULL only forgets the
- * previous record. */
-void node_head_stored(struct node *node, struct slice row_key, struct blob *record);
+/* Allocates the row cache. False: no memory. */
+bool node_cache_open(struct node *node, uint64_t seed);
+/* Caches a record that was committed. An empty one only removes the previous record. */
+void node_cache_stored(struct node *node, struct slice row_key, struct slice record);
+/* Verifies and caches a record that the engine has returned. Status as of store_record_open. */
+enum status node_cache_loaded(struct node *node, struct slice row_key, struct slice record,
+                              struct slice *object);
+/* Remove one row from the cache, or all rows. */
+void node_cache_drop(struct node *node, struct slice row_key);
+void node_cache_clear(struct node *node);
 /* Decodes the row that a task has loaded, which may be only its metadata. */
 enum status node_head_decode(const struct node_task *task, struct slice row,
                              struct crdt_object *object);

@@ -14,7 +14,7 @@ struct node_link *node_bulk_link_for(struct node *node, struct node_link *link,
 bool node_bulk_link_may_open(const struct node *node);
 void node_bulk_link_ended(struct node *node, struct node_link *link, struct node_peer *peer);
 
-/* node_head.c */
+/* node_cache.c: like node_row_get, but returns only the metadata if the task needs no more. */
 enum status node_head_row(struct node *node, struct node_task *task, struct slice row_key,
                           struct slice *object);
 

@@ -201,7 +201,10 @@ struct node {
     struct sync *sync; /* NULL until founded */
     struct balance *balance;
     struct store_pending *pending;
-    struct store_recent *recent;
+    struct {
+        struct store_cache *rows, *metadata; /* owned (node_cache.c) */
+        uint64_t limit;                      /* bytes of both */
+    } cache;
     struct prng prng;
     /* work */
     struct heap timers;

@@ -8,16 +8,17 @@ enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
 {
     struct store_pin pin = {0};
     struct blob *known = is_merge ? store_pending_get(node->pending, row_key) : NULL;
+    struct slice record = blob_slice(known);
     enum status status;
 
     *object = SLICE_NONE;
-    if (!known)
-        known = store_recent_get(node->recent, row_key);
     if (known && known->size == 0)
         return STATUS_MISSING; /* its deletion or its drop is queued */
+    known = known ? blob_take(known) : store_cache_get(node->cache.rows, row_key, &record);
     if (known) {
-        effects_hold_blob(node->fx, blob_take(known));
-        return store_record_open(STORE_OBJ, row_key, blob_slice(known), object);
+        metric_add(&node->metrics, METRIC_STORE_READ_CACHE, 1);
+        effects_hold_blob(node->fx, known);
+        return store_record_open(STORE_OBJ, row_key, record, object);
     }
     status = node->ports.store.get(node->ports.store.context, STORE_OBJ, row_key, &pin);
     if (status == STATUS_CORRUPT)
@@ -26,7 +27,7 @@ enum status node_row_get(struct node *node, struct slice row_key, bool is_merge,
         return status;
     effects_hold_pin(node->fx, &node->ports.store, pin);
     metric_add(&node->metrics, METRIC_STORE_READ_CACHE, 1);
-    return store_record_open(STORE_OBJ, row_key, pin.value, object);
+    return node_cache_loaded(node, row_key, pin.value, object);
 }
 
 /* --- writes */

@@ -175,7 +175,7 @@ static void drop_row_gone(struct node *node, const struct gc_round *round,
     static const struct hash16 none;
     struct slice row_key = node_gc_item_key(round, item);
 
-    store_recent_drop(node->recent, row_key);
+    node_cache_drop(node, row_key);
     sync_change(node->sync, round->partition, &item->fingerprint, &none);
     if (item->is_dead)
         sync_dead_add(node->sync, round->partition, -1);

@@ -67,7 +67,7 @@ void node_row_quarantine(struct node *node, struct slice row_key)
     metric_add(&node->metrics, METRIC_STORE_CORRUPT, 1);
     metric_add(&node->metrics, METRIC_INCIDENTS, 1);
     node_trace(node, TRACE_ROW_CORRUPT, prefix, 0, 0);
-    store_recent_drop(node->recent, row_key);
+    node_cache_drop(node, row_key);
     if (node->phase == NODE_OPEN)
         node_recount(node, place_partition(node->place, prefix));
     if (row) {

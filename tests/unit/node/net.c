@@ -63,7 +63,7 @@ static void net_config(struct net *net, struct net_peer *peer, struct node_confi
                                    .members_max = net_members_max,
                                    .operations_max = net_operations_max,
                                    .links_max = 32,
-                                   .recent_rows = 1,
+                                   .cache_limit = 400,
                                    .sql_memory = 64u << 20,
                                    .value_max = VALUE_SIZE_DEFAULT,
                                    .request_timeout_ms = 2000,

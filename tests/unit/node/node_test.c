@@ -179,12 +179,12 @@ TEST(test_rows_come_from_the_disk_when_they_are_cold)
     ticket last;
 
     (void)net_put(net, 0, "k", "a");
-    (void)net_put(net, 0, "other", "x"); /* the one row that is kept after its commit */
+    node_cache_clear(net->peers[0].node);
     net->peers[0].is_cold = true;
     assert_string_equal(net_value(net, 0, "k")->bodies[0], "a");
     assert_int_equal(net_put(net, 0, "k", "b")->status, STATUS_OK);
     assert_string_equal(net_value(net, 0, "k")->bodies[0], "b");
-    (void)net_put(net, 0, "other", "y");
+    node_cache_clear(net->peers[0].node);
     (void)net_ask(net, 0, &op); /* two readers of one row share one read */
     last = net_ask(net, 0, &op);
     assert_int_equal(pool_used(&net->peers[0].node->reads), 1);

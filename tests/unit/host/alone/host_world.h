@@ -100,6 +100,13 @@ const struct catalog *node_catalog(const struct node *node)
 
 static bool world_is_ordered;
 
+bool node_takes_batches(struct node *node, struct slice ns)
+{
+    (void)node;
+    (void)ns;
+    return false;
+}
+
 bool node_is_ordered(const struct node *node, struct slice ns)
 {
     (void)node;
@@ -160,6 +167,18 @@ void node_trace_names(const struct node *node, enum trace_code code, const uint6
     (void)code;
     (void)numbers;
     memset(names, 0, 3 * sizeof(*names));
+}
+
+void node_set_cache_limit(struct node *node, uint64_t limit)
+{
+    (void)node;
+    (void)limit;
+}
+
+uint64_t node_cache_size(const struct node *node)
+{
+    (void)node;
+    return 0;
 }
 
 void node_set_usage(struct node *node, const struct mesh_usage *usage)

@@ -28,9 +28,7 @@ TEST(test_sizes_grow_with_the_store)
 
     assert_memory_equal(&small, &initial, sizeof small);
     assert_int_equal(initial.of[HOST_SIZE_MEMTABLE], 8 * MIB);
-    assert_int_equal(initial.of[HOST_SIZE_HUGE_PAGE], 0);
     assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_MEMTABLE], 64 * MIB);
-    assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_HUGE_PAGE], 2 * MIB);
     assert_int_equal(sizes(100 * GIB, GIB, 0).of[HOST_SIZE_BASE_LEVEL], 256 * MIB);
     assert_int_equal(sizes(100 * GIB, GIB, 20 * GIB).of[HOST_SIZE_BASE_LEVEL], 32 * MIB);
 }
@@ -53,17 +51,19 @@ TEST(test_the_cache_follows_the_data)
     struct host_rocks_usage usage = {.budget = {64 * MIB, GIB}};
 
     assert_int_equal(host_rocks_cache_size(&usage), 64 * MIB);
-    assert_false(host_rocks_caches_writes(&usage));
+    assert_int_equal(host_rocks_row_cache_size(&usage), 0);
     usage.tables = 10 * MIB;
     usage.blobs = 200 * MIB;
     assert_in_range(host_rocks_cache_size(&usage), 210 * MIB, GIB - 1);
-    assert_true(host_rocks_caches_writes(&usage));
+    assert_in_range(host_rocks_row_cache_size(&usage), 210 * MIB, GIB / 2);
     usage.tables = MIB / 100; /* the same bytes in values of 1 MB */
-    assert_false(host_rocks_caches_writes(&usage));
+    assert_in_range(host_rocks_row_cache_size(&usage), 0, 8 * MIB);
     usage.tables = 100 * MIB;
     usage.blobs = 2 * GIB;
+    assert_int_equal(host_rocks_cache_size(&usage) + host_rocks_row_cache_size(&usage), GIB);
+    assert_in_range(host_rocks_cache_size(&usage), 2 * usage.tables, GIB / 2);
+    usage.tables = GIB;
     assert_int_equal(host_rocks_cache_size(&usage), GIB);
-    assert_false(host_rocks_caches_writes(&usage));
 }
 
 TEST(test_the_cache_shrinks_before_the_process_exceeds_the_budget)

@@ -33,7 +33,7 @@ static void spoil(struct net *net, unsigned index, const char *key)
                             .value = slice_text("no record at all")};
 
     assert_int_equal(ports.apply(ports.context, &row, 1), STATUS_OK);
-    store_recent_clear(peer->node->recent);
+    node_cache_clear(peer->node);
 }
 
 TEST(test_D1_a_damaged_row_hides_nothing_others_hold)

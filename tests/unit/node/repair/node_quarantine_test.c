@@ -70,7 +70,7 @@ TEST(test_D13_a_row_found_by_a_read_is_mended)
 
     fill(net);
     damage(net, 1, STORE_OBJ, key);
-    store_recent_clear(net->peers[1].node->recent);
+    node_cache_clear(net->peers[1].node);
     one.consistency = CONSISTENCY_ONE;
     assert_int_equal(net_do(net, 1, &one)->status, STATUS_OK);
     assert_string_equal(net->reply.bodies[0], "v");
@@ -94,7 +94,7 @@ TEST(test_what_is_written_over_it_counts_once_the_others_were_asked)
     damage(net, 1, STORE_OBJ, key);
     net_kill(net, 2);
     net_run(net, 3000);
-    store_recent_clear(net->peers[1].node->recent);
+    node_cache_clear(net->peers[1].node);
     assert_int_equal(net_put(net, 0, "k03", "newer")->status, STATUS_OK);
     net_run(net, 3000);
     assert_true(is_sound(net, 1, STORE_OBJ, key)); /* and yet: peer 2 may know more */
@@ -147,7 +147,7 @@ TEST(test_a_row_damaged_at_two_owners_comes_from_the_third)
     one.consistency = CONSISTENCY_ONE;
     for (unsigned i = 0; i < 2; i++) {
         damage(net, i, STORE_OBJ, key);
-        store_recent_clear(net->peers[i].node->recent);
+        node_cache_clear(net->peers[i].node);
     }
     for (unsigned i = 0; i < 2; i++)
         assert_string_equal(net_do(net, i, &one)->bodies[0], "v");
@@ -167,7 +167,7 @@ TEST(test_an_only_copy_is_lost_until_it_is_written_again)
 
     fill(net);
     damage(net, 0, STORE_OBJ, key);
-    store_recent_clear(net->peers[0].node->recent);
+    node_cache_clear(net->peers[0].node);
     assert_true(net_do(net, 0, &read)->status != STATUS_OK);
     net_run(net, 3000);
     assert_int_equal(net_put(net, 0, "k03", "again")->status, STATUS_OK);

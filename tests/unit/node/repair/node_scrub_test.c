@@ -84,7 +84,7 @@ static void lose(struct net *net, unsigned index, enum store_family family, stru
     struct store_row row = {.family = family, .is_delete = true, .key = key};
 
     assert_int_equal(memory.apply(memory.context, &row, 1), STATUS_OK);
-    store_recent_clear(net->peers[index].node->recent);
+    node_cache_clear(net->peers[index].node);
 }
 
 /* Either row of a pair is missed by the other. */

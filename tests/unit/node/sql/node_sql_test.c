@@ -371,7 +371,7 @@ static void remove_row(struct net *net, unsigned peer, enum store_family family)
     (void)store.scan(store.context, &first, copy_key, &key);
     drop.key = slice_of(key.data, key.size);
     assert_int_equal(store.apply(store.context, &drop, 1), STATUS_OK);
-    store_recent_drop(net->peers[peer].node->recent, drop.key);
+    node_cache_drop(net->peers[peer].node, drop.key);
     buffer_close(&key);
 }
 

@@ -135,11 +135,12 @@ TEST(test_a_chunk_that_a_script_misses_is_read_for_its_next_try)
         number_in(ask(net, 1, SCRIPT_FIRST_QUERY, (const char *[]){"llen", NULL}, 0), 1), ITEMS);
     net_run(net, 100);
     node_chunks_close(node);
-    store_recent_clear(node->recent);
+    node_cache_clear(node);
     net->peers[1].is_cold = true;
     assert_int_equal(ask(net, 1, SCRIPT_FIRST_QUERY, pop, 0)->status, STATUS_COLD);
     net_run(net, 20);
-    store_recent_clear(node->recent);
+    node_cache_clear(node);
+    node_set_cache_limit(node, 2048); /* enough for the root, but not for a chunk */
     (void)ask(net, 0, SCRIPT_NONE, (const char *[]){"rpush", "x"}, 0); /* the root is hot again */
     net_run(net, 20);
     assert_int_equal(number_in(ask(net, 1, SCRIPT_FIRST_QUERY, pop, 0), 6), 0);

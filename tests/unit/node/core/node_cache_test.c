@@ -1,4 +1,4 @@
-/* node_head_test.c: what a peer does with a large row without reading it, and when it reads it. */
+/* node_cache_test.c: which requests the row cache serves without reading the store. */
 #include "net.h"
 #include "room.h"
 
@@ -117,4 +117,45 @@ TEST_ANEW(test_a_deleted_row_leaves_no_head)
         assert_int_equal(net_value(net, i, "k")->status, STATUS_MISSING);
     put(1, new);
     expect(new);
+}
+
+static void set_limit(uint64_t limit)
+{
+    for (unsigned i = 0; i < 3; i++)
+        node_set_cache_limit(net->peers[i].node, limit);
+}
+
+TEST_ANEW(test_a_cold_row_is_read_only_once)
+{
+    uint64_t before;
+
+    put(0, old);
+    set_limit(100000);
+    chill(3);
+    before = disk_reads();
+    expect(old);
+    expect(old);
+    assert_int_equal(disk_reads(), before + 3);
+    put(1, new);
+    expect(new);
+    assert_int_equal(disk_reads(), before + 3);
+}
+
+TEST_ANEW(test_an_evicted_row_keeps_its_metadata)
+{
+    uint64_t before;
+
+    set_limit(20000);
+    put(0, old);
+    for (char key[] = "a"; key[0] < 'k'; key[0]++)
+        assert_int_equal(net_put(net, 0, key, new)->status, STATUS_OK);
+    net_run(net, 20);
+    assert_in_range(node_cache_size(net->peers[0].node), 10000, 20000);
+    chill(3);
+    before = disk_reads();
+    assert_memory_equal(net_value(net, 0, "k")->bodies[0], old, 60);
+    assert_int_equal(disk_reads(), before + 1); /* only at the coordinator */
+    put(1, new);
+    expect(new);
+    assert_int_equal(disk_reads(), before + 1);
 }
