@@ -90,9 +90,9 @@ LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:l
 LIBS_core := -lsodium -lxxhash -lmsgpackc -ljansson -lsqlite3 -lzstd -lz $(LIBS_lua) -lm
 LIBS_host := -lev -lnghttp2 -lrocksdb -lfyaml -lssl -lcrypto $(LIBS_core) -lpthread
 # RocksDB is a part of the daemon (docs/internals/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
-# Its checksum is replaced by host_rocks_crc.c, and its mmap by host_rocks_pages.c.
+# Its checksum is replaced by host_rocks_crc.c.
 ROCKSDB_CRC := _ZN7rocksdb6crc32c6ExtendEjPKcm
-ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC),--wrap=mmap,-u,__wrap_mmap \
+ROCKSDB_release := -Wl,--wrap=$(ROCKSDB_CRC),-u,__wrap_$(ROCKSDB_CRC) \
 	-Wl,-Bstatic -lrocksdb -lsnappy -lbz2 -llz4 -lgflags -Wl,-Bdynamic -lstdc++ -lm
 ROCKSDB_lto := $(ROCKSDB_release)
 LIBS_cli := -lcurl -lhiredis -lsmartcols -ledit -ljansson -lfyaml -lzstd -lsodium -lxxhash $(LIBS_lua) -lm

@@ -37,6 +37,16 @@ void host_gauges(struct host *host)
     metric_set(&host->metrics, METRIC_DISK_FREE, (uint64_t)disk.f_bavail * disk.f_frsize);
 }
 
+static void gauges_tend_heap(struct host *host, uint64_t resident)
+{
+    uint64_t store = host->metrics.values[METRIC_STORE_MEMORY];
+    uint64_t budget = host->metrics.values[METRIC_STORE_MEMORY_BUDGET];
+
+    host->wants_huge_pages = host_memory_wants_huge(resident, store, budget);
+    if (host_memory_wants_trim(resident, store, budget))
+        host_memory_trim(host->now);
+}
+
 void host_usage(struct host *host)
 {
     uint64_t elapsed_us = host->now - host->usage_at, cpu_us;
@@ -55,9 +65,7 @@ void host_usage(struct host *host)
         usage.disk_free = host->metrics.values[METRIC_DISK_FREE];
         usage.disk_size = host->metrics.values[METRIC_DISK_SIZE];
         node_set_usage(host->node, &usage);
-        if (host_memory_wants_trim(usage.memory, host->metrics.values[METRIC_STORE_MEMORY],
-                                   host->metrics.values[METRIC_STORE_MEMORY_BUDGET]))
-            host_memory_trim(host->now);
+        gauges_tend_heap(host, usage.memory);
     }
     host->usage_at = host->now;
     host->usage_cpu_us = cpu_us;

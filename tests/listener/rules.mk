@@ -19,7 +19,7 @@ $(LINE)/%/folder.o: $(BUILD)/lto/obj/%/folder.c $(LINE_TABLES)
 $(LINE)/%.o: %.c $(LINE_TABLES)
 	$(LINE_COMPILE) $(WARNINGS) -Isrc/edge -c $< -o $@ $(SAVE_WARNINGS)
 $(LINE)/gossamerd: $(LINE_OBJECTS) $(BUILD)/release/libcore.a
-	$(call link_release,-Xlinker --wrap=$(ROCKSDB_CRC) -Xlinker --wrap=mmap $(LIBS_host))
+	$(call link_release,-Xlinker --wrap=$(ROCKSDB_CRC) $(LIBS_host))
 
 $(BUILD)/$(FLAVOR)/obj/tests/listener/%.o: private COMMON += -Itests/cluster
 $(LISTENER_TEST): $(call objects,$(FLAVOR),tests/listener/listener_test.c) $(CLUSTER_LIB) \

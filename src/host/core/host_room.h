@@ -56,6 +56,7 @@ struct host {
     struct metrics edge_metrics; /* written by the edge */
     instant usage_at;            /* when host_usage last measured; 0: never */
     uint64_t usage_cpu_us;       /* CPU time of the process at that moment */
+    bool wants_huge_pages;       /* as of that measurement */
     struct host_directory directory;
     struct seal_keyring keyring;
     struct host_storage *storage; /* owned, as everything below */

@@ -24,12 +24,20 @@
 #define SPARE_SIZE (8 << 20)    /* bytes of free memory that are kept for what comes next */
 #define GROWTH_SIZE (128 << 10) /* or a growing cache costs a system call for every page */
 
-#define TRIM_US INSTANT_S(10) /* between looks at free memory */
-#define MUCH_SIZE (32 << 20)  /* bytes of free memory that are worth the work */
-#define BUDGET_MARGIN 16u     /* trimming begins this part below the budget */
+#define TRIM_US INSTANT_S(10)       /* between looks at free memory */
+#define MUCH_SIZE (32 << 20)        /* bytes of free memory that are worth the work */
+#define BUDGET_MARGIN 16u           /* trimming begins this part below the budget */
+#define HUGE_STORE_SIZE (96u << 20) /* from here, the heap uses huge pages */
+#define HUGE_GROWTH_SIZE (32 << 20) /* only memory that is untouched when advised gets them */
+
+static struct {
+    uintptr_t start, advised_end;
+    bool is_huge;
+} heap;
 
 void host_memory_start(void)
 {
+    heap.start = (uintptr_t)sbrk(0) & -(uintptr_t)sysconf(_SC_PAGESIZE);
     /* Sanitizers have allocators of their own, which refuse. */
     (void)mallopt(M_TOP_PAD, 0);
     (void)mallopt(M_MMAP_THRESHOLD, MAPPED_SIZE);
@@ -80,6 +88,26 @@ uint64_t host_memory_resident(void)
 bool host_memory_wants_trim(uint64_t resident, uint64_t store, uint64_t budget)
 {
     return store < resident / 2 || resident > budget - budget / BUDGET_MARGIN;
+}
+
+/* The kernel would fill the holes that a trim has left, so the two exclude each other. */
+bool host_memory_wants_huge(uint64_t resident, uint64_t store, uint64_t budget)
+{
+    return store >= HUGE_STORE_SIZE && !host_memory_wants_trim(resident, store, budget);
+}
+
+void host_memory_advise(bool is_huge)
+{
+    uintptr_t end = (uintptr_t)sbrk(0);
+
+    if (is_huge != heap.is_huge)
+        (void)mallopt(M_TOP_PAD, is_huge ? HUGE_GROWTH_SIZE : GROWTH_SIZE);
+    else if (!is_huge || end == heap.advised_end)
+        return;
+    heap.is_huge = is_huge;
+    heap.advised_end = end;
+    /* If the kernel refuses, small pages serve as well. */
+    (void)madvise((void *)heap.start, end - heap.start, is_huge ? MADV_HUGEPAGE : MADV_NOHUGEPAGE);
 }
 
 /* What is freed between pieces still in use stays resident otherwise. */

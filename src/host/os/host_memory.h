@@ -14,6 +14,12 @@ uint64_t host_memory_resident(void);
 /* host_memory_wants_trim returns whether host_memory_trim is worth its cost, given the bytes that
  * are resident, that the store uses, and that storage.memory allows. */
 bool host_memory_wants_trim(uint64_t resident, uint64_t store, uint64_t budget);
+/* host_memory_wants_huge returns whether the heap should use transparent huge pages, given the same
+ * numbers. They save TLB misses in large memtables and caches. */
+bool host_memory_wants_huge(uint64_t resident, uint64_t store, uint64_t budget);
+/* host_memory_advise applies that choice, also to the part by which the heap has grown. It makes a
+ * system call only after a change. For the loop's thread. */
+void host_memory_advise(bool is_huge);
 /* host_memory_trim gives free memory back to the system when there is much of it; every ten
  * seconds, however often it is called. For the loop's thread. */
 void host_memory_trim(instant now);

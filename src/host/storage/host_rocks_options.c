@@ -26,6 +26,8 @@
     (1u << 20) /* bytes of a flush or compaction that a commit may have to wait for                \
                 */
 #define BLOCK_SIZE (8u << 10)
+#define PARTITION_SIZE (32u << 10)    /* of indexes and filters; smaller ones take longer to find */
+#define ARENA_BLOCK_SIZE (256u << 10) /* of memtables; the row cache reuses blocks of this size */
 /* Per key: one false positive in a hundred. A new key is nearly always known to be new. */
 #define FILTER_BITS 10
 #define MEMTABLE_FILTER_SHARE 0.01 /* of its size: at least 8 bits per row */
@@ -91,12 +93,13 @@ static void host_rocks_set_tables(struct host_rocks_settings *settings, rocksdb_
         table, rocksdb_filterpolicy_create_bloom_full(FILTER_BITS));
     rocksdb_block_based_options_set_format_version(table, 5);
     /* Indexes and filters count against the cache, which evicts them last. They are partitioned,
-     * so that a miss reads 4 KiB and not the filter of a whole file. */
+     * so that a miss reads one partition and not the filter of a whole file. */
     rocksdb_block_based_options_set_cache_index_and_filter_blocks(table, 1);
     rocksdb_block_based_options_set_cache_index_and_filter_blocks_with_high_priority(table, 1);
     rocksdb_block_based_options_set_index_type(
         table, rocksdb_block_based_table_index_type_two_level_index_search);
     rocksdb_block_based_options_set_partition_filters(table, 1);
+    rocksdb_block_based_options_set_metadata_block_size(table, PARTITION_SIZE);
     rocksdb_block_based_options_set_pin_top_level_index_and_filter(table, 1);
     rocksdb_block_based_options_set_pin_l0_filter_and_index_blocks_in_cache(table, 1);
     rocksdb_options_set_block_based_table_factory(options, table);
@@ -151,6 +154,7 @@ static void host_rocks_set_common(struct host_rocks_settings *settings, rocksdb_
     rocksdb_options_set_advise_random_on_open(options, 0);
     /* Bounds. */
     rocksdb_options_set_level_compaction_dynamic_level_bytes(options, 1);
+    rocksdb_options_set_arena_block_size(options, ARENA_BLOCK_SIZE);
     rocksdb_options_set_bytes_per_sync(options, SYNC_SIZE);
     rocksdb_options_set_max_open_files(options, host_files_of_store());
     rocksdb_options_set_max_file_opening_threads(options, 2);

@@ -1,8 +1,7 @@
 #include "host_rocks_sizes.h"
 
 #define MIB (UINT64_C(1) << 20)
-#define MEMTABLE_MAX (64 * MIB)  /* a restart after a crash replays two of them */
-#define MEMTABLE_HUGE (32 * MIB) /* smaller memtables would waste too much in huge pages */
+#define MEMTABLE_MAX (64 * MIB) /* a restart after a crash replays two of them */
 #define MEMTABLE_COUNT 3u /* two of obj, and two each of idx and hint at a quarter of the size */
 /* The process itself, HOST_ROW_CACHE_MIN, and buffers for flushes and scans. */
 #define PROCESS_SIZE (56 * MIB)
@@ -17,7 +16,6 @@
 
 const char *const host_rocks_size_names[HOST_SIZES] = {
     [HOST_SIZE_MEMTABLE] = "write_buffer_size",
-    [HOST_SIZE_HUGE_PAGE] = "memtable_huge_page_size",
     [HOST_SIZE_TABLE_FILE] = "target_file_size_base",
     [HOST_SIZE_BLOB_FILE] = "blob_file_size",
     [HOST_SIZE_BASE_LEVEL] = "max_bytes_for_level_base",
@@ -65,7 +63,6 @@ struct host_rocks_sizes host_rocks_sizes(const struct host_rocks_usage *usage)
 
     return (struct host_rocks_sizes){{
         [HOST_SIZE_MEMTABLE] = memtable,
-        [HOST_SIZE_HUGE_PAGE] = memtable >= MEMTABLE_HUGE ? HOST_HUGE_PAGE : 0,
         [HOST_SIZE_TABLE_FILE] = base / 4,
         [HOST_SIZE_BLOB_FILE] = sizes_min(space / 8, 64 * MIB),
         [HOST_SIZE_BASE_LEVEL] = base,

@@ -10,7 +10,6 @@
 #define HOST_BLOB_SIZE_MIN 512u
 #define HOST_MEMTABLE_MIN (UINT64_C(8) << 20)
 #define HOST_ROW_CACHE_MIN (UINT64_C(16) << 20)
-#define HOST_HUGE_PAGE (2u << 20)
 #define HOST_MEMTABLE_PART 4u /* the other column families get this part of the size of obj's */
 
 /* The parts of storage.memory that RocksDB is configured with, in bytes. */
@@ -30,7 +29,6 @@ struct host_rocks_usage {
 
 enum host_rocks_size {
     HOST_SIZE_MEMTABLE,
-    HOST_SIZE_HUGE_PAGE, /* of memtables; 0: ordinary pages */
     HOST_SIZE_TABLE_FILE,
     HOST_SIZE_BLOB_FILE,
     HOST_SIZE_BASE_LEVEL,

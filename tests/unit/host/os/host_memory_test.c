@@ -35,6 +35,13 @@ TEST(test_a_large_cache_is_trimmed_only_near_the_budget)
     assert_true(host_memory_wants_trim(400, 0, 0));     /* the memory engine */
 }
 
+TEST(test_only_a_large_store_within_its_budget_gets_huge_pages)
+{
+    assert_true(host_memory_wants_huge(1800u << 20, 1500u << 20, 2048u << 20));
+    assert_false(host_memory_wants_huge(1950u << 20, 1500u << 20, 2048u << 20));
+    assert_false(host_memory_wants_huge(40u << 20, 30u << 20, 2048u << 20));
+}
+
 /* Writes a file below `root`, and creates its directories. */
 static void write_file(const char *root, const char *name, const char *text)
 {
