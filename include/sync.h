@@ -50,8 +50,10 @@ struct sync_output {
     uint16_t partition;
     struct slice after;       /* SYNC_LIST */
     struct slice keys, items; /* SYNC_GIVE, SYNC_MERGE */
-    bool is_taken;            /* SYNC_PULLED, SYNC_ROUND_DONE: of sync_take */
-    uint32_t gc;              /* SYNC_MERGE: the number the rows were read under */
+    bool is_bulk;    /* SYNC_LIST: SYNC_FETCH_MAX rows are enough, and will be given at once */
+    bool is_partial; /* SYNC_GIVE: the field of AE_ITEMS */
+    bool is_taken;   /* SYNC_PULLED, SYNC_ROUND_DONE: of sync_take */
+    uint32_t gc;     /* SYNC_MERGE: the number the rows were read under */
     uint64_t layout;
     enum status status;
     uint32_t compared, differed, rows; /* SYNC_ROUND_DONE */

@@ -285,7 +285,7 @@ static enum status sync_begin(struct sync *sync, instant now, uint64_t peer, uin
     round->layout = layout;
     round->number = ++sync->number;
     round->status = STATUS_OK;
-    round->is_mute = round->is_taking = false;
+    round->is_mute = round->is_taking = round->is_bulk = false;
     round->differed = round->rows = round->failed = round->pulled = 0;
     round->next = 0;
     round->heavy = SYNC_PAGE_SIZE_MAX;

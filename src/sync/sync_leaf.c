@@ -29,6 +29,7 @@ static void leaf_ask(struct sync_leaf *leaf, const struct message_ae_leaf_get *g
     leaf->status = STATUS_OK;
     leaf->partition = get->partition;
     leaf->question = get->question;
+    leaf->is_bulk = get->is_bulk;
     leaf->is_sums = get->sums.size > 0;
     leaf->split = (uint32_t)(leaf->is_sums ? get->sums.size / SYNC_HASH_SIZE : get->mask.size * 8);
     memset(leaf->mask, 0, sizeof(leaf->mask));
@@ -182,6 +183,7 @@ static void leaf_list(struct sync *sync, struct sync_serve *serve, struct sync_l
                                .peer = serve->peer,
                                .token = sync_token_next(sync),
                                .partition = leaf->partition,
+                               .is_bulk = leaf->is_bulk,
                                .after = sync_key_slice(&leaf->after)};
 
     leaf->token = list.token;
@@ -197,6 +199,7 @@ static void leaf_give(struct sync *sync, struct sync_serve *serve, struct sync_l
                                .round = serve->number,
                                .token = leaf->question,
                                .partition = leaf->partition,
+                               .is_partial = leaf->covered.size > 0,
                                .keys = slice_of(leaf->keys.data, leaf->keys.size)};
 
     sync_emit(sync, &give);
@@ -230,7 +233,7 @@ static void leaf_answer(struct sync *sync, struct sync_serve *serve, struct sync
 {
     struct slice keys = slice_of(leaf->keys.data, leaf->keys.size);
     bool is_given = leaf->status == STATUS_OK && !leaf->is_sums && keys.size > 0 &&
-                    leaf->covered.size == 0 && sync_pack_end(keys) == keys.size;
+                    (leaf->covered.size == 0 || leaf->is_bulk) && sync_pack_end(keys) == keys.size;
 
     leaf->state = LEAF_FREE;
     if (is_given)

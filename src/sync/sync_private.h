@@ -148,6 +148,7 @@ struct sync_pull {
     uint32_t reserved; /* of the merge reserved for rows that may come; 0: none */
     uint16_t partition;
     bool is_last;                     /* nothing follows the range */
+    bool is_rest_empty;               /* we had no row after the start of the range */
     uint32_t split;                   /* sub-ranges told apart; 0: none */
     uint8_t mask[SYNC_MASK_SIZE_MAX]; /* those that differ */
     struct buffer page; /* until PAGE our rows: n x (prefix 8 | fingerprint 8); then keys wanted */
@@ -187,6 +188,7 @@ struct sync_round {
     uint8_t *gone;    /* rows that were compared may be gone here: never pulled in this round */
     struct sync_pull pulls[SYNC_PULLS];
     uint32_t heavy; /* bytes of the last answer: the next will be like it */
+    bool is_bulk;   /* a range had more missing rows than one answer holds */
 };
 
 /* --- one round of a peer that asks us (sync_serve.c) */
@@ -199,6 +201,7 @@ struct sync_leaf {
     enum status status;
     uint32_t token, question;
     uint16_t partition;
+    bool is_bulk; /* as in AE_LEAF_GET */
     bool is_sums; /* asked for a mask, not for rows */
     uint32_t split;
     uint8_t mask[SYNC_MASK_SIZE_MAX];

@@ -24,6 +24,7 @@ void sync_pull_start(struct sync_pull *pull, uint16_t partition)
     pull->partition = partition;
     pull->after.size = 0;
     pull->token = 0;
+    pull->is_rest_empty = false;
     if (!pull->page.data) /* here, so that pulls that were never used take no memory */
         buffer_init(&pull->page, SYNC_PAGE_SIZE_MAX);
 }
@@ -89,6 +90,7 @@ static void pull_begin(struct sync_round *round, struct sync_pull *pull, struct 
 {
     sync_key_keep(&pull->until, until);
     pull->is_last = until.size == 0;
+    pull->is_rest_empty = pull->is_last && pull->page.size == 0;
     pull->want_at = pull->fetch_end = 0;
     pull->split = pull_split(round, (uint32_t)(pull->page.size / PULL_ROW_SIZE));
     pull->state = pull->split ? PULL_NARROW : PULL_HAVE;
@@ -171,6 +173,7 @@ static bool pull_named(struct sync *sync, struct sync_round *round, struct sync_
         !sync_pack_ascends(leaf->keys))
         return false;
     sync_want_release(sync, pull);
+    round->is_bulk |= leaf->keys.size > 0;
     if (leaf->until.size > 0) {
         pull->is_last = false;
         sync_key_keep(&pull->until, leaf->until);
@@ -212,7 +215,7 @@ static void pull_list(struct sync *sync, struct sync_round *round, struct sync_p
                                .after = sync_key_slice(&pull->after)};
 
     buffer_clear(&pull->page, SYNC_PAGE_KEEP);
-    if (sync->sums[pull->partition].count == 0) {
+    if (sync->sums[pull->partition].count == 0 || pull->is_rest_empty) {
         pull_begin(round, pull, SLICE_NONE);
         return;
     }
@@ -273,6 +276,8 @@ static bool pull_send_fingerprints(struct sync *sync, struct sync_round *round,
     }
     pull->page.size = out.size;
     get.ae_leaf_get.fingerprints = writer_done(&out);
+    get.ae_leaf_get.is_bulk =
+        round->is_bulk && pull->split == 0 && out.size <= SYNC_SPLIT_ROWS * SYNC_HASH_SIZE;
     get.ae_leaf_get.mask = slice_of(pull->mask, pull->split / 8);
     pull->state = PULL_PAGE;
     sync_send(sync, round->peer, &get);

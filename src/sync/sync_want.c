@@ -132,21 +132,32 @@ bool sync_want_fetch(struct sync *sync, struct sync_round *round, struct sync_pu
     return true;
 }
 
-/* Tells whether `key` is among `keys` and unmarked, and marks it. */
-static bool want_mark(struct slice keys, struct slice key, bool given[SYNC_FETCH_MAX])
+/* Marks the keys of `asked` for which `items` has an object, and counts them in pull->merging.
+ * Returns false if an object was not requested, or appears twice. */
+static bool want_mark(struct sync_pull *pull, struct slice asked, struct slice items,
+                      bool given[SYNC_FETCH_MAX])
 {
-    struct reader in = reader_over(keys);
+    struct reader in = reader_over(asked);
+    struct slice keys[SYNC_FETCH_MAX];
     struct sync_item item;
+    uint32_t count = 0;
 
-    for (uint32_t i = 0; sync_pack_next(&in, SYNC_KEYS, &item); i++) {
-        if (!slice_equal(item.key, key))
-            continue;
-        if (given[i])
+    while (count < SYNC_FETCH_MAX && sync_pack_next(&in, SYNC_KEYS, &item))
+        keys[count++] = item.key;
+    pull->merging = 0;
+    for (in = reader_over(items); sync_pack_next(&in, SYNC_OBJECTS, &item);) {
+        uint32_t at = 0;
+
+        if (item.object.size == 0)
+            continue; /* not now */
+        while (at < count && !slice_equal(keys[at], item.key))
+            at++;
+        if (at == count || given[at])
             return false;
-        given[i] = true;
-        return true;
+        given[at] = true;
+        pull->merging++;
     }
-    return false;
+    return true;
 }
 
 /* Drops from the keys being fetched those that were given: the others are asked for again. */
@@ -198,14 +209,25 @@ static bool want_unnamed(struct sync_pull *pull, struct slice items)
     return true;
 }
 
+/* Ends the range at the highest of `keys`, so that the pull continues after it. */
+static void want_end_range(struct sync_pull *pull, struct slice keys)
+{
+    struct reader in = reader_over(keys);
+    struct slice highest = SLICE_NONE;
+    struct sync_item item;
+
+    while (sync_pack_next(&in, SYNC_KEYS, &item))
+        highest = slice_compare(item.key, highest) > 0 ? item.key : highest;
+    sync_key_keep(&pull->until, highest);
+    pull->is_last = false;
+}
+
 bool sync_pull_items(struct sync *sync, struct sync_round *round,
                      const struct message_ae_items *message)
 {
     static const struct sync_range any = {{0}, {0}};
     struct sync_pull *pull = want_find(round, message->question);
     struct slice items = message->items;
-    struct reader in = reader_over(items);
-    struct sync_item item;
     bool given[SYNC_FETCH_MAX] = {false};
     struct slice asked;
 
@@ -217,15 +239,11 @@ bool sync_pull_items(struct sync *sync, struct sync_round *round,
         return true;
     }
     asked = slice_of(pull->page.data + pull->want_at, pull->fetch_end - pull->want_at);
-    pull->merging = 0;
     pull->gc = message->gc;
-    while (sync_pack_next(&in, SYNC_OBJECTS, &item)) {
-        if (item.object.size == 0)
-            continue; /* not now */
-        if (!want_mark(asked, item.key, given))
-            return false;
-        pull->merging++;
-    }
+    if (!want_mark(pull, asked, items, given))
+        return false;
+    if (message->is_partial && pull->state == PULL_PAGE)
+        want_end_range(pull, asked);
     if (pull->merging == 0) {
         sync_pull_fail(sync, round, pull, STATUS_MISSING);
         return true;

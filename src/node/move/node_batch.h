@@ -20,6 +20,7 @@ struct node_batch {
     bool is_active, is_give;
     bool is_filled; /* every row was started */
     bool is_failed;
+    bool is_partial;        /* is_give: the field of AE_ITEMS */
     uint32_t token;         /* of sync's merge; is_give: the asker's question */
     uint32_t round;         /* is_give: of the asker */
     uint32_t open;          /* rows not yet ended */

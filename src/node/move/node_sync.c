@@ -21,8 +21,9 @@ void node_leaf_list(struct node *node, const struct sync_output *ask)
     uint32_t rows;
 
     (void)sync_fingerprint(node->sync, ask->partition, &rows);
-    range.is_passing =
-        rows <= SYNC_FETCH_MAX; /* of a larger partition, AE_FETCH reads rows again */
+    /* Of a longer page, AE_FETCH reads the rows again. */
+    range.is_passing = ask->is_bulk || rows <= SYNC_FETCH_MAX;
+    range.rows_max = ask->is_bulk ? SYNC_FETCH_MAX : SCAN_ROWS_MAX;
     range.bytes_max = LEAF_BYTES_MAX;
     if (ask->after.size && ask->after.size <= STORE_KEY_SIZE_MAX) {
         write_slice(&after, ask->after);
@@ -108,6 +109,7 @@ static void batch_settle(struct node *node, struct node_batch *batch)
                                   .ae_items = {.round = done.round,
                                                .question = done.token,
                                                .items = slice_of(done.items.data, done.items.size),
+                                               .is_partial = done.is_partial,
                                                .gc = done.gc}};
 
         if (ballot->number > 0 || ballot->begun > 0) {
@@ -308,6 +310,7 @@ void node_give_keys(struct node *node, const struct sync_output *asked)
     if (!batch)
         return; /* the asker's round times out and comes again */
     batch->is_give = true;
+    batch->is_partial = asked->is_partial;
     batch->token = asked->token;
     batch->round = asked->round;
     batch->peer = asked->peer;

@@ -329,7 +329,7 @@ static inline void mesh_list(struct mesh *mesh, struct mesh_peer *peer,
 
     if (ask->after.size)
         at = store_place(&peer->store, ask->after);
-    while (at < peer->store.count && count < SCAN_ROWS_MAX) {
+    while (at < peer->store.count && count < (ask->is_bulk ? SYNC_FETCH_MAX : SCAN_ROWS_MAX)) {
         struct mesh_row *row = &peer->store.rows[at++];
         struct slice key = slice_of(row->key, row->size);
 
@@ -353,8 +353,9 @@ static inline void mesh_give(struct mesh *mesh, unsigned self, const struct sync
     struct reader in = reader_over(ask->keys);
     struct sync_item item;
     struct buffer items;
-    struct message message = {.kind = MESSAGE_AE_ITEMS,
-                              .ae_items = {.round = ask->round, .question = ask->token}};
+    struct message message = {
+        .kind = MESSAGE_AE_ITEMS,
+        .ae_items = {.round = ask->round, .question = ask->token, .is_partial = ask->is_partial}};
     struct sync_output send = {.kind = SYNC_SEND, .peer = ask->peer, .message = &message};
     uint32_t count = 0, given = 0;
 

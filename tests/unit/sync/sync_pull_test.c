@@ -33,7 +33,7 @@ TEST(test_an_empty_asker_lists_nothing_of_its_own)
     mesh_pull(&mesh, 0, 1);
     mesh_run(&mesh);
     assert_int_equal(mesh.peers[0].last.rows, 2500);
-    assert_true(mesh.peers[0].lists <= 2); /* only for pages after its first rows came */
+    assert_int_equal(mesh.peers[0].lists, 0);
     assert_true(mesh.peers[1].fetches >= 2500 / SYNC_FETCH_MAX);
     mesh_close(&mesh);
 }

@@ -191,3 +191,33 @@ TEST(test_a_rest_and_a_pause)
     assert_int_equal(mesh.peers[0].store.count, 8);
     mesh_close(&mesh);
 }
+
+static void mesh_count_fetches(struct mesh *mesh, unsigned from, unsigned to,
+                               const struct message *message)
+{
+    (void)from;
+    (void)to;
+    *(unsigned *)mesh->watched += message->kind == MESSAGE_AE_FETCH;
+}
+
+TEST(test_large_partitions_are_copied_without_naming_their_rows)
+{
+    struct mesh mesh;
+    unsigned fetches = 0;
+
+    mesh_open(&mesh, 1);
+    for (uint32_t i = 0; i < 10 * 300; i++) {
+        mesh_put_number(&mesh.peers[1], i / 300, i, 3);
+        if (i % 70 == 0) /* a few rows are there already, some of them outdated */
+            mesh_put_number(&mesh.peers[0], i / 300, i, i % 140 ? 1 : 3);
+    }
+    mesh.watch = mesh_count_fetches;
+    mesh.watched = &fetches;
+    mesh_pull(&mesh, 0, 1);
+    mesh_run(&mesh);
+    assert_int_equal(mesh.peers[0].last.status, STATUS_OK);
+    assert_true(store_covers(&mesh.peers[0].store, &mesh.peers[1].store));
+    assert_int_equal(mesh.peers[0].last.rows, 3000 - 22);
+    assert_int_equal(fetches, 3); /* for the first partition */
+    mesh_close(&mesh);
+}
