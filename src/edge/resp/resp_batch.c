@@ -211,13 +211,12 @@ static bool batch_put_part(const struct resp_call *call, struct txn_part part)
 {
     struct buffer *text = &call->slot->base.text;
     struct writer out;
-    uint8_t *at;
 
     part.ns = call->op->ns;
     part.key = call->op->key;
-    if (!(at = buffer_reserve(text, txn_part_size(&part))))
+    out = buffer_writer(text, txn_part_size(&part));
+    if (!out.data)
         return false;
-    out = writer_over(at, txn_part_size(&part));
     txn_part_put(&out, &part);
     text->size += out.size;
     return true;
