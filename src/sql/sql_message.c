@@ -172,21 +172,24 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
     return !fault || warning_put(out, text);
 }
 
-static bool warn_of_alias(struct buffer *out, const struct sql_plan *plan,
-                          const struct sql_column *column)
+static bool warn_of_aliases(struct buffer *out, const struct work *work,
+                            const struct sql_text *statement, const struct sql_table *table)
 {
     char text[320];
 
-    if (!column->is_needed || !sql_usage_misses_alias(&plan->given, column->name))
-        return true;
-    (void)snprintf(text, sizeof(text),
-                   "%.64s is both a field and the alias of an aggregate; in HAVING and in "
-                   "expressions it means the field of one row, so choose another alias",
-                   column->name);
-    return warning_put(out, text);
+    for (uint32_t i = 0; i < table->count && !work->is_cancelled; i++) {
+        if (!sql_usage_misses_alias(statement, &table->columns[i]))
+            continue;
+        (void)snprintf(text, sizeof(text),
+                       "%.64s is both a column and the alias of an aggregate; in HAVING and in "
+                       "expressions it means the column of one row, so choose another alias",
+                       table->columns[i].name);
+        return memmem(out->data, out->size, text, strlen(text)) || warning_put(out, text);
+    }
+    return true;
 }
 
-bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
+bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out)
 {
     static const char *const TEXTS[SQL_COUNTS] = {
         [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
@@ -216,8 +219,11 @@ bool sql_warnings(const struct sql_plan *plan, struct buffer *out)
             is_ok = warning_put(out, text);
         }
         for (uint32_t i = 0; is_ok && i < input->table.count; i++)
-            is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]) &&
-                    warn_of_alias(out, plan, &input->table.columns[i]);
+            is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]);
+        is_ok = is_ok &&
+                (!plan->is_map_reduce ||
+                 warn_of_aliases(out, work, &plan->given_reduce, &input->output)) &&
+                warn_of_aliases(out, work, &plan->given, &input->table);
     }
     return is_ok && buffer_append(out, "]", 1);
 }

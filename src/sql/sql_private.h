@@ -328,8 +328,8 @@ void sql_usage_find(const struct sql_text *text, struct sql_table *table);
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
 /* Returns whether a name is the alias of an aggregate, and appears in HAVING, ORDER BY or a window
- * at a place where SQLite prefers a field of that name. */
-bool sql_usage_misses_alias(const struct sql_text *text, const char *name);
+ * at a place where SQLite prefers a column of that name. */
+bool sql_usage_misses_alias(const struct sql_text *text, const struct sql_column *column);
 
 /* --- sql_split.c */
 
@@ -408,7 +408,7 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
 /* Fails if the statement treats the strings in a field of hashes both as text and as numbers. */
 bool sql_check_types(const struct sql_table *table, struct sql_error *error);
-/* Appends the warnings of a finished query as a JSON array. */
-bool sql_warnings(const struct sql_plan *plan, struct buffer *out);
+/* Appends the warnings of a finished query as a JSON array, unless `work` is cancelled. */
+bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out);
 
 #endif

@@ -130,7 +130,8 @@ enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *n
 }
 
 /* Examines one SELECT without its subqueries. */
-static bool usage_select_misses_alias(const struct sql_token *select, const char *name)
+static bool usage_select_misses_alias(const struct sql_token *select,
+                                      const struct sql_column *column)
 {
     const struct sql_token *clause = select, *end;
     bool has_aggregate = false, is_alias = false;
@@ -144,14 +145,16 @@ static bool usage_select_misses_alias(const struct sql_token *select, const char
                  token[1].kind != TOKEN_END && token[1].depth >= depth;)
                 token++;
         } else if ((end = sql_aggregate_end(token))) {
-            has_aggregate = true;
+            /* A name that is no field may be a column of a subquery, as in sum(n) AS n. */
+            has_aggregate |=
+                column->is_needed || sql_tokens_name(token + 1, end, slice_text(column->name));
             token = end - 1;
         } else if (is_top && sql_token_is(token, ",")) {
             has_aggregate = false;
         } else if (is_top && sql_token_is(token, "from where group having window order") &&
                    !sql_token_is(token - 1, "distinct")) {
             clause = token;
-        } else if (sql_token_is_name(token) && sql_name_equal(token->name, name) &&
+        } else if (sql_token_is_name(token) && sql_name_equal(token->name, column->name) &&
                    !sql_token_is(token - 1, ".") && !sql_token_is(token + 1, "( .")) {
             bool is_term = is_top && sql_token_is(token - 1, "by ,") &&
                            (token[1].kind == TOKEN_END ||
@@ -167,10 +170,15 @@ static bool usage_select_misses_alias(const struct sql_token *select, const char
     return false;
 }
 
-bool sql_usage_misses_alias(const struct sql_text *text, const char *name)
+bool sql_usage_misses_alias(const struct sql_text *text, const struct sql_column *column)
 {
+    struct slice name = slice_text(column->name);
+    const struct sql_token *first = sql_tokens_name(text->first, text->end, name);
+
+    if (!first || !sql_tokens_name(first + 1, text->end, name))
+        return false;
     for (const struct sql_token *token = text->first; token < text->end; token++)
-        if (sql_token_is(token, "select") && usage_select_misses_alias(token, name))
+        if (sql_token_is(token, "select") && usage_select_misses_alias(token, column))
             return true;
     return false;
 }
