@@ -77,6 +77,9 @@ struct store {
      */
     enum status (*get_passing)(void *context, enum store_family family, struct slice key,
                                struct store_pin *pin);
+    /* prefetch may be NULL. It starts to load data rows into the CPU cache, given the
+     * store_key_hash of each. */
+    void (*prefetch)(void *context, const uint64_t *hashes, uint32_t count);
     /* release ends a pin and clears it. */
     void (*release)(void *context, struct store_pin *pin);
     /* apply writes all rows or none, durably (as far as the engine promises). OK, NO_SPACE

@@ -9,6 +9,7 @@
 #include "txn.h"
 
 #define PIPELINE_BYTES_MAX (1u << 20) /* of the rows that a batch replaces, and of its answers */
+#define PIPELINE_PARTS_MAX 128u
 
 bool node_takes_batches(struct node *node, struct slice ns)
 {
@@ -25,7 +26,6 @@ static bool pipeline_run(struct node *node, struct node_task *task, const struct
     task->op.ns = part->ns;
     task->op.key = part->key;
     task->op.kv.body = part->then;
-    node_task_hash(node, task);
     if (part->type == UPDATE_EDIT) {
         task->op.kind = OP_UPDATE;
         task->op.kv.update = UPDATE_EDIT;
@@ -41,6 +41,28 @@ static bool pipeline_run(struct node *node, struct node_task *task, const struct
     return true;
 }
 
+/* Hashes the keys of the parts, and returns their number. A write to memory spends a quarter of its
+ * time on CPU cache misses, so the rows are prefetched together. */
+static uint32_t pipeline_prepare(struct node *node, struct slice parts,
+                                 uint64_t prefixes[PIPELINE_PARTS_MAX])
+{
+    const struct store *store = &node->ports.store;
+    SCRATCH uint64_t hashes[PIPELINE_PARTS_MAX];
+    SCRATCH uint8_t buffer[STORE_KEY_SIZE_MAX];
+    struct reader in = reader_over(parts);
+    struct txn_part part;
+    uint32_t count = 0;
+
+    for (; count < PIPELINE_PARTS_MAX && txn_part_take(&in, &part); count++) {
+        prefixes[count] = node_key_prefix(node, part.ns, part.key);
+        hashes[count] = store_key_hash(store_key_obj(prefixes[count], part.ns, part.key, buffer));
+        sync_prefetch(node->sync, place_partition(node->place, prefixes[count]));
+    }
+    if (store->prefetch)
+        store->prefetch(store->context, hashes, count);
+    return count;
+}
+
 /* Runs as many parts as possible. Half of the write slots are left to other requests. */
 static void pipeline_run_all(struct node *node, const struct node_task *client,
                              struct buffer *answers)
@@ -48,11 +70,14 @@ static void pipeline_run_all(struct node *node, const struct node_task *client,
     uint8_t type = node_is_ordered(node, client->op.ns) ? UPDATE_EDIT : TXN_PART_PUT;
     struct reader in = reader_over(client->op.kv.body);
     struct txn_part part;
+    SCRATCH uint64_t prefixes[PIPELINE_PARTS_MAX];
+    uint32_t count = pipeline_prepare(node, client->op.kv.body, prefixes), at = 0;
     size_t loaded = 0;
 
-    while (txn_part_take(&in, &part) && part.type == type && loaded < PIPELINE_BYTES_MAX &&
-           pool_used(&node->writes) < node->writes.capacity / 2) {
-        struct node_task task = {.kind = TASK_CLIENT, .id = client->id};
+    while (at < count && txn_part_take(&in, &part) && part.type == type &&
+           loaded < PIPELINE_BYTES_MAX && pool_used(&node->writes) < node->writes.capacity / 2) {
+        struct node_task task = {
+            .kind = TASK_CLIENT, .id = client->id, .hash_prefix = prefixes[at++]};
         bool is_first = answers->size == 0;
 
         if (!pipeline_run(node, &task, &part, answers))

@@ -19,6 +19,7 @@
 
 #define LEVELS_MAX 16     /* 4^16 rows: more than fit any memory */
 #define BUCKETS_MIN 1024u /* a small start: the simulator has thousands of engines */
+#define PREFETCH_LINES 4u /* of 64 bytes, at the start of a value */
 #define UNDO_FEW 2u       /* rows of a batch that needs no memory to go back: a key and its index */
 
 struct store_memory_row {
@@ -336,6 +337,25 @@ static enum status store_memory_get(void *context, enum store_family family, str
     return STATUS_OK;
 }
 
+/* Each pass follows one pointer of every row, so that the cache misses of the rows overlap. */
+static void store_memory_prefetch(void *context, const uint64_t *hashes, uint32_t count)
+{
+    const struct store_memory *memory = context;
+
+    for (uint32_t i = 0; i < count; i++)
+        __builtin_prefetch(memory->buckets[hashes[i] & memory->mask]);
+    for (uint32_t i = 0; i < count; i++) {
+        const struct store_memory_row *row = memory->buckets[hashes[i] & memory->mask];
+
+        if (!row || !row->value)
+            continue;
+        __builtin_prefetch(row->in_bucket);
+        __builtin_prefetch(store_memory_key(row).data + row->key_size);
+        for (uintptr_t line = 0; line < PREFETCH_LINES; line++)
+            __builtin_prefetch((const void *)((uintptr_t)row->value + 64 * line));
+    }
+}
+
 static void store_memory_release(void *context, struct store_pin *pin)
 {
     struct blob *blob = pin->handle;
@@ -417,6 +437,7 @@ struct store store_memory_ports(struct store_memory *memory)
 {
     return (struct store){
         .get = store_memory_get,
+        .prefetch = store_memory_prefetch,
         .release = store_memory_release,
         .apply = store_memory_apply,
         .scan = store_memory_scan,

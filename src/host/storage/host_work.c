@@ -192,6 +192,13 @@ static enum status host_shared_get(void *context, enum store_family family, stru
     return store->get(store->context, family, key, pin);
 }
 
+static void host_shared_prefetch(void *context, const uint64_t *hashes, uint32_t count)
+{
+    const struct host_shared *shared = context;
+
+    shared->store.prefetch(shared->store.context, hashes, count);
+}
+
 static void host_shared_release(void *context, struct store_pin *pin)
 {
     const struct store *store = &((struct host_shared *)context)->store;
@@ -279,6 +286,7 @@ struct store host_shared_init(struct host_shared *shared, struct store *store)
 {
     *shared = (struct host_shared){.lock = PTHREAD_MUTEX_INITIALIZER, .store = *store};
     *store = (struct store){.get = host_shared_get,
+                            .prefetch = host_shared_prefetch,
                             .release = host_shared_release,
                             .apply = host_shared_apply,
                             .is_immediate = store->is_immediate,
