@@ -41,9 +41,14 @@ bool node_list_covers(struct node *node, unsigned class, enum consistency consis
 {
     uint64_t hash = hash_xxh64(place_layout(node->place) + 4 * class + consistency, peers,
                                count * sizeof(*peers));
-    uint64_t *known = &node->availability->covering[hash % COVERING_MAX];
+    uint64_t *known = node->availability->covering;
 
-    if (*known != hash && cover_check(node, class, consistency, peers, count))
-        *known = hash;
-    return *known == hash;
+    for (unsigned i = 0; i < COVERING_MAX; i++)
+        if (known[i] == hash)
+            return true;
+    if (!cover_check(node, class, consistency, peers, count))
+        return false;
+    memmove(known + 1, known, (COVERING_MAX - 1) * sizeof(*known));
+    known[0] = hash;
+    return true;
 }
