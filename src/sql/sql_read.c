@@ -9,7 +9,8 @@
 #define COST_BYTES 512u
 #define COST_MAX 1500000u         /* of one map: about a second */
 #define INDEXED_KEYS_MAX 4000000u /* each map reads the namespace's whole key index */
-#define SPARSE_ROWS 512u /* per key; keys this far apart share no blocks, so none are cached */
+#define SPARSE_ROWS 512u     /* per key; keys this far apart share no data blocks worth caching */
+#define SPARSE_FILL_EVERY 8u /* of such keys, to cache the index blocks, which they do share */
 #define NAMES_MAX (64u << 20)
 
 struct reading {
@@ -210,13 +211,14 @@ static int name_compare(const void *a, const void *b)
 }
 
 /* Reads a root row, and the elements if it is a collection. */
-static void reading_key(struct reading *reading, struct slice row_key)
+static void reading_key(struct reading *reading, struct slice row_key, size_t number)
 {
     const struct store *store = reading->store;
     uint8_t from[STORE_KEY_SIZE_MAX + 1], until[STORE_KEY_SIZE_MAX + 1];
     struct store_pin pin = {.handle = NULL};
     const struct sql_space *space = &reading->map->space;
-    bool is_passing = store->get_passing && space->keys * SPARSE_ROWS < space->store_rows;
+    bool is_passing = store->get_passing && space->keys * SPARSE_ROWS < space->store_rows &&
+                      number % SPARSE_FILL_EVERY != 0;
     enum status status =
         (is_passing ? store->get_passing : store->get)(store->context, STORE_OBJ, row_key, &pin);
 
@@ -258,7 +260,7 @@ static bool reading_indexed(struct reading *reading)
     reading->visit = reading_row;
     for (size_t i = 0; i < count && !reading->is_stopped; i++)
         if (reading_reach(reading, reading_partition(reading, keys[i].data)))
-            reading_key(reading, keys[i]);
+            reading_key(reading, keys[i], i);
     (void)reading_reach(reading, UINT32_MAX);
     free(keys);
     return true;
