@@ -95,7 +95,7 @@ bool sql_columns_are_current(const struct blob *columns, uint64_t digest, struct
 
 enum sql_next {
     SQL_GATHER,   /* begin the gather in `gather` */
-    SQL_CONTINUE, /* send `rows`, and continue the current gather */
+    SQL_CONTINUE, /* send `rows`, if any, and continue the current gather */
     SQL_DONE,     /* send `rows` and `warnings` */
     SQL_FAILED,
 };
@@ -151,7 +151,7 @@ void sql_query_delete(struct sql_query *query);
  * the results. It returns false, with `error` set, if the query has failed. */
 bool sql_query_add(struct sql_query *query, struct slice output, struct slice *deferred) MUST_USE;
 /* sql_query_has_enough returns whether the gather should pause, because a limit is reached or rows
- * can be sent already. */
+ * can be sent or combined already. */
 bool sql_query_has_enough(const struct sql_query *query);
 /* sql_query_size returns the bytes of the gathered rows and of the result. */
 size_t sql_query_size(const struct sql_query *query);

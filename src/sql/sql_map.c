@@ -69,26 +69,20 @@ static bool mapping_summarize(struct mapping *mapping, const struct sql_part *pa
     return is_ok && put_u32(out, 0);
 }
 
-/* Appends the rows of the statement. Returns false if they do not fit. */
-static bool mapping_evaluate(struct mapping *mapping)
+bool sql_map_evaluate(struct sql_engine *engine, struct slice map, uint32_t width,
+                      struct buffer *out, uint32_t *rows)
 {
-    struct sql_engine *engine = &mapping->engine;
-    struct buffer *out = &mapping->map->output;
     sqlite3_stmt *statement = NULL;
-    size_t count_at = out->size - 4;
-    uint32_t rows = 0;
+    int code =
+        sqlite3_prepare_v2(engine->db, (const char *)map.data, (int)map.size, &statement, NULL);
+    int count = sqlite3_column_count(statement);
     bool is_ok = true;
-    int code = sql_table_attach(engine, &mapping->table), count;
 
-    if (code == SQLITE_OK)
-        code = sqlite3_prepare_v2(engine->db, (const char *)mapping->source.map.data,
-                                  (int)mapping->source.map.size, &statement, NULL);
-    count = sqlite3_column_count(statement);
-    if (code == SQLITE_OK && (count < (int)mapping->source.width || !statement))
+    if (code == SQLITE_OK && (count < (int)width || !statement))
         (void)sql_fail(engine->error, STATUS_BAD, "the map has too few columns");
     else if (code == SQLITE_OK)
-        for (; is_ok && (code = sqlite3_step(statement)) == SQLITE_ROW; rows++)
-            for (int i = count - (int)mapping->source.width; is_ok && i < count; i++) {
+        for (; is_ok && (code = sqlite3_step(statement)) == SQLITE_ROW; ++*rows)
+            for (int i = count - (int)width; is_ok && i < count; i++) {
                 struct sql_cell cell = sql_cell_of(sqlite3_column_value(statement, i));
 
                 is_ok = sql_cell_put(out, &cell);
@@ -96,6 +90,22 @@ static bool mapping_evaluate(struct mapping *mapping)
     if (is_ok && code != SQLITE_DONE)
         (void)sql_engine_fail(engine);
     (void)sqlite3_finalize(statement);
+    return is_ok;
+}
+
+/* Appends the rows of the statement. Returns false if they do not fit. */
+static bool mapping_evaluate(struct mapping *mapping)
+{
+    struct sql_engine *engine = &mapping->engine;
+    struct buffer *out = &mapping->map->output;
+    size_t count_at = out->size - 4;
+    uint32_t rows = 0;
+    bool is_ok = true;
+
+    if (sql_table_attach(engine, &mapping->table) == SQLITE_OK)
+        is_ok = sql_map_evaluate(engine, mapping->source.map, mapping->source.width, out, &rows);
+    else
+        (void)sql_engine_fail(engine);
     write_u32(&(struct writer){.data = out->data + count_at, .capacity = 4}, rows);
     return is_ok;
 }

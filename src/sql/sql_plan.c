@@ -353,7 +353,8 @@ static void plan_forget_maps(struct sql_plan *plan)
         input->keys.size = input->terms.size = 0;
     }
     sqlite3_free(plan->reduce);
-    plan->reduce = NULL;
+    sqlite3_free(plan->combine);
+    plan->reduce = plan->combine = NULL;
     plan->is_stream = false;
     plan->limit = UINT64_MAX;
 }

@@ -276,6 +276,13 @@ struct sql_budget {
 void sql_read(struct sql_map *map, const struct store *store, struct sql_extractor *extractor,
               struct sql_budget *budget);
 
+/* --- sql_map.c */
+
+/* Runs a statement, appends the last `width` cells of each row, and counts the rows. Returns false
+ * if they do not fit. Any other failure sets the engine's error. */
+bool sql_map_evaluate(struct sql_engine *engine, struct slice map, uint32_t width,
+                      struct buffer *out, uint32_t *rows);
+
 /* --- sql_token.c */
 
 enum sql_token_kind {
@@ -358,7 +365,8 @@ struct sql_plan {
     bool may_assume; /* an unknown name is taken for a field, until the documents disprove it */
     struct sql_input inputs[SQL_TABLES_MAX];
     uint32_t input_count;
-    char *reduce; /* from sqlite3_malloc */
+    char *reduce;  /* from sqlite3_malloc */
+    char *combine; /* likewise, or NULL; turns the outputs of several maps into that of one */
     uint32_t column_count;
     bool is_stream; /* the reduce can run on any subset of the rows */
     uint64_t limit; /* any so many rows from the map are enough; UINT64_MAX: all are needed */

@@ -22,7 +22,8 @@ struct query {
     struct sql_input *input; /* that is being gathered; NULL before the first run */
     bool is_listing;         /* its fields, and not its rows */
     bool has_listed_lookup;
-    bool has_sent; /* rows, so that the plan cannot change any more */
+    bool has_sent;        /* rows, so that the plan cannot change any more */
+    size_t combined_size; /* of the gathered rows after the last run of the combiner */
     struct buffer source;
     uint8_t bytes[]; /* of the request */
 };
@@ -130,6 +131,7 @@ static void query_gather(struct query *query, struct sql_input *input, const cha
     bool may_look_up = !query->is_listing || input->lists_lookup;
 
     query->input = input;
+    query->combined_size = 0;
     source.width = query_width(query);
     query->source.size = input->cells.size = input->rows.count = 0;
     memset(input->counts, 0, sizeof(input->counts));
@@ -201,6 +203,9 @@ bool sql_query_has_enough(const struct sql_query *base)
 
     if (query->is_listing)
         return !input->is_sampled && input->counts[COUNT_DOCUMENTS] >= SAMPLE_DOCUMENTS;
+    if (query->plan.combine)
+        return input->cells.size > base->bytes_max / 4 &&
+               input->cells.size > 2 * query->combined_size;
     if (query->plan.is_stream)
         return input->cells.size + input->rows.count >= STREAM_BYTES;
     return input->counts[COUNT_DOCUMENTS] > 0 && input->rows.count >= query->plan.limit;
@@ -214,6 +219,40 @@ size_t sql_query_size(const struct sql_query *base)
     for (uint32_t i = 0; i < plan->input_count; i++)
         size += plan->inputs[i].cells.size;
     return size;
+}
+
+/* Makes the gathered rows of an input available as a table. */
+static int query_attach(struct query *query, struct sql_input *input, bool is_joined)
+{
+    input->rows.cells = slice_of(input->cells.data, input->cells.size);
+    input->output.rows = &input->rows;
+    input->output.rows_count = 1;
+    input->output.is_joined = is_joined;
+    return sql_table_attach(&query->engine, &input->output);
+}
+
+/* Replaces the gathered rows by those of the combiner, unless there is no memory for both. */
+static void query_combine(struct query *query)
+{
+    struct sql_input *input = query->input;
+    size_t size = input->cells.size, most = query->base.bytes_max;
+    struct buffer cells = {.max = most > size ? most - size : 0};
+    uint32_t count = 0;
+
+    if (query_attach(query, input, false) != SQLITE_OK) {
+        (void)sql_engine_fail(&query->engine);
+    } else if (sql_map_evaluate(&query->engine, slice_text(query->plan.combine), query_width(query),
+                                &cells, &count)) {
+        struct buffer gathered = input->cells;
+
+        input->cells = cells;
+        input->cells.max = gathered.max;
+        input->rows.count = count;
+        cells = gathered;
+    }
+    buffer_close(&cells);
+    query->combined_size = input->cells.size;
+    query->base.next = SQL_CONTINUE;
 }
 
 /* --- results */
@@ -286,15 +325,8 @@ static void query_reduce(struct query *query)
     sqlite3_stmt *statement = NULL;
     int code = cells ? SQLITE_OK : SQLITE_NOMEM;
 
-    for (uint32_t i = 0; code == SQLITE_OK && i < plan->input_count; i++) {
-        struct sql_input *input = &plan->inputs[i];
-
-        input->rows.cells = slice_of(input->cells.data, input->cells.size);
-        input->output.rows = &input->rows;
-        input->output.rows_count = 1;
-        input->output.is_joined = true;
-        code = sql_table_attach(&query->engine, &input->output);
-    }
+    for (uint32_t i = 0; code == SQLITE_OK && i < plan->input_count; i++)
+        code = query_attach(query, &plan->inputs[i], true);
     if (code == SQLITE_OK)
         code = sqlite3_prepare_v2(query->engine.db, plan->reduce, -1, &statement, NULL);
     while (statement && (code = sqlite3_step(statement)) == SQLITE_ROW) {
@@ -447,6 +479,8 @@ static void query_run(struct work *work, const struct store *store)
     if (sql_engine_open(&query->engine)) {
         if (query->input && query->is_listing)
             query_listed(query);
+        else if (query->input && query->plan.combine && !query->base.is_gathered)
+            query_combine(query);
         else if (query->input)
             query_gathered(query);
         else if (query_parse(query))

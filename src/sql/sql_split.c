@@ -7,7 +7,9 @@
  *   aggregates        it groups, and returns one row of each group with the partial aggregates
  *                     "#1", "#2", ..., which the reduce merges
  *   DISTINCT          it returns one row for each distinct result
- *   LIMIT             it sorts, and returns only as many rows as the limit and the offset */
+ *   LIMIT             it sorts, and returns only as many rows as the limit and the offset
+ *
+ * Such a map also gets a combiner, which shrinks the outputs of many maps in the same way. */
 #include <stdio.h>
 
 #include "sql_private.h"
@@ -36,7 +38,7 @@ static const struct aggregate {
     {"stddev_pop", {"moments"}, "stddev_pop_merge(%s)"},
     {"median group_concat string_agg percentile json_group_array json_group_object moments "
      "jsonb_group_array jsonb_group_object variance_merge variance_pop_merge stddev_merge "
-     "stddev_pop_merge",
+     "stddev_pop_merge moments_merge",
      {NULL},
      NULL},
 };
@@ -50,6 +52,7 @@ struct splitter {
     bool is_ok;
     uint32_t partial_count;
     sqlite3_str *map, *reduce, *partials, *groups;
+    sqlite3_str *merges; /* what the combiner selects in place of `partials` */
 };
 
 static const char *const KEYWORDS[CLAUSES] = {"SELECT", "FROM",  "WHERE", "GROUP",
@@ -232,6 +235,14 @@ static void split_partial(struct splitter *splitter, char name[16])
     sqlite3_str_appendf(splitter->partials, " AS %s, ", name);
 }
 
+/* Returns the aggregate that merges several results of a partial aggregate into one. */
+static const char *partial_merge(const char *partial)
+{
+    if (strcmp(partial, "count") == 0)
+        return "sum";
+    return strcmp(partial, "moments") == 0 ? "moments_merge" : partial;
+}
+
 static void split_aggregate(struct splitter *splitter, const struct aggregate *aggregate,
                             struct span call)
 {
@@ -240,6 +251,7 @@ static void split_aggregate(struct splitter *splitter, const struct aggregate *a
     if (sql_token_is(call.from + 2, "distinct")) { /* count: the map groups by the argument too */
         sql_tokens_put(splitter->partials, call.from + 3, call.to - 1);
         split_partial(splitter, names[0]);
+        sqlite3_str_appendf(splitter->merges, "%s, ", names[0]);
         sqlite3_str_appendf(splitter->groups, "%s%s",
                             sqlite3_str_length(splitter->groups) ? ", " : "", names[0]);
         sqlite3_str_appendf(splitter->reduce, "count(DISTINCT %s)", names[0]);
@@ -249,6 +261,8 @@ static void split_aggregate(struct splitter *splitter, const struct aggregate *a
         sqlite3_str_appendall(splitter->partials, aggregate->partials[i]);
         sql_tokens_put(splitter->partials, call.from + 1, call.to);
         split_partial(splitter, names[i]);
+        sqlite3_str_appendf(splitter->merges, "%s(%s), ", partial_merge(aggregate->partials[i]),
+                            names[i]);
     }
     sqlite3_str_appendf(splitter->reduce, aggregate->merge, names[0], names[1]);
 }
@@ -350,7 +364,8 @@ static void split_map_select(struct splitter *splitter, bool has_items)
     split_map_clause(splitter, WHERE, " WHERE ");
 }
 
-static void split_map(struct splitter *splitter, struct sql_plan *plan)
+/* Writes the map. Returns whether its output can shrink further when it is combined with others. */
+static bool split_map(struct splitter *splitter, struct sql_plan *plan)
 {
     const struct span *clauses = splitter->clauses;
     bool is_plain = !splitter->has_aggregates && !clauses[GROUP].from;
@@ -376,12 +391,26 @@ static void split_map(struct splitter *splitter, struct sql_plan *plan)
     plan->limit = clauses[ORDER].from ? UINT64_MAX : limit;
     plan->is_stream =
         is_plain && !splitter->is_distinct && !clauses[ORDER].from && !clauses[LIMIT].from;
+    return splitter->is_grouping || is_distinct || (limit != UINT64_MAX && clauses[ORDER].from);
 }
 
 static char *split_finish(struct splitter *splitter, sqlite3_str *text)
 {
     splitter->is_ok &= sqlite3_str_errcode(text) == SQLITE_OK;
     return sqlite3_str_finish(text);
+}
+
+/* The combiner is the map without WHERE, on the table that the reduce reads. */
+static void split_combine(struct splitter *splitter, struct sql_plan *plan)
+{
+    struct splitter combiner = *splitter;
+
+    combiner.map = sqlite3_str_new(NULL);
+    combiner.partials = splitter->merges;
+    combiner.clauses[WHERE] = (struct span){0};
+    (void)split_map(&combiner, plan);
+    plan->combine = split_finish(&combiner, combiner.map);
+    splitter->is_ok = combiner.is_ok;
 }
 
 bool sql_split(struct sql_plan *plan)
@@ -400,6 +429,7 @@ bool sql_split(struct sql_plan *plan)
     splitter.map = sqlite3_str_new(NULL);
     splitter.reduce = sqlite3_str_new(NULL);
     splitter.partials = sqlite3_str_new(NULL);
+    splitter.merges = sqlite3_str_new(NULL);
     splitter.groups = sqlite3_str_new(NULL);
     for (uint32_t i = 0; i < input->output.count; i++)
         input->output.columns[i].is_needed = false;
@@ -407,10 +437,12 @@ bool sql_split(struct sql_plan *plan)
     sqlite3_str_appendall(splitter.reduce, splitter.is_distinct ? "SELECT DISTINCT " : "SELECT ");
     for (unsigned clause = ITEMS; clause < CLAUSES; clause++)
         split_reduce_clause(&splitter, clause);
-    split_map(&splitter, plan);
+    if (split_map(&splitter, plan))
+        split_combine(&splitter, plan);
     input->map = split_finish(&splitter, splitter.map);
     plan->reduce = split_finish(&splitter, splitter.reduce);
     sqlite3_free(split_finish(&splitter, splitter.partials));
+    sqlite3_free(split_finish(&splitter, splitter.merges));
     sqlite3_free(split_finish(&splitter, splitter.groups));
     sql_lookup(input, clauses[WHERE].from, clauses[WHERE].to);
     return splitter.is_ok;

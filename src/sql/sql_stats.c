@@ -151,6 +151,7 @@ int sql_stats_register(sqlite3 *db)
         {"stddev", 1, IS_DEVIATION, moments_step, variance_final},
         {"stddev_pop", 1, IS_DEVIATION | IS_POPULATION, moments_step, variance_final},
         {"moments", 1, 0, moments_step, moments_final},
+        {"moments_merge", 1, 0, moments_merge, moments_final},
         {"variance_merge", 1, 0, moments_merge, variance_final},
         {"variance_pop_merge", 1, IS_POPULATION, moments_merge, variance_final},
         {"stddev_merge", 1, IS_DEVIATION, moments_merge, variance_final},

@@ -297,6 +297,8 @@ static void run_worked(struct node *node, struct sql_job *job)
         return;
     run->size = sql_query_size(run->query);
     run->phase = run->query->next == SQL_GATHER ? RUN_GATHERING : RUN_SENDING;
+    if (run->query->next == SQL_CONTINUE && run->query->rows.size == 0)
+        run->phase = RUN_GATHERING; /* the combiner has run, and the columns may still change */
     if (job->work->is_cancelled)
         run->failure.status = STATUS_NOT_READY; /* the store is being reopened, or nobody waits */
     else if (run->query->next == SQL_GATHER && run_asker_count(run) > 0)

@@ -56,12 +56,24 @@ void sql_fixture_put(struct sql_fixture *fixture, const char *ns, const char *ke
                     &(struct crdt_value){.kind = CRDT_VALUE, .body = slice_text(value)});
 }
 
+/* Pretends that memory is short, so that even a few rows are combined. */
+static bool fixture_has_enough(const struct sql_fixture *fixture, struct sql_query *query)
+{
+    size_t bytes_max = query->bytes_max;
+    bool has_enough;
+
+    query->bytes_max = fixture->combines_early ? 0 : bytes_max;
+    has_enough = sql_query_has_enough(query);
+    query->bytes_max = bytes_max;
+    return has_enough;
+}
+
 /* Maps partitions from `*next` on, until the gather is complete or has enough. */
 static bool fixture_gather(struct sql_fixture *fixture, struct sql_query *query, uint32_t *next)
 {
     bool is_ok = true;
 
-    while (is_ok && *next < PARTITIONS && !sql_query_has_enough(query)) {
+    while (is_ok && *next < PARTITIONS && !fixture_has_enough(fixture, query)) {
         struct sql_part parts[PARTITIONS] = {{0}};
         struct slice deferred;
         struct sql_map map;

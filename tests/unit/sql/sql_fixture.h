@@ -16,7 +16,7 @@ struct sql_fixture {
     uint64_t stamp, wall_ms, sql_memory;
     uint32_t rows_max; /* of each map; with a small number, many maps contribute to a result */
     const char *scope;
-    bool is_configured;
+    bool is_configured, combines_early;
     /* of the last query */
     struct sql_error error;
     uint32_t gathers, maps, pages;

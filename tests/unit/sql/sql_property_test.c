@@ -293,6 +293,7 @@ TEST_WITH(test_results_equal_those_of_sqlite, reference_open, reference_close)
         documents_make();
         for (unsigned i = 0; i < STATEMENTS; i++) {
             fixture.rows_max = sql_random_below(5) ? 1 + sql_random_below(12) : SQL_ROUND_ROWS;
+            fixture.combines_early = fixture.rows_max % 2;
             sql_random_statement(&statement);
             statement_check(&statement, seed);
         }

@@ -360,6 +360,25 @@ TEST(test_streams_limits_and_rare_fields)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_a_small_result_needs_little_memory)
+{
+    static char key[16], value[8192];
+
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 1;
+    fixture.sql_memory = 8u << 20;
+    for (unsigned i = 0; i < 1000; i++) {
+        snprintf(key, sizeof(key), "%u", i);
+        snprintf(value, sizeof(value), "{\"n\":%u,\"text\":\"%08000u\"}", i, i % 25);
+        sql_fixture_put(&fixture, "big", key, value);
+    }
+    expect("SELECT n, length(text) FROM big ORDER BY n DESC LIMIT 1 OFFSET 24", "[[975,8000]]");
+    expect("SELECT DISTINCT text + 0 FROM big ORDER BY 1 DESC LIMIT 1", "[[24]]");
+    expect("SELECT count(DISTINCT text), count(*), avg(n), variance_pop(n) FROM big",
+           "[[25,1000,499.5,83333.25]]");
+    sql_fixture_close(&fixture);
+}
+
 static void put_element(const char *name, size_t size, enum crdt_kind kind, const char *body)
 {
     sql_fixture_row(&fixture, "maps", slice_of(name, size - 1),
