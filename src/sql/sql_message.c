@@ -157,9 +157,11 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
     const char *fault = NULL;
     char text[384];
 
-    if ((column->seen & SEEN_NUMBER) &&
-        ((column->uses & as_text) ||
-         ((column->uses & USE_EXPRESSION) && plan_compares_digits(plan, column))))
+    if (column->is_key && (column->uses & USE_NUMBER_LIST))
+        fault = "text, which equals no number from json_each; pass the keys as strings";
+    else if ((column->seen & SEEN_NUMBER) &&
+             ((column->uses & as_text) ||
+              ((column->uses & USE_EXPRESSION) && plan_compares_digits(plan, column))))
         fault =
             "numbers, which equal no text; use numbers on both sides, or CAST the text AS numeric";
     else if ((column->seen & SEEN_DIGITS) && (column->uses & (as_number | USE_ORDER)))

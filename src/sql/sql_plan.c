@@ -459,7 +459,8 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
     }
     statement = plan_prepare(plan, engine, wanted);
     for (uint32_t t = 0; statement && t < plan->input_count; t++)
-        sql_usage_find(&plan->bound, &plan->inputs[t].table);
+        if (!sql_usage_find(&plan->bound, &plan->inputs[t].table))
+            (void)sql_fail_rows(engine->error);
     if (statement && !plan_name_columns(plan, statement, columns))
         (void)sql_fail_rows(engine->error);
     else if (statement && plan->is_map_reduce)

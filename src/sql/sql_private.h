@@ -60,6 +60,7 @@ enum {
     USE_ORDER = 32,        /* may depend on the order of its values in another way */
     USE_AS_ALIAS = 64,     /* names an alias, unless some document has such a field */
     USE_NEAR_TEXT = 128,   /* may compare it indirectly with a number in quotes */
+    USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
 };
 
 struct sql_column {
@@ -68,7 +69,8 @@ struct sql_column {
     bool is_key;    /* it has the type TEXT */
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
-    uint8_t seen, uses;
+    uint8_t seen;
+    uint16_t uses;
 };
 
 /* Consecutive rows, each with one cell per needed column. */
@@ -314,6 +316,14 @@ void sql_text_close(struct sql_text *text);
 /* Copies the given statements of a plan, with the JSON values in `params` for their parameters. */
 struct sql_plan;
 bool sql_bind(struct sql_plan *plan, struct slice params, struct sql_error *error) MUST_USE;
+/* Returns the JSON array if `(SELECT value FROM json_each('[...]'))` begins at `open` and follows
+ * IN, and otherwise an empty slice. That is how a client passes a list. */
+struct slice sql_list_at(const struct sql_token *open);
+#define SQL_LIST_TOKENS 9
+/* Copies tokens, with the elements of each such list as literals. The copy is only for analysis,
+ * because SQLite converts literals to the type of `key`, but not the rows of a subquery. */
+bool sql_text_expand(struct sql_text *copy, const struct sql_token *from,
+                     const struct sql_token *to) MUST_USE;
 /* Returns whether a token is one of the keywords or symbols in a list separated by spaces. */
 bool sql_token_is(const struct sql_token *token, const char *words);
 bool sql_token_is_name(const struct sql_token *token);
@@ -329,8 +339,8 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* --- sql_usage.c */
 
-/* Sets `uses` in the columns of a table. */
-void sql_usage_find(const struct sql_text *text, struct sql_table *table);
+/* Sets `uses` in the columns of a table. Returns false if memory runs out. */
+bool sql_usage_find(const struct sql_text *text, struct sql_table *table) MUST_USE;
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);

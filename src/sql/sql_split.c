@@ -122,13 +122,15 @@ static bool split_clauses(struct splitter *splitter, const struct sql_text *text
 
     if (!sql_token_is(text->first, "select") ||
         sql_tokens_find(text->first + 1, text->end,
-                        "select values with over window union except intersect join collate"))
+                        "values with over window union except intersect join collate"))
         return false;
     splitter->is_distinct = sql_token_is(text->first + 1, "distinct");
     clauses[ITEMS].from = text->first + 1 + sql_token_is(text->first + 1, "distinct all");
     for (const struct sql_token *token = clauses[ITEMS].from; token < text->end; token++) {
         if (sql_token_is(token, "in") && !sql_token_is(token + 1, "("))
             return false; /* IN table */
+        if (sql_token_is(token, "select") && (current != WHERE || sql_list_at(token - 1).size == 0))
+            return false;
         for (unsigned next = current + 1; token->depth == 0 && next < CLAUSES; next++) {
             if (!sql_token_is(token, KEYWORDS[next]) || sql_token_is(token - 1, "distinct"))
                 continue; /* IS DISTINCT FROM */
@@ -418,6 +420,7 @@ bool sql_split(struct sql_plan *plan)
     struct sql_input *input = &plan->inputs[0];
     struct splitter splitter = {.input = input, .is_ok = true};
     const struct span *clauses = splitter.clauses;
+    struct sql_text where;
 
     if (!split_clauses(&splitter, &plan->bound))
         return false;
@@ -444,6 +447,8 @@ bool sql_split(struct sql_plan *plan)
     sqlite3_free(split_finish(&splitter, splitter.partials));
     sqlite3_free(split_finish(&splitter, splitter.merges));
     sqlite3_free(split_finish(&splitter, splitter.groups));
-    sql_lookup(input, clauses[WHERE].from, clauses[WHERE].to);
+    splitter.is_ok &= sql_text_expand(&where, clauses[WHERE].from, clauses[WHERE].to);
+    sql_lookup(input, where.first, where.end);
+    sql_text_close(&where);
     return splitter.is_ok;
 }

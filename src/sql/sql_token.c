@@ -319,3 +319,61 @@ bool sql_bind(struct sql_plan *plan, struct slice params, struct sql_error *erro
     free(values.scratch);
     return is_ok || sql_fail_rows(error);
 }
+
+/* --- lists */
+
+struct slice sql_list_at(const struct sql_token *open)
+{
+    static const char *const FORM[SQL_LIST_TOKENS] = {"(", "select", "value", "from", "json_each",
+                                                      "(", NULL,     ")",     ")"};
+    struct slice list = SLICE_NONE;
+    struct jsonscan scan;
+
+    for (unsigned i = 0; i < SQL_LIST_TOKENS; i++) {
+        if (FORM[i] ? !sql_token_is(open + i, FORM[i]) : open[i].kind != TOKEN_STRING)
+            return SLICE_NONE;
+        list = FORM[i] ? list : open[i].name;
+    }
+    return sql_token_is(open - 1, "in") && jsonscan_is_valid(list) &&
+                   jsonscan_open(&scan, list, '[')
+               ? list
+               : SLICE_NONE;
+}
+
+static bool list_put(sqlite3_str *out, struct slice list)
+{
+    uint8_t *scratch = malloc(list.size);
+    struct jsonscan scan;
+    bool is_ok = scratch && jsonscan_open(&scan, list, '[');
+
+    sqlite3_str_appendall(out, "(");
+    for (const char *comma = ""; is_ok && jsonscan_next(&scan); comma = ",") {
+        sqlite3_str_appendall(out, comma);
+        literal_put(out, scan.value, scratch);
+    }
+    sqlite3_str_appendall(out, ")");
+    free(scratch);
+    return is_ok;
+}
+
+bool sql_text_expand(struct sql_text *copy, const struct sql_token *from,
+                     const struct sql_token *to)
+{
+    sqlite3_str *out = sqlite3_str_new(NULL);
+    bool is_ok = true;
+
+    *copy = (struct sql_text){0};
+    while (is_ok && from < to) {
+        struct slice list = sql_list_at(from);
+
+        if (list.size > 0)
+            is_ok = list_put(out, list);
+        else
+            token_put(out, from, from + 1 == to);
+        from += list.size > 0 ? SQL_LIST_TOKENS : 1;
+    }
+    is_ok = is_ok && sqlite3_str_errcode(out) == SQLITE_OK &&
+            sql_text_open(copy, slice_of(sqlite3_str_value(out), (size_t)sqlite3_str_length(out)));
+    sqlite3_free(sqlite3_str_finish(out));
+    return is_ok;
+}

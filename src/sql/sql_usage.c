@@ -71,7 +71,7 @@ static unsigned usage_indirect(const struct sql_text *text, bool *has_column_num
     return uses;
 }
 
-void sql_usage_find(const struct sql_text *text, struct sql_table *table)
+static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
     bool has_column_number = false;
     unsigned indirect = usage_indirect(text, &has_column_number);
@@ -106,8 +106,34 @@ void sql_usage_find(const struct sql_text *text, struct sql_table *table)
             (has_column_number || token->depth > 0 || !sql_token_is(clause, "select") ||
              !sql_token_is(token + 1, ", from")))
             uses |= indirect;
-        column->uses |= (uint8_t)uses;
+        column->uses |= (uint16_t)uses;
     }
+}
+
+static void usage_of_list(const struct sql_token *open, struct sql_table *table)
+{
+    const struct sql_token *name = open - (sql_token_is(open - 2, "not") ? 3 : 2);
+    struct slice list = sql_list_at(open);
+    struct sql_column *column =
+        list.size > 0 && sql_token_is_name(name) ? sql_column_find(table, name->name) : NULL;
+    struct jsonscan scan;
+
+    if (column && jsonscan_open(&scan, list, '['))
+        while (jsonscan_next(&scan))
+            column->uses |= strchr("-0123456789", scan.value.data[0]) ? USE_NUMBER_LIST : 0;
+}
+
+bool sql_usage_find(const struct sql_text *text, struct sql_table *table)
+{
+    struct sql_text expanded;
+    bool is_ok = sql_text_expand(&expanded, text->first, text->end);
+
+    if (is_ok)
+        usage_of_names(&expanded, table);
+    sql_text_close(&expanded);
+    for (const struct sql_token *token = text->first; token < text->end; token++)
+        usage_of_list(token, table);
+    return is_ok;
 }
 
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name)

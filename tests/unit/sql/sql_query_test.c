@@ -198,6 +198,10 @@ TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
         {"SELECT 1 FROM orders WHERE sum > (SELECT avg(sum) FROM orders)",
          "orders.sum has numbers stored"},
         {"SELECT 1 FROM orders WHERE key IN (SELECT age FROM users)", "users.age has numbers"},
+        {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[1]'))", "as strings"},
+        {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[\"1\"]'))", NULL},
+        {"SELECT 1 FROM users WHERE age IN (SELECT value FROM json_each('[\"30\"]'))",
+         "users.age has numbers"},
         {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
         {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
         {"SELECT sum(age) AS age FROM users GROUP BY city HAVING age > 1", "age is both"},
@@ -237,6 +241,10 @@ TEST(test_parameters)
     expect("{\"sql\":\"SELECT :a, @b, '?'\",\"params\":{\"b\":{\"x\": 1},\"a\":\"it's \\u00e4\"}}",
            "[['it's \xc3\xa4','{\\'x\\':1}','?']]");
     expect("{\"sql\":\"SELECT hex(?)\",\"params\":[{\"b64\":\"/wA=\"}]}", "[['FF00']]");
+    expect("EXPLAIN SELECT 1 FROM users WHERE key IN (SELECT value FROM json_each('[\"a\"]'))",
+           "[['map','the entry peer, which reads only the named keys','SELECT NULL FROM users "
+           "WHERE key IN (SELECT value FROM json_each('[\\'a\\']'))'],['reduce','the entry peer, "
+           "as rows arrive','SELECT 1 FROM users']]");
     expect("SELECT max(age) AS age FROM users WHERE age < 35", "[[30]]");
     expect_error("{\"sql\":\"SELECT ?, ?\",\"params\":[1]}", STATUS_BAD, "no value", "");
     expect_error("{\"sql\":\"SELECT ?\",\"params\":[1,2]}", STATUS_BAD, "more values", "");
@@ -373,6 +381,8 @@ TEST(test_a_small_result_needs_little_memory)
         sql_fixture_put(&fixture, "big", key, value);
     }
     expect("SELECT n, length(text) FROM big ORDER BY n DESC LIMIT 1 OFFSET 24", "[[975,8000]]");
+    expect("SELECT length(text) FROM big WHERE n IN (SELECT value FROM json_each('[7]'))",
+           "[[8000]]");
     expect("SELECT DISTINCT text + 0 FROM big ORDER BY 1 DESC LIMIT 1", "[[24]]");
     expect("SELECT count(DISTINCT text), count(*), avg(n), variance_pop(n) FROM big",
            "[[25,1000,499.5,83333.25]]");
@@ -409,6 +419,9 @@ TEST(test_maps_and_expiry)
             "007\\'}',"
             "25],['[\\'e\\']',null],['1',null]]");
     expect("SELECT age FROM maps WHERE age IN ('24', '25')", "[['25']]");
+    expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[\"25\"]'))",
+           "[['25']]");
+    expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[25]'))", "[[25]]");
     expect("SELECT age FROM maps m WHERE '25' = m.age", "[['25']]");
     expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[[25]]");
     expect("SELECT CASE age WHEN '25' THEN 1 END FROM maps WHERE key = 'm'", "[[1]]");

@@ -161,6 +161,7 @@ static const char *const RULES[128] = {
             "%f BETWEEN # AND %e;%f GLOB '[a1]*';$i > #0;$n < #8;%k;%k AND %p",
     ['k'] = "$key = #16;#17 = $key;$key IN ( #16 , 'k0' , #16 , # );$key > #16;$key LIKE 'K1%';"
             "$key = #16 OR %p;$key = 'k' || #1;$key = #16 IS NOT TRUE;"
+            "%f IN ( SELECT value FROM json_each ( '[1,2.5,\"k1\",\"a\"]' ) );"
             "$i BETWEEN #0 AND $key = #16;$key NOT IN ( #16 )",
     /* Inside min or max, a collation would make 'a' and 'A' interchangeable. */
     ['w'] = ";;;;;;WHERE %p;WHERE %p;WHERE %p;WHERE %p;WHERE %p;WHERE %p;"
