@@ -154,6 +154,8 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
     unsigned as_text =
         USE_EQUALS_TEXT | USE_RANGE_OF_TEXT | (column->seen & SEEN_IN_HASH ? USE_NEAR_TEXT : 0);
     unsigned as_number = column->is_key ? 0 : USE_NUMBER;
+    bool is_time = column->is_needed && (column == &table->columns[SQL_MODIFIED] ||
+                                         column == &table->columns[SQL_EXPIRES]);
     const char *fault = NULL;
     char text[384];
 
@@ -169,6 +171,15 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
                 "AS numeric";
     else if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
         fault = "text, but is compared with a number; all text counts as greater";
+    else if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
+        fault = "text that is not a number; a calculation uses only its leading digits, so that "
+                "'1,234' counts as 1 and 'n/a' as 0";
+    else if ((column->seen & SEEN_REAL_IN_HASH) && (column->uses & USE_CHARACTERS))
+        fault = "decimals in hashes, which are read as numbers, so that 1.10 becomes 1.1; value "
+                "->> 'FIELD' gives the stored text";
+    else if (is_time && (column->uses & USE_OTHER_TIME))
+        fault = "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
+                "other side with datetime()";
     if (fault)
         (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
     return !fault || warning_put(out, text);

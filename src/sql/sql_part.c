@@ -148,8 +148,12 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
     if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
         jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
         x->table->columns[column].seen |= SEEN_IN_HASH;
-        if (!(x->table->columns[column].uses & USE_EQUALS_TEXT))
-            return field_number(x, slice_of(text.data + 1, text.size - 2));
+        if (!(x->table->columns[column].uses & USE_EQUALS_TEXT)) {
+            struct sql_cell cell = field_number(x, slice_of(text.data + 1, text.size - 2));
+
+            x->table->columns[column].seen |= cell.type == SQLITE_FLOAT ? SEEN_REAL_IN_HASH : 0;
+            return cell;
+        }
     }
     if (first == '"')
         return sql_cell_text(jsonscan_unquote(text, scratch));
@@ -220,6 +224,18 @@ static bool extractor_needs_contents(const struct sql_extractor *x, bool has_fie
            (has_fields && extractor_needs_fields(x));
 }
 
+/* Classifies text. Digits such as 007 are no decimal, but SQLite calculates with them correctly. */
+static uint8_t text_seen(struct slice text)
+{
+    size_t digits = 0;
+
+    if (jsonscan_is_decimal(text))
+        return SEEN_TEXT | SEEN_DIGITS;
+    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
+        digits++;
+    return digits > 0 && digits == text.size ? SEEN_TEXT : SEEN_TEXT | SEEN_WORDS;
+}
+
 /* Appends the cells of the current document. Its bytes have the type SQLITE_TEXT, valid or not. */
 static void document_put(struct sql_extractor *x, const struct sql_cell *value)
 {
@@ -235,8 +251,7 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
             struct sql_cell cell = document_cell(x, i, value, into);
 
             if (cell.type == SQLITE_TEXT)
-                x->table->columns[i].seen |=
-                    SEEN_TEXT | (jsonscan_is_decimal(cell.bytes) ? SEEN_DIGITS : 0);
+                x->table->columns[i].seen |= text_seen(cell.bytes);
             else if (cell.type == SQLITE_INTEGER || cell.type == SQLITE_FLOAT)
                 x->table->columns[i].seen |= SEEN_NUMBER;
             is_ok = sql_cell_put(&x->cells, &cell);

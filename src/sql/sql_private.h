@@ -46,8 +46,10 @@ enum {
     SEEN_FIELD = 1,
     SEEN_NUMBER = 2, /* this and the following only if the column is needed */
     SEEN_TEXT = 4,
-    SEEN_DIGITS = 8,   /* text that jsonscan_is_decimal accepts */
-    SEEN_IN_HASH = 16, /* such a string in a hash or map, whether it was converted or not */
+    SEEN_DIGITS = 8,        /* text that jsonscan_is_decimal accepts */
+    SEEN_IN_HASH = 16,      /* such a string in a hash or map, whether it was converted or not */
+    SEEN_WORDS = 32,        /* text that is not a number at all */
+    SEEN_REAL_IN_HASH = 64, /* a string that was converted to a real, whose text may differ */
 };
 
 /* What a statement does with a column. */
@@ -61,6 +63,10 @@ enum {
     USE_AS_ALIAS = 64,     /* names an alias, unless some document has such a field */
     USE_NEAR_TEXT = 128,   /* may compare it indirectly with a number in quotes */
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
+    USE_ARITHMETIC = 512,  /* calculates with it */
+    USE_CHARACTERS = 1024, /* passes it to a string operator or function */
+    USE_OTHER_TIME =
+        2048, /* compares it with text that has a time in another format than SQLite's */
 };
 
 struct sql_column {

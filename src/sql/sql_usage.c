@@ -7,10 +7,16 @@
 
 #define ARITHMETIC "+ - * / % | &"
 #define TEXT_NAMES "key substr substring replace printf format trim ltrim rtrim lower upper"
+#define TAKES_TEXT "substr substring replace trim ltrim rtrim lower upper length instr split"
+#define TAKES_NUMBERS                                                                              \
+    "sum total avg variance variance_pop stddev stddev_pop median percentile abs round"
+#define RETURNS_NUMBER TAKES_NUMBERS " unixepoch julianday length count"
 
 /* Returns the use of a name that is compared with the operand that begins at `other`. */
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
+    if (sql_token_is(other, RETURNS_NUMBER) && sql_token_is(other + 1, "("))
+        return USE_EXPRESSION | (is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER);
     if (other->kind == TOKEN_NUMBER)
         return is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER;
     if (other->kind == TOKEN_STRING && !jsonscan_is_decimal(other->name))
@@ -18,6 +24,44 @@ static unsigned usage_operand(const struct sql_token *other, bool is_equality)
     if (other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES))
         return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
     return sql_token_is(other, "null") ? USE_WORDS : USE_EXPRESSION;
+}
+
+/* Recognizes an operand with a Unix time as text, or with the T of RFC 3339. */
+static unsigned usage_time(const struct sql_token *other)
+{
+    struct slice text = other->name;
+    bool is_other = other->kind == TOKEN_STRING && ((text.size > 10 && text.data[10] == 'T') ||
+                                                    (text.size > 4 && jsonscan_is_decimal(text)));
+
+    if (sql_token_is(other, "strftime"))
+        is_other = slice_equal(other[2].name, slice_text("%s")) ||
+                   slice_has_prefix(other[2].name, slice_text("%Y-%m-%dT"));
+    return is_other ? USE_OTHER_TIME : 0;
+}
+
+/* Returns the implicit conversion of the operand that is between two tokens. */
+static unsigned usage_conversion(const struct sql_token *before, const struct sql_token *after)
+{
+    if (sql_token_is(after, "( .") || (sql_token_is(after, "-") && sql_token_is(after + 1, ">")))
+        return 0;
+    if (sql_token_is(after + sql_token_is(after, "not"), "like glob") ||
+        (sql_token_is(before, "|") && sql_token_is(before - 1, "|")) ||
+        (sql_token_is(after, "|") && sql_token_is(after + 1, "|")))
+        return USE_CHARACTERS;
+    if ((sql_token_is(before, ARITHMETIC) && !sql_token_is_star(before)) ||
+        sql_token_is(after, ARITHMETIC))
+        return USE_ARITHMETIC;
+    if (!sql_token_is(before, "( distinct then else") || !sql_token_is(after, ") , when else end"))
+        return 0;
+    for (uint32_t depth = after[-1].depth; depth > 0 && before->depth >= depth;)
+        before--; /* to the parenthesis of the enclosing call */
+    while (sql_token_is(before, "(") && sql_token_is(before - 1, "coalesce ifnull"))
+        before -= 2;
+    if (!sql_token_is(before, "("))
+        return 0;
+    return sql_token_is(before - 1, TAKES_NUMBERS) ? USE_ARITHMETIC
+           : sql_token_is(before - 1, TAKES_TEXT)  ? USE_CHARACTERS
+                                                   : 0;
 }
 
 /* Examines the comparison that follows a name if `step` is 1, or precedes it if `step` is -1. */
@@ -38,7 +82,7 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
         if (sql_token_is(token, ")")) /* go to the name of the function */
             for (token--; token->depth > first->depth || sql_token_is(token, "(");)
                 token--;
-        return usage_operand(token, less == greater);
+        return usage_operand(token, less == greater) | usage_time(token);
     }
     if (sql_token_is(token - 1, "like glob"))
         return USE_WORDS;
@@ -47,7 +91,7 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
         token += sql_token_is(token, "- select");
         if (token->kind != TOKEN_END && sql_token_is(token + 1, "."))
             token += 2;
-        uses |= usage_operand(token, less == greater);
+        uses |= usage_operand(token, less == greater) | usage_time(token);
     } while (token->kind != TOKEN_END && token->depth > first->depth && sql_token_is(++token, ","));
     return uses;
 }
@@ -93,6 +137,7 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             !(sql_token_is(clause, "order") && sql_token_is(before, "by ,") &&
               (token + 1 == text->end || sql_token_is(token + 1, ", asc desc limit"))))
             column->uses |= USE_AS_ALIAS;
+        column->uses |= (uint16_t)usage_conversion(before, token + 1);
         if (sql_token_is(before, ARITHMETIC " as") || sql_token_is(token + 1, ARITHMETIC " ( .") ||
             (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg")))
             continue;

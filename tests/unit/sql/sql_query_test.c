@@ -202,6 +202,18 @@ TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
         {"SELECT 1 FROM orders WHERE key IN (SELECT value FROM json_each('[\"1\"]'))", NULL},
         {"SELECT 1 FROM users WHERE age IN (SELECT value FROM json_each('[\"30\"]'))",
          "users.age has numbers"},
+        {"SELECT sum(city) FROM users", "users.city has text that is not a number"},
+        {"SELECT avg(coalesce(u.city, 0)) FROM users u", "leading digits"},
+        {"SELECT sum(CASE WHEN (age) THEN city END) FROM users", "leading digits"},
+        {"SELECT 2 * city FROM users", "leading digits"},
+        {"SELECT expires - modified FROM users", "leading digits"},
+        {"SELECT sum(city = 'a'), sum(length(city)), 1 + tags ->> 0, city || 1 FROM users", NULL},
+        {"SELECT sum(sum), sum(CAST(user AS real)) FROM orders", NULL},
+        {"SELECT 1 FROM users WHERE modified > unixepoch() + 1", "users.modified has text"},
+        {"SELECT 1 FROM users WHERE modified > strftime('%s')", "datetime()"},
+        {"SELECT 1 FROM users WHERE '2026-09-21T08:00:00Z' < modified", "datetime()"},
+        {"SELECT 1 FROM users WHERE modified > datetime('2026-09-21T08:00') OR modified > '2026'",
+         NULL},
         {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
         {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
         {"SELECT sum(age) AS age FROM users GROUP BY city HAVING age > 1", "age is both"},
@@ -430,5 +442,11 @@ TEST(test_maps_and_expiry)
                  "unclear", "");
     fixture.wall_ms++;
     expect("SELECT count(*) FROM maps", "[[2]]");
+    fixture.scope = "maps/m";
+    expect_field("SELECT 1 FROM maps WHERE age LIKE '2%'", "warnings", "[]");
+    ELEMENT("m\0\4age\0\7", CRDT_REGISTER, "1.10");
+    expect_field("SELECT 1 FROM maps WHERE age LIKE '1.10'", "warnings",
+                 "['maps.age has decimals in hashes, which are read as numbers, so that 1.10 "
+                 "becomes 1.1; value ->> 'FIELD' gives the stored text']");
     sql_fixture_close(&fixture);
 }
