@@ -28,6 +28,11 @@ struct sheet {
     unsigned columns;    /* of the header, or the first row */
     unsigned key, value; /* COLUMN_NONE as value: all of them */
     struct slice names[CSV_COLUMNS_MAX];
+    struct sheet_types {
+        uint32_t numbers, texts; /* how many cells --numbers has stored as each */
+        uint32_t amounts;        /* texts that look like a number in another notation */
+        uint32_t line;           /* of the first text */
+    } types[CSV_COLUMNS_MAX];
 };
 
 static struct slice sheet_trim(struct slice text)
@@ -228,6 +233,54 @@ static void sheet_note_joined_rows(struct sheet *sheet)
     }
 }
 
+/* Returns whether text looks like 1,5 or $3 or 7%. Dates and codes such as 007 do not. */
+static bool sheet_is_amount(struct slice text)
+{
+    static const char *const MARKS[] = {",", "'", "%", "$", "€", "£", "¥", "−"};
+    bool has_digit = false, has_mark = false;
+
+    for (size_t i = 0; i < text.size; i++) {
+        if ((text.data[i] | 0x20) >= 'a' && (text.data[i] | 0x20) <= 'z')
+            return false;
+        has_digit |= text.data[i] >= '0' && text.data[i] <= '9';
+    }
+    for (size_t i = 0; has_digit && !has_mark && i < sizeof(MARKS) / sizeof(*MARKS); i++)
+        has_mark = memmem(text.data, text.size, MARKS[i], strlen(MARKS[i]));
+    return has_mark;
+}
+
+/* Appends a cell as a number if it is one, and otherwise as a string. */
+static bool sheet_put_typed(struct sheet *sheet, unsigned column, struct slice cell,
+                            struct buffer *object)
+{
+    struct sheet_types *types = &sheet->types[column];
+    struct slice trimmed = sheet_trim(cell);
+
+    if (jsonscan_is_decimal(trimmed)) {
+        types->numbers++;
+        return buffer_append(object, trimmed.data, trimmed.size);
+    }
+    if (types->texts++ == 0)
+        types->line = sheet->csv.line;
+    types->amounts += sheet_is_amount(trimmed);
+    return jsonscan_quote(object, cell);
+}
+
+/* Reports the columns that seem numeric, but that --numbers has not converted completely. */
+static void sheet_warn_of_text(const struct sheet *sheet)
+{
+    for (unsigned i = 0; i < sheet->columns; i++) {
+        const struct sheet_types *types = &sheet->types[i];
+
+        if (types->texts > 0 && (types->numbers > 0 || types->amounts > types->texts / 2))
+            fprintf(stderr,
+                    "warning: column \"%.*s\" keeps %u of %u cells as text, first on line %u; "
+                    "--numbers converts only plain decimals such as -1234.5\n",
+                    (int)sheet->names[i].size, (const char *)sheet->names[i].data, types->texts,
+                    types->texts + types->numbers, types->line);
+    }
+}
+
 /* Appends one cell to a JSON object. */
 static bool sheet_put_field(struct sheet *sheet, unsigned column, struct buffer *object)
 {
@@ -244,9 +297,7 @@ static bool sheet_put_field(struct sheet *sheet, unsigned column, struct buffer 
     }
     if (is_typed && cell.size == 0)
         return buffer_append(object, "null", 4);
-    if (is_typed && jsonscan_is_decimal(sheet_trim(cell)))
-        return buffer_append(object, sheet_trim(cell).data, sheet_trim(cell).size);
-    return jsonscan_quote(object, cell);
+    return is_typed ? sheet_put_typed(sheet, column, cell, object) : jsonscan_quote(object, cell);
 }
 
 /* Stores the whole row as a JSON object. */
@@ -320,6 +371,8 @@ static int sheet_rows(struct sheet *sheet)
     if (code == CLI_DONE && sheet->csv.trouble)
         code = cli_source_fail(sheet->source, sheet->csv.line,
                                "fix the line, or specify --delimiter", "%s", sheet->csv.trouble);
+    if (code == CLI_DONE)
+        sheet_warn_of_text(sheet);
     return code;
 }
 

@@ -30,3 +30,15 @@ TEST(test_formula_escapes_in_other_tables)
     ASSERT_READ("{\"key\":\"1\",\"value\":{\"key\":\"1\",\"a\":-9.5,\"b\":null,\"c\":\"007\"}}\n",
                 "key,a,b,c\n1,-9.5,,007\n", "--numbers");
 }
+
+TEST(test_numbers_that_stay_text_cause_a_warning)
+{
+    struct told told;
+
+    PREVIEW(&told, "key;price;rate;day;n\na;9.99;1,5;2026-01-31;1\nb;n/a;2,5;2026-02-01;\n",
+            "--numbers");
+    assert_has(told.err, "\"price\" keeps 1 of 2 cells as text, first on line 3");
+    assert_has(told.err, "\"rate\" keeps 2 of 2 cells as text, first on line 2");
+    assert_null(strstr(told.err, "\"day\""));
+    assert_null(strstr(told.err, "\"n\""));
+}
