@@ -10,6 +10,7 @@
 #define FLAG_HIDDEN 4u
 #define FLAG_NEEDED 8u
 #define FLAG_EQUALS_TEXT 16u
+#define FLAG_NEAR_JSON 32u
 
 bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
 {
@@ -156,6 +157,7 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
         write_u8(&writer, (uint8_t)((sql_is_declared(column) ? COLUMN_KNOWN : COLUMN_WATCHED) |
                                     (column->is_hidden ? FLAG_HIDDEN : 0) |
                                     (column->is_needed ? FLAG_NEEDED : 0) |
+                                    (column->uses & USE_NEAR_JSON ? FLAG_NEAR_JSON : 0) |
                                     (column->uses & USE_EQUALS_TEXT ? FLAG_EQUALS_TEXT : 0)));
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
@@ -183,6 +185,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
         column->is_key = table->count == SQL_KEY + 1;
         column->is_hidden = flags & FLAG_HIDDEN;
         column->uses = flags & FLAG_EQUALS_TEXT ? USE_EQUALS_TEXT : 0;
+        column->uses |= flags & FLAG_NEAR_JSON ? USE_NEAR_JSON : 0;
         column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);
     }
     return reader_is_done(&in) && table->count >= SQL_BUILT_IN;

@@ -166,6 +166,18 @@ double sql_engine_real(struct sql_engine *engine, struct slice text)
     return real;
 }
 
+bool sql_real_differs(struct slice text, double real)
+{
+    char copy[64];
+    double exact;
+
+    if (text.size >= sizeof(copy) || engine_short_real(text, &exact))
+        return false;
+    memcpy(copy, text.data, text.size);
+    copy[text.size] = 0;
+    return strcspn(copy, "xX") == text.size && strtod(copy, NULL) != real;
+}
+
 /* Writes the shortest of 15 to 17 digits that SQLite reads as the same number, so that a field
  * comes back as it was stored. */
 static bool engine_json_real(struct sql_engine *engine, struct buffer *out, double real)

@@ -166,6 +166,13 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
     return field_number(x, text);
 }
 
+/* Applies sql_real_differs to a number, which in a hash has quotes. */
+static bool field_differs(struct slice text, double real)
+{
+    return sql_real_differs(text.data[0] == '"' ? slice_of(text.data + 1, text.size - 2) : text,
+                            real);
+}
+
 /* --- documents */
 
 /* Returns a time in the format of SQLite's date functions, or NULL for 0. */
@@ -254,6 +261,9 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
                 x->table->columns[i].seen |= text_seen(cell.bytes);
             else if (cell.type == SQLITE_INTEGER || cell.type == SQLITE_FLOAT)
                 x->table->columns[i].seen |= SEEN_NUMBER;
+            if (cell.type == SQLITE_FLOAT && (x->table->columns[i].uses & USE_NEAR_JSON) &&
+                field_differs(x->fields[i], cell.real))
+                x->table->columns[i].seen |= SEEN_TWO_VALUES;
             is_ok = sql_cell_put(&x->cells, &cell);
         }
     }

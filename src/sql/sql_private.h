@@ -50,6 +50,7 @@ enum {
     SEEN_IN_HASH = 16,      /* such a string in a hash or map, whether it was converted or not */
     SEEN_WORDS = 32,        /* text that is not a number at all */
     SEEN_REAL_IN_HASH = 64, /* a string that was converted to a real, whose text may differ */
+    SEEN_TWO_VALUES = 128,  /* a number for which sql_real_differs */
 };
 
 /* What a statement does with a column. */
@@ -65,8 +66,8 @@ enum {
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
     USE_ARITHMETIC = 512,  /* calculates with it */
     USE_CHARACTERS = 1024, /* passes it to a string operator or function */
-    USE_OTHER_TIME =
-        2048, /* compares it with text that has a time in another format than SQLite's */
+    USE_OTHER_TIME = 2048, /* compares it with a time in another format than SQLite's */
+    USE_NEAR_JSON = 4096,  /* may compare it with the result of a JSON function */
 };
 
 struct sql_column {
@@ -193,6 +194,9 @@ bool sql_engine_fail(struct sql_engine *engine);
 /* Converts decimal text as SQLite does. That is not always the nearest double, but a field must
  * equal the same text in a statement. */
 double sql_engine_real(struct sql_engine *engine, struct slice text);
+/* Returns whether SQLite's JSON functions, which find the nearest double, read a number differently
+ * from sql_engine_real, whose result is `real`. */
+bool sql_real_differs(struct slice text, double real);
 /* Appends a value as JSON. */
 bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell);
 
@@ -347,6 +351,8 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* Sets `uses` in the columns of a table. Returns false if memory runs out. */
 bool sql_usage_find(const struct sql_text *text, struct sql_table *table) MUST_USE;
+/* Returns whether a statement extracts SQL values from JSON. */
+bool sql_usage_reads_json(const struct sql_text *text);
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
@@ -432,7 +438,7 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
 /* Fails if the statement treats the strings in a field of hashes both as text and as numbers. */
 bool sql_check_types(const struct sql_table *table, struct sql_error *error);
-/* Appends the warnings of a finished query as a JSON array, unless `work` is cancelled. */
-bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out);
+/* Appends the warnings of a finished query as a JSON array, unless the work is cancelled. */
+bool sql_warnings(const struct sql_plan *plan, struct sql_engine *engine, struct buffer *out);
 
 #endif

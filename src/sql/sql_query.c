@@ -273,7 +273,7 @@ static bool query_put_row(struct query *query, const struct sql_cell *cells, uin
 static void query_finish(struct query *query)
 {
     query->base.next = SQL_DONE;
-    if (!sql_warnings(&query->plan, &query->base.work, &query->base.warnings))
+    if (!sql_warnings(&query->plan, &query->engine, &query->base.warnings))
         (void)sql_fail_rows(&query->base.error);
 }
 
