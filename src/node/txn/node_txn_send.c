@@ -21,6 +21,9 @@ bool node_txn_can_send(const struct node *node, const struct node_txn *txn)
 
     if (txn->is_optional && txn->phase == PHASE_READ)
         most = IN_FLIGHT_READS;
+    /* A transaction that finds no free task after its commit cannot report its outcome. */
+    if (txn->phase != PHASE_WAIT && pool_used(&node->tasks) >= node->tasks.capacity / 4 * 3)
+        most = 1;
     if (txn->phase == PHASE_RERUN || txn->phase == PHASE_QUEUED ||
         (txn->phase == PHASE_READ && txn->status != STATUS_OK) ||
         (txn->phase == PHASE_WAIT && !txn->client))

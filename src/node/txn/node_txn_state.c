@@ -263,7 +263,7 @@ uint32_t node_txn_hot(struct node *node, const struct node_txn *txn)
 bool node_txn_is_worthwhile(const struct node *node, const struct node_txn *txn)
 {
     return !(node->ports.store.is_immediate && place_count(node->place) == 1) &&
-           !node_txn_would_queue(node, txn);
+           pool_used(&node->tasks) < node->tasks.capacity / 2 && !node_txn_would_queue(node, txn);
 }
 
 bool node_txn_is_read_only(const struct node *node, const struct node_txn *txn)

@@ -395,3 +395,25 @@ TEST(test_an_absent_key_is_not_trusted_across_a_garbage_collection)
     assert_int_equal(reruns_after_a_stall(false), 0);
     assert_true(reruns_after_a_stall(true) > 0);
 }
+
+TEST(test_concurrent_transactions_do_not_use_up_the_tasks)
+{
+    struct net *net = strong_net(1);
+    char names[40][8];
+    const char *keys[40];
+
+    for (unsigned txn = 0; txn < 8; txn++) {
+        struct op op;
+
+        for (unsigned i = 0; i < 40; i++) {
+            (void)snprintf(names[i], sizeof(names[i]), "%u.%u", txn, i);
+            keys[i] = names[i];
+        }
+        op = all_of(keys, 40, NULL, "x");
+        (void)net_ask(net, 0, &op);
+    }
+    net_run(net, 1000);
+    assert_int_equal(net_metric(net, 0, METRIC_TXNS), 8);
+    assert_string_equal(text_of(net, 0, "7.39"), "x");
+    net_delete(net);
+}
