@@ -158,11 +158,11 @@ is_known() { # whether a running peer counts peer I as a member
     done
     return 1
 }
-job_seen() { # how far the move of data to or from peer I is, as it tells itself
+job_seen() { # progress of the move to or from peer I; partitions are completed only near its end
     local body
     body=$(ask "$1" /v1/jobs) || body=
-    if [[ $body =~ \"of\":\ *\"peer-$1\"[^{]*\"partitions\":\ *\{\"done\":\ *([0-9]+),\ *\"total\":\ *([0-9]+) ]]; then
-        printf ', %s of %s partitions moved' "${BASH_REMATCH[1]}" "${BASH_REMATCH[2]}"
+    if [[ $body =~ \"of\":\ *\"peer-$1\",\ *\"done\":\ *([0-9]+)[^{]*\"partitions\":\ *\{\"done\":\ *([0-9]+),\ *\"total\":\ *([0-9]+) ]]; then
+        printf ', %s KiB copied, %s of %s partitions complete' $((BASH_REMATCH[1] >> 10)) "${BASH_REMATCH[@]:2}"
     fi
 }
 placed_seen() { # how many peers hold data, as peer I sees it

@@ -41,10 +41,15 @@ static bool job_runs(struct node *node, enum job_kind kind)
     ensure_unreachable();
 }
 
-/* Counts the partitions a job is about, and those that are done; `begun`: of which something was
- * pulled. */
+/* The partitions from which the size of a job is estimated. */
+struct job_sample {
+    uint32_t lacking; /* their rows have to be copied, and not only compared */
+    uint32_t pulled;  /* those of them that were pulled from at least one peer */
+};
+
+/* Counts the partitions of a job, and those that are done. */
 static void job_count(struct node *node, enum place_state state, struct result_job *job,
-                      uint32_t *begun)
+                      struct job_sample *sample)
 {
     for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
         struct place_owners owners;
@@ -61,7 +66,10 @@ static void job_count(struct node *node, enum place_state state, struct result_j
             continue;
         job->parts_total++;
         job->parts_done += node_move_is_whole(node, p, state);
-        *begun += node_marks_count(&node->pulled[p]) > 0;
+        if (state == PLACE_GONE && is_base)
+            continue;
+        sample->lacking++;
+        sample->pulled += node_marks_count(&node->pulled[p]) > 0;
     }
 }
 
@@ -98,19 +106,19 @@ static void job_measure(struct node *node, struct result_job *job)
     static const enum place_state states[] = {
         [JOB_JOIN] = PLACE_JOINING, [JOB_LEAVE] = PLACE_LEAVING, [JOB_WEIGH] = PLACE_GONE,
         [JOB_INHERIT] = PLACE_GONE, [JOB_REFILL] = PLACE_ACTIVE, [JOB_REPLICAS] = PLACE_GONE};
-    uint32_t begun = 0;
+    struct job_sample sample = {0};
 
     job->done = job_counter(node, job->kind) - node->jobs->clocks[job->kind].from;
     if (job->kind == JOB_HAND_OFF) {
         job->total = job->done + job_left(node, &job->parts_total) * job_row_size(node);
         return;
     }
-    job_count(node, states[job->kind], job, &begun);
+    job_count(node, states[job->kind], job, &sample);
     if (job->kind == JOB_LEAVE) {
         job->total = node->bytes;
         job->done = job->parts_total ? node->bytes * job->parts_done / job->parts_total : 0;
-    } else if (begun > 0) {
-        job->total = job->done / begun * job->parts_total + job->done % begun;
+    } else if (sample.pulled > 0) {
+        job->total = job->done / sample.pulled * sample.lacking + job->done % sample.pulled;
     }
 }
 

@@ -179,7 +179,7 @@ TEST(test_keys_are_counted_once_while_extra_copies_exist)
 {
     struct net *net = net_formed(3, 3);
     struct op list = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
-    unsigned estimates = 0;
+    uint64_t first[3] = {0};
 
     net_fill(net, 3, KEYS);
     assert_int_equal(resize_ask(net, 0, "_default", 1, true), STATUS_OK);
@@ -367,5 +367,27 @@ TEST(test_the_coordinator_leaves_after_its_change)
     assert_int_equal(net_place(net, 3, 1), PLACE_OUT);
     assert_int_equal(resize_shown(net, 3, "n"), 4);
     resize_expect_keys(net, 3);
+    net_delete(net);
+}
+
+TEST(test_the_estimated_total_ignores_the_partitions_that_a_peer_has)
+{
+    struct net *net = net_formed(3, 2);
+    unsigned estimates = 0;
+
+    net_fill(net, 3, 800);
+    for (unsigned i = 0; i < 3; i++)
+        net->peers[i].node->config.rebalance_rate = 1000;
+    assert_int_equal(resize_ask(net, 0, "_default", 3, true), STATUS_OK);
+    for (unsigned i = 0; i < 100; i++, net_run(net, 200)) {
+        const struct net_reply *reply = resize_jobs(net, "", false);
+
+        for (uint32_t k = 0; k < reply->job_count; k++)
+            for (unsigned peer = 1; peer < 3; peer++)
+                if (first[peer] == 0 && id_equal(&reply->jobs[k].id, &net->peers[peer].identity.id))
+                    first[peer] = reply->jobs[k].total;
+    }
+    for (unsigned peer = 1; peer < 3; peer++)
+        assert_in_range(net->peers[peer].node->taken, first[peer] / 2 + 1, first[peer] * 2);
     net_delete(net);
 }
