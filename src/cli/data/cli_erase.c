@@ -6,6 +6,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#define ERASE_LOG_S 10 /* between lines of progress, if standard error is not a terminal */
+
 /* /v1/kv/NS?confirm=NS&prefix=PREFIX of NS or NS/PREFIX. */
 static int erase_path(const struct cli *cli, char path[CLI_URL_MAX])
 {
@@ -100,12 +102,15 @@ int cli_kv_erase(struct cli *cli)
     bool is_terminal = isatty(STDERR_FILENO);
     struct cli_reply reply = {0};
     json_t *job = NULL;
+    unsigned seconds = 0;
     char room[2][32];
     int code = erase_begin(cli, &job, &reply);
 
     while (code == CLI_DONE && strcmp(cli_text(job, "state", room[0]), "running") == 0) {
         if (is_terminal)
             fprintf(stderr, "\r%s keys ", cli_text(job, "done", room[1]));
+        else if (!cli->is_json && seconds++ % ERASE_LOG_S == 0)
+            fprintf(stderr, "deleting: %s keys so far\n", cli_text(job, "done", room[1]));
         sleep(1);
         code = erase_look(cli, &job, &reply);
     }

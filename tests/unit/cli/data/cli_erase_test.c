@@ -10,6 +10,7 @@ TEST(test_a_prefix)
     stub_open(&stub);
     tool(&told, "kv", "del", "app/img/", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_DONE);
+    assert_has(told.err, "deleting: 0 keys so far\n");
     assert_has(told.err, "deleted 1234 keys with the prefix app/img/");
     tool(&told, "kv", "del", "full", "--prefix", "--addr", stub.addr, NULL);
     assert_int_equal(told.code, CLI_PARTIAL);
