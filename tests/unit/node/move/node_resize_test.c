@@ -179,7 +179,7 @@ TEST(test_keys_are_counted_once_while_extra_copies_exist)
 {
     struct net *net = net_formed(3, 3);
     struct op list = {.kind = OP_SPACE_LIST, .space.with_sizes = true};
-    uint64_t first[3] = {0};
+    unsigned estimates = 0;
 
     net_fill(net, 3, KEYS);
     assert_int_equal(resize_ask(net, 0, "_default", 1, true), STATUS_OK);
@@ -373,7 +373,7 @@ TEST(test_the_coordinator_leaves_after_its_change)
 TEST(test_the_estimated_total_ignores_the_partitions_that_a_peer_has)
 {
     struct net *net = net_formed(3, 2);
-    unsigned estimates = 0;
+    uint64_t first[3] = {0};
 
     net_fill(net, 3, 800);
     for (unsigned i = 0; i < 3; i++)
