@@ -372,22 +372,25 @@ TEST(test_the_coordinator_leaves_after_its_change)
 
 TEST(test_the_estimated_total_ignores_the_partitions_that_a_peer_has)
 {
-    struct net *net = net_formed(3, 2);
-    uint64_t first[3] = {0};
+    static const char *const seeds[] = {"", "0", "0", "0"};
+    struct net *net = net_new(4, 3, seeds);
+    uint64_t estimate, copied = 0;
 
-    net_fill(net, 3, 800);
-    for (unsigned i = 0; i < 3; i++)
-        net->peers[i].node->config.rebalance_rate = 1000;
-    assert_int_equal(resize_ask(net, 0, "_default", 3, true), STATUS_OK);
-    for (unsigned i = 0; i < 100; i++, net_run(net, 200)) {
-        const struct net_reply *reply = resize_jobs(net, "", false);
-
-        for (uint32_t k = 0; k < reply->job_count; k++)
-            for (unsigned peer = 1; peer < 3; peer++)
-                if (first[peer] == 0 && id_equal(&reply->jobs[k].id, &net->peers[peer].identity.id))
-                    first[peer] = reply->jobs[k].total;
+    for (unsigned i = 0; i < 4; i++) {
+        net->peers[i].node->config.partition_bits = 9;
+        net_opened(net, i);
     }
-    for (unsigned peer = 1; peer < 3; peer++)
-        assert_in_range(net->peers[peer].node->taken, first[peer] / 2 + 1, first[peer] * 2);
+    net_run(net, 30000);
+    net_fill(net, 4, 4000);
+    for (unsigned i = 0; i < 4; i++)
+        net->peers[i].node->config.rebalance_rate = 1000;
+    assert_int_equal(resize_ask(net, 0, "_default", 4, true), STATUS_OK);
+    net_run(net, 4000);
+    estimate = resize_job(resize_jobs(net, "", false))->total;
+    net_run(net, 100000);
+    assert_int_equal(resize_copies(net), 4 * 4000);
+    for (unsigned i = 0; i < 4; i++)
+        copied += net->peers[i].node->taken;
+    assert_in_range(estimate, copied * 3 / 4, copied * 5 / 4);
     net_delete(net);
 }
