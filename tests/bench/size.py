@@ -58,7 +58,8 @@ ETCD_SIZE = float(os.environ.get("ETCD_SIZE", "1"))
 KEEP = os.environ.get("KEEP") == "1"
 UPDATES = {"A": 50, "B": 5, "C": 0, "W": 100}
 PORTS = 2 * SERVERS + 2  # of one system, with those of a peer that joins
-FILL_CONNECTIONS = 256  # for the part of the loading whose rate is not measured
+# For the part of the loading whose rate is not measured. A busy peer may reject requests beyond 64.
+FILL_CONNECTIONS = 64 * SERVERS
 READ_BACK = 20000  # keys that are sampled after the loading
 KEY_SIZE, MB, GB = 14, 10**6, 10**9
 Row = dict[str, Any]
