@@ -116,6 +116,12 @@ void node_opened(struct node *node, const struct event *event)
     if (node->is_swimming)
         swim_renew(node->swim, node->now); /* the record names the actor of this opening */
     node_cache_clear(node);
+    for (uint32_t i = 0; node->read_by_key.count > 0 && i < node->reads.capacity; i++) {
+        struct node_read *read = pool_at(&node->reads, i);
+
+        /* A row from before the reopening must not enter the cache. */
+        read->is_stale |= read->ticket != 0 && read->kind == READ_ROW;
+    }
     node_sql_reopened(node);
     node_gc_reset(node);
     node_hints_unsave(node);

@@ -141,6 +141,19 @@ TEST_ANEW(test_a_cold_row_is_read_only_once)
     assert_int_equal(disk_reads(), before + 3);
 }
 
+TEST_ANEW(test_a_read_that_spans_a_reopening_is_repeated)
+{
+    struct op get = net_op(OP_GET, "k", NULL);
+    struct node *node = net->peers[0].node;
+    uint8_t buffer[STORE_KEY_SIZE_MAX];
+
+    put(0, old);
+    chill(3);
+    (void)net_ask(net, 0, &get);
+    net_opened(net, 0);
+    assert_true(node_row_read(node, node_row_key(node, get.ns, get.key, buffer))->is_stale);
+}
+
 TEST_ANEW(test_an_evicted_row_keeps_its_metadata)
 {
     uint64_t before;
