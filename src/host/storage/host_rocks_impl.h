@@ -60,9 +60,10 @@ void host_rocks_release(void *context, struct store_pin *pin);
 /* host_rocks_families names the column families. */
 extern const char *const host_rocks_families[FAMILIES];
 /* host_rocks_salvage copies what can be read of the store at `aside` into the one that is open and
- * new. `detail` says what became of it. OK, also when nothing could be copied; IO: writing failed.
+ * new, and counts it in `rows`. OK, also when nothing could be copied; IO: writing failed.
  */
-enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, char *detail) MUST_USE;
+enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside,
+                               uint64_t *rows) MUST_USE;
 /* host_rocks_mark replaces the mark if its time has come, or in any case when `is_now`. */
 void host_rocks_mark(struct host_rocks *rocks, bool is_now);
 

@@ -104,7 +104,8 @@ static bool host_rocks_is_damage(enum status status)
 }
 
 /* Moves the store to db.corrupt-1, -2, ...: nothing is thrown away that an operator could want. */
-static enum status host_rocks_set_aside(struct host_rocks *rocks, char *aside, char *detail)
+static enum status host_rocks_set_aside(struct host_rocks *rocks, const char *from, char *aside,
+                                        char *detail)
 {
     char reason[300];
     struct stat info;
@@ -114,7 +115,7 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, char *aside, c
         snprintf(aside, ASIDE_SIZE, "%s.corrupt-%u", rocks->database, i);
         if (lstat(aside, &info) == 0)
             continue;
-        if (rename(rocks->database, aside) != 0)
+        if (rename(from, aside) != 0)
             break;
         snprintf(
             detail, HOST_DETAIL_SIZE,
@@ -122,8 +123,7 @@ static enum status host_rocks_set_aside(struct host_rocks *rocks, char *aside, c
             aside, reason);
         return host_file_sync_directory(rocks->directory);
     }
-    snprintf(detail, HOST_DETAIL_SIZE, "cannot move %.500s out of the way (%s)", rocks->database,
-             reason);
+    snprintf(detail, HOST_DETAIL_SIZE, "cannot move %.500s out of the way (%s)", from, reason);
     return STATUS_CORRUPT;
 }
 
@@ -140,7 +140,7 @@ static enum status host_rocks_steps(struct host_rocks *rocks, bool *is_recoverin
         return status;
     if (!rocks->options.may_refill)
         return STATUS_CORRUPT;
-    status = host_rocks_set_aside(rocks, aside, detail);
+    status = host_rocks_set_aside(rocks, rocks->database, aside, detail);
     if (status != STATUS_OK)
         return status;
     {
@@ -193,23 +193,6 @@ static bool host_rocks_is_behind(struct host_rocks *rocks, struct host_mark *fou
     return mark.is_recovering || host_mark_is_ahead(&mark, found);
 }
 
-/* A store that opens but has a hole: what can be read goes into a new one. */
-static enum status host_rocks_rebuild(struct host_rocks *rocks, char *detail)
-{
-    char aside[ASIDE_SIZE];
-    enum status status;
-
-    snprintf(detail, HOST_DETAIL_SIZE, "a block cannot be read");
-    if (!rocks->options.may_refill)
-        return STATUS_CORRUPT;
-    status = host_rocks_set_aside(rocks, aside, detail);
-    if (status == STATUS_OK)
-        status = host_rocks_try(rocks, HOST_ROCKS_ABSOLUTE, detail);
-    if (status == STATUS_OK)
-        status = host_rocks_salvage(rocks, aside, detail);
-    return status;
-}
-
 static void host_rocks_shut(struct host_rocks *rocks)
 {
     if (!rocks->db)
@@ -221,6 +204,56 @@ static void host_rocks_shut(struct host_rocks *rocks)
     rocks->db = NULL;
 }
 
+/* Copies what can be read of a damaged store into the open one, unless that has been used since. */
+static enum status host_rocks_rebuild(struct host_rocks *rocks, const char *damaged, char *detail)
+{
+    char aside[ASIDE_SIZE];
+    uint64_t commit, rows = 0;
+    enum status status;
+
+    if (host_rocks_read_seal(rocks, &commit) == STATUS_MISSING &&
+        host_rocks_salvage(rocks, damaged, &rows) != STATUS_OK) {
+        snprintf(detail, HOST_DETAIL_SIZE,
+                 "cannot copy the readable rows of %.500s; free disk space, or move that directory "
+                 "away to fetch the data from the other peers",
+                 damaged);
+        return STATUS_IO;
+    }
+    status = host_rocks_set_aside(rocks, damaged, aside, detail);
+    if (status == STATUS_OK)
+        snprintf(detail, HOST_DETAIL_SIZE,
+                 "a block of the store cannot be read; %llu rows were copied into a new store, and "
+                 "the old one has been moved to %.500s",
+                 (unsigned long long)rows, aside);
+    return status;
+}
+
+/* Opens the store, and replaces it if a block was unreadable. The damaged store is db.salvaging
+ * until its rows are copied, so that the next start repeats an interrupted copy. */
+static enum status host_rocks_open_intact(struct host_rocks *rocks, bool *is_recovering,
+                                          char *detail)
+{
+    char damaged[ASIDE_SIZE];
+    struct stat info;
+    enum status status;
+
+    snprintf(damaged, sizeof damaged, "%s.salvaging", rocks->database);
+    if (atomic_exchange(&rocks->is_damaged, false)) {
+        snprintf(detail, HOST_DETAIL_SIZE, "a block cannot be read");
+        if (!rocks->options.may_refill || rename(rocks->database, damaged) != 0 ||
+            host_file_sync_directory(rocks->directory) != STATUS_OK)
+            return STATUS_CORRUPT;
+    }
+    status = host_rocks_steps(rocks, is_recovering, detail);
+    if (status != STATUS_OK || lstat(damaged, &info) != 0)
+        return status;
+    *is_recovering = true;
+    status = host_rocks_rebuild(rocks, damaged, detail);
+    if (status != STATUS_OK)
+        host_rocks_shut(rocks);
+    return status;
+}
+
 static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recovering, char *detail)
 {
     bool had_files = host_rocks_count_files(rocks->database) > 0;
@@ -230,11 +263,7 @@ static enum status host_rocks_start(struct host_rocks *rocks, bool *is_recoverin
     detail[0] = 0;
     *is_recovering = false;
     host_mark_look(rocks->database, &found);
-    *is_recovering = atomic_exchange(&rocks->is_damaged, false);
-    if (*is_recovering)
-        status = host_rocks_rebuild(rocks, detail);
-    else
-        status = host_rocks_steps(rocks, is_recovering, detail);
+    status = host_rocks_open_intact(rocks, is_recovering, detail);
     if (status != STATUS_OK)
         return status;
     has_seal = host_rocks_read_seal(rocks, &found.commit);

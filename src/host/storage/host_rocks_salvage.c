@@ -2,7 +2,7 @@
  * every scan and of the compaction that meets it, which ends all writing. So what can be read is
  * copied into a new store, beside the old one, which is kept:
  *
- *   db -> db.corrupt-N, opened for reading --rows that pass both checksums--> db, new
+ *   db -> db.salvaging, opened for reading --rows that pass both checksums--> db, new
  *
  * Nobody knows which rows were in the hole; the peer is in recovery until it has compared itself.
  * Behind a hole the walk goes on at the next of 2^14 ranges of key hashes, the usual partitions.
@@ -11,7 +11,6 @@
 #include "host_rocks_impl.h"
 
 #include <dirent.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -150,7 +149,9 @@ static bool salvage_open(struct salvage *salvage, const char *aside)
     struct host_rocks_settings *settings = &salvage->rocks->settings;
     char *error = NULL;
 
-    host_rocks_settings_mode(settings, HOST_ROCKS_POINT_IN_TIME, false);
+    /* The logs must stay tracked. Ending that is a write, which aborts a read-only open. */
+    host_rocks_settings_mode(settings, HOST_ROCKS_ABSOLUTE, false);
+    rocksdb_options_set_wal_recovery_mode(settings->plain, HOST_ROCKS_POINT_IN_TIME);
     for (unsigned i = 0; i < FAMILIES; i++)
         options[i] = i == STORE_OBJ ? settings->objects : settings->plain;
     salvage->old = rocksdb_open_for_read_only_column_families(settings->plain, aside, FAMILIES,
@@ -185,17 +186,12 @@ static void salvage_flush(struct salvage *salvage)
     rocksdb_flushoptions_destroy(options);
 }
 
-enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, char *detail)
+enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, uint64_t *rows)
 {
     struct salvage salvage = {.rocks = rocks};
 
-    if (salvage_size(aside) > SALVAGE_MAX || !salvage_open(&salvage, aside)) {
-        snprintf(detail, HOST_DETAIL_SIZE,
-                 "the store was damaged and has been moved to %.500s; fetching the data from the "
-                 "other peers",
-                 aside);
+    if (salvage_size(aside) > SALVAGE_MAX || !salvage_open(&salvage, aside))
         return STATUS_OK;
-    }
     salvage.unsynced = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(salvage.unsynced, 1);
     salvage.batch = rocksdb_writebatch_create();
@@ -207,9 +203,6 @@ enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, char
     rocksdb_writebatch_destroy(salvage.batch);
     rocksdb_writeoptions_destroy(salvage.unsynced);
     salvage_close(&salvage);
-    snprintf(detail, HOST_DETAIL_SIZE,
-             "a block of the store cannot be read; %llu rows were copied into a new store, and the "
-             "old one has been moved to %.500s",
-             (unsigned long long)salvage.rows, aside);
+    *rows += salvage.rows;
     return salvage.is_failed ? STATUS_IO : STATUS_OK;
 }

@@ -5,7 +5,7 @@
 
 #include "test.h"
 #include "bytes.h"
-#include "storage/host_rocks.h"
+#include "storage/host_rocks_impl.h"
 #include "scratch.h"
 
 #define ROWS 4000u
@@ -148,6 +148,39 @@ TEST(test_what_can_be_read_is_kept)
     host_rocks_close(rocks);
     rocks = open_in(directory, &is_recovering);
     assert_true(is_recovering); /* until it was compared with others */
+    host_rocks_close(rocks);
+    scratch_remove(directory);
+}
+
+TEST(test_an_interrupted_copy_of_a_store_with_several_logs_is_repeated)
+{
+    char directory[SCRATCH_SIZE], from[HOST_PATH_SIZE], to[HOST_PATH_SIZE], *error = NULL;
+    rocksdb_flushoptions_t *flush = rocksdb_flushoptions_create();
+    struct host_rocks *rocks;
+    bool is_recovering;
+    struct store store;
+    struct stat info;
+    unsigned rows;
+
+    scratch_make(directory);
+    rocks = open_in(directory, &is_recovering);
+    store = host_rocks_ports_blocking(rocks);
+    put(&store, 0, BATCH);
+    rocksdb_flush_cf(rocks->db, flush, rocks->families[STORE_OBJ], &error); /* starts a new log */
+    rocksdb_flushoptions_destroy(flush);
+    assert_null(error);
+    put(&store, BATCH, BATCH);
+    host_rocks_close(rocks);
+    assert_int_equal(rename(host_file_path(from, directory, "db"),
+                            host_file_path(to, directory, "db.salvaging")),
+                     0);
+    rocks = open_in(directory, &is_recovering);
+    assert_true(is_recovering);
+    store = host_rocks_ports_blocking(rocks);
+    assert_int_equal(count(&store, STORE_OBJ, &rows), STATUS_END);
+    assert_int_equal(rows, 2 * BATCH);
+    assert_int_not_equal(stat(to, &info), 0);
+    assert_int_equal(stat(host_file_path(to, directory, "db.corrupt-1"), &info), 0);
     host_rocks_close(rocks);
     scratch_remove(directory);
 }
