@@ -173,6 +173,10 @@ int cli_problem(const struct cli *cli, const struct cli_reply *reply)
         (void)cli_put_body(reply);
     if (reply->status == 400 && consistency && strcmp(consistency, "strong") == 0)
         hint = "strong is a namespace setting: `gossamer namespaces set NS conflict=strong`";
+    if (detail && strcmp(detail, "there is no such route") == 0 &&
+        strcmp(cli->command->words, "curl") != 0)
+        hint = "the peer may be too old for this command: upgrade it, or use --addr with the API "
+               "port of a newer peer";
     if (reply->status == 404 && reply->body.size > 0 &&
         memmem(reply->body.data, reply->body.size, "no route matches ", 17))
         (void)cli_fail(code, "use the API port in --addr: 7480 unless http.listen is set",
