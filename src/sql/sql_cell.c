@@ -2,6 +2,9 @@
  *
  *   source   wall ms u64 | width u16 | length u32 | map | shape
  *   shape    has star u8 | length u16 | prefix | n x (flags u8 | length u16 | column name) */
+#include <sodium.h>
+#include <stdio.h>
+
 #include "sql_private.h"
 #include "text.h"
 
@@ -10,7 +13,6 @@
 #define FLAG_HIDDEN 4u
 #define FLAG_NEEDED 8u
 #define FLAG_EQUALS_TEXT 16u
-#define FLAG_NEAR_JSON 32u
 
 bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
 {
@@ -82,6 +84,45 @@ struct sql_cell sql_cell_text(struct slice bytes)
 {
     return (struct sql_cell){.type = text_is_utf8(bytes) ? SQLITE_TEXT : SQLITE_BLOB,
                              .bytes = bytes};
+}
+
+/* Writes the shortest of 15 to 17 digits that read as the same number, so that a field comes back
+ * as it was stored. */
+static bool cell_json_real(struct buffer *out, double real)
+{
+    char text[32] = "-9e999";
+
+    if (real - real != 0)
+        return buffer_append(out, text + (real > 0), 6u - (real > 0));
+    for (int digits = 15; digits <= 17; digits++) {
+        (void)snprintf(text, sizeof(text), "%.*g", digits, real);
+        if (digits == 17 || sql_real(slice_text(text)) == real)
+            break;
+    }
+    return buffer_append(out, text, strlen(text)) &&
+           (text[strcspn(text, ".e")] || buffer_append(out, ".0", 2));
+}
+
+bool sql_cell_json(struct buffer *out, const struct sql_cell *cell)
+{
+    char text[24] = "null", *code;
+    size_t size;
+
+    if (cell->type == SQLITE_FLOAT)
+        return cell_json_real(out, cell->real);
+    if (cell->type == SQLITE_INTEGER)
+        (void)snprintf(text, sizeof(text), "%lld", (long long)cell->integer);
+    if (cell->type == SQLITE_INTEGER || cell->type == SQLITE_NULL)
+        return buffer_append(out, text, strlen(text));
+    if (cell->type == SQLITE_TEXT && text_is_utf8(cell->bytes))
+        return jsonscan_quote(out, cell->bytes);
+    size = sodium_base64_ENCODED_LEN(cell->bytes.size, sodium_base64_VARIANT_ORIGINAL);
+    code = buffer_append(out, "{\"b64\":\"", 8) ? (char *)buffer_reserve(out, size) : NULL;
+    if (!code)
+        return false;
+    out->size += strlen(sodium_bin2base64(code, size, cell->bytes.data, cell->bytes.size,
+                                          sodium_base64_VARIANT_ORIGINAL));
+    return buffer_append(out, "\"}", 2);
 }
 
 bool sql_keys_add(struct buffer *keys, struct slice key)
@@ -157,7 +198,6 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
         write_u8(&writer, (uint8_t)((sql_is_declared(column) ? COLUMN_KNOWN : COLUMN_WATCHED) |
                                     (column->is_hidden ? FLAG_HIDDEN : 0) |
                                     (column->is_needed ? FLAG_NEEDED : 0) |
-                                    (column->uses & USE_NEAR_JSON ? FLAG_NEAR_JSON : 0) |
                                     (column->uses & USE_EQUALS_TEXT ? FLAG_EQUALS_TEXT : 0)));
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
@@ -185,7 +225,6 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
         column->is_key = table->count == SQL_KEY + 1;
         column->is_hidden = flags & FLAG_HIDDEN;
         column->uses = flags & FLAG_EQUALS_TEXT ? USE_EQUALS_TEXT : 0;
-        column->uses |= flags & FLAG_NEAR_JSON ? USE_NEAR_JSON : 0;
         column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);
     }
     return reader_is_done(&in) && table->count >= SQL_BUILT_IN;

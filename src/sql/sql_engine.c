@@ -1,12 +1,10 @@
 /* sql_engine.c: a connection to SQLite that can only evaluate queries. It opens no files, reads the
  * time of the query in place of the clock, and stops when its work is cancelled. Each run of a map
  * or query has a connection of its own. */
-#include <sodium.h>
 #include <stdarg.h>
 #include <stdio.h>
 
 #include "sql_private.h"
-#include "text.h"
 
 #define UNIX_EPOCH_JULIAN_MS 210866760000000ll
 #define CANCEL_CHECK_STEPS 32 /* few, because one step on long strings takes milliseconds */
@@ -112,107 +110,15 @@ bool sql_engine_open(struct sql_engine *engine)
         sqlite3_db_config(db, SQLITE_DBCONFIG_DQS_DML, 0, NULL) ||
         sqlite3_db_config(db, SQLITE_DBCONFIG_DEFENSIVE, 1, NULL) ||
         sqlite3_drop_modules(db, modules) || sql_stats_register(db) || sql_words_register(db) ||
-        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine->work) ||
-        sqlite3_prepare_v2(db, "SELECT CAST(? AS REAL)", -1, &engine->cast, NULL))
+        sql_guard_register(engine) || sqlite3_set_authorizer(db, engine_authorize, engine->work))
         return sql_engine_fail(engine);
     return true;
 }
 
 void sql_engine_close(struct sql_engine *engine)
 {
-    (void)sqlite3_finalize(engine->cast);
     (void)sqlite3_close(engine->db);
     sql_guard_close(engine);
     if (engine->vfs.zName)
         (void)sqlite3_vfs_unregister(&engine->vfs);
-}
-
-/* Converts a number with up to 15 digits, of which one to three follow the point. Such a quotient
- * is never close to the middle between two doubles, so SQLite also arrives at the nearest one. */
-static bool engine_short_real(struct slice text, double *real)
-{
-    bool is_negative = text.size > 0 && text.data[0] == '-';
-    int64_t digits = 0, divisor = 0;
-
-    for (size_t i = is_negative; i < text.size; i++) {
-        if (text.data[i] == '.' && divisor == 0) {
-            divisor = 1;
-            continue;
-        }
-        if (text.data[i] < '0' || text.data[i] > '9' || i > 15)
-            return false;
-        digits = digits * 10 + (text.data[i] - '0');
-        divisor *= 10;
-    }
-    if (divisor < 10 || divisor > 1000)
-        return false;
-    *real = (double)digits / (double)(is_negative ? -divisor : divisor);
-    return true;
-}
-
-double sql_engine_real(struct sql_engine *engine, struct slice text)
-{
-    double real = 0;
-
-    if (engine_short_real(text, &real))
-        return real;
-    if (sqlite3_bind_text(engine->cast, 1, (const char *)text.data, (int)text.size,
-                          SQLITE_STATIC) == SQLITE_OK &&
-        sqlite3_step(engine->cast) == SQLITE_ROW)
-        real = sqlite3_column_double(engine->cast, 0);
-    else
-        (void)sql_engine_fail(engine);
-    (void)sqlite3_reset(engine->cast);
-    return real;
-}
-
-bool sql_real_differs(struct slice text, double real)
-{
-    char copy[64];
-    double exact;
-
-    if (text.size >= sizeof(copy) || engine_short_real(text, &exact))
-        return false;
-    memcpy(copy, text.data, text.size);
-    copy[text.size] = 0;
-    return strcspn(copy, "xX") == text.size && strtod(copy, NULL) != real;
-}
-
-/* Writes the shortest of 15 to 17 digits that SQLite reads as the same number, so that a field
- * comes back as it was stored. */
-static bool engine_json_real(struct sql_engine *engine, struct buffer *out, double real)
-{
-    char text[32] = "-9e999";
-
-    if (real - real != 0)
-        return buffer_append(out, text + (real > 0), 6u - (real > 0));
-    for (int digits = 15; digits <= 17; digits++) {
-        (void)snprintf(text, sizeof(text), "%.*g", digits, real);
-        if (digits == 17 || sql_engine_real(engine, slice_text(text)) == real)
-            break;
-    }
-    return buffer_append(out, text, strlen(text)) &&
-           (text[strcspn(text, ".e")] || buffer_append(out, ".0", 2));
-}
-
-bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell)
-{
-    char text[24] = "null", *code;
-    size_t size;
-
-    if (cell->type == SQLITE_FLOAT)
-        return engine_json_real(engine, out, cell->real);
-    if (cell->type == SQLITE_INTEGER)
-        (void)snprintf(text, sizeof(text), "%lld", (long long)cell->integer);
-    if (cell->type == SQLITE_INTEGER || cell->type == SQLITE_NULL)
-        return buffer_append(out, text, strlen(text));
-    if (cell->type == SQLITE_TEXT && text_is_utf8(cell->bytes))
-        return jsonscan_quote(out, cell->bytes);
-    size = sodium_base64_ENCODED_LEN(cell->bytes.size, sodium_base64_VARIANT_ORIGINAL);
-    code = buffer_append(out, "{\"b64\":\"", 8) ? (char *)buffer_reserve(out, size) : NULL;
-    if (!code)
-        return false;
-    out->size += strlen(sodium_bin2base64(code, size, cell->bytes.data, cell->bytes.size,
-                                          sodium_base64_VARIANT_ORIGINAL));
-    return buffer_append(out, "\"}", 2);
 }

@@ -12,7 +12,6 @@ uint64_t sql_index_text(struct slice text)
     return hash_xxh64(0, text.data, text.size) | 1;
 }
 
-/* The last bits are ignored, because they depend on who converted the text. */
 uint64_t sql_index_number(double number)
 {
     uint8_t bytes[8];
@@ -37,8 +36,7 @@ static uint64_t index_hash(struct slice value, uint8_t *scratch)
         return sql_index_number(first == 't');
     if (value.size > NUMBER_SIZE_MAX)
         return SQL_INDEX_ANY;
-    ((uint8_t *)memmove(scratch, value.data, value.size))[value.size] = 0;
-    return sql_index_number(strtod((const char *)scratch, NULL));
+    return sql_index_number(sql_real(value));
 }
 
 static void index_document(struct slice text, struct slice field, sql_index_visit *visit,

@@ -37,17 +37,13 @@ static bool lookup_key(struct sql_input *input, const struct sql_token *literal)
     return sql_keys_add(&input->keys, name);
 }
 
-/* Writes two hashes. SQLite's value of a number may differ from the nearest in the last bit. */
-static void lookup_hashes(struct writer *out, const struct sql_token *literal)
+static uint64_t lookup_hash(const struct sql_token *literal)
 {
-    bool is_negative = literal->kind == TOKEN_SYMBOL, is_string = literal->kind == TOKEN_STRING;
-    double number = strtod((const char *)literal[is_negative].text.data + is_string, NULL);
-
-    for (int side = -1; side <= 1; side += 2)
-        write_u64(out,
-                  is_string && !jsonscan_is_decimal(literal->name)
-                      ? sql_index_text(literal->name)
-                      : sql_index_number((is_negative ? -number : number) * (1 + side * 5e-16)));
+    if (literal->kind == TOKEN_SYMBOL)
+        return sql_index_number(-sql_real(literal[1].text));
+    if (literal->kind == TOKEN_STRING && !jsonscan_is_decimal(literal->name))
+        return sql_index_text(literal->name);
+    return sql_index_number(sql_real(literal->name));
 }
 
 /* Takes a column that equals one of `count` literals, which are separated by single tokens. */
@@ -55,7 +51,7 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
                           const struct sql_token *literal, uint32_t count)
 {
     struct slice field = sql_column_field(column);
-    size_t size = 3 + field.size + 16 * count;
+    size_t size = 3 + field.size + 8 * count;
     struct writer out;
 
     if (column == &input->table.columns[SQL_KEY] && !input->has_keys) {
@@ -71,9 +67,9 @@ static void lookup_column(struct sql_input *input, const struct sql_column *colu
     for (size_t i = 0; i < field.size; i++)
         write_u8(&out, field.data[i] >= 'A' && field.data[i] <= 'Z' ? field.data[i] | 0x20
                                                                     : field.data[i]);
-    write_u16(&out, (uint16_t)(2 * count));
+    write_u16(&out, (uint16_t)count);
     for (; count > 0; count--, literal = literal_end(literal) + 1)
-        lookup_hashes(&out, literal);
+        write_u64(&out, lookup_hash(literal));
     input->terms.size += size;
 }
 

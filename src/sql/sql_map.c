@@ -194,14 +194,13 @@ static void map_run(struct work *work, const struct store *store)
     mapping.engine =
         (struct sql_engine){.memory = map->memory, .work = work, .error = &mapping.error};
     if (map->source.size == 0) {
-        extractor = sql_extractor_new(&map->space, NULL, NULL, NULL);
+        extractor = sql_extractor_new(&map->space, NULL, NULL);
     } else if (!sql_source_take(map->source, &mapping.source, &mapping.table)) {
         (void)sql_fail(&mapping.error, STATUS_BAD, "a peer cannot read the plan of the query");
     } else {
         mapping.engine.wall_ms = mapping.source.wall_ms;
         if (sql_engine_open(&mapping.engine))
-            extractor =
-                sql_extractor_new(&map->space, &mapping.source, &mapping.table, &mapping.engine);
+            extractor = sql_extractor_new(&map->space, &mapping.source, &mapping.table);
     }
     if (!extractor)
         (void)sql_fail_rows(&mapping.error);

@@ -4,10 +4,6 @@
 #include "sql_private.h"
 #include "text.h"
 
-#define TWO_VALUES                                                                                 \
-    "a number that ->> and the JSON functions read with a different last bit; to compare it with " \
-    "their results, use round(x, DIGITS) on both sides"
-
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text)
 {
@@ -184,8 +180,6 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
     else if (is_time && (column->uses & USE_OTHER_TIME))
         fault = "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
                 "other side with datetime()";
-    else if (column->seen & SEEN_TWO_VALUES)
-        fault = TWO_VALUES;
     if (fault)
         (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
     return !fault || warning_put(out, text);
@@ -208,25 +202,7 @@ static bool warn_of_aliases(struct buffer *out, const struct work *work,
     return true;
 }
 
-/* Warns of a constant that would not equal the same digits in JSON. */
-static bool warn_of_constants(struct buffer *out, struct sql_engine *engine,
-                              const struct sql_text *statement)
-{
-    struct sql_text copy = {0};
-    bool is_ok = !sql_usage_reads_json(statement) ||
-                 sql_text_expand(&copy, statement->first, statement->end);
-    char text[256] = "";
-
-    for (const struct sql_token *token = copy.first; !text[0] && token != copy.end; token++)
-        if (token->kind == TOKEN_NUMBER &&
-            sql_real_differs(token->text, sql_engine_real(engine, token->text)))
-            (void)snprintf(text, sizeof(text), "%.*s is " TWO_VALUES, (int)token->text.size,
-                           token->text.data);
-    sql_text_close(&copy);
-    return is_ok && (!text[0] || warning_put(out, text));
-}
-
-bool sql_warnings(const struct sql_plan *plan, struct sql_engine *engine, struct buffer *out)
+bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out)
 {
     static const char *const TEXTS[SQL_COUNTS] = {
         [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
@@ -259,9 +235,8 @@ bool sql_warnings(const struct sql_plan *plan, struct sql_engine *engine, struct
             is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]);
         is_ok = is_ok &&
                 (!plan->is_map_reduce ||
-                 warn_of_aliases(out, engine->work, &plan->given_reduce, &input->output)) &&
-                warn_of_aliases(out, engine->work, &plan->given, &input->table);
+                 warn_of_aliases(out, work, &plan->given_reduce, &input->output)) &&
+                warn_of_aliases(out, work, &plan->given, &input->table);
     }
-    return is_ok && warn_of_constants(out, engine, &plan->bound) &&
-           warn_of_constants(out, engine, &plan->bound_reduce) && buffer_append(out, "]", 1);
+    return is_ok && buffer_append(out, "]", 1);
 }

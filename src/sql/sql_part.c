@@ -13,8 +13,7 @@
 #define DATE_SIZE 23u
 
 struct sql_extractor *sql_extractor_new(const struct sql_space *space,
-                                        const struct sql_source *source, struct sql_table *table,
-                                        struct sql_engine *engine)
+                                        const struct sql_source *source, struct sql_table *table)
 {
     size_t count = table ? table->count : 0;
     struct sql_extractor *x = calloc(1, sizeof(*x) + 2 * count * sizeof(*x->fields));
@@ -24,7 +23,6 @@ struct sql_extractor *sql_extractor_new(const struct sql_space *space,
     x->space = space;
     x->source = source;
     x->table = table;
-    x->engine = engine;
     x->fields = (struct slice *)(x + 1);
     x->field_names = x->fields + count;
     for (size_t i = 0; i < count; i++)
@@ -121,7 +119,7 @@ static bool fields_find(struct sql_extractor *x, struct slice value)
     return scratch && is_ok && (x->names.size == 0 || buffer_append(&x->names, "]", 1));
 }
 
-static struct sql_cell field_number(struct sql_extractor *x, struct slice text)
+static struct sql_cell field_number(struct slice text)
 {
     bool is_negative = text.data[0] == '-';
     uint64_t number = 0, most = (uint64_t)INT64_MAX + is_negative;
@@ -130,8 +128,7 @@ static struct sql_cell field_number(struct sql_extractor *x, struct slice text)
         unsigned digit = text.data[i] - (unsigned)'0';
 
         if (digit > 9 || number > most / 10 || number * 10 + digit > most)
-            return (struct sql_cell){.type = SQLITE_FLOAT,
-                                     .real = sql_engine_real(x->engine, text)};
+            return (struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(text)};
         number = number * 10 + digit;
     }
     return (struct sql_cell){.type = SQLITE_INTEGER,
@@ -149,7 +146,7 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
         jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
         x->table->columns[column].seen |= SEEN_IN_HASH;
         if (!(x->table->columns[column].uses & USE_EQUALS_TEXT)) {
-            struct sql_cell cell = field_number(x, slice_of(text.data + 1, text.size - 2));
+            struct sql_cell cell = field_number(slice_of(text.data + 1, text.size - 2));
 
             x->table->columns[column].seen |= cell.type == SQLITE_FLOAT ? SEEN_REAL_IN_HASH : 0;
             return cell;
@@ -163,14 +160,7 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
         return (struct sql_cell){.type = SQLITE_NULL};
     if (first == 't' || first == 'f')
         return (struct sql_cell){.type = SQLITE_INTEGER, .integer = first == 't'};
-    return field_number(x, text);
-}
-
-/* Applies sql_real_differs to a number, which in a hash has quotes. */
-static bool field_differs(struct slice text, double real)
-{
-    return sql_real_differs(text.data[0] == '"' ? slice_of(text.data + 1, text.size - 2) : text,
-                            real);
+    return field_number(text);
 }
 
 /* --- documents */
@@ -261,9 +251,6 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
                 x->table->columns[i].seen |= text_seen(cell.bytes);
             else if (cell.type == SQLITE_INTEGER || cell.type == SQLITE_FLOAT)
                 x->table->columns[i].seen |= SEEN_NUMBER;
-            if (cell.type == SQLITE_FLOAT && (x->table->columns[i].uses & USE_NEAR_JSON) &&
-                field_differs(x->fields[i], cell.real))
-                x->table->columns[i].seen |= SEEN_TWO_VALUES;
             is_ok = sql_cell_put(&x->cells, &cell);
         }
     }

@@ -4,7 +4,7 @@
  *   sql_token      the tokens of a statement, and its parameters; sql_usage examines its names
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
- *   sql_cell       the encoding of values and sources
+ *   sql_cell       the encoding of values and sources; sql_real converts decimals
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
 #define GOSSAMER_SQL_PRIVATE_H
@@ -50,7 +50,6 @@ enum {
     SEEN_IN_HASH = 16,      /* such a string in a hash or map, whether it was converted or not */
     SEEN_WORDS = 32,        /* text that is not a number at all */
     SEEN_REAL_IN_HASH = 64, /* a string that was converted to a real, whose text may differ */
-    SEEN_TWO_VALUES = 128,  /* a number for which sql_real_differs */
 };
 
 /* What a statement does with a column. */
@@ -66,8 +65,8 @@ enum {
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
     USE_ARITHMETIC = 512,  /* calculates with it */
     USE_CHARACTERS = 1024, /* passes it to a string operator or function */
-    USE_OTHER_TIME = 2048, /* compares it with a time in another format than SQLite's */
-    USE_NEAR_JSON = 4096,  /* may compare it with the result of a JSON function */
+    USE_OTHER_TIME =
+        2048, /* compares it with text that has a time in another format than SQLite's */
 };
 
 struct sql_column {
@@ -134,6 +133,8 @@ bool sql_cells_are_valid(struct slice cells, uint64_t count);
 struct sql_cell sql_cell_of(sqlite3_value *value);
 /* Returns bytes as text if they are UTF-8, and otherwise as a blob. */
 struct sql_cell sql_cell_text(struct slice bytes);
+/* Appends a value as JSON. */
+bool sql_cell_json(struct buffer *out, const struct sql_cell *cell);
 
 /* Appends a column. Returns NULL at SQL_COLUMNS_MAX, or if memory runs out. */
 struct sql_column *sql_column_add(struct sql_table *table, struct slice name,
@@ -180,7 +181,6 @@ struct sql_engine {
         struct sql_engine *engine;
         sqlite3_stmt *statement;
     } guards[SQL_GUARDS];
-    sqlite3_stmt *cast; /* for sql_engine_real */
     uint64_t wall_ms, memory;
     struct work *work;
     struct sql_error *error;
@@ -191,14 +191,11 @@ bool sql_engine_open(struct sql_engine *engine) MUST_USE;
 void sql_engine_close(struct sql_engine *engine);
 /* Sets the error from SQLite's last one, and returns false. */
 bool sql_engine_fail(struct sql_engine *engine);
-/* Converts decimal text as SQLite does. That is not always the nearest double, but a field must
- * equal the same text in a statement. */
-double sql_engine_real(struct sql_engine *engine, struct slice text);
-/* Returns whether SQLite's JSON functions, which find the nearest double, read a number differently
- * from sql_engine_real, whose result is `real`. */
-bool sql_real_differs(struct slice text, double real);
-/* Appends a value as JSON. */
-bool sql_engine_json(struct sql_engine *engine, struct buffer *out, const struct sql_cell *cell);
+
+/* --- sql_real.c */
+
+/* Returns the double nearest to the decimal number with which the text begins, or 0. */
+double sql_real(struct slice text);
 
 /* --- sql_table.c, sql_stats.c, sql_words.c, sql_guard.c: each returns a result code of SQLite */
 
@@ -246,7 +243,6 @@ struct sql_extractor {
     const struct sql_space *space;
     const struct sql_source *source; /* NULL: only digests */
     struct sql_table *table;
-    struct sql_engine *engine;
     struct slice *field_names;  /* sql_column_field of each column */
     size_t bytes_max;           /* of one part */
     bool is_final, omits_large; /* as in struct sql_map */
@@ -266,10 +262,9 @@ struct sql_extractor {
     struct crdt_object object;
 };
 
-/* Returns NULL if memory runs out. `source`, `table` and `engine` are all NULL for digests. */
+/* Returns NULL if memory runs out. `source` and `table` are both NULL for digests. */
 struct sql_extractor *sql_extractor_new(const struct sql_space *space,
-                                        const struct sql_source *source, struct sql_table *table,
-                                        struct sql_engine *engine);
+                                        const struct sql_source *source, struct sql_table *table);
 void sql_extractor_delete(struct sql_extractor *extractor);
 void sql_extractor_begin(struct sql_extractor *extractor);
 /* Takes the row that the caller has decoded into `object`. */
@@ -351,8 +346,6 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* Sets `uses` in the columns of a table. Returns false if memory runs out. */
 bool sql_usage_find(const struct sql_text *text, struct sql_table *table) MUST_USE;
-/* Returns whether a statement extracts SQL values from JSON. */
-bool sql_usage_reads_json(const struct sql_text *text);
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
@@ -438,7 +431,7 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
 /* Fails if the statement treats the strings in a field of hashes both as text and as numbers. */
 bool sql_check_types(const struct sql_table *table, struct sql_error *error);
-/* Appends the warnings of a finished query as a JSON array, unless the work is cancelled. */
-bool sql_warnings(const struct sql_plan *plan, struct sql_engine *engine, struct buffer *out);
+/* Appends the warnings of a finished query as a JSON array, unless `work` is cancelled. */
+bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out);
 
 #endif

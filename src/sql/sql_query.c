@@ -263,8 +263,7 @@ static bool query_put_row(struct query *query, const struct sql_cell *cells, uin
     bool is_ok = true;
 
     for (uint32_t i = 0; is_ok && i < count; i++)
-        is_ok =
-            buffer_append(out, i ? "," : "[", 1) && sql_engine_json(&query->engine, out, &cells[i]);
+        is_ok = buffer_append(out, i ? "," : "[", 1) && sql_cell_json(out, &cells[i]);
     return (is_ok && buffer_append(out, "]\n", 2) &&
             sql_query_size(&query->base) <= query->base.bytes_max) ||
            sql_fail_rows(&query->base.error);
@@ -273,7 +272,7 @@ static bool query_put_row(struct query *query, const struct sql_cell *cells, uin
 static void query_finish(struct query *query)
 {
     query->base.next = SQL_DONE;
-    if (!sql_warnings(&query->plan, &query->engine, &query->base.warnings))
+    if (!sql_warnings(&query->plan, &query->base.work, &query->base.warnings))
         (void)sql_fail_rows(&query->base.error);
 }
 

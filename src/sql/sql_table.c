@@ -227,7 +227,7 @@ static uint32_t table_hash(struct table *table, const struct sql_cell *cell)
         }
         if (digits == 0 || size < cell->bytes.size)
             return (uint32_t)hash_xxh64(0, cell->bytes.data, cell->bytes.size) & table->mask;
-        number = sql_engine_real(table->engine, cell->bytes);
+        number = sql_real(cell->bytes);
     }
     number += 0.0; /* -0 equals 0 */
     return (uint32_t)hash_xxh64(1, &number, sizeof(number)) & table->mask;

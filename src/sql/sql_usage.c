@@ -115,18 +115,9 @@ static unsigned usage_indirect(const struct sql_text *text, bool *has_column_num
     return uses;
 }
 
-bool sql_usage_reads_json(const struct sql_text *text)
-{
-    for (const struct sql_token *token = text->first; token < text->end; token++)
-        if (sql_token_is(token, "json_each json_tree json_extract") ||
-            (sql_token_is(token, "-") && sql_token_is(token + 1, ">")))
-            return true;
-    return false;
-}
-
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
-    bool has_column_number = false, reads_json = sql_usage_reads_json(text);
+    bool has_column_number = false;
     unsigned indirect = usage_indirect(text, &has_column_number);
     const struct sql_token *clause = text->first;
 
@@ -160,8 +151,6 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             (has_column_number || token->depth > 0 || !sql_token_is(clause, "select") ||
              !sql_token_is(token + 1, ", from")))
             uses |= indirect;
-        if (reads_json && (uses & USE_EXPRESSION))
-            uses |= USE_NEAR_JSON;
         column->uses |= (uint16_t)uses;
     }
 }

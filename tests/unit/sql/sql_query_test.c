@@ -97,25 +97,50 @@ TEST(test_the_splitter_knows_every_aggregate)
     sql_engine_close(&engine);
 }
 
-TEST(test_short_reals_are_converted_as_by_sqlite)
+TEST(test_decimals_become_the_nearest_double)
 {
-    struct sql_error error = {0};
-    struct work work = {0};
-    struct sql_engine engine = {.memory = 1u << 29, .work = &work, .error = &error};
-
-    assert_true(sql_engine_open(&engine));
     for (unsigned i = 0; i < 200000; i++) {
         unsigned long long noise = i * 0x9e3779b97f4a7c15u;
         char text[48];
-        int size = snprintf(text, sizeof(text), " %s%llu.%06llu", i % 3 ? "" : "-", noise >> i % 64,
-                            noise % 1000000);
-        struct slice padded = slice_of(text, (size_t)size - i % 7); /* SQLite skips the space */
-        double ours = sql_engine_real(&engine, slice_of(text + 1, padded.size - 1));
-        double theirs = sql_engine_real(&engine, padded);
+        int size = snprintf(text, sizeof(text), "%s%llu.%012llu", i % 3 ? "" : "-", noise >> i % 64,
+                            noise % 1000000000000);
+        double ours, nearest;
 
-        assert_memory_equal(&ours, &theirs, sizeof(ours));
+        text[size - (int)(i % 13)] = 0;
+        ours = sql_real(slice_text(text));
+        nearest = strtod(text, NULL);
+        assert_memory_equal(&ours, &nearest, sizeof(ours));
     }
-    sql_engine_close(&engine);
+}
+
+TEST(test_a_decimal_has_one_value)
+{
+    sql_fixture_open(&fixture);
+    sql_fixture_put(&fixture, "geo", "k", "{\"a\":32.345167}");
+    expect("SELECT a = 32.345167, value ->> 'a' = 32.345167, a = value ->> 'a', round(a, 6) = a, "
+           "a = CAST('32.345167' AS real), a = ' 32.345167x' + 0, "
+           "a IN (SELECT value FROM json_each('[32.345167]')) FROM geo",
+           "[[1,1,1,1,1,1,1]]");
+    expect("SELECT CAST('0x10' AS real), CAST('inf' AS real), CAST('1e' AS real), '' + 0.5, "
+           "CAST(printf('1%.100c', '0') AS real) = 1e100",
+           "[[0.0,0.0,1.0,0.5,1]]");
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_reals_come_back_as_they_were_stored)
+{
+    for (unsigned i = 0; i < 20000; i++) {
+        double stored = (double)(i * 0x9e3779b97f4a7c15u >> 11) / (double)(3ull << i % 60);
+        struct buffer out = {.max = 64};
+        char text[32];
+
+        (void)snprintf(text, sizeof(text), "%.17g", stored);
+        assert_true(sql_cell_json(
+            &out, &(struct sql_cell){.type = SQLITE_FLOAT, .real = sql_real(slice_text(text))}));
+        assert_true(buffer_append(&out, "", 1));
+        assert_true(strtod((const char *)out.data, NULL) == stored);
+        buffer_close(&out);
+    }
 }
 
 TEST(test_joins_subqueries_and_windows)
@@ -212,11 +237,6 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE '2026-09-21T08:00:00Z' < modified", "datetime()"},
     {"SELECT 1 FROM users WHERE modified > datetime('2026-09-21T08:00') OR modified > '2026'",
      NULL},
-    {"SELECT 1 FROM geo WHERE a IN (SELECT value FROM json_each('[32.345167]'))", "last bit"},
-    {"SELECT 1 FROM geo WHERE value ->> 'a' = 32.345167", "32.345167 is a number"},
-    {"SELECT 1 FROM geo WHERE a = value ->> 'a'", "geo.a has a number"},
-    {"SELECT 1 FROM geo WHERE a = 32.345167", NULL},
-    {"SELECT a FROM geo WHERE value ->> 'a' IN (32.345168, 0x10, 9007199254740993)", NULL},
     {"SELECT max(sum) FROM orders", "orders.sum has numbers stored as text"},
     {"SELECT 1 FROM orders ORDER BY user, sum DESC", "orders.sum has numbers stored as text"},
     {"SELECT sum(age) AS age FROM users GROUP BY city HAVING age > 1", "age is both"},
@@ -234,8 +254,6 @@ static const char *const CASES[][2] = {
 TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
 {
     open_users();
-    sql_fixture_put(&fixture, "geo", "k", "{\"a\":32.345167}");
-    expect("SELECT a = 32.345167, round(a, 6) = round(value ->> 'a', 6) FROM geo", "[[1,1]]");
     for (size_t i = 0; i < SQL_COUNT(CASES); i++) {
         json_t *result = run(CASES[i][0]);
         const char *text =
