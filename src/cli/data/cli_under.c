@@ -14,6 +14,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <pthread.h>
 #include <signal.h>
@@ -117,18 +118,29 @@ static void under_tell(int number)
     under_signal(getpid(), SIGCONT);
 }
 
+/* Starts the program in the process group of gossamer, and moves the warden to a new session. The
+ * program waits for that, because a signal to the group must not kill the warden once the program
+ * may have children. */
 static pid_t under_start(const struct cli_lock *lock, const char *const *words,
                          const sigset_t *signals)
 {
     char fence[1200];
     pid_t parent = getpid(), program;
+    int gate[2];
 
     snprintf(fence, sizeof(fence), "%s:%s", lock->name, lock->token);
     (void)setenv("GOSSAMER_LOCK", lock->name, 1);
     (void)setenv("GOSSAMER_LOCK_TOKEN", lock->token, 1);
     (void)setenv("GOSSAMER_FENCE", fence, 1);
-    program = fork();
-    if (program != 0)
+    if (pipe2(gate, O_CLOEXEC) != 0 || (program = fork()) < 0)
+        return -1;
+    if (program > 0)
+        (void)setsid();
+    (void)close(gate[1]);
+    if (program == 0)
+        (void)!read(gate[0], &(char){0}, 1); /* until the warden has closed its end */
+    (void)close(gate[0]);
+    if (program > 0)
         return program;
     (void)sigprocmask(SIG_SETMASK, signals, NULL);
     (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
@@ -216,7 +228,6 @@ static _Noreturn void under_ward(struct under *under, const char *const *words,
     under->program = under_start(under->lock, words, before);
     if (under->program < 0)
         _exit(cli_fail(1, NULL, "cannot start a process: %s", strerror(errno)));
-    (void)setsid(); /* the program keeps the group and the terminal of gossamer */
     for (int number = 0; !under_is_over(under);) {
         if (number && !atomic_load(&under->over_at))
             (void)kill(under->program, number);
