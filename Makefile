@@ -141,7 +141,10 @@ asan-bins: $(BUILD)/asan/gossamerd $(BUILD)/asan/gossamer ## both programs with 
 
 # ---------------------------------------------------------------- compiling and linking, both flavors
 # An archive depends on the list of its objects too, so that another ROOMS or a removed file counts;
-# an object on the flags it was compiled with.
+# an object on the flags it was compiled with. Those are compared while this file is read, because make 4.3
+# can rebuild every object that depends on a forced file, even if that file has not changed.
+flags_text = $(strip $(subst ',,$(subst ",,$(CC_$(1)) $(COMMON) $(filter-out -Werror,$(WARNINGS)) $(FLAGS_$(1)) $(UNIT_$(1)))))
+force_unless_saved = $(if $(subst <$(1)>,,<$(strip $(file <$(2)))>),FORCE)
 define flavor_rules
 $(BUILD)/$(1)/obj/%.o: %.c $(BUILD)/$(1)/flags.list
 	@mkdir -p $$(@D)
@@ -175,7 +178,9 @@ $(BUILD)/$(1)/%.a:
 	@echo "  AR    $$@"
 	@rm -f $$@
 	@$$(AR) rcD $$(AR_$(1)) $$@ $$(filter %.o,$$^)
-$(BUILD)/$(1)/flags.list: OBJECTS = $$(CC_$(1)) $$(COMMON) $$(filter-out -Werror,$$(WARNINGS)) $$(FLAGS_$(1)) $$(UNIT_$(1))
+$(BUILD)/$(1)/flags.list: $(call force_unless_saved,$(call flags_text,$(1)),$(BUILD)/$(1)/flags.list)
+	@mkdir -p $$(@D)
+	@echo '$(call flags_text,$(1))' >$$@
 $(BUILD)/$(1)/libcore.list: OBJECTS = $$(LIBCORE_$(1))
 $(BUILD)/$(1)/libhost.list: OBJECTS = $$(LIBHOST_$(1))
 $(BUILD)/$(1)/libcli.list: OBJECTS = $$(LIBCLI_$(1))
