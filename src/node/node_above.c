@@ -18,6 +18,7 @@ static void above_peer_lost(struct node *node, uint64_t id8, bool was_ready)
 
 static void above_linked(struct node *node, struct node_link *link)
 {
+    node_join_check(node, link);
     node_sequence_linked(node, link);
     node_sql_linked(node, link->peer);
 }

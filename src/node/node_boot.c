@@ -73,7 +73,7 @@ static void boot_finish(struct node *node)
     node_sequence_booted(node);
     node_lack_follow(node);
     node_persist(node); /* our incarnation above all: it is being announced */
-    node_join_start(node);
+    node_join_booted(node);
 }
 
 /* What is known of the object rows: their sums, or that they are to be counted. Without a founding

@@ -169,6 +169,30 @@ void node_join_linked(struct node *node, struct node_link *link)
     (void)node_send_link(node, link, &(struct frame){.priority = 0}, &join);
 }
 
+/* The answer to a JOIN tells a restarted peer whether its disk was rolled back. Its seeds may be
+ * down, and a link may end before the answer arrives, so every link carries a JOIN until then. */
+void node_join_check(struct node *node, struct node_link *link)
+{
+    struct node_peer *peer = node_peer(node, link->peer);
+
+    if (!peer || node->is_joined || !node->is_booted || !node->is_founded ||
+        node->boot_counter == 1 || link->is_join || link->is_bulk)
+        return;
+    peer->join_at = node->now + JOIN_AGAIN_US;
+    node_join_linked(node, link);
+}
+
+void node_join_booted(struct node *node)
+{
+    list_for_each (&node->peer_list, at) {
+        struct node_link *link = list_entry(at, struct node_peer, in_peers)->link;
+
+        if (link && link->state == LINK_READY)
+            node_join_check(node, link);
+    }
+    node_join_start(node);
+}
+
 /* Asks a peer that believes in another founding which of the two stays. */
 void node_join_ask(struct node *node, uint64_t id8)
 {

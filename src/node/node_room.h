@@ -47,6 +47,8 @@ void node_join_start(struct node *node);
 void node_join_seeds(struct node *node, const struct event *event);
 void node_join_failed(struct node *node, enum status reason);
 void node_join_linked(struct node *node, struct node_link *link);
+void node_join_check(struct node *node, struct node_link *link);
+void node_join_booted(struct node *node);
 void node_join_ask(struct node *node, uint64_t id8);
 void node_join_message(struct node *node, struct node_link *link, const struct message *message);
 

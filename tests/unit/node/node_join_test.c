@@ -265,6 +265,43 @@ TEST(test_S5_a_boot_counter_used_twice_is_noticed)
     net_delete(net);
 }
 
+TEST(test_a_rollback_is_noticed_without_an_answer_from_the_seed)
+{
+    struct net *net = net_formed(3, 3);
+
+    net_kill(net, 1);
+    net_boot(net, 1);
+    net_run(net, 5000);
+    net_kill(net, 0);
+    net_kill(net, 1);
+    net->peers[1].boots--;
+    net_boot(net, 1);
+    net_run(net, 1000);
+    assert_int_not_equal(net_value(net, 1, "k")->status, STATUS_MISSING);
+    assert_int_equal(net->traces[TRACE_IDENTITY_BEHIND], 1);
+    net_delete(net);
+}
+
+TEST(test_a_join_that_is_lost_is_repeated_on_the_next_link)
+{
+    for (unsigned i = 0; i < 2; i++) { /* without a seed, and with one */
+        struct net *net = net_formed(2, 3);
+
+        net_kill(net, i);
+        net_boot(net, i);
+        net_run(net, 5000);
+        net_kill(net, i);
+        net->peers[i].boots--;
+        net->cut[0][1] = net->cut[1][0] = true;
+        net_boot(net, i);
+        net_run(net, 20);
+        net->cut[0][1] = net->cut[1][0] = false;
+        (void)net_value(net, i, "k");
+        assert_int_equal(net->traces[TRACE_IDENTITY_BEHIND], 1);
+        net_delete(net);
+    }
+}
+
 /* Each of the others remembers the later opening for as long as this one lives, and says so
  * whenever it is asked. Whoever compared itself with them has nothing more to learn from that. */
 TEST(test_S5_a_directory_is_behind_once_however_many_tell)
