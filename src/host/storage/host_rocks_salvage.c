@@ -6,19 +6,16 @@
  *
  * Nobody knows which rows were in the hole; the peer is in recovery until it has compared itself.
  * Behind a hole the walk goes on at the next of 2^14 ranges of key hashes, the usual partitions.
- * Index rows are made from the objects. A store too large to be copied while the peer stands still
- * is left aside: the others refill this peer. */
+ * Index rows are made from the objects. */
 #include "host_rocks_impl.h"
 
-#include <dirent.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 
 #include "bytes.h"
 #include "ensure.h"
+#include "os/host_notify.h"
 
-#define SALVAGE_MAX (2ull << 30) /* bytes of files: some ten seconds of copying */
 #define SALVAGE_BATCH (1u << 20) /* bytes of one batch */
 #define RANGE_BITS 14            /* granularity behind a hole */
 #define RANGE_STEP ((uint64_t)1 << (64 - RANGE_BITS))
@@ -34,24 +31,6 @@ struct salvage {
     bool is_failed;
 };
 
-/* Bytes of all files of a store. */
-static uint64_t salvage_size(const char *database)
-{
-    DIR *entries = opendir(database);
-    struct dirent *entry;
-    char path[HOST_PATH_SIZE];
-    struct stat info;
-    uint64_t size = 0;
-
-    while (entries && (entry = readdir(entries)))
-        if (host_file_path(path, database, entry->d_name) && stat(path, &info) == 0 &&
-            S_ISREG(info.st_mode))
-            size += (uint64_t)info.st_size;
-    if (entries)
-        closedir(entries);
-    return size;
-}
-
 static void salvage_write(struct salvage *salvage)
 {
     char *error = NULL;
@@ -59,6 +38,7 @@ static void salvage_write(struct salvage *salvage)
     rocksdb_write(salvage->rocks->db, salvage->unsynced, salvage->batch, &error);
     rocksdb_writebatch_clear(salvage->batch);
     salvage->batch_size = 0;
+    host_notify("WATCHDOG=1\nEXTEND_TIMEOUT_USEC=60000000"); /* the event loop is blocked */
     if (error)
         salvage->is_failed = true;
     rocksdb_free(error);
@@ -190,7 +170,7 @@ enum status host_rocks_salvage(struct host_rocks *rocks, const char *aside, uint
 {
     struct salvage salvage = {.rocks = rocks};
 
-    if (salvage_size(aside) > SALVAGE_MAX || !salvage_open(&salvage, aside))
+    if (!salvage_open(&salvage, aside))
         return STATUS_OK;
     salvage.unsynced = rocksdb_writeoptions_create();
     rocksdb_writeoptions_disable_WAL(salvage.unsynced, 1);
