@@ -70,7 +70,7 @@ struct self_record {
     uint64_t boot_counter; /* grows with each opening of the store */
     uint64_t actor;        /* clock actor of this opening */
     uint64_t epoch;        /* packet epoch of this process */
-    uint16_t flags;        /* SELF_LEFT, SELF_FULL, SELF_NO_RESERVE */
+    uint16_t flags;        /* the bits SELF_LEFT to SELF_LOST_ROWS */
     uint8_t protocol_min, protocol_max;
     uint8_t address_count; /* 1 to 3 */
     struct address addresses[SELF_ADDRESSES_MAX];
@@ -101,6 +101,7 @@ struct self_record {
 #define SELF_LEFT 1u                         /* the subject left: the only source of RANK_LEFT */
 #define SELF_FULL 2u                         /* its disk takes no new values */
 #define SELF_NO_RESERVE 4u                   /* its disk takes no repairs either */
+#define SELF_LOST_ROWS 8u                    /* it may have lost rows that have no other replica */
 
 enum place_state {
     PLACE_JOINING = 1,

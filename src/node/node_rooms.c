@@ -32,7 +32,8 @@ static size_t rooms_sign(void *context, uint64_t incarnation, uint16_t flags, ui
         .actor = node->actor,
         .epoch = node->epoch,
         .flags = (uint16_t)(flags | (node_full_is(node) ? SELF_FULL : 0) |
-                            (node->is_out_of_reserve ? SELF_NO_RESERVE : 0)),
+                            (node->is_out_of_reserve ? SELF_NO_RESERVE : 0) |
+                            (node->has_lost_rows ? SELF_LOST_ROWS : 0)),
         .protocol_min = 1,
         .protocol_max = 1,
         .address_count = node->config.address_count,

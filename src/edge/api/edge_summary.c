@@ -28,6 +28,8 @@ static const char *edge_summary_health(const struct result_cluster *cluster)
         return "some keys cannot reach their quorum for writes";
     if (cluster->partitions_unavailable)
         return "some keys cannot reach their quorum";
+    if (cluster->lost_rows.size > 0)
+        return "keys that have only one replica may have been lost";
     if (cluster->is_split)
         return "a second cluster uses the same key and holds different data";
     if (cluster->too_old.size > 0)
@@ -97,6 +99,19 @@ static void edge_warn_too_old(json_t *warnings, const struct result_cluster *c)
         "%.*s is refused: its version is too old for a cluster in which `replicas` was changed",
         (int)c->too_old.size, c->too_old.text);
     edge_warn(warnings, c->too_old.size > 0, "peer-too-old", text, "upgrade that peer");
+}
+
+static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
+{
+    char text[NAME_SIZE_MAX + 112];
+
+    (void)snprintf(text, sizeof(text),
+                   "%.*s may have lost part of its store: keys without another replica can be "
+                   "missing or outdated",
+                   (int)c->lost_rows.size, c->lost_rows.text);
+    edge_warn(warnings, c->lost_rows.size > 0, "rows-lost", text,
+              "read that peer's log and restore a backup, then restart the peer to clear this "
+              "warning");
 }
 
 /* Names the peers whose disks are full: each takes no new values, and what two owners of a key
@@ -207,6 +222,7 @@ static json_t *edge_summary_warnings(const struct edge *edge, const struct resul
     edge_warn(warnings, c->is_split, "two-clusters",
               "a second cluster uses the same key; its clients see different data",
               "choose one cluster, then move the other one's data and peers into it");
+    edge_warn_lost(warnings, c);
     edge_warn_too_old(warnings, c);
     edge_warn_clock(warnings, c);
     edge_warn_consul(warnings, edge, c);

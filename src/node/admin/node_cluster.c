@@ -33,7 +33,8 @@ void node_query_member(struct node *node, const struct swim_view *view,
     node_lag_of(node, id8, &member->hints, &member->lag_ms);
 }
 
-/* Names the live peers whose disk is full, and notes whether one runs an older release. */
+/* Names the live peers that have a full disk or lost rows, and notes whether one runs an older
+ * release. */
 static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 {
     for (uint32_t i = 0; i < swim_count(node->swim); i++) {
@@ -41,6 +42,8 @@ static void query_peers_alive(struct node *node, struct result_cluster *cluster)
 
         cluster->has_older_peer |=
             view->rank == RANK_ALIVE && !(view->record->features & FEATURE_NOTIFY);
+        if (view->rank == RANK_ALIVE && view->record->flags & SELF_LOST_ROWS)
+            cluster->lost_rows = node_peer_name(node, id_prefix(&view->id));
         if (view->rank == RANK_ALIVE && view->record->flags & SELF_FULL &&
             cluster->full_count < CLUSTER_AWAY_MAX)
             cluster->full[cluster->full_count++] = node_peer_name(node, id_prefix(&view->id));

@@ -49,6 +49,40 @@ static bool lack_is_untold(struct node *node)
     return is_untold;
 }
 
+/* Returns whether this peer is the only replica of a partition that some namespace uses. */
+static bool lack_is_only_replica(struct node *node)
+{
+    unsigned classes = 1; /* the default one */
+
+    for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
+        const struct space_record *record = place_spaces_at(node->spaces, i);
+
+        classes |= 1u << node_class(node, slice_of(record->name, record->name_size));
+    }
+    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
+        struct place_owners owners;
+        int rank;
+
+        if (!(classes >> place_partition_class(node->place, p) & 1))
+            continue;
+        place_owners(node->place, p, &owners);
+        rank = place_owners_find(&owners, node->self);
+        if (owners.base_count == 1 && rank >= 0 && owners.peers[rank].is_base)
+            return true;
+    }
+    return false;
+}
+
+/* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it. */
+static void lack_report_loss(struct node *node)
+{
+    if (node->ports.store.is_immediate || !lack_is_only_replica(node))
+        return;
+    node->has_lost_rows = true;
+    node_trace(node, TRACE_ROWS_LOST, 0, 0, 0);
+    swim_renew(node->swim, node->now);
+}
+
 static void lack_end(struct node *node)
 {
     ensure(node->is_lacking);
@@ -62,6 +96,7 @@ static void lack_end(struct node *node)
     node_sequence_recovered(node);
     node->is_recovering = node->is_torn = false;
     node_trace(node, TRACE_RECOVERED, 0, 0, 0);
+    lack_report_loss(node);
 }
 
 /* Looks which partitions are whole by now. */

@@ -86,6 +86,28 @@ static void lose_store(struct net *net, unsigned index)
     net_boot(net, index);
 }
 
+static const struct label *lost_rows(struct net *net)
+{
+    net_run(net, 8000);
+    return &net_do(net, 0, &(struct op){.kind = OP_CLUSTER})->cluster.lost_rows;
+}
+
+TEST(test_the_loss_of_an_only_replica_is_reported_until_a_restart)
+{
+    for (uint8_t replicas = 1; replicas <= 2; replicas++) {
+        struct net *net = net_formed(3, replicas);
+
+        assert_int_equal(lost_rows(net)->size, 0);
+        lose_store(net, 1);
+        assert_int_equal(lost_rows(net)->size > 0, replicas == 1);
+        assert_int_equal(net->traces[TRACE_ROWS_LOST], replicas == 1);
+        net_kill(net, 1);
+        net_boot(net, 1);
+        assert_int_equal(lost_rows(net)->size, 0);
+        net_delete(net);
+    }
+}
+
 TEST(test_a_lost_store_is_another_life_where_something_is_strong)
 {
     struct net *net = net_formed(3, 3);
