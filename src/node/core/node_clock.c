@@ -112,6 +112,9 @@ static void clock_agree(struct node *node, int64_t agreed)
 
     clock->agreed = agreed;
     clock->ahead_ms = is_wrong ? clock->own - agreed : 0;
+    /* The same event may hold further messages, such as the reply that completes a read. */
+    node->wall_ms -= (uint64_t)(clock->ahead_ms - before);
+    node->script_clock.wall_us -= (uint64_t)(clock->ahead_ms - before) * 1000;
     if (!clock->is_known && clock->ahead_ms > 0 && !clock->went_on && !clock_gave_up(node)) {
         uint64_t stamp = crdt_stamp_of(node_wall(node, clock->wall_ms));
 

@@ -226,6 +226,23 @@ TEST(test_a_listing_is_repeated_when_the_clock_is_corrected)
     net_delete(net);
 }
 
+/* One event can hold both the answer that corrects the clock and the reply that completes a read.
+ */
+TEST(test_a_correction_applies_to_the_rest_of_its_event)
+{
+    struct net *net = net_formed(3, 3);
+    struct node *node = net->peers[0].node;
+    uint64_t from = net->peers[1].node->self, right = node->wall_ms + HOUR_MS;
+    struct message_ack ack = {.target = from, .wall = right, .agreed = right, .sent = node->now};
+
+    node->clocks.is_known = false;
+    node->clocks.count = 0;
+    node_clock_heard(node, &(struct swim_from){.id8 = from}, &ack);
+    assert_in_range(node_wall_ms(node), right - 1000, right + 1000);
+    assert_int_equal(node->script_clock.wall_us / 1000, node_wall_ms(node));
+    net_delete(net);
+}
+
 /* An answer that was long under way, or is about somebody else, says nothing. */
 TEST(test_late_answers_say_nothing)
 {
