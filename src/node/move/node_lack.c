@@ -49,34 +49,30 @@ static bool lack_is_untold(struct node *node)
     return is_untold;
 }
 
-/* Returns whether this peer is the only replica of a partition that some namespace uses. */
-static bool lack_is_only_replica(struct node *node)
+static bool lack_is_only_replica(struct node *node, uint32_t partition)
 {
-    unsigned classes = 1; /* the default one */
+    struct place_owners owners;
+    int rank;
 
+    place_owners(node->place, partition, &owners);
+    rank = place_owners_find(&owners, node->self);
+    return owners.base_count == 1 && rank >= 0 && owners.peers[rank].is_base;
+}
+
+/* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it.
+ * The settings of a namespace may arrive after its partitions have been given up. */
+static void lack_report_loss(struct node *node)
+{
+    unsigned used = 1; /* the default class */
+
+    if (node->has_lost_rows || node->lost_classes == 0 || node->ports.store.is_immediate)
+        return;
     for (uint32_t i = 0; i < place_spaces_count(node->spaces); i++) {
         const struct space_record *record = place_spaces_at(node->spaces, i);
 
-        classes |= 1u << node_class(node, slice_of(record->name, record->name_size));
+        used |= 1u << node_class(node, slice_of(record->name, record->name_size));
     }
-    for (uint32_t p = 0; p < place_partition_count(node->place); p++) {
-        struct place_owners owners;
-        int rank;
-
-        if (!(classes >> place_partition_class(node->place, p) & 1))
-            continue;
-        place_owners(node->place, p, &owners);
-        rank = place_owners_find(&owners, node->self);
-        if (owners.base_count == 1 && rank >= 0 && owners.peers[rank].is_base)
-            return true;
-    }
-    return false;
-}
-
-/* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it. */
-static void lack_report_loss(struct node *node)
-{
-    if (node->ports.store.is_immediate || !lack_is_only_replica(node))
+    if (!(used & node->lost_classes))
         return;
     node->has_lost_rows = true;
     node_trace(node, TRACE_ROWS_LOST, 0, 0, 0);
@@ -96,7 +92,6 @@ static void lack_end(struct node *node)
     node_sequence_recovered(node);
     node->is_recovering = node->is_torn = false;
     node_trace(node, TRACE_RECOVERED, 0, 0, 0);
-    lack_report_loss(node);
 }
 
 /* Looks which partitions are whole by now. */
@@ -119,7 +114,11 @@ void node_lack_tick(struct node *node)
         node->lacks[p / 8] &= (uint8_t) ~(1u << p % 8);
         if (!node->is_recovering) /* the disk names it (node_gc_ballot_row) */
             node_gc_level_write(node, p);
+        else if (lack_is_only_replica(node, p))
+            node->lost_classes |= (uint8_t)(1u << place_partition_class(node->place, p));
     }
+    if (node->is_recovering)
+        lack_report_loss(node);
     if (!is_any)
         lack_end(node);
 }

@@ -108,6 +108,25 @@ TEST(test_the_loss_of_an_only_replica_is_reported_until_a_restart)
     }
 }
 
+TEST(test_the_loss_is_reported_while_other_partitions_wait_for_a_dead_peer)
+{
+    const struct op once = {.kind = OP_SPACE_PUT,
+                            .ns = slice_text("once"),
+                            .space.settings = {.set = SPACE_REPLICAS, .replicas = 1}};
+    struct net *net;
+
+    net_cell_max = 16; /* so that every peer has some partitions of each class */
+    net = net_formed(3, 3);
+    net_cell_max = 0;
+    assert_int_equal(net_do(net, 0, &once)->status, STATUS_OK);
+    net_run(net, 8000);
+    net_kill(net, 2);
+    lose_store(net, 1);
+    assert_true(lost_rows(net)->size > 0);
+    assert_true(net->peers[1].node->is_recovering);
+    net_delete(net);
+}
+
 TEST(test_a_lost_store_is_another_life_where_something_is_strong)
 {
     struct net *net = net_formed(3, 3);
