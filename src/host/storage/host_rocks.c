@@ -79,15 +79,10 @@ static enum status host_rocks_get_blocking(void *context, enum store_family fami
 static enum status host_rocks_get_passing(void *context, enum store_family family, struct slice key,
                                           struct store_pin *pin)
 {
-    rocksdb_readoptions_t *options = rocksdb_readoptions_create();
-    enum status status;
+    struct host_rocks *rocks = context;
+    struct store_row row = {.family = family, .key = key};
 
-    rocksdb_readoptions_set_verify_checksums(options, 1);
-    rocksdb_readoptions_set_fill_cache(options, 0);
-    status =
-        host_rocks_get_by(context, options, &(struct store_row){.family = family, .key = key}, pin);
-    rocksdb_readoptions_destroy(options);
-    return status;
+    return host_rocks_get_by(rocks, rocks->settings.read_passing, &row, pin);
 }
 
 void host_rocks_release(void *context, struct store_pin *pin)

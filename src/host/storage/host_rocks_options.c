@@ -226,6 +226,7 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings,
         .objects = rocksdb_options_create(),
         .read_cached = rocksdb_readoptions_create(),
         .read_blocking = rocksdb_readoptions_create(),
+        .read_passing = rocksdb_readoptions_create(),
         .write = rocksdb_writeoptions_create(),
         .batch = rocksdb_writebatch_create(),
         .order = rocksdb_comparator_create(NULL, host_rocks_order_close, host_rocks_compare,
@@ -247,6 +248,8 @@ enum status host_rocks_settings_init(struct host_rocks_settings *settings,
      * each read of a file, and only then, so a deadline in the past keeps it off the disk. */
     rocksdb_readoptions_set_deadline(settings->read_cached, 1);
     rocksdb_readoptions_set_verify_checksums(settings->read_blocking, 1);
+    rocksdb_readoptions_set_verify_checksums(settings->read_passing, 1);
+    rocksdb_readoptions_set_fill_cache(settings->read_passing, 0);
     rocksdb_writeoptions_set_sync(settings->write, 1);
     if (host_rocks_set_text(settings->objects, NEAR_LAST) != STATUS_OK ||
         host_rocks_set_sizes(settings->objects, 1) != STATUS_OK ||
@@ -259,6 +262,7 @@ void host_rocks_settings_close(struct host_rocks_settings *settings)
 {
     rocksdb_writebatch_destroy(settings->batch);
     rocksdb_writeoptions_destroy(settings->write);
+    rocksdb_readoptions_destroy(settings->read_passing);
     rocksdb_readoptions_destroy(settings->read_blocking);
     rocksdb_readoptions_destroy(settings->read_cached);
     rocksdb_options_destroy(settings->objects);

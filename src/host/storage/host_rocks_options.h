@@ -17,6 +17,7 @@ struct host_rocks_settings {
     rocksdb_options_t *objects;           /* owned; obj: large values in blob files */
     rocksdb_readoptions_t *read_cached;   /* owned; never touches the disk */
     rocksdb_readoptions_t *read_blocking; /* owned */
+    rocksdb_readoptions_t *read_passing;  /* owned; blocking, and does not fill the cache */
     rocksdb_writeoptions_t *write;        /* owned; synced */
     rocksdb_writebatch_t *batch;          /* owned; what is written next, by one thread at a time */
     rocksdb_comparator_t *order;          /* owned; of the keys of obj */
