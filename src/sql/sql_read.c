@@ -5,7 +5,7 @@
 
 /* Costs, in units of one row of a range scan. */
 #define COST_SEEK 30u
-#define COST_GET 8u
+#define COST_GET 24u /* a cold read at the mapper and at a witness, which a scan spares */
 #define COST_BYTES 512u
 #define COST_MAX 1500000u         /* of one map: about a second */
 #define INDEXED_KEYS_MAX 4000000u /* each map reads the namespace's whole key index */
