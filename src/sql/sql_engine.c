@@ -44,6 +44,10 @@ bool sql_engine_fail(struct sql_engine *engine)
     if (code == SQLITE_TOOBIG)
         return sql_fail(engine->error, STATUS_TOO_LARGE, "a string or row exceeds %u MiB",
                         SQL_VALUE_MAX >> 20);
+    if (strcmp(sqlite3_errmsg(engine->db), "malformed JSON") == 0)
+        return sql_fail(engine->error, STATUS_BAD,
+                        "malformed JSON: -> or a JSON function got other text; find such rows with "
+                        "WHERE NOT json_valid(...)");
     return sql_fail(engine->error, STATUS_BAD, "%s", sqlite3_errmsg(engine->db));
 }
 

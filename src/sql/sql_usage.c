@@ -12,9 +12,32 @@
     "sum total avg variance variance_pop stddev stddev_pop median percentile abs round"
 #define RETURNS_NUMBER TAKES_NUMBERS " unixepoch julianday length count"
 
-/* Returns the use of a name that is compared with the operand that begins at `other`. */
+/* Returns whether a token is next to an operator of two symbols, such as || or the start of ->>. */
+static bool usage_touches(const struct sql_token *token, const char *first, const char *second)
+{
+    return (sql_token_is(token + 1, first) && sql_token_is(token + 2, second)) ||
+           (sql_token_is(token - 1, second) && sql_token_is(token - 2, first));
+}
+
+static bool usage_casts_to_text(const struct sql_token *cast)
+{
+    const struct sql_token *token = cast + 2;
+
+    if (!sql_token_is(cast, "cast") || !sql_token_is(cast + 1, "("))
+        return false;
+    while (token->kind != TOKEN_END &&
+           !(sql_token_is(token, "as") && token->depth == cast->depth + 1))
+        token++;
+    return token->kind != TOKEN_END && sql_token_is(token + 1, "text varchar char");
+}
+
+/* Returns the use of a name that is compared with the operand that begins or ends at `other`. */
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
+    if (usage_touches(other, "- >", ">"))
+        return USE_EXPRESSION | USE_NEAR_TEXT;
+    if (usage_touches(other, "|", "|") || usage_casts_to_text(other))
+        return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
     if (sql_token_is(other, RETURNS_NUMBER) && sql_token_is(other + 1, "("))
         return USE_EXPRESSION | (is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER);
     if (other->kind == TOKEN_NUMBER)
@@ -120,6 +143,7 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
     bool has_column_number = false;
     unsigned indirect = usage_indirect(text, &has_column_number);
     const struct sql_token *clause = text->first;
+    bool compares_selects = sql_tokens_find(text->first, text->end, "except intersect");
 
     for (uint32_t i = 0; i < table->count; i++)
         table->columns[i].uses = 0;
@@ -143,7 +167,9 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             continue;
         uses = usage_comparison(token + 1, 1) | usage_comparison(before, -1);
         if (sql_token_is(before - 1, "using") ||
-            (sql_token_is(before, "select") && sql_token_is(before - 2, "in")))
+            (sql_token_is(before, "select") && sql_token_is(before - 2, "in")) ||
+            (compares_selects && sql_token_is(before, "select distinct") &&
+             sql_token_is(token + 1, "from")))
             uses |= USE_EXPRESSION;
         /* A plain result column or group is not compared. Keys are often sorted on purpose. */
         if ((uses & ~(unsigned)USE_EXPRESSION) == 0 && !sql_token_is(clause, "group") &&

@@ -214,6 +214,11 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE city > 1", "users.city has text"},
     {"SELECT 1 FROM users WHERE age IN (SELECT key FROM orders)", "users.age has numbers"},
     {"SELECT 1 FROM users WHERE substr(key, 2) = age", "users.age has numbers"},
+    {"SELECT age FROM users EXCEPT SELECT key FROM orders", "users.age has numbers"},
+    {"SELECT city FROM users INTERSECT SELECT key FROM orders", NULL},
+    {"SELECT 1 FROM users WHERE age = CAST(abs(30) AS text)", "users.age has numbers"},
+    {"SELECT 1 FROM users WHERE 3 || 0 = age", "users.age has numbers"},
+    {"SELECT 1 FROM users WHERE age = CAST('3' || 0 AS int) OR age > tags ->> 0", NULL},
     {"SELECT sum FROM orders ORDER BY 1", "orders.sum has numbers stored"},
     {"SELECT sum AS s FROM orders ORDER BY s", "orders.sum has numbers stored"},
     {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", "orders.sum has numbers stored"},
@@ -459,6 +464,12 @@ TEST(test_maps_and_expiry)
     expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[25]'))", "[[25]]");
     expect("SELECT age FROM maps m WHERE '25' = m.age", "[['25']]");
     expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[[25]]");
+    expect("SELECT age FROM maps WHERE age = CAST(25 AS text)", "[['25']]");
+    expect_field("SELECT 1 FROM maps WHERE age = value ->> 'age'", "warnings",
+                 "['maps has 2 keys whose value is not a JSON object, so that all fields are NULL',"
+                 "'maps.age has numbers, which equal no text; use numbers on both sides, or CAST "
+                 "the text AS numeric']");
+    expect_error("SELECT key ->> 'a' FROM maps", STATUS_BAD, "json_valid", "");
     expect("SELECT CASE age WHEN '25' THEN 1 END FROM maps WHERE key = 'm'", "[[1]]");
     expect_error("SELECT 1 FROM maps WHERE age > '3'", STATUS_BAD, "unclear", "without quotes");
     expect_error("SELECT 1 FROM maps a JOIN maps b ON a.age = b.zip WHERE a.age = '25'", STATUS_BAD,
