@@ -24,6 +24,8 @@ struct sheet {
     bool has_header;
     bool has_noted;      /* the warning about joined rows has been printed */
     bool has_unescaped;  /* the note about apostrophes has been printed */
+    bool has_points;     /* some number has a point that can only be a decimal point */
+    bool has_commas;     /* some cell looks like an amount with a comma */
     bool has_numbers;    /* the note about --numbers has been printed */
     unsigned columns;    /* of the header, or the first row */
     unsigned key, value; /* COLUMN_NONE as value: all of them */
@@ -32,6 +34,7 @@ struct sheet {
         uint32_t numbers, texts; /* how many cells --numbers has stored as each */
         uint32_t amounts;        /* texts that look like a number in another notation */
         uint32_t line;           /* of the first text */
+        uint32_t grouped;        /* numbers such as 1.250, whose point may separate thousands */
     } types[CSV_COLUMNS_MAX];
 };
 
@@ -257,25 +260,43 @@ static bool sheet_put_typed(struct sheet *sheet, unsigned column, struct slice c
     struct slice trimmed = sheet_trim(cell);
 
     if (jsonscan_is_decimal(trimmed)) {
+        const uint8_t *first = trimmed.data + (trimmed.data[0] == '-');
+        const uint8_t *point = memchr(trimmed.data, '.', trimmed.size);
+        bool is_grouped = point && *first != '0' && point - first <= 3 &&
+                          trimmed.data + trimmed.size - point == 4;
+
+        types->grouped += is_grouped;
+        sheet->has_points |= point && !is_grouped;
         types->numbers++;
         return buffer_append(object, trimmed.data, trimmed.size);
     }
     if (types->texts++ == 0)
         types->line = sheet->csv.line;
-    types->amounts += sheet_is_amount(trimmed);
+    if (sheet_is_amount(trimmed)) {
+        types->amounts++;
+        sheet->has_commas |= memchr(trimmed.data, ',', trimmed.size) != NULL;
+    }
     return jsonscan_quote(object, cell);
 }
 
-/* Reports the columns that seem numeric, but that --numbers has not converted completely. */
+/* Reports the columns that --numbers has converted only in part, or may have misread. Spreadsheets
+ * delimit with semicolons where the decimal mark is a comma. */
 static void sheet_warn_of_text(const struct sheet *sheet)
 {
     for (unsigned i = 0; i < sheet->columns; i++) {
         const struct sheet_types *types = &sheet->types[i];
 
+        if (types->grouped > 0 && !sheet->has_points &&
+            (sheet->has_commas || sheet->csv.separator == ';'))
+            fprintf(stderr,
+                    "warning: column \"%.*s\" has cells like 1.250, which --numbers reads as 1.25; "
+                    "if the point separates thousands, save the file without it and import again\n",
+                    (int)sheet->names[i].size, (const char *)sheet->names[i].data);
         if (types->texts > 0 && (types->numbers > 0 || types->amounts > types->texts / 2))
             fprintf(stderr,
                     "warning: column \"%.*s\" keeps %u of %u cells as text, first on line %u; "
-                    "--numbers converts only plain decimals such as -1234.5\n",
+                    "--numbers converts only plain decimals such as -1234.5, with up to 18 digits "
+                    "before the point\n",
                     (int)sheet->names[i].size, (const char *)sheet->names[i].data, types->texts,
                     types->texts + types->numbers, types->line);
     }
@@ -284,11 +305,14 @@ static void sheet_warn_of_text(const struct sheet *sheet)
 /* Appends one cell to a JSON object. */
 static bool sheet_put_field(struct sheet *sheet, unsigned column, struct buffer *object)
 {
-    bool is_typed = sheet->source->cli->options[OPTION_NUMBERS] && column != sheet->key;
+    struct slice name = sheet->names[column];
+    bool is_key = column == sheet->key && name.size == 3 &&
+                  strncasecmp((const char *)name.data, "key", 3) == 0; /* as in SQL, it is text */
+    bool is_typed = sheet->source->cli->options[OPTION_NUMBERS] && !is_key;
     struct slice cell = sheet_cell(sheet, column);
 
-    if ((object->size > 1 && !buffer_append(object, ",", 1)) ||
-        !jsonscan_quote(object, sheet->names[column]) || !buffer_append(object, ":", 1))
+    if ((object->size > 1 && !buffer_append(object, ",", 1)) || !jsonscan_quote(object, name) ||
+        !buffer_append(object, ":", 1))
         return false;
     if (!is_typed && column != sheet->key && !sheet->has_numbers && jsonscan_is_decimal(cell)) {
         sheet->has_numbers = true;
@@ -373,6 +397,11 @@ static int sheet_rows(struct sheet *sheet)
                                "fix the line, or specify --delimiter", "%s", sheet->csv.trouble);
     if (code == CLI_DONE)
         sheet_warn_of_text(sheet);
+    if (code == CLI_DONE && sheet->source->cli->options[OPTION_NUMBERS] &&
+        sheet->value != COLUMN_NONE)
+        fputs("note: --numbers has no effect, because each value is a single cell; in SQL, write "
+              "CAST(value AS numeric)\n",
+              stderr);
     return code;
 }
 

@@ -29,6 +29,8 @@ TEST(test_formula_escapes_in_other_tables)
     ASSERT_READ("{\"key\":\"'-k\",\"value\":\"''+1\"}\n", table, "--verbatim", "--value=2");
     ASSERT_READ("{\"key\":\"1\",\"value\":{\"key\":\"1\",\"a\":-9.5,\"b\":null,\"c\":\"007\"}}\n",
                 "key,a,b,c\n1,-9.5,,007\n", "--numbers");
+    ASSERT_READ("{\"key\":\"1\",\"value\":{\"id\":1,\"a\":2,\"b\":3}}\n", "id,a,b\n1,2,3\n",
+                "--numbers", "--key=id");
 }
 
 TEST(test_numbers_that_stay_text_cause_a_warning)
@@ -41,4 +43,20 @@ TEST(test_numbers_that_stay_text_cause_a_warning)
     assert_has(told.err, "\"rate\" keeps 2 of 2 cells as text, first on line 2");
     assert_null(strstr(told.err, "\"day\""));
     assert_null(strstr(told.err, "\"n\""));
+}
+
+TEST(test_a_point_that_may_separate_thousands_causes_a_warning)
+{
+    static const struct {
+        const char *table;
+        bool is_unclear;
+    } cases[] = {{"key;a;n\nx;1;-1.250\n", true},    {"key,a,n\nx,\"1,5\",12.000\n", true},
+                 {"key;a;n\nx;1.5;1.250\n", false},  {"key;a;n\nx;1;0.250\n", false},
+                 {"key;a;n\nx;1;1234.250\n", false}, {"key,a,n\nx,1,1.250\n", false}};
+    struct told result;
+
+    for (size_t i = 0; i < sizeof(cases) / sizeof(*cases); i++) {
+        preview_bytes(&result, slice_text(cases[i].table), (const char *const[4]){"--numbers"});
+        assert_int_equal(strstr(result.err, "\"n\" has cells like") != NULL, cases[i].is_unclear);
+    }
 }
