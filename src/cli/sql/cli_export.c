@@ -297,8 +297,11 @@ int cli_export(struct cli *cli)
 {
     const char *ns = cli->arguments[0], *format = cli->options[OPTION_OUTPUT];
     char sql[300];
-    struct cli_query query = {
-        .sql = sql, .take = export_take, .finish = export_finish, .omits_large = true};
+    struct cli_query query = {.sql = sql,
+                              .take = export_take,
+                              .finish = export_finish,
+                              .ignored = "built-in column",
+                              .omits_large = true};
     struct export *export;
     int code = CLI_DONE;
 

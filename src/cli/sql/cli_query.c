@@ -249,6 +249,9 @@ static int query_finish(const struct query_stream *stream)
     (void)fflush(stdout);
     json_array_foreach(json_object_get(stream->last, "warnings"), at, warning)
     {
+        if (stream->query->ignored && json_is_string(warning) &&
+            strstr(json_string_value(warning), stream->query->ignored))
+            continue;
         cli_paint(stderr, "yellow", "warning: ");
         cli_plain(stderr, slice_of(json_string_value(warning), json_string_length(warning)), false);
         fputc('\n', stderr);
