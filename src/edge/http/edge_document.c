@@ -83,6 +83,9 @@ static json_t *json_parse(struct edge_call *call, struct slice body)
     else if (json_error_code(&error) == json_error_null_character)
         (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
                               "a string contains \\u0000; send binary data as base64");
+    else if (json_error_code(&error) == json_error_numeric_overflow)
+        (void)edge_call_fault(call, PROBLEM_BAD_REQUEST,
+                              "a number is out of range; integers have 64 bits with a sign");
     else
         (void)edge_call_fault(
             call, PROBLEM_BAD_REQUEST, "the body is not valid JSON: line ",
