@@ -166,6 +166,8 @@ static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
               ((column->uses & USE_EXPRESSION) && plan_compares_digits(plan, column))))
         fault =
             "numbers, which equal no text; use numbers on both sides, or CAST the text AS numeric";
+    else if ((column->seen & SEEN_NUMBER) && (column->uses & USE_QUOTED_BOOLEAN))
+        fault = "numbers or booleans, which equal no text; write true and false without quotes";
     else if ((column->seen & SEEN_DIGITS) && (column->uses & (as_number | USE_ORDER)))
         fault = "numbers stored as text, which sort alphabetically and equal no number; CAST them "
                 "AS numeric";
@@ -238,5 +240,8 @@ bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct b
                  warn_of_aliases(out, work, &plan->given_reduce, &input->output)) &&
                 warn_of_aliases(out, work, &plan->given, &input->table);
     }
+    if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
+        is_ok = warning_put(out, "GROUP BY key means the built-in column and not the alias, so "
+                                 "choose another alias");
     return is_ok && buffer_append(out, "]", 1);
 }

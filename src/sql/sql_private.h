@@ -65,8 +65,8 @@ enum {
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
     USE_ARITHMETIC = 512,  /* calculates with it */
     USE_CHARACTERS = 1024, /* passes it to a string operator or function */
-    USE_OTHER_TIME =
-        2048, /* compares it with text that has a time in another format than SQLite's */
+    USE_OTHER_TIME = 2048, /* compares it with a time in another format than SQLite's */
+    USE_QUOTED_BOOLEAN = 4096, /* compares it with 'true' or 'false' */
 };
 
 struct sql_column {
@@ -349,6 +349,8 @@ bool sql_usage_find(const struct sql_text *text, struct sql_table *table) MUST_U
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
+/* Returns whether GROUP BY names `key` in a SELECT that has another result with that alias. */
+bool sql_usage_misses_key_alias(const struct sql_text *text);
 /* Returns whether a name is the alias of an aggregate, and appears in HAVING, ORDER BY or a window
  * at a place where SQLite prefers a column of that name. */
 bool sql_usage_misses_alias(const struct sql_text *text, const struct sql_column *column);

@@ -27,9 +27,9 @@ static const struct aggregate {
     const char *name, *partials[2], *merge;
 } AGGREGATES[] = {
     {"count", {"count"}, "coalesce(sum(%s), 0)"},
-    {"sum", {"sum"}, "sum(%s)"},
-    {"total", {"total"}, "total(%s)"},
-    {"avg", {"total", "count"}, "(total(%s) / sum(%s))"},
+    {"sum", {"total", "sum"}, "iif(total_merge(%s) IS NULL, NULL, sum(%s))"},
+    {"total", {"total"}, "total_merge(%s)"},
+    {"avg", {"total", "count"}, "(total_merge(%s) / sum(%s))"},
     {"min", {"min"}, "min(%s)"},
     {"max", {"max"}, "max(%s)"},
     {"variance", {"moments"}, "variance_merge(%s)"},
@@ -38,7 +38,7 @@ static const struct aggregate {
     {"stddev_pop", {"moments"}, "stddev_pop_merge(%s)"},
     {"median group_concat string_agg percentile json_group_array json_group_object moments "
      "jsonb_group_array jsonb_group_object variance_merge variance_pop_merge stddev_merge "
-     "stddev_pop_merge moments_merge",
+     "stddev_pop_merge moments_merge total_merge",
      {NULL},
      NULL},
 };
@@ -242,6 +242,8 @@ static const char *partial_merge(const char *partial)
 {
     if (strcmp(partial, "count") == 0)
         return "sum";
+    if (strcmp(partial, "total") == 0)
+        return "total_merge";
     return strcmp(partial, "moments") == 0 ? "moments_merge" : partial;
 }
 

@@ -40,7 +40,10 @@ static unsigned usage_operand(const struct sql_token *other, bool is_equality)
         return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
     if (sql_token_is(other, RETURNS_NUMBER) && sql_token_is(other + 1, "("))
         return USE_EXPRESSION | (is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER);
-    if (other->kind == TOKEN_NUMBER)
+    if (other->kind == TOKEN_STRING &&
+        (sql_name_equal(other->name, "true") || sql_name_equal(other->name, "false")))
+        return USE_WORDS | USE_QUOTED_BOOLEAN;
+    if (other->kind == TOKEN_NUMBER || sql_token_is(other, "true false"))
         return is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER;
     if (other->kind == TOKEN_STRING && !jsonscan_is_decimal(other->name))
         return USE_WORDS;
@@ -74,6 +77,11 @@ static unsigned usage_conversion(const struct sql_token *before, const struct sq
     if ((sql_token_is(before, ARITHMETIC) && !sql_token_is_star(before)) ||
         sql_token_is(after, ARITHMETIC))
         return USE_ARITHMETIC;
+    if ((sql_token_is(before, "where or not") ||
+         (sql_token_is(before, "and") && !sql_token_is(before - 2, "between"))) &&
+        (after->kind == TOKEN_END || sql_token_is(after, "and or ) group order limit")) &&
+        !sql_token_is(before - 1, "is"))
+        return USE_ARITHMETIC; /* a condition is true if it is a number other than 0 */
     if (!sql_token_is(before, "( distinct then else") || !sql_token_is(after, ") , when else end"))
         return 0;
     for (uint32_t depth = after[-1].depth; depth > 0 && before->depth >= depth;)
@@ -138,6 +146,21 @@ static unsigned usage_indirect(const struct sql_text *text, bool *has_column_num
     return uses;
 }
 
+/* Passes uses on to the columns behind an alias, and `sorted` to those behind a star. */
+static void usage_of_results(const struct sql_text *text, struct sql_table *table, unsigned sorted)
+{
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        struct sql_column *column, *alias;
+
+        for (uint32_t i = SQL_BUILT_IN; sql_token_is_star(token) && i < table->count; i++)
+            table->columns[i].uses |= (uint16_t)sorted;
+        if (sql_token_is(token, "as") && sql_token_is(token - 2, "select distinct , .") &&
+            (column = sql_column_find(table, token[-1].name)) &&
+            (alias = sql_column_find(table, token[1].name)))
+            column->uses |= alias->uses & (USE_ARITHMETIC | USE_CHARACTERS);
+    }
+}
+
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
     bool has_column_number = false;
@@ -179,6 +202,7 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             uses |= indirect;
         column->uses |= (uint16_t)uses;
     }
+    usage_of_results(text, table, has_column_number ? indirect : 0);
 }
 
 static void usage_of_list(const struct sql_token *open, struct sql_table *table)
@@ -263,6 +287,24 @@ static bool usage_select_misses_alias(const struct sql_token *select,
                         sql_token_is(token + 1, ", from") &&
                         (token[-1].kind != TOKEN_SYMBOL || sql_token_is(token - 1, ")"));
         }
+    }
+    return false;
+}
+
+bool sql_usage_misses_key_alias(const struct sql_text *text)
+{
+    bool is_alias = false, is_in_group = false;
+
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        if (sql_token_is(token, "select group having order limit"))
+            is_in_group = sql_token_is(token, "group");
+        is_alias &= !sql_token_is(token, "select");
+        if (!sql_token_is_name(token) || !sql_name_equal(token->name, "key"))
+            continue;
+        if (is_alias && is_in_group && sql_token_is(token - 1, "by ,") &&
+            !sql_token_is(token + 1, "( ."))
+            return true;
+        is_alias |= sql_token_is(token - 1, "as") && !sql_name_equal(token[-2].name, "key");
     }
     return false;
 }

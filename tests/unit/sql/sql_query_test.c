@@ -67,10 +67,11 @@ TEST(test_aggregates_are_split)
     expect("SELECT variance(age), count(DISTINCT city) FROM users WHERE age < 50", "[[55.125,1]]");
     expect("SELECT count(*), sum(age), key FROM users WHERE age < 0", "[[0,null,null]]");
     expect("SELECT key, max(age) FROM users", "[['c',9007199254740993]]");
-    expect("EXPLAIN SELECT city, avg(age) FROM users WHERE age > 1 GROUP BY city",
-           "[['map','one replica of each partition','SELECT \\'city\\', total(age) AS \\'#1\\', "
-           "count(age) AS \\'#2\\' FROM users WHERE age > 1 GROUP BY city'],['reduce','the entry "
-           "peer','SELECT city, (total(\\'#1\\') / sum(\\'#2\\')) FROM users GROUP BY city']]");
+    expect(
+        "EXPLAIN SELECT city, avg(age) FROM users WHERE age > 1 GROUP BY city",
+        "[['map','one replica of each partition','SELECT \\'city\\', total(age) AS \\'#1\\', "
+        "count(age) AS \\'#2\\' FROM users WHERE age > 1 GROUP BY city'],['reduce','the entry "
+        "peer','SELECT city, (total_merge(\\'#1\\') / sum(\\'#2\\')) FROM users GROUP BY city']]");
     sql_fixture_close(&fixture);
 }
 
@@ -219,6 +220,14 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE age = CAST(abs(30) AS text)", "users.age has numbers"},
     {"SELECT 1 FROM users WHERE 3 || 0 = age", "users.age has numbers"},
     {"SELECT 1 FROM users WHERE age = CAST('3' || 0 AS int) OR age > tags ->> 0", NULL},
+    {"SELECT 1 FROM users WHERE action = 'true'", "users.action has numbers"},
+    {"SELECT 1 FROM users WHERE city IS true", "users.city has text"},
+    {"SELECT 1 FROM users WHERE age AND NOT city", "users.city has text that is not a number"},
+    {"SELECT 1 FROM users WHERE action = true AND action AND 'a' BETWEEN 'A' AND city", NULL},
+    {"WITH t AS (SELECT city AS c FROM users) SELECT sum(c) FROM t", "leading digits"},
+    {"SELECT * FROM orders ORDER BY 3", "orders.sum has numbers stored"},
+    {"SELECT city AS key, count(*) FROM users GROUP BY key", "choose another alias"},
+    {"SELECT upper(key) AS key FROM users WHERE key > 'a' ORDER BY key", NULL},
     {"SELECT sum FROM orders ORDER BY 1", "orders.sum has numbers stored"},
     {"SELECT sum AS s FROM orders ORDER BY s", "orders.sum has numbers stored"},
     {"SELECT 1 FROM orders WHERE coalesce(sum, 0) > 1", "orders.sum has numbers stored"},
@@ -269,6 +278,16 @@ TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
             fail_msg("%s: %s", CASES[i][0], text);
         json_decref(result);
     }
+    sql_fixture_close(&fixture);
+}
+
+TEST(test_infinities_of_both_signs_in_one_map_make_the_sum_null)
+{
+    open_users();
+    fixture.rows_max = SQL_ROUND_ROWS;
+    expect("SELECT sum(iif(age = 30, 1e999, -1e999)), total(iif(age = 30, 1e999, -1e999)), "
+           "avg(iif(age = 30, 1e999, -1e999)), total(NULL), sum(NULL) FROM users",
+           "[[null,null,null,0.0,null]]");
     sql_fixture_close(&fixture);
 }
 
