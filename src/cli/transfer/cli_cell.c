@@ -49,11 +49,18 @@ static bool cell_needs_quotes(struct slice text)
     return text.size == 0 || text.data[0] == ' ' || text.data[text.size - 1] == ' ';
 }
 
+struct slice cli_cell_json(struct slice cell)
+{
+    if (slice_equal(cell, slice_text("TRUE")))
+        return slice_text("true");
+    return slice_equal(cell, slice_text("FALSE")) ? slice_text("false") : cell;
+}
+
 void cli_cell_print(struct slice text, enum cli_cell kind, bool is_terminal)
 {
     bool has_apostrophe = cell_needs_apostrophe(text, kind);
-    bool has_quotes = cell_needs_quotes(text) ||
-                      (kind != CELL_JSON && !has_apostrophe && jsonscan_is_valid(text));
+    bool has_quotes = cell_needs_quotes(text) || (kind != CELL_JSON && !has_apostrophe &&
+                                                  jsonscan_is_valid(cli_cell_json(text)));
 
     if (has_quotes)
         putchar('"');

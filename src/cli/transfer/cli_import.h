@@ -113,6 +113,8 @@ enum cli_cell {
 enum cli_builtin cli_builtin_named(struct slice name);
 /* cli_cell_print writes one CSV cell. On a terminal, it escapes control characters. */
 void cli_cell_print(struct slice text, enum cli_cell kind, bool is_terminal);
+/* cli_cell_json returns a cell, with a spreadsheet's TRUE and FALSE spelled as in JSON. */
+struct slice cli_cell_json(struct slice cell);
 /* cli_cell_text removes the apostrophe that cli_cell_print adds to a cell of this kind. */
 struct slice cli_cell_text(struct slice cell, enum cli_cell kind);
 /* cli_is_container returns whether the text is a valid JSON object or array. */

@@ -84,8 +84,8 @@ static int typed_header(struct typed *typed)
 static bool typed_field(struct typed *typed, unsigned column)
 {
     struct buffer *out = &typed->document;
-    struct slice cell = cli_csv_cell(&typed->csv, column);
-    bool is_json = typed->csv.is_quoted[column] ? cli_is_container(cell) : jsonscan_is_valid(cell);
+    struct slice cell = cli_csv_cell(&typed->csv, column), json = cli_cell_json(cell);
+    bool is_json = typed->csv.is_quoted[column] ? cli_is_container(cell) : jsonscan_is_valid(json);
     uint8_t *space;
 
     if (!buffer_append(out, out->size ? "," : "{", 1) ||
@@ -94,7 +94,7 @@ static bool typed_field(struct typed *typed, unsigned column)
     if (!is_json)
         return jsonscan_quote(out, cli_cell_text(cell, CELL_FIELD));
     space = buffer_reserve(out, cell.size);
-    out->size += space ? jsonscan_minify(cell, space) : 0;
+    out->size += space ? jsonscan_minify(json, space) : 0;
     return space;
 }
 

@@ -8,6 +8,8 @@ TEST(test_an_edited_export)
                 "\xEF\xBB\xBF\"$key\";n;zip;note;\r\na;1;007;x,y;\r\n;;;;\r\nb;;;;\r\n", NULL);
     ASSERT_READ("{\"key\":\" \",\"value\":\"\"}\n", "sep=,\r\n$key,$value\n\" \",\"\"\n", NULL);
     ASSERT_READ("{\"key\":\"a\",\"value\":\"1\"}\n", "$key,n,m\na,1,2\n", "--value=n");
+    ASSERT_READ("{\"key\":\"a\",\"value\":{\"n\":true,\"m\":\"TRUE\"}}\n",
+                "$key,n,m\na,TRUE,\"TRUE\"\n", NULL);
     ASSERT_REFUSED("line 2: found 2 of 3 columns", "complete", "$key,n,m\na,1", NULL);
     ASSERT_REFUSED("column 3, which has no name", "quote", "$key,n\na,1,5\n", NULL);
     ASSERT_REFUSED("two columns are named \"n\"", "rename", "$key,n,n\na,1,2\n", NULL);
