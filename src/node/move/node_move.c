@@ -61,7 +61,7 @@ bool node_move_is_whole(struct node *node, uint32_t partition, enum place_state 
                                                          owners.target_count / 2u + 1u);
     if (rank < 0)
         return true;
-    if (state == PLACE_JOINING && others == 0)
+    if (state == PLACE_JOINING && others == 0 && owners.gone_count == 0)
         return false; /* the list has not come yet */
     return pulled >= (enough < others ? enough : others);
 }

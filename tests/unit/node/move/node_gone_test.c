@@ -32,7 +32,7 @@ static void forget(struct net *net, unsigned subject)
 }
 
 /* A start without the disk of before, as of a container without a volume. */
-static void start_another(struct net *net, uint8_t number)
+static void boot_another(struct net *net, uint8_t number)
 {
     struct net_peer *peer = &net->peers[GUEST];
     uint8_t seed[SEAL_SEED_SIZE] = {number, 1};
@@ -41,6 +41,11 @@ static void start_another(struct net *net, uint8_t number)
     peer->memory = store_memory_new(64u << 20);
     assert_int_equal(seal_identity_from_seed(&peer->identity, seed), STATUS_OK);
     net_boot(net, GUEST);
+}
+
+static void start_another(struct net *net, uint8_t number)
+{
+    boot_another(net, number);
     for (unsigned s = 0; s < 60 && net_place(net, 0, GUEST) != PLACE_ACTIVE; s++)
         net_run(net, 1000);
     assert_int_equal(net_place(net, 0, GUEST), PLACE_ACTIVE);
@@ -84,5 +89,26 @@ TEST(test_identities_come_and_go_for_ever)
         assert_keys(net, i);
         assert_int_equal(node_digest(net->peers[i].node), node_digest(net->peers[0].node));
     }
+    net_delete(net);
+}
+
+/* As after a wiped disk: the successor has begun to join when its predecessor is forgotten. */
+TEST(test_a_join_ends_although_the_only_replica_of_its_partitions_is_forgotten)
+{
+    struct net *net;
+
+    net_cell_max = 16; /* enough partitions for the successor to want some of the dead peer's */
+    net = net_formed(5, 1);
+    net_cell_max = 0;
+    forget(net, GUEST);
+    net_kill(net, 3);
+    boot_another(net, 0);
+    net_run(net, 10000);
+    assert_int_equal(net_place(net, 0, GUEST), PLACE_JOINING);
+    forget(net, 3);
+    net_run(net, 10000);
+    assert_int_equal(net_place(net, 0, GUEST), PLACE_ACTIVE);
+    net_fill(net, 3, KEYS);
+    assert_keys(net, 0);
     net_delete(net);
 }
