@@ -110,6 +110,7 @@ TEST_ANEW(test_one_bad_operation_spoils_no_other)
                                           "`type` must be a content type",
                                           "\"ttl\"",
                                           "not valid JSON",
+                                          "a number is out of range",
                                           "an update must",
                                           "a `put` operation needs",
                                           "http.value_max",
@@ -126,7 +127,8 @@ TEST_ANEW(test_one_bad_operation_spoils_no_other)
         "{\"op\":\"put\",\"ns\":\"a\",\"key\":\"k\",\"data_b64\":\"a-==\"},"
         "{\"op\":\"put\",\"ns\":\"a\",\"key\":\"k\",\"data\":\"\",\"type\":\"a\\r\\nb: c\"},"
         "{\"op\":\"put\",\"ns\":\"a\",\"key\":\"k\",\"data\":\"\",\"ttl\":\"1\"},"
-        "{\"op\",},{\"op\":\"crdt\",\"ns\":\"a\",\"key\":\"k\",\"update\":{}},"
+        "{\"op\",},{\"ttl\":9223372036854775808},"
+        "{\"op\":\"crdt\",\"ns\":\"a\",\"key\":\"k\",\"update\":{}},"
         "{\"op\":\"crdt\",\"ns\":\"a\",\"key\":\"k\"},"
         "{\"op\":\"put\",\"ns\":\"a\",\"key\":\"k\",\"data\":\"%s\"},"
         "{\"op\":\"get\",\"ns\":\"_a\",\"key\":\"k\"},"
