@@ -125,8 +125,8 @@ bool node_move_has_new_owners(struct node *node)
     return false;
 }
 
-/* Tells whether nobody is to take over a partition of ours: all others were given up meanwhile.
- * They have to leave the list before they come again, and that waits for our move. */
+/* Returns whether all future replicas of one of our partitions have been forgotten. Nobody replaces
+ * them before their removal has finished, and that waits for our move. */
 static bool move_is_stranded(struct node *node)
 {
     struct place_owners owners;
@@ -134,8 +134,7 @@ static bool move_is_stranded(struct node *node)
 
     for (uint32_t p = 0; p < place_partition_count(node->place) && !is_any; p++) {
         place_owners(node->place, p, &owners);
-        is_any = owners.target_count == 0 && owners.gone_count > 0 &&
-                 place_owners_find(&owners, node->self) >= 0;
+        is_any = owners.target_count == 0 && place_owners_find(&owners, node->self) >= 0;
     }
     return is_any;
 }

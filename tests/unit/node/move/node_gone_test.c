@@ -112,3 +112,21 @@ TEST(test_a_join_ends_although_the_only_replica_of_its_partitions_is_forgotten)
     assert_keys(net, 0);
     net_delete(net);
 }
+
+TEST(test_a_leave_is_cancelled_if_the_only_future_replica_is_forgotten)
+{
+    struct net *net;
+
+    net_cell_max = 16;
+    net = net_formed(4, 1);
+    net_cell_max = 0;
+    net_fill(net, 3, KEYS);
+    net_kill(net, 3);
+    assert_int_equal(net_do(net, 2, &(struct op){.kind = OP_LEAVE})->status, STATUS_OK);
+    net_run(net, 10000);
+    assert_int_equal(net_place(net, 0, 2), PLACE_LEAVING);
+    forget(net, 3);
+    assert_int_equal(net_place(net, 0, 2), PLACE_ACTIVE);
+    assert_int_equal(net->traces[TRACE_LEAVE_REFUSED], 1);
+    net_delete(net);
+}
