@@ -122,20 +122,6 @@ static void job_measure(struct node *node, struct result_job *job)
     }
 }
 
-void node_jobs_watch(struct node *node)
-{
-    for (unsigned kind = 0; kind < JOB_KINDS; kind++) {
-        bool is_running = job_runs(node, (enum job_kind)kind);
-
-        if (is_running && node->jobs->clocks[kind].since == 0) {
-            node->jobs->clocks[kind].since = node->now;
-            node->jobs->clocks[kind].from = job_counter(node, (enum job_kind)kind);
-        } else if (!is_running) {
-            node->jobs->clocks[kind].since = 0;
-        }
-    }
-}
-
 static enum job_state job_state_of(const struct node *node, enum job_kind kind)
 {
     bool is_move =
@@ -146,10 +132,25 @@ static enum job_state job_state_of(const struct node *node, enum job_kind kind)
     return is_move && place_current(node->place) != node->self ? JOB_WAITING : JOB_RUNNING;
 }
 
+void node_jobs_watch(struct node *node)
+{
+    for (unsigned kind = 0; kind < JOB_KINDS; kind++) {
+        if (!job_runs(node, (enum job_kind)kind)) {
+            node->jobs->clocks[kind].since = 0;
+        } else if (node->jobs->clocks[kind].since == 0) {
+            node->jobs->clocks[kind].since = node->jobs->clocks[kind].began = node->now;
+            node->jobs->clocks[kind].from = job_counter(node, (enum job_kind)kind);
+        } else if (job_state_of(node, (enum job_kind)kind) == JOB_WAITING &&
+                   job_counter(node, (enum job_kind)kind) == node->jobs->clocks[kind].from) {
+            node->jobs->clocks[kind].began = node->now;
+        }
+    }
+}
+
 /* What is to be told of a job of this peer; false: there is none of this kind. */
 static bool job_look(struct node *node, struct result_job *job)
 {
-    uint64_t took = node->now - node->jobs->clocks[job->kind].since;
+    uint64_t took = node->now - node->jobs->clocks[job->kind].began;
 
     if (job->kind == JOB_DELETE)
         return node_erase_job(node, job);
@@ -162,7 +163,7 @@ static bool job_look(struct node *node, struct result_job *job)
         job->done = job->total = 0; /* what it fetches is not stored */
     }
     job->rate = took >= 1000 ? job->done * 1000u / (took / 1000u) : 0;
-    job->since_s = (uint32_t)(took / 1000000u);
+    job->since_s = (uint32_t)((node->now - node->jobs->clocks[job->kind].since) / 1000000u);
     return true;
 }
 

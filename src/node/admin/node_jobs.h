@@ -10,6 +10,7 @@
 struct node_jobs {
     struct {
         instant since; /* 0: it does not run */
+        instant began; /* when it stopped waiting for its turn */
         uint64_t from; /* what its counter was then */
     } clocks[JOB_KINDS];
 };

@@ -44,3 +44,28 @@ TEST(test_a_join_is_seen_through_every_peer)
     assert_int_equal(jobs(net, 1), 0);
     net_delete(net);
 }
+
+TEST(test_the_wait_for_another_join_does_not_lower_the_rate)
+{
+    static const char *const seeds[] = {"", "0", "0", "0"};
+    struct net *net = net_new(4, 2, seeds);
+    struct node *second;
+
+    net_opened(net, 0);
+    net_opened(net, 1);
+    net_run(net, 6000);
+    net_fill(net, 1, 40);
+    net->peers[2].is_held = true;
+    net_opened(net, 2);
+    net_run(net, 4000);
+    net_opened(net, 3);
+    net_run(net, 60000);
+    second = net->peers[3].node;
+    second->taken += 1000000;
+    net_run(net, 1000);
+    assert_int_equal(jobs(net, 3), 2);
+    assert_int_equal(seen[0].state, JOB_WAITING);
+    assert_in_range(seen[0].since_s, 55, 62);
+    assert_in_range(seen[0].rate, 400000, 1000000);
+    net_delete(net);
+}
