@@ -110,8 +110,8 @@ static void edge_warn_lost(json_t *warnings, const struct result_cluster *c)
                    "missing or outdated",
                    (int)c->lost_rows.size, c->lost_rows.text);
     edge_warn(warnings, c->lost_rows.size > 0, "rows-lost", text,
-              "read that peer's log and restore a backup, then restart the peer to clear this "
-              "warning");
+              "restore a backup unless that peer only crashed during a write (see its log), then "
+              "restart it to clear this warning");
 }
 
 /* Names the peers whose disks are full: each takes no new values, and what two owners of a key
