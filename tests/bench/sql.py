@@ -18,8 +18,8 @@
 Except during loading, servers run on core 0 and clients on core 1. Figures are medians. CPU time is
 that of all processes and threads of a system. A cold query is the first one after all peers have
 restarted and become idle; the page cache of the kernel stays warm. PostgreSQL is always measured
-warm, with its tables in shared buffers, and without JIT and parallel workers, which only add CPU
-time on one core.
+warm, in turns with Gossamer, with its tables in shared buffers, and without JIT and parallel
+workers, which only add CPU time on one core.
 
 Every answer of Gossamer is compared with PostgreSQL's. The concurrent writes go to the queried
 documents but change a field that the query does not use, so the correct answer stays known. The
@@ -382,32 +382,39 @@ class Bench:
         for _ in self.peers:  # the entry peer decides which replicas read the rows
             self.run(aggregates(table))
 
-    def cost(self, table: str, state: str) -> Cost:
-        """Measures the query once per run: "warm" and "cold" on Gossamer, else on PostgreSQL."""
-        if (table, state) in self.costs:
-            return self.costs[table, state]
+    def samples(self, table: str, state: str) -> Iterator[Cost]:
+        """Measures the query several times, "warm" or "cold"."""
         self.need(table)
-        sql, costs = aggregates(table, is_jsonb=state == "jsonb"), []
-        if state == "cold":
-            for _ in range(ROUNDS):
+        if state == "warm":
+            self.warm_up(table)
+        for _ in range(3 * ROUNDS if state == "warm" or table == "users" else ROUNDS):
+            if state == "cold":
                 self.peers.restart()
-                with self.counting_suspicions():
-                    costs.append(self.run(sql))
-        elif state == "warm":
             with self.counting_suspicions():
-                self.warm_up(table)
-                costs = [self.run(sql) for _ in range(3 * ROUNDS)]
-        else:
-            costs = [self.postgres.cost(sql) for _ in range(1 + 3 * ROUNDS)][1:]
-        return self.costs.setdefault((table, state), median(costs))
+                cost = self.run(aggregates(table))
+            yield cost
+
+    def cost(self, table: str, state: str) -> Cost:
+        if (table, state) not in self.costs:
+            self.costs[table, state] = median(list(self.samples(table, state)))
+        return self.costs[table, state]
 
     def compare(self, state: str, at_least: float) -> None:
-        ours = self.cost("users", state).cpu
-        for kind in ("jsonb", "typed"):
-            theirs = self.cost("users", kind).cpu
-            report(f"{DOCUMENTS:,} documents, {state}, CPU time", f"{ours:.1f} ms",
-                   f"{theirs:.1f} ms, {kind}", f"{theirs / ours:.2f} times as fast",
-                   (f"at least {at_least}", theirs / ours >= at_least) if kind == "jsonb" else None)
+        """The systems take turns, because the speed of a shared machine changes within minutes."""
+        ours: list[Cost] = []
+        theirs: dict[str, list[Cost]] = {"jsonb": [], "typed": []}
+        for cost in self.samples("users", state):
+            ours.append(cost)
+            for kind, costs in theirs.items():
+                sql = aggregates("users", is_jsonb=kind == "jsonb")
+                self.postgres.query(sql)  # to warm it up
+                costs.append(self.postgres.cost(sql))
+        self.costs["users", state] = median(ours)
+        for kind, costs in theirs.items():
+            ratio = statistics.median(b.cpu / a.cpu for a, b in zip(ours, costs, strict=True))
+            report(f"{DOCUMENTS:,} documents, {state}, CPU time", f"{median(ours).cpu:.1f} ms",
+                   f"{median(costs).cpu:.1f} ms, {kind}", f"{ratio:.2f} times as fast",
+                   (f"at least {at_least}", ratio >= at_least) if kind == "jsonb" else None)
 
     def warm(self) -> None:
         self.compare("warm", 2)
