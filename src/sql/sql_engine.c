@@ -72,8 +72,7 @@ static int engine_authorize(void *work, int action, const char *first, const cha
     if (((struct work *)work)->is_cancelled) /* nothing else interrupts the planner */
         return SQLITE_DENY;
     if (action == SQLITE_FUNCTION)
-        return strcasecmp(second, "load_extension") && strncasecmp(second, "fts", 3) ? SQLITE_OK
-                                                                                     : SQLITE_DENY;
+        return strcasecmp(second, "load_extension") ? SQLITE_OK : SQLITE_DENY;
     /* SQLite asks for these when a virtual table declares its columns. */
     if (action == SQLITE_UPDATE || action == SQLITE_INSERT || action == SQLITE_CREATE_INDEX)
         return strncmp(first, "sqlite_", 7) == 0 ? SQLITE_OK : SQLITE_DENY;

@@ -348,6 +348,7 @@ TEST(test_errors)
     expect_error("WITH x AS (SELECT 1) DELETE FROM users", STATUS_BAD, "", "");
     expect_error("SELECT * FROM pragma_database_list", STATUS_BAD, "not authorized", "");
     expect_error("SELECT load_extension('x')", STATUS_BAD, "not authorized", "");
+    expect_error("SELECT fts3_tokenizer('simple')", STATUS_BAD, "no such function", "");
     expect_error("SELECT json('{') FROM users WHERE json(city)", STATUS_BAD, "malformed JSON", "");
     fixture.is_configured = true;
     expect("SELECT count(x), max(y) FROM empty", "[[0,null]]");
