@@ -169,7 +169,7 @@ void node_join_linked(struct node *node, struct node_link *link)
     (void)node_send_link(node, link, &(struct frame){.priority = 0}, &join);
 }
 
-/* The answer to a JOIN tells a restarted peer whether its disk was rolled back. Its seeds may be
+/* The answer to a JOIN shows a restarted peer whether its disk was rolled back. Its seeds may be
  * down, and a link may end before the answer arrives, so every link carries a JOIN until then. */
 void node_join_check(struct node *node, struct node_link *link)
 {

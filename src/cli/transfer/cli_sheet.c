@@ -295,8 +295,8 @@ static void sheet_warn_of_text(const struct sheet *sheet)
         if (types->texts > 0 && (types->numbers > 0 || types->amounts > types->texts / 2))
             fprintf(stderr,
                     "warning: column \"%.*s\" keeps %u of %u cells as text, first on line %u; "
-                    "--numbers converts only plain decimals such as -1234.5, with up to 18 digits "
-                    "before the point\n",
+                    "--numbers converts only plain decimals such as -1234.5, and integers of up "
+                    "to 18 digits\n",
                     (int)sheet->names[i].size, (const char *)sheet->names[i].data, types->texts,
                     types->texts + types->numbers, types->line);
     }

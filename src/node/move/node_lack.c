@@ -60,7 +60,7 @@ static bool lack_is_only_replica(struct node *node, uint32_t partition)
 }
 
 /* Recovery cannot bring back what no other peer has. A store in memory is expected to lose it.
- * The settings of a namespace may arrive after its partitions have been given up. */
+ * The settings of a namespace may arrive after its partitions count as recovered. */
 static void lack_report_loss(struct node *node)
 {
     unsigned used = 1; /* the default class */
