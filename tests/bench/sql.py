@@ -386,7 +386,8 @@ class Bench:
         """Measures the query several times, "warm" or "cold"."""
         self.need(table)
         if state == "warm":
-            self.warm_up(table)
+            with self.counting_suspicions():
+                self.warm_up(table)
         for _ in range(3 * ROUNDS if state == "warm" or table == "users" else ROUNDS):
             if state == "cold":
                 self.peers.restart()
