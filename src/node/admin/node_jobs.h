@@ -10,8 +10,8 @@
 struct node_jobs {
     struct {
         instant since; /* 0: it does not run */
-        instant began; /* when it stopped waiting for its turn */
         uint64_t from; /* what its counter was then */
+        instant began; /* when it stopped waiting for its turn */
     } clocks[JOB_KINDS];
 };
 
