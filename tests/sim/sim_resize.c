@@ -4,7 +4,7 @@
  * classes of their own do, and one of the scenes below.
  *
  *   Q5  after the faults, no change is pending, and each key has as many owners as is reported
- *   Q6  in a calm scene, no read fails
+ *   Q6  in a calm scene, no read or write fails
  *   Q7  in a calm scene, changes finish, although a peer may be down throughout */
 #include <stdio.h>
 #include <stdlib.h>
@@ -169,12 +169,27 @@ static void resize_operate(struct sim *sim, struct sim_node *peer)
     }
 }
 
+/* Reads a key that the clients write, or writes one that they do not read. */
+static void resize_probe(struct sim *sim, struct sim_node *peer, bool is_strong)
+{
+    struct resize *resize = sim->state;
+    char key[32];
+    struct op op = {.kind = OP_GET,
+                    .ns = slice_text(RESIZE_SPACES[is_strong]),
+                    .key = is_strong ? slice_text("k1") : sim_register_key(0, key)};
+
+    if (prng_chance(&resize->rng, 1, 2)) {
+        op.kind = OP_PUT;
+        op.key = slice_text("anchor");
+    }
+    resize_ask(sim, peer, &op, &resize->probe);
+}
+
 static void resize_act(struct sim *sim, const struct sim_event *event)
 {
     struct resize *resize = sim->state;
     struct sim_node *peer = sim_awake_peer(sim, &resize->rng);
     bool is_reader = event->node == ACTOR_READER, is_strong = prng_chance(&resize->rng, 1, 2);
-    char key[32];
 
     if (!sim->is_faulty)
         return;
@@ -184,11 +199,7 @@ static void resize_act(struct sim *sim, const struct sim_event *event)
     if (peer && !is_reader)
         resize_operate(sim, peer);
     else if (peer && !resize->probe)
-        resize_ask(sim, peer,
-                   &(struct op){.kind = OP_GET,
-                                .ns = slice_text(RESIZE_SPACES[is_strong]),
-                                .key = is_strong ? slice_text("k1") : sim_register_key(0, key)},
-                   &resize->probe);
+        resize_probe(sim, peer, is_strong);
 }
 
 static void resize_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
@@ -206,7 +217,8 @@ static void resize_reply(struct sim *sim, const struct sim_node *peer, ticket as
         return;
     resize->probe = 0;
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
-        sim_fail(sim, "Q6: peer-%u refuses a read: %s", peer->index, status_text(result->status));
+        sim_fail(sim, "Q6: peer-%u refuses a %s: %s", peer->index,
+                 result->kind == OP_GET ? "read" : "write", status_text(result->status));
 }
 
 static bool resize_fault(struct sim *sim)
