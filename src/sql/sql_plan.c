@@ -183,6 +183,37 @@ static bool plan_assume(struct sql_plan *plan, struct slice name, struct sql_inp
     return false;
 }
 
+/* Returns whether a statement is one SELECT from one table, which has no other columns than its
+ * own and the aliases. */
+static bool plan_is_simple(const struct sql_text *text)
+{
+    const struct sql_token *from = sql_tokens_find(text->first, text->end, "from"), *token = from;
+
+    if (!from || !sql_token_is(text->first, "select") ||
+        sql_tokens_find(text->first + 1, text->end, "select") ||
+        sql_tokens_find(from + 1, text->end, "from"))
+        return false;
+    while (token < text->end && !sql_token_is(token, "where group order limit"))
+        token++;
+    return !sql_tokens_find(from, token, ", ( join");
+}
+
+/* Assumes at once the names that SQLite would report as unknown one by one: those that appear only
+ * where an expression begins, and so are not aliases. */
+static void plan_assume_operands(const struct sql_text *text, struct sql_table *table)
+{
+    for (uint32_t i = SQL_BUILT_IN; i < table->count; i++)
+        table->columns[i].state = COLUMN_ASSUMED;
+    for (const struct sql_token *token = text->first; token < text->end; token++) {
+        struct sql_column *column = sql_column_find(table, token->name);
+
+        if (column && column->state == COLUMN_ASSUMED &&
+            (token[1].kind == TOKEN_STRING || /* the x of a blob */
+             !sql_token_is(token - 1, "select distinct where and or by , ( = < > + - /")))
+            column->state = COLUMN_WATCHED;
+    }
+}
+
 /* Fails if the statement needs a built-in column that an alias has hidden, and a clause could mean
  * either of them. */
 static bool plan_check_alias(const struct sql_plan *plan, struct slice name,
@@ -236,6 +267,9 @@ static sqlite3_stmt *plan_prepare(struct sql_plan *plan, struct sql_engine *engi
             !plan_has_input(plan, message + sizeof(NO_TABLE) - 1)) {
             if (!plan_add_input(plan, message + sizeof(NO_TABLE) - 1, engine->error))
                 return NULL;
+            if (plan->may_assume && plan->input_count == 1 && !plan->has_star &&
+                plan_is_simple(&plan->given))
+                plan_assume_operands(&plan->given, &plan->inputs->table);
             continue;
         }
         /* Any error may come from the columns that SELECT * lacks so far. */
