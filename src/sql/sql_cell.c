@@ -12,7 +12,7 @@
 #define FLAG_STATE 3u
 #define FLAG_HIDDEN 4u
 #define FLAG_NEEDED 8u
-#define FLAG_EQUALS_TEXT 16u
+#define FLAG_TEXT 16u
 
 bool sql_cell_put(struct buffer *out, const struct sql_cell *cell)
 {
@@ -84,6 +84,21 @@ struct sql_cell sql_cell_text(struct slice bytes)
 {
     return (struct sql_cell){.type = text_is_utf8(bytes) ? SQLITE_TEXT : SQLITE_BLOB,
                              .bytes = bytes};
+}
+
+uint8_t sql_cell_seen(const struct sql_cell *cell)
+{
+    struct slice text = cell->bytes;
+    size_t digits = 0;
+
+    if (cell->type != SQLITE_TEXT)
+        return cell->type == SQLITE_INTEGER || cell->type == SQLITE_FLOAT ? SEEN_NUMBER : 0;
+    if (jsonscan_is_decimal(text))
+        return SEEN_TEXT | SEEN_DIGITS;
+    /* Digits such as 007 are no decimal, but SQLite calculates with them correctly. */
+    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
+        digits++;
+    return digits > 0 && digits == text.size ? SEEN_TEXT : SEEN_TEXT | SEEN_WORDS;
 }
 
 /* Writes the shortest of 15 to 17 digits that read as the same number, so that a field comes back
@@ -198,7 +213,7 @@ bool sql_source_put(struct buffer *out, const struct sql_source *source,
         write_u8(&writer, (uint8_t)((sql_is_declared(column) ? COLUMN_KNOWN : COLUMN_WATCHED) |
                                     (column->is_hidden ? FLAG_HIDDEN : 0) |
                                     (column->is_needed ? FLAG_NEEDED : 0) |
-                                    (column->uses & USE_EQUALS_TEXT ? FLAG_EQUALS_TEXT : 0)));
+                                    (sql_keeps_text(column) ? FLAG_TEXT : 0)));
         write_u16(&writer, (uint16_t)strlen(column->name));
         write_slice(&writer, slice_text(column->name));
     }
@@ -224,7 +239,7 @@ bool sql_source_take(struct slice bytes, struct sql_source *source, struct sql_t
             return false;
         column->is_key = table->count == SQL_KEY + 1;
         column->is_hidden = flags & FLAG_HIDDEN;
-        column->uses = flags & FLAG_EQUALS_TEXT ? USE_EQUALS_TEXT : 0;
+        column->is_text = flags & FLAG_TEXT;
         column->is_needed = (flags & FLAG_NEEDED) && sql_is_declared(column);
     }
     return reader_is_done(&in) && table->count >= SQL_BUILT_IN;

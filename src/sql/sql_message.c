@@ -4,6 +4,8 @@
 #include "sql_private.h"
 #include "text.h"
 
+#define NEEDS_NUMBER (USE_NUMBER | USE_EXPRESSION | USE_ORDER)
+
 bool sql_fail_at(struct sql_engine *engine, const struct sql_plan *plan,
                  const struct sql_text *text)
 {
@@ -113,78 +115,115 @@ static bool warning_put(struct buffer *out, const char *text)
     return (out->size == 1 || buffer_append(out, ",", 1)) && jsonscan_quote(out, slice_text(text));
 }
 
-bool sql_check_types(const struct sql_table *table, struct sql_error *error)
+static bool table_compares_digits(const struct sql_table *table, const struct sql_column *other)
 {
     for (const struct sql_column *column = table->columns; column < table->columns + table->count;
-         column++) {
-        if (!(column->seen & SEEN_IN_HASH) ||
-            !((column->uses & USE_RANGE_OF_TEXT) ||
-              ((column->uses & USE_EQUALS_TEXT) &&
-               (column->uses & (USE_NUMBER | USE_EXPRESSION | USE_ORDER)))))
-            continue;
-        (void)snprintf(error->hint, sizeof(error->hint),
-                       "compare it with numbers, without quotes, or use value ->> '%.32s' for the "
-                       "stored text",
-                       column->name);
-        return sql_fail(error, STATUS_BAD,
-                        "%s.%s has numbers in hashes, and it is unclear whether the statement "
-                        "means them as numbers or as text",
-                        table->name, column->name);
-    }
-    return true;
-}
-
-/* Returns whether a column that is compared with an expression has numbers stored as text. */
-static bool plan_compares_digits(const struct sql_plan *plan, const struct sql_column *other)
-{
-    for (const struct sql_input *input = plan->inputs; input < plan->inputs + plan->input_count;
-         input++)
-        for (uint32_t i = 0; i < input->table.count; i++)
-            if (&input->table.columns[i] != other &&
-                (input->table.columns[i].uses & USE_EXPRESSION) &&
-                (input->table.columns[i].seen & SEEN_DIGITS))
-                return true;
+         column++)
+        if (column != other && (column->uses & USE_EXPRESSION) && (column->seen & SEEN_DIGITS))
+            return true;
     return false;
 }
 
-/* Warns if the statement takes text for numbers, or numbers for text. */
-static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
-                          const struct sql_table *table, const struct sql_column *column)
+/* Returns whether a column may be compared with another one that has numbers stored as text. */
+static bool column_meets_digits(const struct sql_plan *plan, const struct sql_column *column)
 {
-    unsigned as_text =
-        USE_EQUALS_TEXT | USE_RANGE_OF_TEXT | (column->seen & SEEN_IN_HASH ? USE_NEAR_TEXT : 0);
+    for (uint32_t i = 0; (column->uses & USE_EXPRESSION) && i < plan->input_count; i++)
+        if (table_compares_digits(&plan->inputs[i].table, column) ||
+            (plan->is_map_reduce && table_compares_digits(&plan->inputs[i].output, column)))
+            return true;
+    return false;
+}
+
+/* Returns whether a field of hashes was read in a form that the statement may not mean. */
+static bool column_is_misread(const struct sql_plan *plan, const struct sql_column *column)
+{
+    if (!(column->seen & SEEN_IN_HASH))
+        return false;
+    if ((column->uses & USE_RANGE_OF_TEXT) || (column->is_text && (column->seen & SEEN_NUMBER)))
+        return true;
+    if (sql_keeps_text(column))
+        return column->uses & NEEDS_NUMBER;
+    return (column->uses & USE_NEAR_TEXT) || column_meets_digits(plan, column) ||
+           ((column->uses & USE_CHARACTERS) && (column->seen & SEEN_LOSSY));
+}
+
+bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error)
+{
+    bool is_ok = true;
+
+    for (struct sql_input *input = plan->inputs; input < plan->inputs + plan->input_count;
+         input++) {
+        for (uint32_t i = 0; i < input->table.count; i++) {
+            struct sql_column *column = &input->table.columns[i];
+
+            if (!column_is_misread(plan, column))
+                continue;
+            if (!may_repeat || sql_keeps_text(column) ||
+                (column->uses & (NEEDS_NUMBER | USE_UNKNOWN | USE_RANGE_OF_TEXT))) {
+                (void)snprintf(error->hint, sizeof(error->hint),
+                               "write value ->> '%.32s' for the stored text; for the number, write "
+                               "%.32s + 0 and compare it with numbers without quotes",
+                               sql_column_field(column).data, column->name);
+                return sql_fail(error, STATUS_BAD,
+                                "%s.%s has numbers in hashes, and it is unclear whether the "
+                                "statement means them as numbers or as text",
+                                input->table.name, column->name);
+            }
+            column->is_text = true;
+            column->seen = 0;
+            is_ok = false;
+        }
+    }
+    return is_ok;
+}
+
+/* Returns a description if the statement takes text for numbers, or numbers for text. */
+static const char *column_fault(const struct sql_plan *plan, const struct sql_column *column)
+{
     unsigned as_number = column->is_key ? 0 : USE_NUMBER;
-    bool is_time = column->is_needed && (column == &table->columns[SQL_MODIFIED] ||
-                                         column == &table->columns[SQL_EXPIRES]);
-    const char *fault = NULL;
-    char text[384];
+    bool is_time = column->is_needed && (strcasecmp(column->name, "modified") == 0 ||
+                                         strcasecmp(column->name, "expires") == 0);
 
     if (column->is_key && (column->uses & USE_NUMBER_LIST))
-        fault = "text, which equals no number from json_each; pass the keys as strings";
-    else if ((column->seen & SEEN_NUMBER) &&
-             ((column->uses & as_text) ||
-              ((column->uses & USE_EXPRESSION) && plan_compares_digits(plan, column))))
-        fault =
-            "numbers, which equal no text; use numbers on both sides, or CAST the text AS numeric";
-    else if ((column->seen & SEEN_NUMBER) && (column->uses & USE_QUOTED_BOOLEAN))
-        fault = "numbers or booleans, which equal no text; write true and false without quotes";
-    else if ((column->seen & SEEN_DIGITS) && (column->uses & (as_number | USE_ORDER)))
-        fault = "numbers stored as text, which sort alphabetically and equal no number; CAST them "
-                "AS numeric";
-    else if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
-        fault = "text, but is compared with a number; all text counts as greater";
-    else if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
-        fault = "text that is not a number; a calculation uses only its leading digits, so that "
-                "'1,234' counts as 1 and 'n/a' as 0";
-    else if ((column->seen & SEEN_REAL_IN_HASH) && (column->uses & USE_CHARACTERS))
-        fault = "decimals in hashes, which are read as numbers, so that 1.10 becomes 1.1; value "
-                "->> 'FIELD' gives the stored text";
-    else if (is_time && (column->uses & USE_OTHER_TIME))
-        fault = "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
-                "other side with datetime()";
-    if (fault)
+        return "text, which equals no number from json_each; pass the keys as strings";
+    if ((column->seen & SEEN_NUMBER) && ((column->uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT)) ||
+                                         column_meets_digits(plan, column)))
+        return "numbers, which equal no text; use numbers on both sides, or CAST the text AS "
+               "numeric";
+    if ((column->seen & SEEN_NUMBER) && (column->uses & USE_QUOTED_BOOLEAN))
+        return "numbers or booleans, which equal no text; write true and false without quotes";
+    if ((column->seen & SEEN_DIGITS) && (column->uses & (as_number | USE_ORDER)))
+        return "numbers stored as text, which sort alphabetically and equal no number; CAST them "
+               "AS numeric";
+    if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
+        return "text, but is compared with a number; all text counts as greater";
+    if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
+        return "text that is not a number; a calculation uses only its leading digits, so that "
+               "'1,234' counts as 1 and 'n/a' as 0";
+    if (is_time && (column->uses & USE_OTHER_TIME))
+        return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
+               "other side with datetime()";
+    return NULL;
+}
+
+/* Warns of the columns of a table, unless the same column of `origin` has the same fault. */
+static bool warn_of_types(struct buffer *out, const struct sql_plan *plan,
+                          const struct sql_table *table, const struct sql_table *origin)
+{
+    for (const struct sql_column *column = table->columns; column < table->columns + table->count;
+         column++) {
+        const char *fault = column_fault(plan, column);
+        const struct sql_column *same =
+            fault && origin ? sql_column_find(origin, slice_text(column->name)) : NULL;
+        char text[384];
+
+        if (!fault || (same && column_fault(plan, same) == fault))
+            continue;
         (void)snprintf(text, sizeof(text), "%s.%.64s has %s", table->name, column->name, fault);
-    return !fault || warning_put(out, text);
+        if (!warning_put(out, text))
+            return false;
+    }
+    return true;
 }
 
 static bool warn_of_aliases(struct buffer *out, const struct work *work,
@@ -233,11 +272,10 @@ bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct b
                                    input->table.columns[c].name);
             is_ok = warning_put(out, text);
         }
-        for (uint32_t i = 0; is_ok && i < input->table.count; i++)
-            is_ok = warn_of_types(out, plan, &input->table, &input->table.columns[i]);
-        is_ok = is_ok &&
+        is_ok = is_ok && warn_of_types(out, plan, &input->table, NULL) &&
                 (!plan->is_map_reduce ||
-                 warn_of_aliases(out, work, &plan->given_reduce, &input->output)) &&
+                 (warn_of_types(out, plan, &input->output, &input->table) &&
+                  warn_of_aliases(out, work, &plan->given_reduce, &input->output))) &&
                 warn_of_aliases(out, work, &plan->given, &input->table);
     }
     if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))

@@ -135,6 +135,21 @@ static struct sql_cell field_number(struct slice text)
                              .integer = (int64_t)(is_negative ? 0 - number : number)};
 }
 
+/* Returns whether the number of a decimal may be written in another way. SQLite writes a real with
+ * at most 15 digits, without trailing zeros, and with an exponent if it is below 0.0001. */
+static bool decimal_is_lossy(struct slice text)
+{
+    size_t sign = text.data[0] == '-';
+    struct slice digits = slice_of(text.data + sign, text.size - sign);
+
+    if (memchr(digits.data, 'e', digits.size))
+        return true;
+    if (!memchr(digits.data, '.', digits.size))
+        return sign && digits.data[0] == '0';
+    return digits.size > 16 || digits.data[digits.size - 1] == '0' ||
+           slice_has_prefix(digits, slice_text("0.0000"));
+}
+
 /* Converts the JSON text of a field as SQLite's ->> operator does. Hashes and maps can store a
  * number only as a string. */
 static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
@@ -144,12 +159,12 @@ static struct sql_cell field_cell(struct sql_extractor *x, uint32_t column)
 
     if (first == '"' && (x->winner.kind == CRDT_MAP || x->winner.kind == CRDT_REDIS) &&
         jsonscan_is_decimal(slice_of(text.data + 1, text.size - 2))) {
-        x->table->columns[column].seen |= SEEN_IN_HASH;
-        if (!(x->table->columns[column].uses & USE_EQUALS_TEXT)) {
-            struct sql_cell cell = field_number(slice_of(text.data + 1, text.size - 2));
+        struct slice decimal = slice_of(text.data + 1, text.size - 2);
 
-            x->table->columns[column].seen |= cell.type == SQLITE_FLOAT ? SEEN_REAL_IN_HASH : 0;
-            return cell;
+        x->table->columns[column].seen |= SEEN_IN_HASH;
+        if (!x->table->columns[column].is_text) {
+            x->table->columns[column].seen |= decimal_is_lossy(decimal) ? SEEN_LOSSY : 0;
+            return field_number(decimal);
         }
     }
     if (first == '"')
@@ -221,18 +236,6 @@ static bool extractor_needs_contents(const struct sql_extractor *x, bool has_fie
            (has_fields && extractor_needs_fields(x));
 }
 
-/* Classifies text. Digits such as 007 are no decimal, but SQLite calculates with them correctly. */
-static uint8_t text_seen(struct slice text)
-{
-    size_t digits = 0;
-
-    if (jsonscan_is_decimal(text))
-        return SEEN_TEXT | SEEN_DIGITS;
-    while (digits < text.size && text.data[digits] >= '0' && text.data[digits] <= '9')
-        digits++;
-    return digits > 0 && digits == text.size ? SEEN_TEXT : SEEN_TEXT | SEEN_WORDS;
-}
-
 /* Appends the cells of the current document. Its bytes have the type SQLITE_TEXT, valid or not. */
 static void document_put(struct sql_extractor *x, const struct sql_cell *value)
 {
@@ -247,10 +250,7 @@ static void document_put(struct sql_extractor *x, const struct sql_cell *value)
         if (extractor_needs(x, i)) {
             struct sql_cell cell = document_cell(x, i, value, into);
 
-            if (cell.type == SQLITE_TEXT)
-                x->table->columns[i].seen |= text_seen(cell.bytes);
-            else if (cell.type == SQLITE_INTEGER || cell.type == SQLITE_FLOAT)
-                x->table->columns[i].seen |= SEEN_NUMBER;
+            x->table->columns[i].seen |= sql_cell_seen(&cell);
             is_ok = sql_cell_put(&x->cells, &cell);
         }
     }

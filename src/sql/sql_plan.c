@@ -468,7 +468,12 @@ static bool plan_map_reduce(struct sql_plan *plan, struct sql_engine *engine, sq
         sql_table_attach(engine, &input->output) ||
         sqlite3_prepare_v2(engine->db, plan->given_reduce.text, -1, &reduce, NULL))
         return sql_fail_at(engine, plan, &plan->given_reduce);
+    for (const struct sql_token *token = plan->given_reduce.first; token < plan->given_reduce.end;
+         token++) /* the aliases of the reduce have uses too */
+        if (token_may_be_column(token) && !sql_column_find(&input->output, token->name))
+            (void)sql_column_add(&input->output, token->name, COLUMN_WATCHED);
     is_ok = plan_name_columns(plan, reduce, columns) &&
+            sql_usage_find(&plan->bound_reduce, &input->output, NULL) &&
             (input->map = sqlite3_mprintf("%s", plan->bound.text)) &&
             (plan->reduce = sqlite3_mprintf("%s", plan->bound_reduce.text));
     (void)sqlite3_finalize(reduce);
@@ -492,15 +497,17 @@ enum sql_plan_result sql_plan(struct sql_plan *plan, struct sql_engine *engine,
             table->columns[i].is_needed = false;
     }
     statement = plan_prepare(plan, engine, wanted);
-    for (uint32_t t = 0; statement && t < plan->input_count; t++)
-        if (!sql_usage_find(&plan->bound, &plan->inputs[t].table))
-            (void)sql_fail_rows(engine->error);
     if (statement && !plan_name_columns(plan, statement, columns))
         (void)sql_fail_rows(engine->error);
     else if (statement && plan->is_map_reduce)
         (void)plan_map_reduce(plan, engine, statement, columns);
     else if (statement && !plan_split(plan, engine))
         (void)plan_general(plan, engine, &scans);
+    for (uint32_t t = 0; statement && t < plan->input_count; t++)
+        if (engine->work->is_cancelled ||
+            !sql_usage_find(&plan->bound, &plan->inputs[t].table,
+                            plan->is_map_reduce ? &plan->inputs[t].output : NULL))
+            (void)sql_fail_rows(engine->error);
     (void)sqlite3_finalize(statement);
     buffer_close(&scans);
     return engine->error->status != STATUS_OK ? PLAN_FAILED

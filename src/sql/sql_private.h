@@ -1,7 +1,7 @@
 /* sql_private.h: what the files of the module share.
  *
  *   sql_query      the steps of a query; sql_plan resolves its names, sql_split divides it
- *   sql_token      the tokens of a statement, and its parameters; sql_usage examines its names
+ *   sql_token      the tokens of a statement; sql_usage and sql_alias examine its names
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources; sql_real converts decimals
@@ -46,10 +46,10 @@ enum {
     SEEN_FIELD = 1,
     SEEN_NUMBER = 2, /* this and the following only if the column is needed */
     SEEN_TEXT = 4,
-    SEEN_DIGITS = 8,        /* text that jsonscan_is_decimal accepts */
-    SEEN_IN_HASH = 16,      /* such a string in a hash or map, whether it was converted or not */
-    SEEN_WORDS = 32,        /* text that is not a number at all */
-    SEEN_REAL_IN_HASH = 64, /* a string that was converted to a real, whose text may differ */
+    SEEN_DIGITS = 8,   /* text that jsonscan_is_decimal accepts */
+    SEEN_IN_HASH = 16, /* such a string in a hash or map, whether it was converted or not */
+    SEEN_WORDS = 32,   /* text that is not a number at all */
+    SEEN_LOSSY = 64,   /* a converted string that cannot be recovered from its number, like 1.10 */
 };
 
 /* What a statement does with a column. */
@@ -64,9 +64,10 @@ enum {
     USE_NEAR_TEXT = 128,   /* may compare it indirectly with a number in quotes */
     USE_NUMBER_LIST = 256, /* searches it in a JSON array that has a number */
     USE_ARITHMETIC = 512,  /* calculates with it */
-    USE_CHARACTERS = 1024, /* passes it to a string operator or function */
+    USE_CHARACTERS = 1024, /* depends on its text: in a string function, a group or a join */
     USE_OTHER_TIME = 2048, /* compares it with a time in another format than SQLite's */
     USE_QUOTED_BOOLEAN = 4096, /* compares it with 'true' or 'false' */
+    USE_UNKNOWN = 8192,        /* passes it to an expression that the analysis cannot follow */
 };
 
 struct sql_column {
@@ -75,6 +76,7 @@ struct sql_column {
     bool is_key;    /* it has the type TEXT */
     bool is_hidden; /* from SELECT * */
     bool is_needed; /* rows have a cell for it */
+    bool is_text;   /* the statement has turned out to need the stored strings of hashes */
     uint8_t seen;
     uint16_t uses;
 };
@@ -100,6 +102,12 @@ struct sql_table {
 static inline bool sql_is_declared(const struct sql_column *column)
 {
     return column->state >= COLUMN_ASSUMED;
+}
+
+/* Returns whether the strings in hashes are not converted to numbers. */
+static inline bool sql_keeps_text(const struct sql_column *column)
+{
+    return column->is_text || (column->uses & USE_EQUALS_TEXT);
 }
 
 /* Returns the field that a column stands for; "$.size" is the field `size`. */
@@ -133,6 +141,8 @@ bool sql_cells_are_valid(struct slice cells, uint64_t count);
 struct sql_cell sql_cell_of(sqlite3_value *value);
 /* Returns bytes as text if they are UTF-8, and otherwise as a blob. */
 struct sql_cell sql_cell_text(struct slice bytes);
+/* Returns the bits of `seen` that describe the type of a value. */
+uint8_t sql_cell_seen(const struct sql_cell *cell);
 /* Appends a value as JSON. */
 bool sql_cell_json(struct buffer *out, const struct sql_cell *cell);
 
@@ -304,9 +314,10 @@ enum sql_token_kind {
 
 struct sql_token {
     enum sql_token_kind kind;
-    uint32_t depth;    /* of the parentheses around it */
-    struct slice text; /* as written */
-    struct slice name; /* without quotes */
+    uint32_t depth;               /* of the parentheses around it */
+    struct slice text;            /* as written */
+    struct slice name;            /* without quotes */
+    const struct sql_token *open; /* the innermost of those parentheses, or NULL */
 };
 
 /* A statement. Tokens of the kind TOKEN_END come before the first token and after the last. */
@@ -344,8 +355,13 @@ void sql_tokens_put(sqlite3_str *out, const struct sql_token *from, const struct
 
 /* --- sql_usage.c */
 
-/* Sets `uses` in the columns of a table. Returns false if memory runs out. */
-bool sql_usage_find(const struct sql_text *text, struct sql_table *table) MUST_USE;
+/* Sets `uses` in the columns of a table. `result` is NULL, or the result of the statement with the
+ * uses that a reduce makes of it. Returns false if memory runs out. */
+bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
+                    const struct sql_table *result) MUST_USE;
+
+/* --- sql_alias.c */
+
 /* Returns how a name is mentioned after it has been defined as an alias. */
 enum sql_alias_use { ALIAS_UNUSED, ALIAS_SELECTED, ALIAS_IN_CLAUSE };
 enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name);
@@ -431,8 +447,9 @@ void sql_suggest_column(struct sql_error *error, const struct sql_plan *plan,
                         const struct sql_token *name);
 /* Reports a namespace that does not exist, and suggests one of `namespaces`. */
 bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice namespaces);
-/* Fails if the statement treats the strings in a field of hashes both as text and as numbers. */
-bool sql_check_types(const struct sql_table *table, struct sql_error *error);
+/* Returns false if converting the strings in hashes may have changed the result. It has then either
+ * set `is_text` in the affected columns, so that the query must run again, or set the error. */
+bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error);
 /* Appends the warnings of a finished query as a JSON array, unless `work` is cancelled. */
 bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out);
 

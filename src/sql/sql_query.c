@@ -316,6 +316,21 @@ static void query_explain(struct query *query)
     query_finish(query);
 }
 
+/* Records the types in the rows that the map of a MapReduce has produced. */
+static void input_classify(struct sql_input *input)
+{
+    uint32_t width = table_width(&input->output);
+    const uint8_t *at = input->cells.data;
+    struct sql_cell cell;
+
+    for (uint32_t row = 0; row < input->rows.count; row++) {
+        for (uint32_t i = 0; i < width; i++) {
+            at = sql_cell_take(at, &cell);
+            input->output.columns[i].seen |= sql_cell_seen(&cell);
+        }
+    }
+}
+
 /* Runs the reduce on the gathered rows, and frees them. */
 static void query_reduce(struct query *query)
 {
@@ -324,6 +339,8 @@ static void query_reduce(struct query *query)
     sqlite3_stmt *statement = NULL;
     int code = cells ? SQLITE_OK : SQLITE_NOMEM;
 
+    if (plan->is_map_reduce)
+        input_classify(plan->inputs);
     for (uint32_t i = 0; code == SQLITE_OK && i < plan->input_count; i++)
         code = query_attach(query, &plan->inputs[i], true);
     if (code == SQLITE_OK)
@@ -448,8 +465,9 @@ static void query_gathered(struct query *query)
     bool is_confirmed = query_verify(query, query->base.is_gathered && !query->base.is_lookup &&
                                                 !query->request.is_split);
 
-    if (query->base.error.status != STATUS_OK ||
-        !sql_check_types(&input->table, &query->base.error))
+    if (query->base.error.status == STATUS_OK)
+        is_confirmed &= sql_check_types(plan, !query->has_sent, &query->base.error);
+    if (query->base.error.status != STATUS_OK)
         return;
     input->lists_lookup = query->base.is_lookup && input->counts[COUNT_UNLISTED] > 0 &&
                           !query->has_sent && !query->has_listed_lookup;

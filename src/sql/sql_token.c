@@ -82,6 +82,7 @@ static const char *read_token(const char *at, struct sql_token *token, uint8_t *
 static size_t text_read(const struct sql_text *text, struct sql_token *tokens)
 {
     uint8_t *names = text->names;
+    const struct sql_token *open = NULL;
     uint32_t depth = 0;
     size_t count = 0;
 
@@ -93,8 +94,11 @@ static size_t text_read(const struct sql_text *text, struct sql_token *tokens)
         depth -= *at == ')' && depth > 0;
         token.depth = depth;
         depth += *at == '(';
-        if (tokens)
-            tokens[count] = token;
+        if (!tokens)
+            continue;
+        token.open = *at == ')' && open ? open->open : open;
+        tokens[count] = token;
+        open = *at == '(' ? &tokens[count] : token.open;
     }
     return count;
 }

@@ -2,15 +2,22 @@
  *
  * In SQLite, text never equals a number and is greater than every number. Documents have no
  * declared types, so this decides how a string in a hash is read, and which results get a warning.
- */
+ *
+ * A value is followed outward through the functions that return one of their arguments, and from a
+ * result column to the places that refer to that column. A value that goes anywhere else has the
+ * use USE_UNKNOWN, and may take part in any comparison of the statement. */
 #include "sql_private.h"
 
 #define ARITHMETIC "+ - * / % | &"
 #define TEXT_NAMES "key substr substring replace printf format trim ltrim rtrim lower upper"
-#define TAKES_TEXT "substr substring replace trim ltrim rtrim lower upper length instr split"
+#define TAKES_TEXT                                                                                 \
+    "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat"
 #define TAKES_NUMBERS                                                                              \
     "sum total avg variance variance_pop stddev stddev_pop median percentile abs round"
 #define RETURNS_NUMBER TAKES_NUMBERS " unixepoch julianday length count"
+#define COMPARISONS "= < > ! is not in between like glob when"
+#define DEPTHS 32u    /* of parentheses, and */
+#define POSITIONS 64u /* of result columns, that are told apart; further ones share the last */
 
 /* Returns whether a token is next to an operator of two symbols, such as || or the start of ->>. */
 static bool usage_touches(const struct sql_token *token, const char *first, const char *second)
@@ -31,6 +38,14 @@ static bool usage_casts_to_text(const struct sql_token *cast)
     return token->kind != TOKEN_END && sql_token_is(token + 1, "text varchar char");
 }
 
+/* Returns whether an operand that begins or ends at a token is only a name. */
+static bool usage_is_name(const struct sql_token *token)
+{
+    return sql_token_is_name(token) && !sql_token_is(token, "case end exists") &&
+           !sql_token_is(token + 1, ARITHMETIC " (") &&
+           !sql_token_is(token - (sql_token_is(token - 1, ".") ? 3 : 1), ARITHMETIC " collate");
+}
+
 /* Returns the use of a name that is compared with the operand that begins or ends at `other`. */
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
@@ -49,7 +64,11 @@ static unsigned usage_operand(const struct sql_token *other, bool is_equality)
         return USE_WORDS;
     if (other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES))
         return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
-    return sql_token_is(other, "null") ? USE_WORDS : USE_EXPRESSION;
+    if (sql_token_is(other, "null"))
+        return USE_WORDS;
+    if (usage_is_name(other))
+        return USE_EXPRESSION | (is_equality ? USE_CHARACTERS : USE_ORDER);
+    return USE_EXPRESSION | USE_UNKNOWN;
 }
 
 /* Recognizes an operand with a Unix time as text, or with the T of RFC 3339. */
@@ -84,8 +103,9 @@ static unsigned usage_conversion(const struct sql_token *before, const struct sq
         return USE_ARITHMETIC; /* a condition is true if it is a number other than 0 */
     if (!sql_token_is(before, "( distinct then else") || !sql_token_is(after, ") , when else end"))
         return 0;
-    for (uint32_t depth = after[-1].depth; depth > 0 && before->depth >= depth;)
-        before--; /* to the parenthesis of the enclosing call */
+    before = after[-1].open;
+    if (!before)
+        return 0;
     while (sql_token_is(before, "(") && sql_token_is(before - 1, "coalesce ifnull"))
         before -= 2;
     if (!sql_token_is(before, "("))
@@ -98,7 +118,7 @@ static unsigned usage_conversion(const struct sql_token *before, const struct sq
 /* Examines the comparison that follows a name if `step` is 1, or precedes it if `step` is -1. */
 static unsigned usage_comparison(const struct sql_token *token, int step)
 {
-    const char *operators = step > 0 ? "= < > ! is not in between like glob when" : "= < > !";
+    const char *operators = step > 0 ? COMPARISONS : "= < > !";
     const struct sql_token *first = token;
     unsigned less = 0, greater = 0, uses = 0;
 
@@ -127,83 +147,312 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
     return uses;
 }
 
-/* Returns the uses that a column may have through an alias, a function or a subquery. */
-static unsigned usage_indirect(const struct sql_text *text, bool *has_column_number)
+/* --- mentions of a name */
+
+/* A mention of a name, together with the calls around it that only pass its value on. */
+struct mention {
+    const struct sql_token *before, *after;
+    unsigned uses;
+    bool is_consumed; /* its value goes no further than the operator or function next to it */
+};
+
+/* Returns whether a name is an alias that is being defined, with or without AS. */
+static bool usage_defines_name(const struct sql_token *name)
 {
-    bool is_in_order = false;
+    const struct sql_token *previous = name - 1;
+
+    if (previous->kind == TOKEN_WORD)
+        return sql_token_is(previous, "as end null key") ||
+               !sqlite3_keyword_check((const char *)previous->text.data, (int)previous->text.size);
+    return previous->kind != TOKEN_SYMBOL || sql_token_is(previous, ")");
+}
+
+/* Extends a mention to the enclosing parentheses or call, if that can have the same value. */
+static bool mention_widen(struct mention *mention)
+{
+    const struct sql_token *open = mention->after[-1].open, *close = mention->after;
+    bool is_first = mention->before == open, is_call = true;
+
+    if (sql_token_is(close, "collate")) {
+        mention->after += 2;
+        return true;
+    }
+    if (!open || !sql_token_is(mention->before, "( , distinct") || !sql_token_is(close, ") ,"))
+        return false;
+    if (sql_token_is(open - 1, "min max"))
+        mention->uses |= USE_ORDER;
+    else if (is_first && sql_token_is(open - 1, "nullif"))
+        mention->uses |= usage_operand(close + 1, true);
+    else if (is_first && sql_token_is(close, ")") &&
+             (open[-1].kind == TOKEN_SYMBOL ||
+              sql_token_is(open - 1, "select distinct on where and or not by when then else")))
+        is_call = false;
+    else if (!sql_token_is(open - 1, is_first ? "coalesce ifnull" : "coalesce ifnull iif"))
+        return false;
+    while (close->depth > open->depth)
+        close++;
+    mention->before = open - 1 - is_call;
+    mention->after = close + 1;
+    return true;
+}
+
+static struct mention mention_at(const struct sql_token *name)
+{
+    struct mention mention = {.before = name - (sql_token_is(name - 1, ".") ? 3 : 1),
+                              .after = name + 1};
+    const struct sql_token *before, *after;
+    unsigned uses;
+
+    while (mention_widen(&mention))
+        continue;
+    before = mention.before;
+    after = mention.after;
+    uses = usage_conversion(before, after);
+    if (sql_token_is(before, "(") && sql_token_is(after, "as") && usage_casts_to_text(before - 1))
+        uses |= USE_CHARACTERS;
+    mention.is_consumed =
+        sql_token_is(before, ARITHMETIC " as") || sql_token_is(after, ARITHMETIC " ( .") ||
+        (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg"));
+    if (!mention.is_consumed)
+        uses |= usage_comparison(after, 1) | usage_comparison(before, -1);
+    if (uses == 0 && sql_token_is(before, "distinct") && sql_token_is(before - 1, "("))
+        uses = USE_CHARACTERS;
+    if (name->open && sql_token_is(name->open - 1, "using"))
+        uses |= USE_EXPRESSION | USE_CHARACTERS;
+    if (uses == 0 && !mention.is_consumed && sql_token_is(before, "select distinct") &&
+        before->open && sql_token_is(before->open - 1, "in"))
+        uses = usage_operand(before->open - 2 - sql_token_is(before->open - 2, "not"), true);
+    mention.is_consumed |= uses != 0;
+    mention.uses |= uses;
+    return mention;
+}
+
+/* Returns the use of a value that no operator or function consumes. */
+static unsigned mention_in_clause(const struct mention *mention, const struct sql_token *clause)
+{
+    bool is_term = mention->before->depth == clause->depth &&
+                   sql_token_is(mention->before, "select distinct all by ,") &&
+                   (mention->after->kind != TOKEN_SYMBOL || sql_token_is(mention->after, ", )"));
+
+    if (sql_token_is(clause, "group partition"))
+        return is_term ? USE_CHARACTERS : USE_CHARACTERS | USE_UNKNOWN;
+    if (is_term && sql_token_is(clause, "order"))
+        return USE_ORDER;
+    /* usage_of_results follows a result column, unless the subquery is an operand. */
+    return is_term && sql_token_is(clause, "select") &&
+                   (!clause->open || sql_token_is(clause->open - 1, "from join as materialized ,"))
+               ? 0
+               : USE_UNKNOWN;
+}
+
+/* Returns whether a number in quotes or `key` may be compared with a value that was not followed.
+ */
+static bool usage_is_loose_text(const struct sql_token *token)
+{
+    const struct sql_token *other = token - (sql_token_is(token - 1, ".") ? 3 : 1);
+    bool is_key = sql_token_is(token, "key");
+
+    if (!is_key && (token->kind != TOKEN_STRING || !jsonscan_is_decimal(token->name)))
+        return false;
+    if (sql_token_is(other, "( ,") && token->open && sql_token_is(token->open - 1, "in"))
+        other = token->open - 1;
+    else if (sql_token_is(other, "and") && sql_token_is(other - 2, "between"))
+        other -= 2;
+    if (sql_token_is(other, COMPARISONS)) {
+        while (sql_token_is(other, COMPARISONS))
+            other--;
+        if (!sql_token_is(other, ")"))
+            return sql_token_is(other, "end");
+        return !other[-1].open ||
+               !sql_token_is(other[-1].open - 1, TAKES_TEXT " strftime date cast");
+    }
+    for (other = token + 1; sql_token_is(other, COMPARISONS);)
+        other++;
+    if (other == token + 1)
+        return !is_key;
+    other += sql_token_is(other, "(") && sql_token_is(other - 1, "in");
+    return other->kind != TOKEN_STRING && other->kind != TOKEN_NUMBER && !usage_is_name(other);
+}
+
+/* Returns the uses that a value with USE_UNKNOWN may have. */
+static unsigned usage_indirect(const struct sql_text *text)
+{
     unsigned uses = 0;
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
-        is_in_order =
-            sql_token_is(token, "order") || (is_in_order && !sql_token_is(token, "limit"));
-        *has_column_number |= is_in_order && token->kind == TOKEN_NUMBER;
-        if (is_in_order || sql_token_is(token, "< between min max") ||
+        if (sql_token_is(token, "order < between min max") ||
             (sql_token_is(token, ">") && !sql_token_is(token - 1, "- >")))
             uses |= USE_ORDER;
-        if (token->kind == TOKEN_STRING && jsonscan_is_decimal(token->name))
+        if (usage_is_loose_text(token))
             uses |= USE_NEAR_TEXT;
     }
     return uses;
 }
 
-/* Passes uses on to the columns behind an alias, and `sorted` to those behind a star. */
-static void usage_of_results(const struct sql_text *text, struct sql_table *table, unsigned sorted)
+static void usage_add(struct sql_column *column, unsigned uses)
 {
-    for (const struct sql_token *token = text->first; token < text->end; token++) {
-        struct sql_column *column, *alias;
-
-        for (uint32_t i = SQL_BUILT_IN; sql_token_is_star(token) && i < table->count; i++)
-            table->columns[i].uses |= (uint16_t)sorted;
-        if (sql_token_is(token, "as") && sql_token_is(token - 2, "select distinct , .") &&
-            (column = sql_column_find(table, token[-1].name)) &&
-            (alias = sql_column_find(table, token[1].name)))
-            column->uses |= alias->uses & (USE_ARITHMETIC | USE_CHARACTERS);
-    }
+    /* Keys are often sorted on purpose. */
+    if (!(uses & USE_NUMBER) && strcasecmp(column->name, "key") == 0)
+        uses &= ~(unsigned)USE_ORDER;
+    column->uses |= (uint16_t)uses;
 }
 
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
-    bool has_column_number = false;
-    unsigned indirect = usage_indirect(text, &has_column_number);
-    const struct sql_token *clause = text->first;
-    bool compares_selects = sql_tokens_find(text->first, text->end, "except intersect");
+    const struct sql_token *clauses[DEPTHS] = {text->first};
+    unsigned indirect = usage_indirect(text);
 
-    for (uint32_t i = 0; i < table->count; i++)
-        table->columns[i].uses = 0;
     for (const struct sql_token *token = text->first; token < text->end; token++) {
-        const struct sql_token *before = token - (sql_token_is(token - 1, ".") ? 3 : 1);
+        const struct sql_token **clause =
+            &clauses[token->depth < DEPTHS ? token->depth : DEPTHS - 1];
         struct sql_column *column;
-        unsigned uses;
+        struct mention mention;
 
-        if (sql_token_is(token, "select from where group having order"))
-            clause = token;
+        if (sql_token_is(token, "select from where group having order partition") &&
+            !sql_token_is(token - 1, "distinct"))
+            *clause = token;
+        if (sql_token_is(token, "(") && token->depth + 1 < DEPTHS)
+            clause[1] = *clause;
         if (!sql_token_is_name(token) || !(column = sql_column_find(table, token->name)))
             continue;
         /* As a whole term of ORDER BY, an alias takes precedence over a column. */
-        if (column->state == COLUMN_WATCHED && sql_token_is(clause, "where group having order") &&
-            !(sql_token_is(clause, "order") && sql_token_is(before, "by ,") &&
+        if (column->state == COLUMN_WATCHED && sql_token_is(*clause, "where group having order") &&
+            !(sql_token_is(*clause, "order") && sql_token_is(token - 1, "by ,") &&
               (token + 1 == text->end || sql_token_is(token + 1, ", asc desc limit"))))
             column->uses |= USE_AS_ALIAS;
-        column->uses |= (uint16_t)usage_conversion(before, token + 1);
-        if (sql_token_is(before, ARITHMETIC " as") || sql_token_is(token + 1, ARITHMETIC " ( .") ||
-            (sql_token_is(before, "(") && sql_token_is(before - 1, "cast count sum total avg")))
+        if (usage_defines_name(token))
             continue;
-        uses = usage_comparison(token + 1, 1) | usage_comparison(before, -1);
-        if (sql_token_is(before - 1, "using") ||
-            (sql_token_is(before, "select") && sql_token_is(before - 2, "in")) ||
-            (compares_selects && sql_token_is(before, "select distinct") &&
-             sql_token_is(token + 1, "from")))
-            uses |= USE_EXPRESSION;
-        /* A plain result column or group is not compared. Keys are often sorted on purpose. */
-        if ((uses & ~(unsigned)USE_EXPRESSION) == 0 && !sql_token_is(clause, "group") &&
-            !column->is_key &&
-            (has_column_number || token->depth > 0 || !sql_token_is(clause, "select") ||
-             !sql_token_is(token + 1, ", from")))
-            uses |= indirect;
-        column->uses |= (uint16_t)uses;
+        mention = mention_at(token);
+        mention.uses |= mention.is_consumed ? 0 : mention_in_clause(&mention, *clause);
+        if (mention.uses & USE_UNKNOWN)
+            mention.uses |= indirect;
+        else if (column->is_key) /* a name that is compared with it has USE_EQUALS_TEXT */
+            mention.uses &= ~(unsigned)USE_EXPRESSION;
+        usage_add(column, mention.uses);
     }
-    usage_of_results(text, table, has_column_number ? indirect : 0);
 }
+
+/* --- result columns */
+
+static unsigned usage_of_name(const struct sql_table *table, struct slice name)
+{
+    const struct sql_column *column = table ? sql_column_find(table, name) : NULL;
+
+    return column ? column->uses : 0;
+}
+
+/* Adds the uses of a result column to a column that may be its value. */
+static void usage_pass(struct sql_column *column, unsigned uses)
+{
+    unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
+                    USE_CHARACTERS | USE_UNKNOWN;
+
+    usage_add(column,
+              (uses & kept) | (uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT) ? USE_NEAR_TEXT : 0));
+}
+
+/* A statement or subquery, which may be a compound of several SELECTs. */
+struct scope {
+    const struct sql_token *from, *to;
+    struct sql_table *table;
+    const struct sql_table *result;
+    unsigned of_all, of_position[POSITIONS]; /* the uses of its result columns */
+};
+
+static unsigned *scope_position(struct scope *scope, double position)
+{
+    return &scope->of_position[position < POSITIONS ? (size_t)position : POSITIONS - 1];
+}
+
+/* Finds the uses of result columns by their position. */
+static void scope_survey(struct scope *scope)
+{
+    const struct sql_token *from = scope->from;
+    unsigned uses = 0, position = 0;
+
+    if (sql_token_is(from - 2, "as") && sql_token_is(from - 3, ")")) /* WITH t(a, b) AS ( */
+        for (const struct sql_token *name = from[-4].open + 1; name < from - 3; name += 2)
+            *scope_position(scope, ++position) |= usage_of_name(scope->table, name->name);
+    for (const struct sql_token *token = from; token < scope->to; token++) {
+        if (token->depth != from->depth)
+            continue;
+        if (sql_token_is(token, "union except intersect") && !sql_token_is(token + 1, "all"))
+            scope->of_all = USE_EXPRESSION | USE_CHARACTERS;
+        if (sql_token_is(token, "select group having order limit"))
+            uses = sql_token_is(token, "group")   ? USE_CHARACTERS
+                   : sql_token_is(token, "order") ? USE_ORDER
+                                                  : 0;
+        if (token->kind == TOKEN_NUMBER && sql_token_is(token - 1, "by ,"))
+            *scope_position(scope, sql_real(token->text)) |= uses;
+    }
+}
+
+/* Passes the uses of the result column from `item` to `end` on to the names in it. */
+static void scope_pass(struct scope *scope, const struct sql_token *item,
+                       const struct sql_token *end, unsigned uses)
+{
+    struct sql_table *table = scope->table;
+
+    for (uint32_t i = 0; sql_token_is_star(end - 1) && i < table->count; i++)
+        if (sql_is_declared(&table->columns[i]) && !table->columns[i].is_hidden)
+            usage_pass(&table->columns[i],
+                       uses | usage_of_name(scope->result, slice_text(table->columns[i].name)));
+    for (const struct sql_token *token = item; uses != 0 && token < end; token++) {
+        struct sql_column *column =
+            sql_token_is_name(token) ? sql_column_find(table, token->name) : NULL;
+        struct mention mention;
+
+        if (!column || usage_defines_name(token) || (mention = mention_at(token)).is_consumed)
+            continue;
+        /* The text of a minimum or maximum is that of the number. */
+        usage_pass(column, mention.uses & USE_ORDER ? uses & ~(unsigned)USE_CHARACTERS : uses);
+    }
+}
+
+static void scope_select(struct scope *scope, const struct sql_token *select)
+{
+    const struct sql_token *end = select + sql_token_is(select + 1, "distinct all");
+    unsigned of_all = scope->of_all | (sql_token_is(end, "distinct") ? USE_CHARACTERS : 0);
+    unsigned position = 0;
+
+    do {
+        const struct sql_token *item = ++end;
+        unsigned *uses = scope_position(scope, ++position);
+
+        while (end < scope->to &&
+               (end->depth > select->depth || sql_token_is(end - 1, "distinct") ||
+                !sql_token_is(end, ", from where group order limit union except intersect")))
+            end++;
+        for (unsigned i = 0; sql_token_is_star(end - 1) && i < POSITIONS; i++)
+            of_all |= scope->of_position[i]; /* the positions are unknown from here on */
+        if (sql_token_is_name(end - 1) && (select->depth > 0 || usage_defines_name(end - 1)))
+            *uses |= usage_of_name(scope->table, end[-1].name);
+        *uses |= usage_of_name(scope->result, end[-1].name);
+        scope_pass(scope, item, end, *uses | of_all);
+    } while (end < scope->to && sql_token_is(end, ","));
+}
+
+/* A subquery ends before whatever reads its result does, so the scopes are visited from the end. */
+static void usage_of_results(const struct sql_text *text, struct sql_table *table,
+                             const struct sql_table *result)
+{
+    for (const struct sql_token *to = text->end; to > text->first; to--) {
+        const struct sql_token *from = to == text->end ? text->first : NULL;
+        struct scope scope;
+
+        if (!from && sql_token_is(to, ")") && to[-1].open)
+            from = to[-1].open + 1;
+        if (!from || !sql_token_is(from, "select with"))
+            continue;
+        scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}};
+        scope_survey(&scope);
+        for (const struct sql_token *token = from; token < to; token++)
+            if (token->depth == from->depth && sql_token_is(token, "select"))
+                scope_select(&scope, token);
+    }
+}
+
+/* --- the whole statement */
 
 static void usage_of_list(const struct sql_token *open, struct sql_table *table)
 {
@@ -218,106 +467,20 @@ static void usage_of_list(const struct sql_token *open, struct sql_table *table)
             column->uses |= strchr("-0123456789", scan.value.data[0]) ? USE_NUMBER_LIST : 0;
 }
 
-bool sql_usage_find(const struct sql_text *text, struct sql_table *table)
+bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
+                    const struct sql_table *result)
 {
     struct sql_text expanded;
     bool is_ok = sql_text_expand(&expanded, text->first, text->end);
 
-    if (is_ok)
+    for (uint32_t i = 0; i < table->count; i++)
+        table->columns[i].uses = 0;
+    if (is_ok) {
         usage_of_names(&expanded, table);
+        usage_of_results(&expanded, table, result);
+    }
     sql_text_close(&expanded);
     for (const struct sql_token *token = text->first; token < text->end; token++)
         usage_of_list(token, table);
     return is_ok;
-}
-
-enum sql_alias_use sql_usage_of_alias(const struct sql_text *text, const char *name)
-{
-    enum sql_alias_use use = ALIAS_UNUSED;
-    bool is_alias = false, is_in_clause = false;
-
-    for (const struct sql_token *token = text->first; token < text->end; token++) {
-        if (sql_token_is(token, "select from where group having order over"))
-            is_in_clause = sql_token_is(token, "where group having over") ||
-                           (sql_token_is(token, "order") && token->depth > 0);
-        if (!sql_token_is_name(token) || !sql_name_equal(token->name, name))
-            continue;
-        if (is_alias && is_in_clause && !sql_token_is(token - 1, "."))
-            return ALIAS_IN_CLAUSE;
-        use = is_alias ? ALIAS_SELECTED : use;
-        is_alias |= sql_token_is(token - 1, "as ) end");
-    }
-    return use;
-}
-
-/* Examines one SELECT without its subqueries. */
-static bool usage_select_misses_alias(const struct sql_token *select,
-                                      const struct sql_column *column)
-{
-    const struct sql_token *clause = select, *end;
-    bool has_aggregate = false, is_alias = false;
-
-    for (const struct sql_token *token = select + 1;
-         token->kind != TOKEN_END && token->depth >= select->depth; token++) {
-        bool is_top = token->depth == select->depth;
-
-        if (sql_token_is(token, "select")) {
-            for (uint32_t depth = token->depth;
-                 token[1].kind != TOKEN_END && token[1].depth >= depth;)
-                token++;
-        } else if ((end = sql_aggregate_end(token))) {
-            /* A name that is no field may be a column of a subquery, as in sum(n) AS n. */
-            has_aggregate |=
-                column->is_needed || sql_tokens_name(token + 1, end, slice_text(column->name));
-            token = end - 1;
-        } else if (is_top && sql_token_is(token, ",")) {
-            has_aggregate = false;
-        } else if (is_top && sql_token_is(token, "from where group having window order") &&
-                   !sql_token_is(token - 1, "distinct")) {
-            clause = token;
-        } else if (sql_token_is_name(token) && sql_name_equal(token->name, column->name) &&
-                   !sql_token_is(token - 1, ".") && !sql_token_is(token + 1, "( .")) {
-            bool is_term = is_top && sql_token_is(token - 1, "by ,") &&
-                           (token[1].kind == TOKEN_END ||
-                            sql_token_is(token + 1, ", ) asc desc nulls collate limit"));
-
-            if (is_alias && !is_term && !sql_token_is(clause, "from where group"))
-                return true;
-            is_alias |= clause == select && has_aggregate && is_top &&
-                        sql_token_is(token + 1, ", from") &&
-                        (token[-1].kind != TOKEN_SYMBOL || sql_token_is(token - 1, ")"));
-        }
-    }
-    return false;
-}
-
-bool sql_usage_misses_key_alias(const struct sql_text *text)
-{
-    bool is_alias = false, is_in_group = false;
-
-    for (const struct sql_token *token = text->first; token < text->end; token++) {
-        if (sql_token_is(token, "select group having order limit"))
-            is_in_group = sql_token_is(token, "group");
-        is_alias &= !sql_token_is(token, "select");
-        if (!sql_token_is_name(token) || !sql_name_equal(token->name, "key"))
-            continue;
-        if (is_alias && is_in_group && sql_token_is(token - 1, "by ,") &&
-            !sql_token_is(token + 1, "( ."))
-            return true;
-        is_alias |= sql_token_is(token - 1, "as") && !sql_name_equal(token[-2].name, "key");
-    }
-    return false;
-}
-
-bool sql_usage_misses_alias(const struct sql_text *text, const struct sql_column *column)
-{
-    struct slice name = slice_text(column->name);
-    const struct sql_token *first = sql_tokens_name(text->first, text->end, name);
-
-    if (!first || !sql_tokens_name(first + 1, text->end, name))
-        return false;
-    for (const struct sql_token *token = text->first; token < text->end; token++)
-        if (sql_token_is(token, "select") && usage_select_misses_alias(token, column))
-            return true;
-    return false;
 }

@@ -36,7 +36,8 @@ static void expect_field(const char *text, const char *field, const char *expect
     actual = json_dumps(json_object_get(result, field), JSON_COMPACT | JSON_REAL_PRECISION(12));
     for (char *at = actual; (at = strchr(at, '"'));)
         *at = '\'';
-    assert_string_equal(actual, expected);
+    if (strcmp(actual, expected) != 0)
+        fail_msg("%s: %s, not %s", text, actual, expected);
     free(actual);
     json_decref(result);
 }
@@ -48,7 +49,8 @@ static void expect(const char *text, const char *rows)
 
 static void expect_error(const char *text, enum status status, const char *detail, const char *hint)
 {
-    assert_null(run(text));
+    if (run(text))
+        fail_msg("%s: no error", text);
     if (!strstr(fixture.error.detail, detail) || !strstr(fixture.error.hint, hint))
         fail_msg("%s: %s; %s", text, fixture.error.detail, fixture.error.hint);
     assert_int_equal(fixture.error.status, status);
@@ -260,6 +262,13 @@ static const char *const CASES[][2] = {
     {"SELECT sum(n) n FROM (SELECT 1 n FROM users) HAVING n > 1", "n is both"},
     {"{\"map\":\"SELECT 1 n FROM users\",\"reduce\":\"SELECT sum(n) n FROM map HAVING n\"}",
      "n is both"},
+    {"{\"map\":\"SELECT sum || '' AS s FROM orders\",\"reduce\":\"SELECT max(s) FROM map\"}",
+     "map.s has numbers stored as text"},
+    {"{\"map\":\"SELECT age + 1 n FROM users\",\"reduce\":\"SELECT 1 FROM map WHERE n = '31'\"}",
+     "map.n has numbers, which"},
+    {"{\"map\":\"SELECT key, sum + 0 n FROM orders\",\"reduce\":\"SELECT * FROM map ORDER BY 1\"}",
+     NULL},
+    {"SELECT sum, user FROM orders ORDER BY 2", NULL},
     {"SELECT -age FROM (SELECT sum(age) age FROM users) ORDER BY -age", NULL},
     {"SELECT count(*) n, age AS age FROM users GROUP BY age HAVING n AND age", NULL},
     {"SELECT user, sum FROM orders WHERE sum + 0 > 1 AND 1 + sum > 1 ORDER BY key", NULL},
@@ -485,10 +494,7 @@ TEST(test_maps_and_expiry)
     expect("SELECT age FROM maps m WHERE '25' = m.age", "[['25']]");
     expect("SELECT age FROM maps WHERE age > 3 AND age != ''", "[[25]]");
     expect("SELECT age FROM maps WHERE age = CAST(25 AS text)", "[['25']]");
-    expect_field("SELECT 1 FROM maps WHERE age = value ->> 'age'", "warnings",
-                 "['maps has 2 keys whose value is not a JSON object, so that all fields are NULL',"
-                 "'maps.age has numbers, which equal no text; use numbers on both sides, or CAST "
-                 "the text AS numeric']");
+    expect_error("SELECT 1 FROM maps WHERE age = value ->> 'age'", STATUS_BAD, "unclear", "");
     expect_error("SELECT key ->> 'a' FROM maps", STATUS_BAD, "json_valid", "");
     expect("SELECT CASE age WHEN '25' THEN 1 END FROM maps WHERE key = 'm'", "[[1]]");
     expect_error("SELECT 1 FROM maps WHERE age > '3'", STATUS_BAD, "unclear", "without quotes");
@@ -496,11 +502,74 @@ TEST(test_maps_and_expiry)
                  "unclear", "");
     fixture.wall_ms++;
     expect("SELECT count(*) FROM maps", "[[2]]");
-    fixture.scope = "maps/m";
-    expect_field("SELECT 1 FROM maps WHERE age LIKE '2%'", "warnings", "[]");
-    ELEMENT("m\0\4age\0\7", CRDT_REGISTER, "1.10");
-    expect_field("SELECT 1 FROM maps WHERE age LIKE '1.10'", "warnings",
-                 "['maps.age has decimals in hashes, which are read as numbers, so that 1.10 "
-                 "becomes 1.1; value ->> 'FIELD' gives the stored text']");
+    sql_fixture_close(&fixture);
+}
+
+/* Statements on hashes, each with its rows, or NULL if it must be refused. */
+static const char *const HASH_CASES[][2] = {
+    /* Different strings stay different. */
+    {"SELECT count(*) FROM maps GROUP BY v", "[[1],[1],[1]]"},
+    {"SELECT v, count(*) FROM maps GROUP BY 1 ORDER BY 2", "[['1.1',1],['1.10',1],['2',1]]"},
+    {"SELECT count(*) FROM (SELECT v AS w FROM maps GROUP BY w)", "[[3]]"},
+    {"SELECT count(*) FROM (SELECT DISTINCT coalesce(v, '') FROM maps)", "[[3]]"},
+    {"SELECT count(DISTINCT v), sum(v) FROM maps", "[[3,4.2]]"},
+    {"SELECT count(*) OVER (PARTITION BY v) FROM maps", "[[1],[1],[1]]"},
+    {"SELECT key FROM maps WHERE v LIKE '%0'", "[['b']]"},
+    {"SELECT CAST(v AS text) FROM maps WHERE key = 'b'", "[['1.10']]"},
+    {"{\"map\":\"SELECT v FROM maps\",\"reduce\":\"SELECT count(DISTINCT v) FROM map\"}", "[[3]]"},
+    {"SELECT v FROM maps GROUP BY v ORDER BY v", NULL},
+    {"SELECT DISTINCT v FROM maps WHERE v > 1", NULL},
+    {"SELECT v FROM maps UNION SELECT v FROM maps", NULL},
+    {"SELECT 1 FROM maps a JOIN maps b ON a.v = b.v", NULL},
+    {"SELECT 1 FROM maps a JOIN maps b USING (v)", NULL},
+    {"WITH t(w) AS (SELECT v FROM maps) SELECT w FROM t GROUP BY w HAVING w > 1", NULL},
+    /* Numbers stay numbers. */
+    {"SELECT v FROM maps WHERE v > 1 ORDER BY v, key", "[[1.1],[1.1],[2]]"},
+    {"SELECT v + 0, count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.1,2],[2,1]]"},
+    {"SELECT zip, max(v) FROM maps GROUP BY 1 ORDER BY 1", "[[9,1.1],[10,2]]"},
+    {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z", "[[9,1.1],[10,3.1]]"},
+    {"SELECT count(*) FROM maps WHERE coalesce(zip, 0) > 9", "[[2]]"},
+    {"SELECT v FROM maps WHERE zip = '10' ORDER BY v DESC", "[[2],[1.1]]"},
+    {"SELECT max(zip) FROM maps WHERE strftime('%Y', modified) = '2026'", "[[10]]"},
+    {"SELECT count(*) FROM maps m JOIN codes c ON m.zip = c.key AND m.v < c.most", "[[2]]"},
+    {"SELECT count(*) FROM maps m JOIN codes c ON m.zip = c.number", "[[2]]"},
+    /* A comparison with text sees the stored text. */
+    {"SELECT key FROM maps WHERE coalesce(zip, '') = '9'", "[['a']]"},
+    {"SELECT key FROM maps WHERE '9' = ifnull(nullif(zip, ''), 'none')", "[['a']]"},
+    {"SELECT key FROM maps WHERE (zip) COLLATE NOCASE = '9'", "[['a']]"},
+    {"SELECT key FROM (SELECT key, zip AS z FROM maps) WHERE z = '9'", "[['a']]"},
+    {"SELECT key FROM codes WHERE key IN (SELECT zip FROM maps)", "[['10']]"},
+    {"SELECT count(*) FROM (SELECT zip z FROM maps) JOIN codes c ON z = c.key", "[[2]]"},
+    {"{\"map\":\"SELECT * FROM maps\",\"reduce\":\"SELECT key FROM map WHERE zip = '9'\"}",
+     "[['a']]"},
+    {"SELECT 1 FROM maps m JOIN codes c ON m.zip = c.text", NULL},
+    {"SELECT 1 FROM codes c JOIN maps m ON m.zip = c.text", NULL},
+    {"SELECT 1 FROM maps WHERE CASE WHEN 1 THEN zip END = '9'", NULL},
+    {"SELECT 1 FROM maps, codes c WHERE c.key = CASE WHEN 1 THEN zip END", NULL},
+    {"SELECT 1 WHERE '9' = (SELECT zip FROM maps WHERE key = 'a')", NULL},
+    {"SELECT 1 FROM maps WHERE zip = '9' OR coalesce(zip, 0) = 10", NULL}};
+
+#define HASH(key, v, zip)                                                                          \
+    (ELEMENT(key, CRDT_MAP, ""), ELEMENT(key "\0\4v\0\7", CRDT_REGISTER, v),                       \
+     ELEMENT(key "\0\4zip\0\7", CRDT_REGISTER, zip))
+
+TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
+{
+    sql_fixture_open(&fixture);
+    fixture.rows_max = 1;
+    HASH("a", "1.1", "9");
+    HASH("b", "1.10", "10");
+    HASH("c", "2", "10");
+    sql_fixture_put(&fixture, "codes", "10", "{\"text\":\"10\",\"number\":10,\"most\":3}");
+    for (size_t i = 0; i < SQL_COUNT(HASH_CASES); i++) {
+        if (HASH_CASES[i][1]) {
+            expect(HASH_CASES[i][0], HASH_CASES[i][1]);
+            expect_field(HASH_CASES[i][0], "warnings", "[]");
+        } else {
+            expect_error(HASH_CASES[i][0], STATUS_BAD, "unclear", "for the stored text");
+        }
+    }
+    sql_fixture_put(&fixture, "maps", "d", "{\"v\":2}");
+    expect_error("SELECT count(DISTINCT v) FROM maps", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
 }
