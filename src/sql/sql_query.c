@@ -99,6 +99,7 @@ static bool query_parse(struct query *query)
         !query_open_text(query, &plan->given_reduce, reduce))
         return false;
     query_take_explain(plan);
+    plan->may_assume = !plan->is_explain; /* no map would disprove a misspelled name */
     for (const struct sql_token *token = plan->given.first; token < plan->given.end; token++)
         plan->has_star |= sql_token_is_star(token) || sql_token_is(token, "natural");
     return query_check_text(&plan->given, error) && query_check_text(&plan->given_reduce, error) &&
@@ -368,12 +369,14 @@ static void query_reduce(struct query *query)
 
 /* --- steps */
 
-/* Returns whether only some documents will be read, although any other could change what a name
- * in the statement means. */
+/* Returns whether the fields must be listed, because the query itself will not read the documents
+ * that decide what its names mean. */
 static bool query_must_list(const struct query *query, const struct sql_input *input)
 {
     bool has_alias = false;
 
+    if (query->plan.is_explain && !input->is_sampled)
+        return true;
     for (uint32_t i = SQL_BUILT_IN; i < input->table.count; i++)
         has_alias |= (input->table.columns[i].uses & USE_AS_ALIAS) != 0;
     return has_alias && !input->is_complete &&
@@ -522,7 +525,6 @@ struct sql_query *sql_query_new(const struct sql_request *request)
     query->request = *request;
     query->request.body.data = query->bytes;
     query->plan.scope = slice_of(query->bytes + request->body.size, request->scope.size);
-    query->plan.may_assume = true;
     query->base.work.run = query_run;
     buffer_init(&query->base.columns, SQL_VALUE_MAX);
     buffer_init(&query->base.warnings, SQL_VALUE_MAX);

@@ -110,6 +110,9 @@ TEST(test_import_query_export)
     expect("g export users -o csv >users.csv; g import users.csv --ns copy\n"
            "g export copy | sort | diff - <(sort users.ndjson)",
            "exported 302 keys");
+    expect("g index add users citty 2>&1; g index rm users citty",
+           "warning: no such column: citty; did you mean \"city\"?");
+    expect("g index add usres city 2>&1; g index rm usres city", "did you mean \"users\"?");
     expect("g index add users city; g index ls", "users     city  ready");
     expect_cities();
 

@@ -2,6 +2,7 @@
  * `index add` only stops the waiting. */
 #include "cli_room.h"
 
+#include <stdlib.h>
 #include <strings.h>
 #include <unistd.h>
 
@@ -81,6 +82,41 @@ static int index_wait(const struct cli *cli, json_t **json, struct cli_reply *re
                  : cli_fail(CLI_NOT_FOUND, NULL, "the index was removed before it was ready");
 }
 
+/* Warns if a query would reject the namespace or the field. That is no error, because an index may
+ * be added before the documents. A query that fails for another reason proves nothing. */
+static void index_check_names(const struct cli *cli)
+{
+    const char *ns = cli->arguments[0], *field = cli->arguments[1];
+    json_t *request =
+        json_pack("{so}", "sql", json_sprintf("EXPLAIN SELECT \"%s\" FROM \"%s\"", field, ns));
+    char *body = strchr(field, '"') ? NULL : json_dumps(request, JSON_COMPACT), space[32];
+    struct cli_reply reply = {0};
+    json_t *problem = NULL;
+    const char *detail;
+
+    if (body &&
+        cli_ask(cli,
+                &(struct cli_request){.method = "POST",
+                                      .path = "/v1/sql?timeout=5s",
+                                      .type = "application/json",
+                                      .body = slice_text(body)},
+                &reply) == CLI_DONE &&
+        reply.status == 400)
+        problem = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL);
+    detail = problem ? strstr(cli_text(problem, "detail", space), "no such ") : NULL;
+    if (detail) {
+        cli_paint(stderr, "yellow", "warning: ");
+        cli_plain(stderr, slice_text(detail), false);
+        fputs("; ", stderr);
+        cli_plain(stderr, slice_text(cli_text(problem, "hint", space)), false);
+        fputc('\n', stderr);
+    }
+    json_decref(problem);
+    cli_reply_close(&reply);
+    free(body);
+    json_decref(request);
+}
+
 int cli_index_add(struct cli *cli)
 {
     char path[CLI_URL_MAX];
@@ -91,6 +127,8 @@ int cli_index_add(struct cli *cli)
     if (code == CLI_DONE)
         code =
             cli_ask_json(cli, &(struct cli_request){.method = "PUT", .path = path}, &json, &reply);
+    if (code == CLI_DONE)
+        index_check_names(cli);
     if (code == CLI_DONE && !cli->options[OPTION_NO_WAIT])
         code = index_wait(cli, &json, &reply);
     if (code == CLI_DONE)

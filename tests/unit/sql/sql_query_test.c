@@ -162,7 +162,7 @@ TEST(test_joins_subqueries_and_windows)
     expect("SELECT count(*) FROM (SELECT 1 FROM orders WHERE sum = CAST(7 AS INTEGER))", "[[2]]");
     expect(
         "EXPLAIN SELECT 1 FROM users a, users b WHERE a.age > 35 AND b.city = 'Oslo' AND 0 < 1",
-        "[['map','one replica of each partition','SELECT \\'age\\', \\'city\\' FROM \\'users\\' "
+        "[['map','one replica of each partition','SELECT \\'city\\', \\'age\\' FROM \\'users\\' "
         "WHERE \\'age\\' > 35 OR \\'city\\' = 'Oslo''],['reduce','the entry peer','SELECT 1 FROM "
         "users a, users b WHERE a.age > 35 AND b.city = 'Oslo' AND 0 < 1']]");
     sql_fixture_close(&fixture);
@@ -351,6 +351,9 @@ TEST(test_errors)
     expect_error("SELECT rowid FROM users", STATUS_BAD, "no such column", "");
     expect_error("SELECT 1 FROM users WHERE city = \"Oslo\"", STATUS_BAD, "Oslo", "single quotes");
     expect_error("SELECT count(*) FROM Usres", STATUS_BAD, "no such namespace", "\"users\"");
+    expect_error("EXPLAIN SELECT count(*) FROM usres", STATUS_BAD, "no such namespace",
+                 "\"users\"");
+    expect_error("EXPLAIN SELECT citty FROM users", STATUS_BAD, "no such column", "\"city\"");
     expect_error("SELECT 1 FROM _txn", STATUS_BAD, "no such namespace", "");
     expect_error("SELECT 1; SELECT 2", STATUS_BAD, "one statement", "");
     expect_error("ATTACH 'x' AS y", STATUS_BAD, "only read", "");
