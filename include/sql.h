@@ -126,6 +126,8 @@ struct sql_query {
     bool is_gathered;        /* the gather is complete, and has not just paused */
     bool is_configured;      /* its namespace has settings, so it exists without keys too */
     size_t bytes_max;        /* limits sql_query_size */
+    struct slice given;      /* the last rows of a complete gather, which the query maps itself, */
+    struct sql_space space;  /* like a struct sql_map with `is_final` */
     /* results */
     bool omits_large; /* a Redis collection that is too large to read is NULL, and not an error */
     enum sql_next next;

@@ -1,6 +1,6 @@
 /* sql_engine.c: a connection to SQLite that can only evaluate queries. It opens no files, reads the
- * time of the query in place of the clock, and stops when its work is cancelled. Each run of a map
- * or query has a connection of its own. */
+ * time of the query in place of the clock, and stops when its work is cancelled. Each map and each
+ * query has a connection of its own. */
 #include <stdarg.h>
 #include <stdio.h>
 
@@ -124,4 +124,5 @@ void sql_engine_close(struct sql_engine *engine)
     sql_guard_close(engine);
     if (engine->vfs.zName)
         (void)sqlite3_vfs_unregister(&engine->vfs);
+    *engine = (struct sql_engine){0};
 }

@@ -12,8 +12,7 @@ struct mapping {
     struct sql_map *map;
     struct sql_source source;
     struct sql_table table;
-    struct sql_engine engine;
-    struct sql_error error;
+    struct sql_engine *engine;
 };
 
 static const struct sql_part_header *columns_header(const struct blob *columns)
@@ -96,7 +95,7 @@ bool sql_map_evaluate(struct sql_engine *engine, struct slice map, uint32_t widt
 /* Appends the rows of the statement. Returns false if they do not fit. */
 static bool mapping_evaluate(struct mapping *mapping)
 {
-    struct sql_engine *engine = &mapping->engine;
+    struct sql_engine *engine = mapping->engine;
     struct buffer *out = &mapping->map->output;
     size_t count_at = out->size - 4;
     uint32_t rows = 0;
@@ -124,7 +123,7 @@ static void mapping_run(struct mapping *mapping, struct sql_part *parts, uint32_
         for (uint32_t i = 0; i < count; i++)
             done += parts[i].state == SQL_PART_DONE && parts[i].columns;
         if (done == 0 || !mapping->map->parts) {
-            (void)sql_fail_rows(&mapping->error);
+            (void)sql_fail_rows(mapping->engine->error);
             break;
         }
         for (uint32_t i = 0; i < count; i++)
@@ -132,7 +131,7 @@ static void mapping_run(struct mapping *mapping, struct sql_part *parts, uint32_
                 parts[i].state = done == 1 ? SQL_PART_TOO_LARGE : SQL_PART_SKIPPED;
     }
     if (!rows)
-        (void)sql_fail_rows(&mapping->error);
+        (void)sql_fail_rows(mapping->engine->error);
     free(rows);
 }
 
@@ -177,48 +176,55 @@ static void mapping_given(struct mapping *mapping, struct sql_extractor *extract
     if (extractor->status == STATUS_OK)
         mapping_run(mapping, &part, 1);
     else
-        (void)sql_fail(&mapping->error, STATUS_TOO_LARGE,
+        (void)sql_fail(mapping->engine->error, STATUS_TOO_LARGE,
                        "a collection exceeds %u MiB as JSON, or a partition a quarter of the "
                        "setting sql.memory",
                        SQL_VALUE_MAX >> 20);
     blob_drop(&part.columns);
 }
 
-static void map_run(struct work *work, const struct store *store)
+void sql_map_run(struct sql_map *map, const struct store *store, struct sql_engine *engine)
 {
-    struct sql_map *map = (struct sql_map *)work;
-    struct mapping mapping = {.map = map};
+    struct mapping mapping = {.map = map, .engine = engine};
     struct sql_extractor *extractor = NULL;
 
     memcpy(mapping.table.name, map->space.ns.data, map->space.ns.size);
-    mapping.engine =
-        (struct sql_engine){.memory = map->memory, .work = work, .error = &mapping.error};
     if (map->source.size == 0) {
         extractor = sql_extractor_new(&map->space, NULL, NULL);
     } else if (!sql_source_take(map->source, &mapping.source, &mapping.table)) {
-        (void)sql_fail(&mapping.error, STATUS_BAD, "a peer cannot read the plan of the query");
+        (void)sql_fail(engine->error, STATUS_BAD, "a peer cannot read the plan of the query");
     } else {
-        mapping.engine.wall_ms = mapping.source.wall_ms;
-        if (sql_engine_open(&mapping.engine))
+        engine->wall_ms = mapping.source.wall_ms;
+        if (engine->db || sql_engine_open(engine))
             extractor = sql_extractor_new(&map->space, &mapping.source, &mapping.table);
     }
     if (!extractor)
-        (void)sql_fail_rows(&mapping.error);
+        (void)sql_fail_rows(engine->error);
     else if (map->parts)
         mapping_parts(&mapping, store, extractor);
     else
         mapping_given(&mapping, extractor);
-    if (mapping.error.status != STATUS_OK) {
-        for (uint32_t i = 0; i < map->part_count; i++)
-            map->parts[i].is_read = false; /* its columns must not be cached */
-        map->output.size = 0;
-        map->output.max = OUTPUT_BYTES > map->output.max ? OUTPUT_BYTES : map->output.max;
-        if (buffer_append(&map->output, (uint8_t[]){(uint8_t)mapping.error.status}, 1))
-            (void)buffer_append(&map->output, mapping.error.detail, strlen(mapping.error.detail));
-    }
     sql_extractor_delete(extractor);
-    sql_engine_close(&mapping.engine);
+    sql_table_detach(engine, &mapping.table);
     sql_table_close(&mapping.table);
+}
+
+static void map_run(struct work *work, const struct store *store)
+{
+    struct sql_map *map = (struct sql_map *)work;
+    struct sql_error error = {0};
+    struct sql_engine engine = {.memory = map->memory, .work = work, .error = &error};
+
+    sql_map_run(map, store, &engine);
+    sql_engine_close(&engine);
+    if (error.status == STATUS_OK)
+        return;
+    for (uint32_t i = 0; i < map->part_count; i++)
+        map->parts[i].is_read = false; /* its columns must not be cached */
+    map->output.size = 0;
+    map->output.max = OUTPUT_BYTES > map->output.max ? OUTPUT_BYTES : map->output.max;
+    if (buffer_append(&map->output, (uint8_t[]){(uint8_t)error.status}, 1))
+        (void)buffer_append(&map->output, error.detail, strlen(error.detail));
 }
 
 static int part_compare(const void *partition, const void *part)

@@ -464,8 +464,8 @@ static bool plan_map_reduce(struct sql_plan *plan, struct sql_engine *engine, sq
                             SQL_COLUMNS_MAX);
         input->output.columns[i].is_needed = true;
     }
-    if (sqlite3_create_module(engine->db, input->table.name, NULL, NULL) ||
-        sql_table_attach(engine, &input->output) ||
+    sql_table_detach(engine, &input->table);
+    if (sql_table_attach(engine, &input->output) ||
         sqlite3_prepare_v2(engine->db, plan->given_reduce.text, -1, &reduce, NULL))
         return sql_fail_at(engine, plan, &plan->given_reduce);
     for (const struct sql_token *token = plan->given_reduce.first; token < plan->given_reduce.end;

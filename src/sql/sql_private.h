@@ -198,6 +198,7 @@ struct sql_engine {
 
 /* Opens the connection. The caller has set the last four fields, and closes it in any case. */
 bool sql_engine_open(struct sql_engine *engine) MUST_USE;
+/* Closes the connection, if it is open. */
 void sql_engine_close(struct sql_engine *engine);
 /* Sets the error from SQLite's last one, and returns false. */
 bool sql_engine_fail(struct sql_engine *engine);
@@ -211,6 +212,7 @@ double sql_real(struct slice text);
 
 /* Makes a table available under its name, in place of an earlier one. */
 int sql_table_attach(struct sql_engine *engine, struct sql_table *table);
+void sql_table_detach(struct sql_engine *engine, const struct sql_table *table);
 /* In a program of SQLite, this is followed by an offset in `scans` and a table name. */
 #define SQL_SCAN_MARK "scan "
 int sql_stats_register(sqlite3 *db);
@@ -295,6 +297,8 @@ void sql_read(struct sql_map *map, const struct store *store, struct sql_extract
 
 /* --- sql_map.c */
 
+/* Runs a map on a connection, which it opens if necessary. A failure sets the engine's error. */
+void sql_map_run(struct sql_map *map, const struct store *store, struct sql_engine *engine);
 /* Runs a statement, appends the last `width` cells of each row, and counts the rows. Returns false
  * if they do not fit. Any other failure sets the engine's error. */
 bool sql_map_evaluate(struct sql_engine *engine, struct slice map, uint32_t width,

@@ -487,28 +487,48 @@ static void query_gathered(struct query *query)
         query_reduce(query);
 }
 
+/* Maps the last rows of a gather. Returns false if the query has failed. */
+static bool query_map_given(struct query *query)
+{
+    struct sql_query *base = &query->base;
+    struct sql_map map = {.space = base->space,
+                          .source = base->gather.source,
+                          .given = base->given,
+                          .is_final = true,
+                          .omits_large = base->omits_large,
+                          .memory = query->request.memory};
+    struct slice deferred;
+
+    sql_map_run(&map, NULL, &query->engine);
+    if (base->error.status == STATUS_OK)
+        (void)!sql_query_add(base, slice_of(map.output.data, map.output.size), &deferred);
+    buffer_close(&map.output);
+    return base->error.status == STATUS_OK;
+}
+
+/* The connection stays open between runs, because opening it costs as much as a small query. */
 static void query_run(struct work *work, const struct store *store)
 {
     struct query *query = (struct query *)work;
 
     (void)store;
-    query->engine = (struct sql_engine){.wall_ms = query->request.wall_ms,
-                                        .memory = query->request.memory,
-                                        .work = work,
-                                        .error = &query->base.error};
-    if (sql_engine_open(&query->engine)) {
-        if (query->input && query->is_listing)
-            query_listed(query);
-        else if (query->input && query->plan.combine && !query->base.is_gathered)
-            query_combine(query);
-        else if (query->input)
-            query_gathered(query);
-        else if (query_parse(query))
+    if (!query->input) {
+        if (sql_engine_open(&query->engine) && query_parse(query))
             query_plan(query);
+    } else if (query->base.given.size == 0 || query_map_given(query)) {
+        if (query->is_listing)
+            query_listed(query);
+        else if (query->plan.combine && !query->base.is_gathered)
+            query_combine(query);
+        else
+            query_gathered(query);
     }
-    sql_engine_close(&query->engine);
+    for (uint32_t i = 0; i < query->plan.input_count; i++) /* to free its hash tables */
+        sql_table_detach(&query->engine, &query->plan.inputs[i].output);
     if (query->base.error.status != STATUS_OK)
         query->base.next = SQL_FAILED;
+    if (query->base.next == SQL_DONE || query->base.next == SQL_FAILED)
+        sql_engine_close(&query->engine);
 }
 
 struct sql_query *sql_query_new(const struct sql_request *request)
@@ -526,6 +546,10 @@ struct sql_query *sql_query_new(const struct sql_request *request)
     query->request.body.data = query->bytes;
     query->plan.scope = slice_of(query->bytes + request->body.size, request->scope.size);
     query->base.work.run = query_run;
+    query->engine = (struct sql_engine){.wall_ms = request->wall_ms,
+                                        .memory = request->memory,
+                                        .work = &query->base.work,
+                                        .error = &query->base.error};
     buffer_init(&query->base.columns, SQL_VALUE_MAX);
     buffer_init(&query->base.warnings, SQL_VALUE_MAX);
     buffer_init(&query->base.rows, SIZE_MAX / 2);
@@ -539,6 +563,7 @@ void sql_query_delete(struct sql_query *base)
 
     if (!query)
         return;
+    sql_engine_close(&query->engine);
     sql_plan_close(&query->plan);
     buffer_close(&base->columns);
     buffer_close(&base->warnings);

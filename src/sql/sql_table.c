@@ -512,3 +512,9 @@ int sql_table_attach(struct sql_engine *engine, struct sql_table *table)
     *attachment = (struct attachment){engine, table};
     return sqlite3_create_module_v2(engine->db, table->name, &TABLE_MODULE, attachment, free);
 }
+
+void sql_table_detach(struct sql_engine *engine, const struct sql_table *table)
+{
+    if (engine->db)
+        (void)sqlite3_create_module(engine->db, table->name, NULL, NULL);
+}

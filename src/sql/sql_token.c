@@ -137,8 +137,10 @@ bool sql_token_is(const struct sql_token *token, const char *words)
     if (token->kind != TOKEN_WORD && token->kind != TOKEN_SYMBOL)
         return false;
     for (size_t size; *words; words += size + (words[size] == ' ')) {
-        size = strcspn(words, " ");
-        if (size == token->text.size && !strncasecmp(words, (const char *)token->text.data, size))
+        for (size = 1; words[size] > ' ';)
+            size++;
+        if (size == token->text.size && (*words | 0x20) == (token->text.data[0] | 0x20) &&
+            !strncasecmp(words, (const char *)token->text.data, size))
             return true;
     }
     return false;

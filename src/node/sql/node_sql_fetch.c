@@ -8,8 +8,6 @@
 #define BATCH_BYTES (1u << 20) /* of rows for one map */
 #define RETRY_US INSTANT_MS(20)
 
-enum { ROWS_SCANNED, ROWS_READ };
-
 struct fetch_job {
     struct sql_job base;
     struct sql_map map;
@@ -272,6 +270,9 @@ bool node_fetch_step(struct node *node, struct sql_run *run)
         node_sql_wake(node, gathering->resume_at);
     is_reading |= gathering->to_fetch > 0 || gathering->keys.size > 0;
     fullest = rows[ROWS_READ].size > rows[ROWS_SCANNED].size;
+    if (!is_paused && !is_reading && gathering->pending == 0 && rows[ROWS_SCANNED].size == 0 &&
+        rows[ROWS_READ].size < BATCH_BYTES) /* the query maps them, which saves a connection */
+        return gathering->is_mapping || run->failure.status != STATUS_OK;
     if (!is_paused && !gathering->is_mapping &&
         rows[fullest].size >= (is_reading ? BATCH_BYTES : 1))
         fetch_map(node, run, fullest);

@@ -63,6 +63,8 @@ struct sql_lane {
     struct buffer rows, keys;
 };
 
+enum { ROWS_SCANNED, ROWS_READ };
+
 struct sql_gathering {
     uint64_t id; /* 0: none is running */
     uint8_t class;
@@ -196,7 +198,8 @@ void node_gathering_end(struct node *node, struct sql_gathering *gathering);
 
 /* --- node_sql_fetch.c */
 
-/* Starts quorum reads, and maps of their results. Returns whether anything is left to do. */
+/* Starts quorum reads, and maps of their results. Returns whether anything is left to do, except
+ * for one last batch in rows[ROWS_READ]. */
 bool node_fetch_step(struct node *node, struct sql_run *run);
 void node_fetch_close(struct sql_gathering *gathering);
 

@@ -317,6 +317,7 @@ static void run_work(struct node *node, struct sql_run *run)
 {
     struct sql_query *query = run->query;
     const struct sql_gathering *gathering = &run->gathering;
+    const struct buffer *read = &gathering->rows[ROWS_READ];
     const struct space_record *settings = place_spaces_find(node->spaces, query->gather.ns);
 
     if (gathering->lost > 0) {
@@ -327,6 +328,9 @@ static void run_work(struct node *node, struct sql_run *run)
     }
     query->is_configured = (settings && !settings->is_deleted) || gathering->lost > 0;
     query->bytes_max = run_bytes_max(node, run);
+    query->given = slice_of(read->data, query->is_gathered ? read->size : 0);
+    if (query->given.size > 0)
+        query->space = node_sql_space(node, query->gather.ns);
     run->job =
         (struct sql_job){.work = &query->work, .finish = run_worked, .deadline = INSTANT_NEVER};
     run->phase = RUN_WORKING;
