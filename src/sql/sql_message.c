@@ -117,9 +117,12 @@ static bool warning_put(struct buffer *out, const char *text)
 
 static bool table_compares_digits(const struct sql_table *table, const struct sql_column *other)
 {
+    /* A value that the analysis has lost can only meet a column with an unknown operand. */
+    unsigned uses = USE_EXPRESSION | (other->uses & USE_EXPRESSION ? 0 : USE_UNKNOWN);
+
     for (const struct sql_column *column = table->columns; column < table->columns + table->count;
          column++)
-        if (column != other && (column->uses & USE_EXPRESSION) && (column->seen & SEEN_DIGITS))
+        if (column != other && (column->uses & uses) == uses && (column->seen & SEEN_DIGITS))
             return true;
     return false;
 }
@@ -127,7 +130,8 @@ static bool table_compares_digits(const struct sql_table *table, const struct sq
 /* Returns whether a column may be compared with another one that has numbers stored as text. */
 static bool column_meets_digits(const struct sql_plan *plan, const struct sql_column *column)
 {
-    for (uint32_t i = 0; (column->uses & USE_EXPRESSION) && i < plan->input_count; i++)
+    for (uint32_t i = 0; (column->uses & (USE_EXPRESSION | USE_UNKNOWN)) && i < plan->input_count;
+         i++)
         if (table_compares_digits(&plan->inputs[i].table, column) ||
             (plan->is_map_reduce && table_compares_digits(&plan->inputs[i].output, column)))
             return true;

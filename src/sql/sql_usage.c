@@ -13,7 +13,8 @@
 #define TAKES_TEXT                                                                                 \
     "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat"
 #define TAKES_NUMBERS                                                                              \
-    "sum total avg variance variance_pop stddev stddev_pop median percentile abs round"
+    "sum total avg variance variance_pop stddev stddev_pop median percentile abs round floor "     \
+    "ceil ceiling trunc sign mod sqrt pow power exp ln log log2 log10"
 #define RETURNS_NUMBER TAKES_NUMBERS " unixepoch julianday length count"
 #define COMPARISONS "= < > ! is not in between like glob when"
 #define DEPTHS 32u    /* of parentheses, and */
@@ -115,6 +116,19 @@ static unsigned usage_conversion(const struct sql_token *before, const struct sq
                                                    : 0;
 }
 
+/* Examines all operands that `CASE name WHEN` compares with the name. */
+static unsigned usage_cases(const struct sql_token *token)
+{
+    unsigned uses = 0;
+
+    for (int nesting = 0; nesting >= 0 && token->kind != TOKEN_END; token++) {
+        if (nesting == 0 && sql_token_is(token, "when"))
+            uses |= usage_operand(token + 1 + sql_token_is(token + 1, "-"), true);
+        nesting += sql_token_is(token, "case") - sql_token_is(token, "end");
+    }
+    return uses;
+}
+
 /* Examines the comparison that follows a name if `step` is 1, or precedes it if `step` is -1. */
 static unsigned usage_comparison(const struct sql_token *token, int step)
 {
@@ -122,13 +136,18 @@ static unsigned usage_comparison(const struct sql_token *token, int step)
     const struct sql_token *first = token;
     unsigned less = 0, greater = 0, uses = 0;
 
-    for (; sql_token_is(token, operators); token += step) {
+    if (step > 0 && sql_token_is(first, "when")) /* or else it is the end of a THEN */
+        return sql_token_is(first - (sql_token_is(first - 2, ".") ? 4 : 2), "case")
+                   ? usage_cases(first)
+                   : 0;
+    for (; sql_token_is(token, operators) ||
+           (step > 0 && token != first && sql_token_is(token, "distinct from"));
+         token += step) {
         less += sql_token_is(token, "< between");
         greater += sql_token_is(token, ">");
     }
-    if (token == first || less > 1 || greater > 1 || (step < 0 && sql_token_is(token, "-")) ||
-        (sql_token_is(first, "when") && !sql_token_is(first - 2, "case .")))
-        return 0; /* no operator, a shift, an arrow, or the end of a THEN */
+    if (token == first || less > 1 || greater > 1 || (step < 0 && sql_token_is(token, "-")))
+        return 0; /* no operator, a shift, or an arrow */
     if (step < 0) {
         if (sql_token_is(token, ")")) /* go to the name of the function */
             for (token--; token->depth > first->depth || sql_token_is(token, "(");)
@@ -271,7 +290,10 @@ static bool usage_is_loose_text(const struct sql_token *token)
     if (other == token + 1)
         return !is_key;
     other += sql_token_is(other, "(") && sql_token_is(other - 1, "in");
-    return other->kind != TOKEN_STRING && other->kind != TOKEN_NUMBER && !usage_is_name(other);
+    /* A name finds its other operand only behind a symbol such as =. */
+    return other->kind != TOKEN_STRING && other->kind != TOKEN_NUMBER &&
+           !sql_token_is(other, "select null") &&
+           !(usage_is_name(other) && sql_token_is(other - 1, "= < > like glob"));
 }
 
 /* Returns the uses that a value with USE_UNKNOWN may have. */
@@ -301,6 +323,8 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
     const struct sql_token *clauses[DEPTHS] = {text->first};
     unsigned indirect = usage_indirect(text);
+    /* The maps do not report the types in the columns of these tables. */
+    bool has_function_table = sql_tokens_find(text->first, text->end, "json_each json_tree split");
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         const struct sql_token **clause =
@@ -324,6 +348,9 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             continue;
         mention = mention_at(token);
         mention.uses |= mention.is_consumed ? 0 : mention_in_clause(&mention, *clause);
+        if (has_function_table && (mention.uses & USE_EXPRESSION) &&
+            (mention.uses & USE_CHARACTERS))
+            mention.uses |= USE_NEAR_TEXT;
         if (mention.uses & USE_UNKNOWN)
             mention.uses |= indirect;
         else if (column->is_key) /* a name that is compared with it has USE_EQUALS_TEXT */
@@ -376,8 +403,9 @@ static void scope_survey(struct scope *scope)
     for (const struct sql_token *token = from; token < scope->to; token++) {
         if (token->depth != from->depth)
             continue;
-        if (sql_token_is(token, "union except intersect") && !sql_token_is(token + 1, "all"))
-            scope->of_all = USE_EXPRESSION | USE_CHARACTERS;
+        if (sql_token_is(token, "union except intersect"))
+            scope->of_all |=
+                sql_token_is(token + 1, "all") ? USE_UNKNOWN : USE_EXPRESSION | USE_CHARACTERS;
         if (sql_token_is(token, "select group having order limit"))
             uses = sql_token_is(token, "group")   ? USE_CHARACTERS
                    : sql_token_is(token, "order") ? USE_ORDER
@@ -470,11 +498,12 @@ static void usage_of_list(const struct sql_token *open, struct sql_table *table)
 bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
                     const struct sql_table *result)
 {
+    bool is_natural = sql_tokens_find(text->first, text->end, "natural"); /* joins on any name */
     struct sql_text expanded;
     bool is_ok = sql_text_expand(&expanded, text->first, text->end);
 
     for (uint32_t i = 0; i < table->count; i++)
-        table->columns[i].uses = 0;
+        table->columns[i].uses = is_natural ? USE_CHARACTERS | USE_UNKNOWN : 0;
     if (is_ok) {
         usage_of_names(&expanded, table);
         usage_of_results(&expanded, table, result);
