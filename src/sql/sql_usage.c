@@ -17,8 +17,8 @@
     "ceil ceiling trunc sign mod sqrt pow power exp ln log log2 log10"
 #define RETURNS_NUMBER TAKES_NUMBERS " unixepoch julianday length count"
 #define COMPARISONS "= < > ! is not in between like glob when"
-#define DEPTHS 32u    /* of parentheses, and */
-#define POSITIONS 64u /* of result columns, that are told apart; further ones share the last */
+#define DEPTHS 32u    /* deeper parentheses share the last level */
+#define POSITIONS 64u /* further result columns share the last position */
 
 /* Returns whether a token is next to an operator of two symbols, such as || or the start of ->>. */
 static bool usage_touches(const struct sql_token *token, const char *first, const char *second)
