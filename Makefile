@@ -34,7 +34,7 @@ AR := $(shell $(CC) -print-prog-name=ar)
 endif
 ARCHITECTURE := $(firstword $(subst -, ,$(shell $(CC) -dumpmachine)))
 
-CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow redis dns proxy h2 script sql node
+CORE_ROOMS := base wire seal edge swim kad place balance hint quorum sync crdt store catalog table flow files redis dns proxy h2 script sql node
 ROOMS ?= $(CORE_ROOMS)
 FLAVOR := $(if $(filter 0,$(SAN)),release,asan)
 
@@ -90,7 +90,7 @@ LIBS_lua := $(foreach f,$(LUA_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:l
 # So is SQLite, parts of which src/sql/sql_real.c and src/sql/sql_omit.c replace.
 SQLITE_WRAPPED := sqlite3AtoF sqlite3Fts3Init sqlite3Fts5Init sqlite3RtreeInit
 LIBS_sqlite := $(foreach f,$(SQLITE_WRAPPED),-Xlinker --wrap=$(f) -u __wrap_$(f)) -l:libsqlite3.a
-LIBS_core := -lsodium -lxxhash -lmsgpackc -ljansson $(LIBS_sqlite) -lzstd -lz $(LIBS_lua) -lm
+LIBS_core := -lsodium -lmd -lexpat -lxxhash -lmsgpackc -ljansson $(LIBS_sqlite) -lzstd -lz $(LIBS_lua) -lm
 LIBS_host := -lev -lnghttp2 -lrocksdb -lfyaml -lssl -lcrypto $(LIBS_core) -lpthread
 # RocksDB is a part of the daemon (docs/internals/storage.md#why-rocksdb); with sanitizers, and in tests, it is a shared one.
 # Its checksum is replaced by host_rocks_crc.c.
@@ -103,7 +103,7 @@ LIBS_test := -lcmocka -lm
 
 # ---------------------------------------------------------------- packages
 DEPS_BUILD := gcc libc6-dev binutils make bash mawk procps curl libev-dev libsodium-dev \
-	libedit-dev \
+	libedit-dev libmd-dev libexpat1-dev \
 	libmsgpack-dev libsqlite3-dev librocksdb-dev node-llhttp libjansson-dev libfyaml-dev uthash-dev \
 	libcurl4-openssl-dev libsmartcols-dev libssl-dev libxxhash-dev libzstd-dev zlib1g-dev libnghttp2-dev \
 	liblua5.1-0-dev libhiredis-dev

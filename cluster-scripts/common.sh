@@ -3,7 +3,7 @@
 #   GOSSAMER_RUN        where peers live (run/ of the checkout)
 #   GOSSAMER_PORT_BASE  peer i: HTTP at base + i (17000, or what run/ was started with), mesh at
 #                       base + 1000 + i, Redis clients 2000, Consul's API 3000, DNS 4000, the proxy
-#                       5000 and etcd's API 6000 above, the last up to peer 9. With another base
+#                       5000, etcd's API 6000 (up to peer 9) and S3 7000 above. With another base
 #                       than 17000 the ports from 3000 on are others where these are taken; the log
 #                       names them
 #   BUILD               where gossamerd and gossamer are (build/)
@@ -62,7 +62,7 @@ is_taken() {
 # service_port PORT: 0, any free one, where the port is that of another cluster, or of the usual one.
 service_port() {
     if [[ $PORT_BASE != 17000 ]] &&
-        { [[ $1 -gt 65535 || $1 -ge 17000 && $1 -lt 24000 ]] || is_taken "$1"; }; then
+        { [[ $1 -gt 65535 || $1 -ge 17000 && $1 -lt 25000 ]] || is_taken "$1"; }; then
         printf 0
     else
         printf '%s' "$1"
@@ -71,6 +71,7 @@ service_port() {
 consul_port() { service_port $((PORT_BASE + 3000 + $1)); }
 dns_port() { service_port $((PORT_BASE + 4000 + $1)); }
 proxy_port() { service_port $((PORT_BASE + 5000 + $1)); }
+s3_port() { service_port $((PORT_BASE + 7000 + $1)); }
 # From 6010 above the base on ports are those of routes.
 etcd_port() { [[ $1 -lt 10 ]] && service_port $((PORT_BASE + 6000 + $1)) || printf 0; }
 # Ports that routes of TCP may open: others at each peer, for a machine has each port once.
@@ -215,6 +216,7 @@ start_peer() {
         --mesh "127.0.0.1:$(mesh_port "$i")" --set "resp.listen=127.0.0.1:$(resp_port "$i")" \
         --set "consul.listen=127.0.0.1:$(consul_port "$i")" \
         --set "etcd.listen=127.0.0.1:$(etcd_port "$i")" \
+        --set "s3.listen=127.0.0.1:$(s3_port "$i")" \
         --set "dns.listen=127.0.0.1:$(dns_port "$i")" \
         --set "proxy.listen=127.0.0.1:$(proxy_port "$i")" --set "proxy.tcp_ports=$(tcp_ports "$i")" \
         --set mesh.profile=local \

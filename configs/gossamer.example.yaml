@@ -68,7 +68,7 @@ http:
   # addresses to listen on for HTTP clients, or unix:/path for a socket; the peer also listens on
   # /run/gossamer/api.sock if that directory is writable
   # listen: ["127.0.0.1:7480"]
-  # let other peers run by the same Unix user listen on the same HTTP and Redis ports; to reach this
+  # let other peers run by the same Unix user listen on the same client ports; to reach this
   # particular peer, use api.sock in its data directory; `node.peers` enables this setting
   # automatically
   # shares_port: false
@@ -188,22 +188,44 @@ services:
   # scale_pause: 5m
 
 consul:
-  # addresses to listen on for the Consul HTTP API, such as 127.0.0.1:8500; the limits, timeouts,
-  # tokens and TLS options in the `http` settings also apply here
+  # addresses to listen on for the Consul HTTP API, such as 127.0.0.1:8500; the limits, timeouts and
+  # tokens in the `http` settings also apply here
   # listen: []
   # namespace for Consul keys; if unset, the peer uses `consul-kv` when that namespace is strong,
   # and otherwise the namespace `default`; `consul-kv` is strong in a cluster that was created with
   # `consul.listen` set
   # namespace: 
+  # serve consul.listen over TLS, with the certificate and client CA of http.tls; if unset, TLS is
+  # used whenever http.tls.cert_file is set
+  # tls: 
   # datacenter name reported to Consul clients
   # datacenter: dc1
 
 etcd:
-  # addresses to listen on for the etcd API, such as 127.0.0.1:2379; the limits, timeouts, tokens
-  # and TLS options in the `http` settings also apply here
+  # addresses to listen on for the etcd API, such as 127.0.0.1:2379; the limits, timeouts and tokens
+  # in the `http` settings also apply here
   # listen: []
   # namespace for etcd keys; it becomes a strong namespace when the first key is written
   # namespace: etcd
+  # serve etcd.listen over TLS, with the certificate and client CA of http.tls; if unset, TLS is
+  # used whenever http.tls.cert_file is set
+  # tls: 
+
+s3:
+  # addresses to listen on for the S3 API, such as 127.0.0.1:9000; the connection limits and
+  # timeouts in the `http` settings also apply here
+  # listen: []
+  # a request to the host BUCKET.DOMAIN addresses that bucket; any other request names its bucket in
+  # the path
+  # domain: localhost
+  # serve s3.listen over TLS, with the certificate and client CA of http.tls; if unset, TLS is used
+  # whenever http.tls.cert_file is set
+  # tls: 
+
+files:
+  # how long a download can continue after its file was replaced or deleted; the disk space is freed
+  # after this time
+  # grace: 2m
 
 storage:
   # storage engine; the `memory` engine loses its data when the peer restarts (rocksdb|memory)
@@ -211,8 +233,13 @@ storage:
   # data directory; defaults to /var/lib/gossamer for root and to $XDG_DATA_HOME/gossamer for other
   # users
   # dir: 
-  # size of the RocksDB block cache
-  # cache: 64MiB
+  # memory budget of a peer with RocksDB, including memtables, cache, indexes and filters; `--peers`
+  # divides it among the peers; defaults to 1/8 of the memory of the machine or cgroup, and at least
+  # 192MiB per peer
+  # memory: 
+  # size of each peer's caches for data, indexes and filters; overrides the size that follows from
+  # storage.memory
+  # cache: 
   # maximum amount of data in the memory engine
   # memory_max: 256MiB
   # maximum number of writes in one group commit
@@ -230,6 +257,11 @@ storage:
   # rebuild a corrupt store from the other replicas; if false, a peer with a corrupt store exits
   # with status 65
   # refill: true
+
+sql:
+  # memory that SQL queries may use at this peer, in addition to storage.memory: a quarter for
+  # cached columns, a quarter for rows, and half for sorting, grouping and joining
+  # memory: 512MiB
 
 sync:
   # time between anti-entropy rounds, which compare this peer's data with another replica

@@ -11,6 +11,9 @@ void date_rfc3339(uint64_t wall_ms, char text[24]);
 /* date_read reads a date of a header field in any of its three forms (RFC 9110 section 5.6.7).
  * False: it is none. `now_ms` tells the century of a year with two digits. */
 bool date_read(struct slice text, uint64_t now_ms, uint64_t *wall_ms);
+/* date_read_utc reads 20261121T100000Z or 2026-11-21T10:00:00Z, and ignores a fraction after the
+ * seconds of the latter. It returns false if the text is neither. */
+bool date_read_utc(struct slice text, uint64_t *wall_ms);
 
 /* The clock behind TIME of Redis. Scripts use its readings as unique, increasing ids. */
 struct date_clock {

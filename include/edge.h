@@ -189,6 +189,8 @@ struct edge_config {
     bool has_consul;        /* consul.listen is set */
     const char *datacenter; /* consul.datacenter; NULL: "dc1" */
     const char *etcd_ns;    /* etcd.namespace; NULL: "etcd" */
+
+    const struct files_config *files; /* NULL: the defaults */
 };
 
 /* --- the front end of a peer */

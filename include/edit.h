@@ -23,7 +23,9 @@ enum edit_kind {
     /* A condition: the previous command replied `text`, or with NX anything but an error. If it is
      * false, the changes so far are discarded. */
     EDIT_IF_REPLY = 11,
-    EDIT_KINDS = 12,
+    /* Sets the metadata (op.h) of an existing value to `text`. Older peers lack it. */
+    EDIT_META = 12,
+    EDIT_KINDS = 13,
 };
 
 #define EDIT_HOLD_MS 60000u /* for which WATCH keeps the tombstone of an absent key */
@@ -39,6 +41,7 @@ enum edit_kind {
 /* With EDIT_CALL: `number` is the keyspace event (listen.h) to report in place of the command's
  * own. Older peers use it as a seed, so the command must not choose at random. */
 #define EDIT_EVENT 32u
+#define EDIT_PERSIST 64u /* EDIT_META also removes the expiry */
 
 struct edit_step {
     enum edit_kind kind;

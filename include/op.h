@@ -172,6 +172,8 @@ enum meta_tag {
      * or, outside strong namespaces, the milliseconds of the first write followed by the low 16
      * bits of its entity tag. 0 means that this write created the key. */
     META_CREATED = 5,
+    /* The tags from 6 to 14 belong to files.h. */
+    META_DESCRIPTION = 15, /* of the body, for files.h; an edit of the body removes it */
 };
 
 /* --- requests */
@@ -651,6 +653,7 @@ struct result_space {
     struct space_settings full; /* the effective settings, with every bit set */
     uint64_t keys, bytes;       /* if sizes were requested; each key counts once */
     uint64_t used;              /* bytes of its quota, as last reported; 0 without a quota */
+    uint64_t created_ms;        /* when `replicas` or `conflict=strong` was last set; 0: never */
     uint8_t replicas_next;      /* the replication factor to which it is changing; 0: none */
 };
 

@@ -69,6 +69,9 @@ struct slice txn_record_namespace(uint8_t replicas);
 /* txn_record_replicas is the inverse; it returns 0 for every other namespace. */
 uint8_t txn_record_replicas(struct slice ns);
 
+/* Holds the records of files.h. It is strong, and is not backed up. */
+#define FILES_NAMESPACE "_files"
+
 /* --- the requests of a script over several keys to its own peer (op.kv.txn.script) */
 
 enum script_step {

@@ -76,24 +76,52 @@ static bool date_digits(const char *text, unsigned count, uint32_t *number)
     return true;
 }
 
+/* The inverse of date_of, for a valid date. */
+static uint64_t date_ms(struct date date)
+{
+    uint32_t year = date.year - (date.month <= 2), era_year = year % 400;
+    uint64_t days = (uint64_t)year / 400 * DAYS_PER_ERA + era_year * 365 + era_year / 4 -
+                    era_year / 100 + (153 * ((date.month + 9) % 12) + 2) / 5 + date.day - 1 -
+                    DAYS_TO_1970;
+
+    return (((days * 24 + date.hour) * 60 + date.minute) * 60 + date.second) * 1000;
+}
+
+bool date_read_utc(struct slice text, uint64_t *wall_ms)
+{
+    const char *from = (const char *)text.data;
+    size_t gap = text.size > 16; /* bytes between two numbers */
+    char again[24];
+    struct date date, found;
+
+    if (text.size < 16 + 4 * gap || from[text.size - 1] != 'Z' || from[8 + 2 * gap] != 'T' ||
+        !date_digits(from, 4, &date.year) || !date_digits(from + 4 + gap, 2, &date.month) ||
+        !date_digits(from + 6 + 2 * gap, 2, &date.day) ||
+        !date_digits(from + 9 + 2 * gap, 2, &date.hour) ||
+        !date_digits(from + 11 + 3 * gap, 2, &date.minute) ||
+        !date_digits(from + 13 + 4 * gap, 2, &date.second) || date.year < 1970 || date.day == 0)
+        return false;
+    found = date_of(*wall_ms = date_ms(date));
+    date_rfc3339(*wall_ms, again);
+    return found.month == date.month && found.day == date.day && found.minute == date.minute &&
+           (!gap || memcmp(from, again, 19) == 0);
+}
+
 /* Reads "Sun, 06 Nov 1994 08:49:37 GMT". What is written back must be the same: so every name, sign
  * and number is checked, the day of the week as well. */
 static bool date_read_full(const char text[29], uint64_t *wall_ms)
 {
-    uint32_t year, day, hour, minute, second, month = 0, era_year;
+    struct date date = {0};
     char again[29];
 
-    if (!date_digits(text + 12, 4, &year) || !date_digits(text + 5, 2, &day) ||
-        !date_digits(text + 17, 2, &hour) || !date_digits(text + 20, 2, &minute) ||
-        !date_digits(text + 23, 2, &second) || year < 1970 || day == 0)
+    if (!date_digits(text + 12, 4, &date.year) || !date_digits(text + 5, 2, &date.day) ||
+        !date_digits(text + 17, 2, &date.hour) || !date_digits(text + 20, 2, &date.minute) ||
+        !date_digits(text + 23, 2, &date.second) || date.year < 1970 || date.day == 0)
         return false;
-    while (month < 12 && memcmp(text + 8, DATE_MONTHS + (size_t)month * 3, 3) != 0)
-        month++;
-    year -= month < 2;
-    era_year = year % 400;
-    *wall_ms = (uint64_t)year / 400 * DAYS_PER_ERA + era_year * 365 + era_year / 4 -
-               era_year / 100 + (153 * ((month + 10) % 12) + 2) / 5 + day - 1 - DAYS_TO_1970;
-    *wall_ms = (((*wall_ms * 24 + hour) * 60 + minute) * 60 + second) * 1000;
+    while (date.month < 12 && memcmp(text + 8, DATE_MONTHS + (size_t)date.month * 3, 3) != 0)
+        date.month++;
+    date.month++;
+    *wall_ms = date_ms(date);
     date_http(*wall_ms, again);
     return memcmp(text, again, sizeof again) == 0;
 }

@@ -57,14 +57,17 @@ static bool serve_flow_resume(struct edge_conn *conn, struct http_slot *slot,
 }
 
 /* Takes the next op of the oldest flow that has one. Returns false if there is none. */
-static bool serve_flow_next(struct edge_ring *ring, struct op *op, uint32_t *number)
+static bool serve_flow_next(struct edge_conn *conn, struct op *op, uint32_t *number)
 {
+    struct edge_ring *ring = &conn->ring;
     struct http_slot *slot;
 
     if (ring->ready == 0)
         return false;
     for (*number = ring->head; (slot = http_slot_at(ring, *number))->base.state != SLOT_READY;)
         ++*number;
+    if (!edge_transfer_may_run(conn, *number))
+        return false;
     *op = slot->flow->op;
     slot->base.state = SLOT_OPEN;
     ring->ready--;
@@ -98,6 +101,10 @@ static void serve_reply(struct edge_conn *conn, uint32_t number, const struct re
     struct edge_answer answer;
     bool is_traced;
 
+    if (slot->transfer) {
+        edge_transfer_reply(conn, number, result);
+        return;
+    }
     if (!conn->is_stream && serve_is_held(conn))
         conn->since = conn->now; /* the wait was not the client's fault */
     if (slot->is_begun && conn->output.size - conn->sent > EDGE_WATCH_HIGH) {
@@ -223,11 +230,23 @@ static bool serve_begin_body(struct edge_conn *conn, const struct edge_head *hea
         return true;
     if (!is_discarding && http_slot_at(&conn->ring, conn->number)->route->body_max)
         max = http_slot_at(&conn->ring, conn->number)->route->body_max;
+    if (edge_transfer_reading(conn))
+        max = SIZE_MAX;
     http_conn(conn)->chunked = calloc(1, sizeof *http_conn(conn)->chunked);
     if (http_conn(conn)->chunked)
         edge_body_begin(http_conn(conn)->chunked, &http_peer(conn->edge)->parser, max,
                         !is_discarding);
     return http_conn(conn)->chunked != NULL;
+}
+
+static enum edge_step serve_begin_transfer(struct edge_conn *conn, const struct edge_head *head)
+{
+    conn->phase = http_slot_at(&conn->ring, conn->number)->is_last ? PHASE_CLOSED : PHASE_HEAD;
+    if ((head->is_chunked || head->length) && !serve_begin_body(conn, head, false))
+        edge_conn_abort(conn);
+    else
+        edge_transfer_begin(conn, head);
+    return STEP_AGAIN;
 }
 
 /* Goes on behind a head that was answered at once, by a problem or by this room itself. */
@@ -254,6 +273,7 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
     struct edge_fault *fault = &conn->edge->fault;
     struct edge_call call = {.edge = conn->edge,
                              .head = head,
+                             .head_bytes = slice_of(edge_conn_unread(conn).data, head_size),
                              .site = http_conn(conn)->site,
                              .op = &http_conn(conn)->op,
                              .fault = fault,
@@ -278,6 +298,8 @@ static enum edge_step serve_request(struct edge_conn *conn, size_t head_size)
     http_conn(conn)->scan = (struct edge_scan){0};
     http_conn(conn)->is_line_skipped = false;
     conn->since = conn->now;
+    if (verdict == VERDICT_OP && call.slot->transfer)
+        return serve_begin_transfer(conn, head);
     if (verdict == VERDICT_OP && !has_body)
         return serve_complete(conn, SLICE_NONE);
     if (verdict == VERDICT_OP && serve_begin_body(conn, head, false)) {
@@ -347,6 +369,8 @@ static enum edge_step serve_step_body(struct edge_conn *conn)
 {
     struct slice bytes = edge_conn_unread(conn);
 
+    if (edge_transfer_reading(conn))
+        return edge_transfer_read(conn);
     if (http_conn(conn)->chunked)
         return serve_step_chunked(conn);
     if (http_conn(conn)->is_discarding) {
@@ -373,13 +397,14 @@ static void serve_end(struct edge_conn *conn);
 
 static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
 {
-    if (serve_flow_next(&conn->ring, op, slot))
-        return true;
-    while (conn->phase != PHASE_CLOSED && edge_conn_has_capacity(conn)) {
-        enum edge_step step = conn->phase == PHASE_HEAD   ? serve_step_head(conn)
-                              : conn->phase == PHASE_BODY ? serve_step_body(conn)
-                                                          : edge_batch_step(conn);
+    while (!serve_flow_next(conn, op, slot)) {
+        enum edge_step step;
 
+        if (conn->phase == PHASE_CLOSED || !edge_conn_has_capacity(conn))
+            return false;
+        step = conn->phase == PHASE_HEAD   ? serve_step_head(conn)
+               : conn->phase == PHASE_BODY ? serve_step_body(conn)
+                                           : edge_batch_step(conn);
         if (step == STEP_WAIT && http_conn(conn)->is_ended && conn->phase <= PHASE_BODY)
             serve_end(conn);
         if (step == STEP_WAIT)
@@ -387,10 +412,10 @@ static bool serve_next(struct edge_conn *conn, struct op *op, uint32_t *slot)
         if (step == STEP_OUT) {
             *op = http_conn(conn)->op;
             *slot = conn->number;
-            return true;
+            break;
         }
     }
-    return false;
+    return true;
 }
 
 static bool serve_wants_read(const struct edge_conn *conn)
@@ -401,6 +426,8 @@ static bool serve_wants_read(const struct edge_conn *conn)
     if (conn->phase == PHASE_BODY && !http_conn(conn)->is_discarding &&
         http_conn(conn)->body_left > ahead)
         ahead = http_conn(conn)->body_left;
+    if (edge_transfer_reading(conn))
+        ahead = 0;
     return conn->phase != PHASE_BATCH && !http_conn(conn)->is_ended &&
            (conn->is_stream || edge_conn_has_capacity(conn)) &&
            conn->input.size - conn->start < EDGE_HEAD_MAX + ahead + EDGE_INPUT_SLACK;
@@ -410,7 +437,9 @@ static bool serve_wants_read(const struct edge_conn *conn)
 
 static void serve_end(struct edge_conn *conn)
 {
-    if (serve_is_held(conn)) {
+    const struct edge_transfer *transfer = edge_transfer_reading(conn);
+
+    if (serve_is_held(conn) || (transfer && !(transfer->wants_body && http_conn(conn)->is_ended))) {
         http_conn(conn)->is_ended = true; /* requests that have arrived are still answered */
         return;
     }
@@ -434,11 +463,14 @@ static uint64_t serve_received(const struct edge_conn *conn)
 /* A head has a deadline; a body must keep up a rate after its grace. */
 static instant serve_deadline(const struct edge_conn *conn)
 {
+    const struct edge_transfer *transfer = edge_transfer_reading(conn);
     uint64_t paced;
 
     if (conn->phase != PHASE_BODY)
         return instant_add(conn->since, conn->edge->config.header_timeout_us);
-    paced = serve_received(conn) * (1000000 / EDGE_BODY_RATE_MIN);
+    if (transfer && !transfer->wants_body)
+        return INSTANT_NEVER;
+    paced = transfer ? 0 : serve_received(conn) * (1000000 / EDGE_BODY_RATE_MIN);
     return instant_add(conn->since,
                        paced > INSTANT_S(EDGE_BODY_GRACE_S) ? paced : INSTANT_S(EDGE_BODY_GRACE_S));
 }
@@ -509,21 +541,25 @@ static void serve_close(struct edge_conn *conn)
 
 static void serve_release(struct edge_slot *base)
 {
-    struct http_slot *slot = (struct http_slot *)base;
-
-    free(slot->route_data);
+    edge_transfer_release((struct http_slot *)base);
 }
 
 static size_t serve_partial(const struct edge_conn *conn)
 {
-    return conn->phase == PHASE_BODY && http_conn(conn)->chunked
-               ? http_conn(conn)->chunked->bytes.size
-               : 0;
+    const struct edge_transfer *transfer = edge_transfer_reading(conn);
+
+    if (conn->phase != PHASE_BODY)
+        return 0;
+    return (http_conn(conn)->chunked ? http_conn(conn)->chunked->bytes.size : 0) +
+           (transfer ? transfer->held : 0);
 }
 
 static size_t serve_held(const struct edge_conn *conn)
 {
+    const struct edge_transfer *transfer = edge_transfer_reading(conn);
+
     return (http_conn(conn)->chunked ? http_conn(conn)->chunked->bytes.size : 0) +
+           (transfer ? transfer->held : 0) +
            (http_conn(conn)->batch ? http_conn(conn)->body_size : 0);
 }
 

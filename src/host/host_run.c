@@ -19,6 +19,7 @@
 #include "host_absence.h"
 #include "host_members.h"
 #include "host_loop.h"
+#include "host_collector.h"
 #include "host_order.h"
 #include "host_reload.h"
 #include "host_setup.h"
@@ -222,9 +223,10 @@ static int host_start_services(struct host *host)
                                                                 .context = host});
     host->services = host_services_open(host);
     host->order = host_order_open(host);
+    host->collector = host_collector_open(host);
     host->scale = host_scale_open(host);
     host->otlp = host_otlp_open(host);
-    return host->checks && host->services ? HOST_EXIT_OK : HOST_EXIT_FAILURE;
+    return host->checks && host->services && host->collector ? HOST_EXIT_OK : HOST_EXIT_FAILURE;
 }
 
 static int host_start(struct host *host, struct host_sockets *sockets, char *token)
@@ -277,6 +279,7 @@ static void host_end(struct host *host)
     host_flow_close(host);
     host_services_close(host->services);
     host_order_close(host->order);
+    host_collector_close(host->collector);
     host_udp_close(host->udp);
     host_links_close(host->links);
     if (host->loop)

@@ -546,6 +546,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .resp_master_count = host->config->values[SETTING_RESP_MASTERS].count,
         .resp_ns = host_config_text(host->config, SETTING_RESP_NAMESPACE),
         .etcd_ns = host_config_text(host->config, SETTING_ETCD_NAMESPACE),
+        .files = &host->files,
         .consul_ns = host_consul_ns(host),
         .has_consul = host_has_consul(host),
         .joined = host_is_joined,
@@ -554,6 +555,7 @@ struct edge_config host_setup_edge(struct host *host, const char *token)
         .metrics = {&host->edge_metrics, &host->node_metrics, &host->metrics},
     };
 
+    host->files = (struct files_config){.grace_ms = host_number(host, SETTING_FILES_GRACE)};
     host_config_show(host->config, host->settings);
     host_random(&edge.seed, sizeof edge.seed);
     return edge;

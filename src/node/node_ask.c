@@ -15,6 +15,10 @@
 #include "service/node_service.h"
 #include "sql/node_sql.h"
 #include "strong/node_strong.h"
+#include "txn.h"
+
+/* Knows that FILES_NAMESPACE is strong, and runs EDIT_META. Both came in the same release. */
+#define FEATURE_FILES FEATURE_WITNESS
 
 typedef void ask_begin(struct node *node, struct node_task *task);
 
@@ -90,7 +94,9 @@ static void ask_write(struct node *node, struct node_task *task)
 
     if (op->kind == OP_DELETE && node_space_is_strong(node, op->ns, op->key))
         op->kv.is_multi_row = false; /* there are no collections */
-    if (!op->kv.is_multi_row)
+    if (slice_equal(op->ns, slice_text(FILES_NAMESPACE)) && !node_all_have(node, FEATURE_FILES))
+        node_task_fail(node, task, STATUS_FOREIGN);
+    else if (!op->kv.is_multi_row)
         ask_row(node, task);
     else if (op->kv.update != UPDATE_TXN)
         node_group_begin(node, task);

@@ -2,6 +2,7 @@
  * order: one value, and nobody else who changes it meanwhile (docs/internals/order.md#edits). The
  * value is read where it lies; what a step writes lies in room of the caller's. */
 #include "ensure.h"
+#include "op.h"
 #include "redis_room.h"
 
 struct edit_work {
@@ -22,6 +23,8 @@ bool redis_steps_are_valid(struct slice steps)
         struct edit_step step = edit_take(&in);
 
         if ((step.kind == EDIT_CALL || step.kind == EDIT_SCRIPT) && !redis_call_is_sound(step.text))
+            return false;
+        if (step.kind == EDIT_META && step.text.size > META_SIZE_MAX)
             return false;
     }
     return reader_is_done(&in) && steps.size > 0;
@@ -70,6 +73,15 @@ static void edit_set(struct edit_work *work, const struct edit_step *step)
         redis_event_add(&work->call, KEY_EVENT_EXPIRE);
     }
     work->answer = (struct edit_answer){.kind = ANSWER_NUMBER, .number = 1};
+}
+
+static void edit_meta(struct edit_work *work, const struct edit_step *step)
+{
+    if (!edit_is_string(work))
+        return;
+    work->value.meta = step->text;
+    work->value.expires = step->flags & EDIT_PERSIST ? 0 : work->value.expires;
+    work->value.is_changed = true;
 }
 
 static void edit_delete(struct edit_work *work, const struct edit_step *step)
@@ -187,7 +199,7 @@ static const struct {
     [EDIT_IF_EXISTS] = {edit_if_there, true}, [EDIT_IF_REVISION] = {edit_if_revision, true},
     [EDIT_CALL] = {edit_call, false},         [EDIT_SCRIPT] = {edit_script, false},
     [EDIT_ROLLBACK] = {edit_forget, true},    [EDIT_CLOCK] = {edit_clock, true},
-    [EDIT_IF_REPLY] = {edit_if_said, true},
+    [EDIT_IF_REPLY] = {edit_if_said, true},   [EDIT_META] = {edit_meta, true},
 };
 
 /* --- the value */
@@ -211,6 +223,22 @@ static struct redis_value edit_value(const struct crdt_object *object, uint64_t 
     return found;
 }
 
+/* Returns the metadata of a value that has been made from `old`. */
+static struct slice edit_kept_meta(const struct crdt_value *old, const struct redis_value *made)
+{
+    struct reader in = reader_over(made->meta);
+
+    if (made->meta.size == 0 || made->meta.data != old->meta.data ||
+        slice_equal(made->body, old->body))
+        return made->meta;
+    while (reader_left(&in) > 0 && !in.is_bad) {
+        if (read_u8(&in) == META_DESCRIPTION)
+            return slice_of(made->meta.data, in.at - 1);
+        (void)read_slice(&in, read_u16(&in));
+    }
+    return made->meta;
+}
+
 static enum status edit_write(struct crdt_object *object, const struct dot *dot,
                               const struct edit_work *work)
 {
@@ -219,7 +247,7 @@ static enum status edit_write(struct crdt_object *object, const struct dot *dot,
 
     if (made->type != REDIS_NONE)
         value = (struct crdt_value){.kind = made->type == REDIS_STRING ? CRDT_VALUE : CRDT_REDIS,
-                                    .meta = made->meta,
+                                    .meta = edit_kept_meta(object->values, made),
                                     .body = made->body,
                                     .body_size = (uint32_t)made->body.size,
                                     .expires = made->expires};

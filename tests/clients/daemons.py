@@ -25,6 +25,11 @@ def wait_until(what: str, condition: Callable[[], object]) -> None:
         time.sleep(0.05)
 
 
+def free_port() -> int:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        return int(server.getsockname()[1])
+
+
 @contextlib.contextmanager
 def daemon(folder: Path, name: str, *settings: str) -> Iterator[Daemon]:
     """Runs a peer on free ports until the block ends. Peers in one folder share a cluster key."""

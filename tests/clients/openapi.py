@@ -341,6 +341,19 @@ def membership(call: Checker, second: Daemon, third: Daemon) -> None:
     call("POST /v1/self/rejoin", peer=second)
 
 
+def files(call: Checker) -> None:
+    for path in ("a", "a", "folder%2Fb"):
+        call(f"PUT /v1/files/bucket/{path}", "content")
+    call("GET /v1/files/bucket/a")
+    call("GET /v1/files/bucket/a", If_None_Match=call.last["ETag"])
+    call("GET /v1/files/bucket/a", Range="bytes=0-0")
+    call("GET /v1/files/bucket?delimiter=/")
+    call("DELETE /v1/files/bucket/a")
+    call("PUT /v1/s3/keys/KEY", {"name": "app", "secret_access_key": "12345678"})
+    call("GET /v1/s3/keys")
+    call("DELETE /v1/s3/keys/KEY")
+
+
 def tokens(call: Checker) -> None:
     admin = call("POST /v1/tokens", {"name": "admin", "scopes": ["admin"]})
     call.headers["Authorization"] = "Bearer " + admin["token"]
@@ -367,6 +380,7 @@ def main() -> int:
         membership(call, second, third)
         call.peer = stack.enter_context(daemon(folder, "alone"))
         wait_until("the peer is ready", lambda: call("GET /v1/self")["state"] == "ready")
+        files(call)
         tokens(call)
     errors = sorted(call.errors) + [
         f"{name} is declared, but no response contained it" for name in call.unseen()

@@ -16,3 +16,11 @@ openapi: all ## check the responses of every route against /openapi.json
 	@BUILD=$(BUILD) python3 -B tests/clients/openapi.py
 client-packages: all $(CLIENT_PROGRAMS) ## install the clients with pip and npm, and use them over TLS
 	@BUILD=$(BUILD) python3 -B tests/clients/packages.py
+
+CHECK_STEPS += files
+LIMIT_files := 300
+DEPS_TEST += python3-boto3
+
+.PHONY: files
+files: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
+	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/files.py

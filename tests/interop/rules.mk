@@ -28,9 +28,10 @@ interop: $(INTEROP_TESTS) $(PROMETHEUS) $(CONSUL_TEMPLATE) all ## Prometheus, co
 		$(RUN) $(INTEROP_TESTS)
 	@$(SELF) interop-python
 	@$(SELF) interop-redis
+	@$(SELF) interop-s3
 
-# pandas and PySpark come from PyPI, into a virtual environment.
-$(BUILD)/interop/python/done: tests/interop/python/requirements.txt
+# Python packages come from PyPI, into a virtual environment for each folder.
+$(BUILD)/interop/%/done: tests/interop/%/requirements.txt
 	@.ci/deps python3-venv
 	@echo "  PIP   $(@D)"
 	@python3 -m venv $(@D) && $(@D)/bin/pip install -q --disable-pip-version-check -r $< && touch $@
@@ -40,3 +41,8 @@ interop-python: $(BUILD)/gossamerd $(BUILD)/interop/python/done ## pandas and Sp
 	@.ci/deps openjdk-17-jre-headless
 	@BUILD=$(BUILD) PYTHONPATH=$(abspath src/client/python):$(abspath tests/ui) PYTHONDONTWRITEBYTECODE=1 \
 		$(BUILD)/interop/python/bin/python tests/interop/python/dataframes.py
+
+.PHONY: interop-s3
+interop-s3: $(BUILD)/gossamerd $(BUILD)/interop/s3/done ## the AWS CLI, boto3, rclone, restic and s3cmd, while peers fail and join
+	@.ci/deps rclone restic s3cmd jq
+	@BUILD=$(BUILD) PYTHONPATH=tests/clients $(BUILD)/interop/s3/bin/python -B tests/interop/s3/tools.py

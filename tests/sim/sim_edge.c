@@ -24,7 +24,7 @@ static const struct front_workload *const front_workloads[] = {
     &FRONT_QUEUE,  &FRONT_BANK,   &FRONT_BANK,   &FRONT_MSET,       &FRONT_WATCH,
     &FRONT_TXN,    &FRONT_TXN,    &FRONT_LOCK,   &FRONT_CONSUL_CAS, &FRONT_ETCD_CAS};
 
-static void front_draw(uint64_t seed, struct sim_plan *plan)
+void front_draw(uint64_t seed, struct sim_plan *plan)
 {
     static const uint8_t replicas[] = {1, 3, 3, 3, 5};
     struct prng rng;
@@ -115,8 +115,7 @@ void front_make_strong(struct front *front)
         sim_fail(sim, "F9: the namespace does not become strong");
 }
 
-static void front_add_clients(struct front *front, const struct front_workload *workload,
-                              uint32_t count)
+void front_add_clients(struct front *front, const struct front_workload *workload, uint32_t count)
 {
     void *state;
 
@@ -139,8 +138,7 @@ static void front_add_clients(struct front *front, const struct front_workload *
     }
 }
 
-/* Creates the state of a run, without clients. */
-static struct front *front_open(struct sim *sim)
+struct front *front_open(struct sim *sim)
 {
     struct front *front = calloc(1, sizeof(*front));
     struct prng *rng;
@@ -295,7 +293,7 @@ static void front_check_errors(const struct front *front)
                  front->errors, front->replies);
 }
 
-static void front_run(struct sim *sim)
+void front_run(struct sim *sim)
 {
     struct front *front = sim->state;
 
@@ -341,6 +339,8 @@ void front_act(struct sim *sim, const struct sim_event *event)
         if (sim->are_clients_on)
             front_client_disconnect(&front->clients[event->conn]);
         break;
+    case FRONT_EVENTS:
+        ensure_unreachable();
     }
 }
 

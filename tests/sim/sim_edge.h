@@ -32,7 +32,7 @@
 #define FRONT_FLUSH_NS "db1", "db2", "db3", "db4", "db5", "db6", "db7" /* also flushed */
 #define FRONT_COUNT(array) ((uint32_t)(sizeof(array) / sizeof(*(array))))
 
-enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD };
+enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD, FRONT_S3 };
 
 /* What a client knows about a request. An unknown one may take effect later, or never. */
 enum front_outcome { FRONT_UNKNOWN, FRONT_DONE, FRONT_REFUSED };
@@ -104,12 +104,14 @@ struct front {
     bool is_ending;                /* the run only waits for one success of each workload */
     uint32_t loop_us; /* one iteration of a peer's event loop: replies within it come together */
     uint64_t habit;   /* of all clients; 0: each has its own */
-    uint32_t replies, errors; /* that clients have received */
-    uint32_t think_us;        /* longest pause between two pipelines within a burst */
-    uint32_t hang_ups;        /* per thousand pipelines */
-    uint32_t splits;          /* per hundred deliveries */
-    uint32_t padding;         /* bytes added to list elements, so that lists get chunked */
-    struct front_reply kept;  /* by front_keep; owns its value and body */
+    uint32_t replies, errors;  /* that clients have received */
+    uint32_t think_us;         /* longest pause between two pipelines within a burst */
+    uint32_t hang_ups;         /* per thousand pipelines */
+    uint32_t splits;           /* per hundred deliveries */
+    uint32_t padding;          /* bytes added to list elements, so that lists get chunked */
+    struct files_world *files; /* of the profile `files`, or NULL */
+    const struct files_config *files_config;
+    struct front_reply kept; /* by front_keep; owns its value and body */
 };
 
 extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FRONT_ETCD_CAS,
@@ -120,7 +122,12 @@ extern const struct front_workload FRONT_APPEND, FRONT_TXN, FRONT_CONSUL_CAS, FR
 /* --- sim_edge.c */
 /* Makes the namespaces of the run strong, and waits until all peers know it. */
 void front_make_strong(struct front *front);
+/* Creates the state of a run, without clients. */
+struct front *front_open(struct sim *sim);
+void front_add_clients(struct front *front, const struct front_workload *workload, uint32_t count);
 /* The hooks of struct sim_profile. */
+void front_draw(uint64_t seed, struct sim_plan *plan);
+void front_run(struct sim *sim);
 void front_act(struct sim *sim, const struct sim_event *event);
 void front_reply(struct sim *sim, const struct sim_node *peer, ticket asked,
                  const struct result *result);
@@ -143,7 +150,7 @@ void front_net_lost(struct front *front, const struct sim_node *peer);
 
 /* --- sim_edge_client.c */
 /* What a SIM_PROFILE event is for: its `direction`. Its `conn` is the index. */
-enum front_event { FRONT_CONN_DUE, FRONT_CLIENT_DUE, FRONT_HANG_UP };
+enum front_event { FRONT_CONN_DUE, FRONT_CLIENT_DUE, FRONT_HANG_UP, FRONT_EVENTS };
 void front_schedule(struct front *front, uint64_t delay_us, enum front_event what, uint32_t index);
 void front_client_act(struct front_client *client);
 void front_client_receive(struct front_client *client, struct slice bytes);

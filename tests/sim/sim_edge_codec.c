@@ -171,6 +171,13 @@ static const char *codec_field(struct slice head, const char *name)
 }
 
 /* Statuses that answer the request, such as 404 and 412, are for the workload to judge. */
+/* Full disks, wrong clocks, early collectors and pauses cause these. */
+static bool codec_is_files_error(const struct front_reply *reply)
+{
+    return reply->status == 507 || reply->status == 408 || strstr(reply->body, "RequestTime") ||
+           strstr(reply->body, "InternalError") || strstr(reply->body, "InvalidPart<");
+}
+
 static enum front_outcome codec_http_outcome(struct front_client *client,
                                              const struct front_reply *reply)
 {
@@ -178,6 +185,10 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
 
     if (status / 100 == 2 || status == 404 || status == 410 || status == 412 || status == 423)
         return FRONT_DONE;
+    if (client->front->files && status == 416)
+        return FRONT_DONE;
+    if (client->front->files && codec_is_files_error(reply))
+        return FRONT_UNKNOWN;
     if (status != 503 && status != 504 && !(status == 500 && strstr(reply->body, "storage-failed")))
         sim_fail(client->front->sim, "F8: client-%u got status %u: %s", client->index, status,
                  reply->body);

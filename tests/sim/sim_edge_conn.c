@@ -84,6 +84,7 @@ static struct edge *conn_edge_of(struct front *front, struct sim_node *peer)
                                      .context = peer,
                                      .resp_ns = FRONT_NS,
                                      .consul_ns = FRONT_NS,
+                                     .files = front->files_config,
                                      .seed = prng_next(&front->rng),
                                      .metrics = {&front->net->metrics[peer->index]}};
 
@@ -137,7 +138,8 @@ struct front_conn *front_conn_open(struct front_client *client, struct sim_node 
     static const enum edge_listener_id listeners[] = {[FRONT_RESP] = LISTENER_RESP,
                                                       [FRONT_HTTP] = LISTENER_HTTP,
                                                       [FRONT_CONSUL] = LISTENER_CONSUL,
-                                                      [FRONT_ETCD] = LISTENER_ETCD};
+                                                      [FRONT_ETCD] = LISTENER_ETCD,
+                                                      [FRONT_S3] = LISTENER_S3};
     struct front *front = client->front;
     struct front_conn *conn = front->net->conns;
     enum front_protocol protocol = client->workload->protocol;

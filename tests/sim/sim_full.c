@@ -18,7 +18,7 @@ static void full_configure(const struct sim_node *peer, struct node_config *conf
 }
 
 /* Two of three faults change the free space of one disk or of all. */
-static bool full_fault(struct sim *sim)
+bool sim_full_fault(struct sim *sim)
 {
     static const enum sim_space_left LEVELS[] = {SPACE_RESERVE, SPACE_SCARCE, SPACE_EXHAUSTED,
                                                  SPACE_AMPLE, SPACE_AMPLE};
@@ -37,7 +37,7 @@ static bool full_fault(struct sim *sim)
 }
 
 /* All disks have space again when the faults end. */
-static void full_sample(struct sim *sim)
+void sim_full_sample(struct sim *sim)
 {
     for (uint32_t i = 0; !sim->is_faulty && i < sim->node_count; i++)
         sim_disk_fill(&sim->nodes[i], SPACE_AMPLE);
@@ -46,5 +46,5 @@ static void full_sample(struct sim *sim)
 const struct sim_profile SIM_FULL = {.name = "full",
                                      .draw = full_draw,
                                      .configure = full_configure,
-                                     .fault = full_fault,
-                                     .sample = full_sample};
+                                     .fault = sim_full_fault,
+                                     .sample = sim_full_sample};

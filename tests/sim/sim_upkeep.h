@@ -111,4 +111,8 @@ void upkeep_check_empty(struct sim *sim);
 /* Takes a backup, deletes or overwrites keys, and restores the backup: U5. */
 void upkeep_check_restore(struct sim *sim);
 
+/* --- sim_full.c: hooks that fill disks during the faults, and empty them afterwards */
+bool sim_full_fault(struct sim *sim);
+void sim_full_sample(struct sim *sim);
+
 #endif

@@ -4,6 +4,7 @@
 
 #include "cli_archive.h"
 #include "cli_room.h"
+#include "files.h"
 
 /* cli_ask_patiently asks again, through one address after the other, while the answer is that it
  * cannot be done now; tells problems. Both kinds of pages may be asked for twice. */
@@ -40,6 +41,36 @@ struct slice cli_large_body(struct slice object);
  * caller closes; its object is empty if there is no such row. Returns an exit code. */
 int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
                  struct row *row);
+/* cli_row_origin reads the strong key that `row` names, and sets the revision at which a client
+ * wrote its value, or 0 if it has none. If that is a large file, `visit` receives its extents.
+ * Returns an exit code. */
+int cli_row_origin(const struct cli *cli, const struct row *row, uint64_t *origin,
+                   file_extent_visit *visit, void *context);
+
+/* The large files of an archive that is being restored (cli_restore_files.c). */
+struct cli_restored_files {
+    const struct cli *cli;
+    json_t *files;       /* the selected ones by NS/PATH */
+    json_t *extents;     /* by NS/ID: their file, and their number of chunks in the archive */
+    unsigned incomplete; /* files that lack chunks in the archive */
+};
+enum cli_file_plan {
+    PLAN_NO_FILE, /* the row is no part of a large file */
+    PLAN_SKIP,
+    PLAN_KEEP, /* it is skipped, because the cluster has a newer file */
+    PLAN_SEND,
+    PLAN_RENAME, /* it is sent after cli_restored_files_rename */
+};
+void cli_restored_files_open(struct cli_restored_files *files, const struct cli *cli);
+/* cli_restored_files_survey must see all rows of the archive before any is planned. */
+void cli_restored_files_survey(struct cli_restored_files *files, const struct row *row,
+                               bool is_selected);
+/* cli_restored_files_plan decides about the row that is to be sent next. Returns an exit code. */
+int cli_restored_files_plan(struct cli_restored_files *files, const struct row *row,
+                            enum cli_file_plan *plan);
+/* cli_restored_files_rename changes the ids of the extents in a packed row by `number`. */
+void cli_restored_files_rename(uint8_t *packed, size_t size, uint64_t number);
+void cli_restored_files_close(struct cli_restored_files *files);
 
 /* cli_archive_verify reads a whole archive and reports what is wrong with it. `header` may be NULL.
  * So may `visit`, which is called for each block. */

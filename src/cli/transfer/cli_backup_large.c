@@ -8,6 +8,8 @@
  */
 #include <stdio.h>
 
+#include <time.h>
+
 #include "cli_backup.h"
 #include "redis.h"
 #include "rows.h"
@@ -104,6 +106,26 @@ int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, stru
     in = reader_over(slice_of(reply->body.data, reply->body.size));
     if (code != CLI_DONE || row_read(&in, row) != STATUS_OK)
         *row = (struct row){0};
+    return code;
+}
+
+int cli_row_origin(const struct cli *cli, const struct row *row, uint64_t *origin,
+                   file_extent_visit *visit, void *context)
+{
+    static struct crdt_object object;
+    struct crdt_order order = {0};
+    struct cli_reply reply;
+    struct row present;
+    int code = cli_row_read(cli, row->ns, row->name, &reply, &present);
+
+    *origin = 0;
+    if (crdt_object_decode(present.object, &object) == STATUS_OK &&
+        !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000)) {
+        crdt_order_open(&object, &order);
+        *origin = crdt_order_origin(&order);
+        (void)file_list_extents(object.values[0].meta, object.values[0].body, visit, context);
+    }
+    cli_reply_close(&reply);
     return code;
 }
 

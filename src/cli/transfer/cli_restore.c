@@ -33,6 +33,7 @@ struct restore {
     struct buffer seeded; /* packed rows: HyperLogLogs that hash with the seed of their cluster */
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
+    struct cli_restored_files files;
     /* Progress: */
     struct buffer request;
     unsigned request_rows;
@@ -153,6 +154,7 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         return;
     cli_census_note(restore->namespaces, bytes);
     while (row_read(&in, &row) == STATUS_OK) {
+        cli_restored_files_survey(&restore->files, &row, restore_selects(restore, &row));
         if (!restore_selects(restore, &row))
             continue;
         restore->selected++;
@@ -252,36 +254,31 @@ static int restore_flush(struct restore *restore)
     return code;
 }
 
+static void restore_count_kept(struct restore *restore, const struct row *row)
+{
+    char name[CLI_URL_MAX];
+    struct writer out = writer_over(name, sizeof(name));
+    json_t *key = json_stringn((const char *)row->name.data, restore_key(row->name).size);
+
+    cli_escape(&out, restore_key(row->name), true);
+    key = json_pack("{s:s%, s:o}", "namespace", (const char *)row->ns.data, row->ns.size, "key",
+                    key ? key : json_stringn(name, out.size));
+    restore->kept++;
+    restore_name_kept(restore, key);
+    json_decref(key);
+}
+
 /* Decides whether a large collection is sent. The owners would leave an existing one alone unless
  * it is older than the archive, and its chunks would only take up space. */
 static int restore_decide_large(struct restore *restore, const struct row *row, uint64_t revision)
 {
-    static struct crdt_object object;
-    struct crdt_order order = {0};
-    struct cli_reply reply;
-    struct row present;
-    int code = cli_row_read(restore->cli, row->ns, restore_key(row->name), &reply, &present);
-    uint64_t origin = 0;
+    struct row root = {.ns = row->ns, .name = restore_key(row->name)};
+    uint64_t origin;
+    int code = cli_row_origin(restore->cli, &root, &origin, NULL, NULL);
 
-    if (crdt_object_decode(present.object, &object) == STATUS_OK &&
-        !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000)) {
-        crdt_order_open(&object, &order);
-        origin = crdt_order_origin(&order);
-    }
-    cli_reply_close(&reply);
     restore_note_large(restore, row, json_boolean(origin < revision));
-    if (origin > revision) {
-        char name[CLI_URL_MAX];
-        struct writer out = writer_over(name, sizeof(name));
-        json_t *key = json_stringn((const char *)row->name.data, restore_key(row->name).size);
-
-        cli_escape(&out, restore_key(row->name), true);
-        key = json_pack("{s:s%, s:o}", "namespace", (const char *)row->ns.data, row->ns.size, "key",
-                        key ? key : json_stringn(name, out.size));
-        restore->kept++;
-        restore_name_kept(restore, key);
-        json_decref(key);
-    }
+    if (origin > revision)
+        restore_count_kept(restore, row);
     return code;
 }
 
@@ -314,14 +311,18 @@ static int restore_add(struct restore *restore, const struct row *row)
 {
     bool is_large = chunk_name_of_row(row->name) || cli_large_body(row->object).size > 0;
     size_t start = restore->request.size;
-    bool is_wanted = true;
-    int code = is_large ? restore_wants_large(restore, row, &is_wanted) : CLI_DONE;
+    bool is_wanted = true, is_selected = restore_selects(restore, row);
+    enum cli_file_plan plan = PLAN_NO_FILE;
+    int code = is_large && is_selected ? restore_wants_large(restore, row, &is_wanted)
+                                       : cli_restored_files_plan(&restore->files, row, &plan);
     struct reader in;
     struct row copy;
 
-    if (code != CLI_DONE)
+    if (code != CLI_DONE || (!is_selected && plan < PLAN_SEND))
         return code;
-    if (!is_wanted) {
+    if (plan == PLAN_KEEP)
+        restore_count_kept(restore, row);
+    if (!is_wanted || plan == PLAN_SKIP || plan == PLAN_KEEP) {
         restore->done.rows++;
         restore->done.bytes += row_size(row);
         restore->unchanged++;
@@ -336,6 +337,9 @@ static int restore_add(struct restore *restore, const struct row *row)
         else
             redis_list_chunks(cli_large_body(copy.object), restore_rename, restore);
     }
+    if (plan == PLAN_RENAME)
+        cli_restored_files_rename(restore->request.data + start, restore->request.size - start,
+                                  restore->number);
     return ++restore->request_rows == REQUEST_ROWS_MAX ? restore_flush(restore) : CLI_DONE;
 }
 
@@ -346,8 +350,7 @@ static int restore_block(struct restore *restore, struct slice rows)
     struct row row;
 
     while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK)
-        if (restore_selects(restore, &row))
-            code = restore_add(restore, &row);
+        code = restore_add(restore, &row);
     return code == CLI_DONE ? restore_flush(restore) : code;
 }
 
@@ -454,6 +457,10 @@ static int restore_report(const struct restore *restore)
                         "backup may still be missing");
     if (restore->kept > 0)
         restore_report_kept(restore);
+    if (restore->files.incomplete > 0)
+        return cli_fail(CLI_PARTIAL, "restore them from another backup",
+                        "%u files were not restored, because they changed during the backup",
+                        restore->files.incomplete);
     return code;
 }
 
@@ -469,6 +476,7 @@ int cli_restore(struct cli *cli)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
     restore.namespaces = json_object();
     restore.large = json_object();
+    cli_restored_files_open(&restore.files, cli);
     restore.kept_keys = json_array();
     buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
     buffer_init(&restore.seeded, ARCHIVE_BLOCK_MAX);
@@ -493,6 +501,7 @@ int cli_restore(struct cli *cli)
     buffer_close(&restore.seeded);
     json_decref(restore.kept_keys);
     json_decref(restore.large);
+    cli_restored_files_close(&restore.files);
     json_decref(restore.namespaces);
     archive_close(archive);
     free(archive);

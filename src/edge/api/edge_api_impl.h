@@ -43,6 +43,23 @@ void edge_json_data(json_t *object, struct slice body);
 /* edge_watch_id makes the text of a place among changes: the id of an event (edge_watch.c). */
 json_t *edge_watch_id(const struct watch_cursor *cursor);
 
+/* --- edge_files.c */
+enum edge_verdict edge_files_put(struct edge_call *call);
+enum edge_verdict edge_files_get(struct edge_call *call);
+enum edge_verdict edge_files_delete(struct edge_call *call);
+enum edge_verdict edge_files_list(struct edge_call *call);
+void edge_files_put_reply(struct edge_answer *answer, const struct result *result);
+void edge_files_get_reply(struct edge_answer *answer, const struct result *result);
+void edge_files_delete_reply(struct edge_answer *answer, const struct result *result);
+void edge_files_list_reply(struct edge_answer *answer, const struct result *result);
+
+/* --- edge_s3_keys.c */
+enum edge_verdict edge_s3_key(struct edge_call *call);
+enum edge_verdict edge_s3_key_body(struct edge_call *call, struct slice body);
+enum edge_verdict edge_s3_keys(struct edge_call *call);
+void edge_s3_key_reply(struct edge_answer *answer, const struct result *result);
+void edge_s3_keys_reply(struct edge_answer *answer, const struct result *result);
+
 /* --- edge_sql.c */
 enum edge_verdict edge_sql(struct edge_call *call);
 enum edge_verdict edge_sql_body(struct edge_call *call, struct slice body);

@@ -6,6 +6,7 @@
 
 #include "edge_api_impl.h"
 #include "rows.h"
+#include "txn.h"
 
 #define ROWS_TYPE "application/vnd.gossamer.rows"
 #define CURSOR "b1." /* then base64url of (partition u32 | row key) */
@@ -106,21 +107,31 @@ static void edge_backup_cursor(struct edge_answer *answer, const struct result *
     EDGE_PUT(&answer->out, "\r\n");
 }
 
+/* A restored record would make the collector delete chunks whose file is restored later. Access
+ * keys are secrets, and are left out like tokens. */
+static bool edge_backup_includes(const struct result_item *row)
+{
+    return !slice_equal(row->ns, slice_text(FILES_NAMESPACE)) &&
+           !slice_equal(row->ns, slice_text(S3_KEYS_NAMESPACE));
+}
+
 void edge_backup_reply(struct edge_answer *answer, const struct result *result)
 {
     struct edge_out *out = &answer->out;
     struct writer rows;
-    size_t size = 0;
+    size_t size = 0, count = 0;
     uint8_t *room;
 
     if (result->status != STATUS_OK) {
         edge_answer_refuse(answer, result);
         return;
     }
+    for (uint32_t i = 0; i < result->scan.item_count; i++)
+        count += edge_backup_includes(&result->scan.items[i]);
     edge_answer_head(answer, 200);
     edge_answer_route(answer, NULL);
     EDGE_PUT(out, "Content-Type: " ROWS_TYPE "\r\nGossamer-Rows: ");
-    edge_put_number(out, result->scan.item_count);
+    edge_put_number(out, count);
     EDGE_PUT(out, "\r\nGossamer-Partitions: ");
     edge_put_number(out, result->scan.is_truncated ? result->scan.partition
                                                    : result->scan.partition_count);
@@ -136,9 +147,10 @@ void edge_backup_reply(struct edge_answer *answer, const struct result *result)
     room = malloc(size + 1);
     rows = writer_over(room, room ? size : 0);
     for (uint32_t i = 0; room && i < result->scan.item_count; i++)
-        row_write(&rows, &(struct row){.ns = result->scan.items[i].ns,
-                                       .name = result->scan.items[i].key,
-                                       .object = result->scan.items[i].object});
+        if (edge_backup_includes(&result->scan.items[i]))
+            row_write(&rows, &(struct row){.ns = result->scan.items[i].ns,
+                                           .name = result->scan.items[i].key,
+                                           .object = result->scan.items[i].object});
     if (room && !rows.is_full)
         edge_answer_body(answer, writer_done(&rows));
     else

@@ -54,6 +54,16 @@ static const struct edge_route EDGE_ROUTES[] = {
     {"/v1/kv/{ns}", EDGE_DELETE, SCOPE_WRITE, false, 0, "prefix confirm consistency timeout", "",
      edge_kv_erase, NULL, edge_erase_reply, "Start a job that deletes all keys with a prefix",
      "202 /v1/kv/brief?prefix=img/&confirm=brief"},
+    {"/v1/files/{bucket}/{path...}", GET_HEAD, SCOPE_READ, false, 0, "", "", edge_files_get, NULL,
+     edge_files_get_reply, "Download a file", "200,206 /v1/files/strong/notes/a.txt"},
+    {"/v1/files/{bucket}/{path...}", EDGE_PUT, SCOPE_WRITE, false, 0, "", "", edge_files_put, NULL,
+     edge_files_put_reply, "Upload a file of any size",
+     "201,200 /v1/files/strong/notes/a.txt hello"},
+    {"/v1/files/{bucket}/{path...}", EDGE_DELETE, SCOPE_WRITE, false, 0, "", "", edge_files_delete,
+     NULL, edge_files_delete_reply, "Delete a file", "204 /v1/files/strong/notes/a.txt"},
+    {"/v1/files/{bucket}", GET_HEAD, SCOPE_READ, false, 0, "prefix delimiter start_after limit", "",
+     edge_files_list, NULL, edge_files_list_reply, "List the files of a bucket in byte order",
+     "200 /v1/files/strong?prefix=notes/&delimiter=/&limit=100"},
     {"/v1/watch/{ns}", EDGE_GET, SCOPE_READ, false, 0, "every prefix since values", "", edge_watch,
      NULL, edge_watch_reply, "Stream changes to keys", NULL},
     {"/v1/locks/{ns}/{name...}", EDGE_POST, SCOPE_WRITE, false, 0, "ttl wait limit keep timeout",
@@ -153,6 +163,13 @@ static const struct edge_route EDGE_ROUTES[] = {
      edge_tokens_body, edge_tokens_reply, "Create an API token; its secret is shown once", NULL},
     {"/v1/tokens/{id}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_tokens_revoke, NULL,
      edge_tokens_reply, "Revoke an API token", NULL},
+    {"/v1/s3/keys", GET_HEAD, SCOPE_ADMIN, false, 0, "", "", edge_s3_keys, NULL, edge_s3_keys_reply,
+     "List the access keys for S3, without their secrets", "200 /v1/s3/keys"},
+    {"/v1/s3/keys/{id}", EDGE_PUT, SCOPE_ADMIN, false, EDGE_JSON_SIZE_MAX, "", "", edge_s3_key,
+     edge_s3_key_body, edge_s3_key_reply, "Create an access key for S3",
+     "201 /v1/s3/keys/GKEXAMPLE {\"name\":\"app\",\"secret_access_key\":\"0123456789abcdef\"}"},
+    {"/v1/s3/keys/{id}", EDGE_DELETE, SCOPE_ADMIN, false, 0, "", "", edge_s3_key, NULL,
+     edge_s3_key_reply, "Revoke an access key for S3", "204 /v1/s3/keys/GKEXAMPLE"},
     {"/v1/members", GET_HEAD, SCOPE_READ, false, 0, "state zone tag.", "", edge_cluster_members,
      NULL, edge_members_reply, "List the members, or stream their changes",
      "200 /v1/members?state=alive"},
@@ -482,6 +499,10 @@ static bool edge_route_is_part(const struct edge_call *call)
 
 enum edge_verdict edge_route_call(struct edge_call *call)
 {
+    if (call->site && call->site->is_self_routing) {
+        call->route = call->slot->route = call->site->routes;
+        return call->route->build(call);
+    }
     if (call->head->method == EDGE_OPTIONS)
         return edge_route_options(call);
     if (call->head->method == EDGE_OTHER)
@@ -553,6 +574,7 @@ static bool edge_call_has_place(const struct edge_call *call)
 enum edge_verdict edge_call_begin(struct edge_call *call)
 {
     const struct edge_head *head = call->head;
+    bool is_self_routing = call->site && call->site->is_self_routing;
     enum edge_verdict verdict;
     char max[EDGE_NUMBER_TEXT];
 
@@ -562,7 +584,7 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
     call->slot->is_source =
         head->method == EDGE_GET &&
         slice_equal(head->fields[EDGE_FIELD_ACCEPT], slice_text("text/event-stream"));
-    if (head->seen[EDGE_FIELD_ORIGIN])
+    if (head->seen[EDGE_FIELD_ORIGIN] && !is_self_routing)
         edge_cors_read(call);
     call->slot->instance = edge_call_copy(call, head->path);
     call->slot->coding = edge_coding_asked(head->fields[EDGE_FIELD_ACCEPT_ENCODING]);
@@ -570,7 +592,7 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
     call->slot->sends_msgpack = (head->is_chunked || head->length) &&
                                 edge_msgpack_is_named(head->fields[EDGE_FIELD_CONTENT_TYPE]);
     edge_trace_read(call->slot, head->fields[EDGE_FIELD_TRACEPARENT]);
-    if (!head->is_foreign && !edge_auth_host(call))
+    if (!head->is_foreign && !is_self_routing && !edge_auth_host(call))
         return VERDICT_FAULT;
     if (!edge_call_expects(call))
         return edge_call_fault(call, PROBLEM_EXPECTATION_FAILED,
@@ -580,7 +602,10 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
         metric_add(call->edge->config.metrics[0], METRIC_REJECTED, 1);
         return edge_call_fault(call, PROBLEM_OVERLOADED, call->limit_reason);
     }
-    if (head->length <= edge_call_body_max(call))
+    if (verdict == VERDICT_FAULT && (call->fault->problem == PROBLEM_UNAUTHENTICATED ||
+                                     call->fault->problem == PROBLEM_FORBIDDEN))
+        return verdict;
+    if (call->slot->transfer || head->length <= edge_call_body_max(call))
         return verdict;
     return edge_call_fault(call, PROBLEM_TOO_LARGE, "this route takes at most ",
                            edge_text_number(max, edge_call_body_max(call)), " bytes of body");

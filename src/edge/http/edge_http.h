@@ -3,6 +3,7 @@
 #ifndef GOSSAMER_EDGE_HTTP_H
 #define GOSSAMER_EDGE_HTTP_H
 
+#include "edge_file.h"
 #include "edge_state.h"
 #include "text/edge_text.h"
 
@@ -211,6 +212,8 @@ void edge_meta_put(struct edge_out *out, struct slice meta);
  * begins at `first`. Returns 206; 200: all of it is sent; 416: it has no such bytes. */
 unsigned edge_range_cut(const struct http_slot *slot, uint64_t etag, struct slice *body,
                         uint64_t *first);
+/* edge_range_select narrows the bytes from 0 to `end` to a Range header, with the same results. */
+unsigned edge_range_select(struct slice range, uint64_t *first, uint64_t *end);
 /* edge_range_is_whole tells whether a Content-Range is of all bytes there are. */
 bool edge_range_is_whole(struct slice text);
 

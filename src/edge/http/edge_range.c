@@ -3,14 +3,14 @@
 #include <strings.h>
 #include "edge_http.h"
 
-/* Takes digits off `text`; false when there are none. Larger numbers than any value end there. */
+/* Takes digits off `text`; false when there are none. Numbers beyond any size stop growing. */
 static bool range_number(struct slice *text, uint64_t *number)
 {
     size_t at = 0;
 
     *number = 0;
     for (; at < text->size && text->data[at] >= '0' && text->data[at] <= '9'; at++)
-        if (*number <= VALUE_SIZE_MAX)
+        if (*number <= UINT64_MAX / 100)
             *number = *number * 10 + (uint64_t)(text->data[at] - '0');
     *text = slice_of(text->data + at, text->size - at);
     return at > 0;
@@ -69,15 +69,27 @@ bool edge_range_is_whole(struct slice text)
            last + 1 == size;
 }
 
+unsigned edge_range_select(struct slice range, uint64_t *first, uint64_t *end)
+{
+    uint64_t from, to;
+
+    if (!range_parse(range, *end, &from, &to))
+        return 200;
+    if (from >= to)
+        return 416;
+    *first = from;
+    *end = to;
+    return 206;
+}
+
 unsigned edge_range_cut(const struct http_slot *slot, uint64_t etag, struct slice *body,
                         uint64_t *first)
 {
-    uint64_t end;
+    uint64_t end = body->size;
+    unsigned status =
+        range_is_of(slot->if_range, etag) ? edge_range_select(slot->range, first, &end) : 200;
 
-    if (!range_is_of(slot->if_range, etag) || !range_parse(slot->range, body->size, first, &end))
-        return 200;
-    if (*first >= end)
-        return 416;
-    *body = slice_of(body->data + *first, end - *first);
-    return 206;
+    if (status == 206)
+        *body = slice_of(body->data + *first, end - *first);
+    return status;
 }

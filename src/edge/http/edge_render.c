@@ -19,6 +19,7 @@ static const struct {
     {202, " Accepted"},
     {206, " Partial Content"},
     {300, " Multiple Choices"},
+    {303, " See Other"},
     {400, " Bad Request"},
     {401, " Unauthorized"},
     {403, " Forbidden"},
@@ -27,6 +28,7 @@ static const struct {
     {408, " Request Timeout"},
     {409, " Conflict"},
     {410, " Gone"},
+    {411, " Length Required"},
     {412, " Precondition Failed"},
     {413, " Content Too Large"},
     {414, " URI Too Long"},
@@ -362,9 +364,11 @@ void edge_answer_fault(struct edge_answer *answer, const struct edge_fault *faul
     edge_answer_route(answer, result);
     edge_answer_no_store(answer);
     edge_answer_fault_fields(answer, fault, result);
-    edge_put_text(&answer->out, !site             ? "Content-Type: application/problem+json\r\n"
-                                : site->put_fault ? "Content-Type: application/json\r\n"
-                                                  : "Content-Type: text/plain; charset=utf-8\r\n");
+    edge_put_value_field(&answer->out, "Content-Type: ",
+                         slice_text(!site              ? "application/problem+json"
+                                    : site->fault_type ? site->fault_type
+                                    : site->put_fault  ? "application/json"
+                                                       : "text/plain; charset=utf-8"));
     if (!site)
         edge_put_problem(&out, answer, fault, result);
     if (edge_out_end(&out, 0))

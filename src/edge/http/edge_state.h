@@ -92,7 +92,10 @@ struct edge_routes {
     const char *page;  /* that lists them */
     /* puts the document of a problem and says its status; NULL: a line of text */
     unsigned (*put_fault)(struct edge_out *out, const struct edge_fault *fault);
-    bool has_plain_token; /* Authorization is the token, with nothing before it */
+    bool has_plain_token;   /* Authorization is the token, with nothing before it */
+    const char *fault_type; /* the media type of put_fault; NULL: JSON */
+    /* The only route takes every request, and checks its host, origin and credentials itself. */
+    bool is_self_routing;
 };
 
 #define EDGE_PARAMS_MAX 8
@@ -109,6 +112,7 @@ struct edge_call {
     const struct edge_route *route;
     const struct edge_routes *site; /* NULL: Gossamer's own */
     const struct edge_head *head;   /* NULL once the body is awaited */
+    struct slice head_bytes;        /* the request line and all header lines, as they were sent */
     struct op *op;
     struct edge_fault *fault;
     const char *limit_reason; /* of the connection: only health checks and metrics are served */
@@ -159,18 +163,19 @@ struct http_slot {
     uint32_t limit;                         /* of a listing */
     uint64_t body_size;                     /* of a write; of the value a range is not in */
     struct slice instance, ns, key, prefix; /* in `text` */
-    struct slice filter;          /* of a member listing, one member, or a delimiter; in `text` */
-    struct slice type, meta;      /* of a write, in `text` */
-    struct slice range, if_range; /* of a GET, in `text` */
-    struct slice origin;          /* of a page that may call, in `text` */
-    struct slice tags;            /* of If-None-Match, in `text` */
-    uint64_t modified;            /* If-Modified-Since: in seconds, and 1; 0: not asked */
-    uint64_t unmodified;          /* If-Unmodified-Since: same */
-    void *route_data;             /* owned; what the route needs until its response */
-    struct flow *flow;            /* in `route_data`; NULL: the request is a single op */
-    struct hash16 trace;          /* if it has one */
-    uint64_t parent;              /* and the client's span in it */
-    instant asked;                /* when it was complete */
+    struct slice filter;            /* of a member listing, one member, or a delimiter; in `text` */
+    struct slice type, meta;        /* of a write, in `text` */
+    struct slice range, if_range;   /* of a GET, in `text` */
+    struct slice origin;            /* of a page that may call, in `text` */
+    struct slice tags;              /* of If-None-Match, in `text` */
+    uint64_t modified;              /* If-Modified-Since: in seconds, and 1; 0: not asked */
+    uint64_t unmodified;            /* If-Unmodified-Since: same */
+    void *route_data;               /* owned; what the route needs until its response */
+    struct flow *flow;              /* in `route_data`; NULL: the request is a single op */
+    struct edge_transfer *transfer; /* in `route_data`, if the flow is one (edge_transfer.h) */
+    struct hash16 trace;            /* if it has one */
+    uint64_t parent;                /* and the client's span in it */
+    instant asked;                  /* when it was complete */
 };
 
 /* An answer being rendered. */

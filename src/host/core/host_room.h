@@ -13,6 +13,7 @@
 
 #include "config/host_config.h"
 #include "edge.h"
+#include "files.h"
 #include "node.h"
 #include "os/host_log.h"
 #include "storage/host_identity.h"
@@ -41,6 +42,7 @@ struct host_resolve;
 struct host_checks;
 struct host_flow;
 struct host_services;
+struct host_collector;
 struct host_order;
 struct host_otlp;
 struct host_scale;
@@ -80,6 +82,8 @@ struct host {
     struct host_flow *flows; /* those that the daemon itself runs */
     uint64_t flow_serial;    /* counts their ops */
     struct host_services *services;
+    struct files_config files;
+    struct host_collector *collector;
     struct host_order *order; /* NULL: namespaces of Redis clients stay as they are */
     struct host_scale *scale; /* NULL: nobody is to be called */
     struct host_otlp *otlp;   /* NULL: nobody collects traces */

@@ -30,6 +30,7 @@ static void space_show(struct node *node, const struct space_record *record,
     node_space_settings(node, shown->name, &shown->full);
     planned = place_replicas_planned(node->place, node_class(node, shown->name));
     shown->replicas_next = planned == shown->full.replicas ? 0 : planned;
+    shown->created_ms = crdt_stamp_ms(record->replicas_stamp);
     shown->used = node_quota_used(node, shown->name);
 }
 

@@ -207,7 +207,8 @@ void node_list_asked(struct node *node, uint64_t peer, const struct frame *frame
     if (status == STATUS_LAYOUT)
         node_table_soon(node, peer);
     if (status == STATUS_OK) {
-        node_watch_log_open(node); /* whoever lists may watch next */
+        if (!slice_has_prefix(list->ns, slice_text("_")))
+            node_watch_log_open(node); /* a client that lists keys may watch them next */
         list_scan(node, peer, frame->request, list);
     } else {
         list_answer(node, peer, frame->request, status, NULL);

@@ -79,7 +79,8 @@ bool node_is_ordered(const struct node *node, struct slice ns)
 bool node_space_is_strong(const struct node *node, struct slice ns, struct slice key)
 {
     return node->classes != 0 && !(key.size > 0 && memchr(key.data, 0, key.size)) &&
-           (place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns));
+           (place_spaces_is_strong(node->spaces, ns) || txn_is_record(ns) ||
+            slice_equal(ns, slice_text(FILES_NAMESPACE)));
 }
 
 bool node_has_strong(const struct node *node)

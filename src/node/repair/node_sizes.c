@@ -97,6 +97,13 @@ void node_sizes_row(struct node *node, struct slice row_key, size_t before, size
     node->sizes->last = NULL;
 }
 
+bool node_may_store(const struct node *node, struct slice ns)
+{
+    const struct node_sizes *sizes = node->sizes;
+
+    return sizes->missing_count > 0 || sizes->rest.keys > 0 || map_get(&sizes->by_name, ns);
+}
+
 /* --- told to others, and to the next start */
 
 void node_sizes_write(const struct node *node, struct writer *out)

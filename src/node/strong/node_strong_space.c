@@ -58,7 +58,9 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
                                const struct crdt_object *before, const struct crdt_object *after)
 {
     const struct task_round *round = &node_strong_round(node, task)->round;
-    bool adds_data = space_adds_data(node, before, after);
+    /* Deleting a file writes a record. The content of files is in other namespaces. */
+    bool adds_data = space_adds_data(node, before, after) &&
+                     !slice_equal(task->op.ns, slice_text(FILES_NAMESPACE));
     enum status status = STATUS_OK;
 
     if (round->is_read_only || (adds_data && (round->is_full || space_lacks_quorum(node, task))))

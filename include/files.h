@@ -1,0 +1,307 @@
+/* files.h: files of any size, stored in strong keys (docs/internals/files.md). Every operation is a
+ * flow (flow.h), so this module knows no protocol, does no I/O and reads no clock.
+ *
+ *   bucket       a strong namespace
+ *   file         a key of a bucket. A small file is its value, and a large one has a manifest.
+ *   chunk        a piece of a large file, under a key of the bucket that is never reused
+ *   extent       the chunks of one request: an id, and a number of bytes
+ *   manifest     the list of a file's extents
+ *   record       a key of FILES_NAMESPACE that lists extents which no manifest lists
+ *   marker       an empty key of the bucket, without which an upload cannot commit
+ *   attributes   the headers and tags of a file, in the format of a value's metadata (op.h)
+ *   collector    the flow that deletes the chunks of old records; any peer may run it
+ *
+ * A transaction moves an extent between a record and a manifest, so every chunk is always listed
+ * by exactly one of the two.
+ *
+ * The caller clears a flow's struct, sets its parameters and calls a start function. Slices among
+ * the parameters must outlive the flow. Unlike other flows, these own memory, which their close
+ * function frees at any time. */
+#ifndef GOSSAMER_FILES_H
+#define GOSSAMER_FILES_H
+
+#include "flow.h"
+#include "prng.h"
+
+#define FILE_BYTES_MAX (UINT64_C(1) << 40) /* bytes */
+#define FILE_PARTS_MAX 10000u              /* of a multipart upload */
+#define FILE_ID_SIZE 16u
+#define FILE_MD5_SIZE 16u
+#define FILE_ETAG_SIZE 40u /* bytes of an entity tag without quotes, with its terminator */
+#define FILE_KEY_SIZE 128u /* bytes of the key of a chunk, a record or a part */
+/* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */
+#define FILE_RESERVED "\1\1files/"
+#define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests to a bucket */
+
+/* A field that is 0 has the default that its comment states. */
+struct files_config {
+    uint32_t chunk_size;   /* bytes of a chunk, and of the largest small file; 1 MiB */
+    uint32_t part_min;     /* bytes of each part of a multipart upload but the last; 5 MiB */
+    uint64_t lease_ms;     /* an upload without progress is abandoned after this; 30 minutes */
+    uint64_t multipart_ms; /* the same for a multipart upload; 7 days */
+    uint64_t grace_ms;     /* the chunks of a replaced file stay readable for this; 2 minutes */
+};
+
+/* --- what is known about a file */
+
+/* Tags of attributes, in addition to those of enum meta_tag. */
+enum file_attribute {
+    FILE_HEADERS = 6,  /* further header lines, each with its CRLF */
+    FILE_TAGS = 7,     /* in the format of a URL's query */
+    FILE_CHECKSUM = 8, /* one header line, with its CRLF */
+};
+
+struct file_info {
+    uint64_t size, modified_ms;
+    uint8_t md5[FILE_MD5_SIZE]; /* of the content; with `parts`, of the MD5s of the parts */
+    uint16_t parts;             /* 0: it was not uploaded in parts */
+    bool is_chunked;
+    bool is_plain; /* another API has written the value, so `md5` only names its version */
+};
+
+/* file_etag writes the entity tag as S3 defines it, and returns `text`. */
+char *file_etag(const struct file_info *info, char text[FILE_ETAG_SIZE]);
+/* file_id_make generates the id of an extent or of a multipart upload. Ids sort by time. */
+void file_id_make(uint8_t id[FILE_ID_SIZE], uint64_t wall_ms, struct prng *prng);
+
+/* The preconditions of RFC 9110 section 13.1. */
+struct file_condition {
+    struct slice match, none_match; /* "*" or a list of entity tags; empty: none */
+    /* Seconds since 1970, plus 1; 0: none. */
+    uint64_t modified_since, unmodified_since;
+};
+
+/* --- stored keys and values, for restores */
+
+#define FILE_MARKER_SIZE (sizeof FILE_RESERVED + 2 * FILE_ID_SIZE) /* a chunk's key is longer */
+
+/* file_key_extent reads the id in the key of a chunk or a marker, and returns false for other keys.
+ * file_key_rename replaces that id. */
+bool file_key_extent(struct slice key, uint8_t id[FILE_ID_SIZE]);
+void file_key_rename(uint8_t *key, const uint8_t id[FILE_ID_SIZE]);
+/* Receives the id of an extent, which points into the manifest, and its number of chunks. */
+typedef void file_extent_visit(void *context, const uint8_t *id, uint64_t chunks);
+/* file_list_extents returns whether a value is a manifest with extents. `visit` may be NULL. */
+bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *visit,
+                       void *context);
+
+/* --- what all flows have in common */
+
+enum file_outcome {
+    FILE_OK,
+    FILE_FAILED,       /* `error` is the result of the op that failed */
+    FILE_MISSING,      /* there is no such file */
+    FILE_WRONG_TYPE,   /* the key holds something other than bytes */
+    FILE_PRECONDITION, /* a condition is false */
+    FILE_NOT_MODIFIED, /* the same, for a condition that makes a read unnecessary */
+    FILE_TOO_LARGE,    /* it exceeds FILE_BYTES_MAX */
+    FILE_NOT_STRONG,   /* the namespace exists, and is not strong */
+    FILE_NOT_EMPTY,    /* the bucket still has keys */
+    FILE_HAS_TTL,      /* the namespace has a TTL, so chunks would expire before their file */
+    FILE_EXPIRED,      /* the upload has lost its record or its marker */
+    FILE_CHUNK_GONE,   /* a chunk of the file does not exist */
+    FILE_NO_UPLOAD,    /* there is no such multipart upload */
+    FILE_BAD_PART,     /* a listed part does not exist, or has other content */
+    FILE_SMALL_PART,   /* a part other than the last is below `part_min` */
+    FILE_CANCELLED,    /* by file_write_cancel */
+    FILE_OUTCOMES
+};
+
+/* file_condition_check evaluates the conditions for a file, or for none if `info` is NULL. */
+enum file_outcome file_condition_check(const struct file_condition *condition,
+                                       const struct file_info *info);
+
+struct file_flow {
+    struct flow flow;
+    /* Parameters. */
+    struct files_config config;
+    struct slice bucket, path;
+    uint64_t wall_ms; /* when flow.elapsed was 0 */
+    /* Outcome. */
+    enum file_outcome outcome;
+    struct result error; /* it points to nothing */
+    /* Private. */
+    struct buffer request; /* the body of flow.op */
+    uint8_t key[FILE_KEY_SIZE];
+    unsigned attempts;
+};
+
+/* file_flow_close frees the memory of a flow that has no close function of its own. */
+void file_flow_close(struct file_flow *flow);
+
+/* --- writing */
+
+struct file_part {
+    uint16_t number;
+    uint8_t md5[FILE_MD5_SIZE];
+};
+
+/* Changes the attributes of an existing file. It appends the new ones to `out`. */
+typedef void file_edit(void *context, struct slice attributes, struct buffer *out);
+
+struct file_write {
+    struct file_flow base;
+    /* Parameters. */
+    struct file_condition condition;
+    struct slice attributes;      /* they may be set until file_write_end */
+    uint64_t expected_size;       /* 0: unknown */
+    uint8_t id[FILE_ID_SIZE];     /* from file_id_make */
+    uint8_t upload[FILE_ID_SIZE]; /* of a multipart upload */
+    uint16_t part;                /* not 0: the content is this part of `upload` */
+    const struct file_part *parts;
+    uint32_t part_count;
+    file_edit *edit;
+    void *edit_context;
+    bool touches; /* file_update sets the modification time */
+    /* The flow has no op, and waits for file_write_feed, file_write_end or file_write_cancel. */
+    bool wants_content;
+    /* Outcome. */
+    struct file_info info;
+    bool is_created;
+    /* Private. */
+    enum { WRITE_CONTENT, WRITE_DELETE, WRITE_UPDATE, WRITE_COMPLETE } kind;
+    _Alignas(8) uint8_t md5[96];
+    struct buffer chunk, meta, value, extents, upload_value;
+    uint32_t written, reserved; /* chunks that are stored, and that the record covers */
+    uint32_t parts_read, restarts;
+    uint64_t upload_revision;
+    instant renewed;
+    bool is_ended;
+};
+
+/* file_write_start begins to store a file, or a part. The flow then wants content. */
+void file_write_start(struct file_write *write);
+/* file_write_feed takes content, and returns how many bytes it has taken. If that is less than all
+ * of them, the flow has an op and no longer wants content. */
+size_t file_write_feed(struct file_write *write, struct slice bytes);
+/* file_write_md5 returns the MD5 of the content that has been taken. */
+void file_write_md5(const struct file_write *write, uint8_t md5[FILE_MD5_SIZE]);
+/* file_write_end commits the content, and file_write_cancel discards it. Both prepare an op. */
+void file_write_end(struct file_write *write);
+void file_write_cancel(struct file_write *write);
+/* file_delete deletes a file. The outcome is FILE_MISSING if there was none. */
+void file_delete(struct file_write *write);
+/* file_update replaces the attributes of a file through `edit`. */
+void file_update(struct file_write *write);
+void file_write_close(struct file_write *write);
+
+/* --- multipart uploads */
+
+/* file_upload_create begins the multipart upload `upload` of `path`, with `attributes`. */
+void file_upload_create(struct file_write *write);
+/* file_upload_check only finds out whether `upload` is open and belongs to `path`. */
+void file_upload_check(struct file_write *write);
+/* file_upload_complete makes the file from `parts`, which are in ascending order. Their total size
+ * must be `expected_size`, if that is known. */
+void file_upload_complete(struct file_write *write);
+/* file_upload_abort discards the upload and its parts. */
+void file_upload_abort(struct file_write *write);
+
+/* --- reading */
+
+struct file_read;
+/* Called when `info` and `attributes` are known and the conditions hold. It may narrow `first` and
+ * `end`, and sets them equal to read nothing. */
+typedef void file_select(struct file_read *read);
+
+struct file_read {
+    struct file_flow base;
+    /* Parameters. */
+    struct file_condition condition;
+    file_select *select; /* NULL: the whole file */
+    /* Outcome. The slices are valid until the next result, and `attributes` of a chunked file for
+     * as long as the flow. */
+    struct file_info info;
+    struct slice attributes;
+    uint64_t first, end; /* the bytes to read */
+    struct slice output; /* the next of them, from the latest result */
+    /* Private. */
+    struct buffer manifest;
+    struct slice extents; /* those that are not before `at` */
+    uint64_t at, extent_start;
+};
+
+/* file_read_start reads the file's value, and then its chunks. */
+void file_read_start(struct file_read *read);
+/* file_read_part narrows a read to the part with this index, from 1, and returns whether the file
+ * has it. A file that was not uploaded in parts is one part. Only `select` may call it. */
+bool file_read_part(struct file_read *read, uint32_t index);
+void file_read_close(struct file_read *read);
+
+/* --- listing */
+
+/* Receives a file, or a common prefix with NULL for `info`. */
+typedef void file_visit(void *context, struct slice path, const struct file_info *info);
+/* Receives an open multipart upload, or a part of one. */
+typedef void file_upload_visit(void *context, struct slice path, const uint8_t id[FILE_ID_SIZE]);
+typedef void file_part_visit(void *context, uint16_t number, const struct file_info *info);
+
+struct file_list {
+    struct file_flow base;
+    /* Parameters. Paths that have `delimiter` after `prefix` are folded into a common prefix. */
+    struct slice prefix, delimiter;
+    struct slice after; /* a path or a common prefix; the listing begins after it */
+    uint32_t limit;     /* of visits */
+    file_visit *visit;
+    file_upload_visit *visit_upload;
+    file_part_visit *visit_part;
+    void *context;
+    /* Outcome. */
+    uint32_t count;
+    bool is_truncated;
+    struct slice last; /* the `after` for the next page */
+    /* Private. */
+    uint32_t page_size;
+    uint8_t last_bytes[KEY_SIZE_MAX], position[KEY_SIZE_MAX];
+};
+
+/* file_list_start lists files in byte order. */
+void file_list_start(struct file_list *list);
+/* file_list_fold returns the common prefix into which a path is folded, or nothing. */
+struct slice file_list_fold(const struct file_list *list, struct slice path);
+/* file_list_uploads lists the open multipart uploads of a bucket, the oldest first. */
+void file_list_uploads(struct file_list *list);
+/* file_list_parts lists the parts of an upload whose numbers are above `after`. */
+void file_list_parts(struct file_list *list, const uint8_t upload[FILE_ID_SIZE], uint16_t after);
+
+/* --- the collector */
+
+#define FILE_COLLECT_PAGE 64u /* parts of one listing */
+
+struct file_collect {
+    struct file_flow base;
+    /* Parameter. If set, only this bucket's records are collected, however recent they are. */
+    struct slice only_bucket;
+    /* Outcome. */
+    uint32_t found; /* records that were due */
+    /* Private. */
+    struct buffer due, record, kept;
+    size_t due_at, extent_count;
+    uint8_t after[FILE_KEY_SIZE], prefix[FILE_KEY_SIZE], id[FILE_ID_SIZE];
+    size_t after_size;
+    struct slice record_key;
+    uint64_t etag;
+    instant claimed;
+    uint16_t parts[FILE_COLLECT_PAGE], part_count;
+    bool is_last_page;
+};
+
+/* file_collect_start makes one pass over the records. A record that fails waits for the next. */
+void file_collect_start(struct file_collect *collect);
+void file_collect_close(struct file_collect *collect);
+
+/* --- buckets */
+
+/* file_bucket_create makes the namespace `bucket` strong, unless it is. */
+void file_bucket_create(struct file_flow *flow);
+
+struct file_bucket_delete {
+    struct file_collect collect; /* its `base` has the parameters and the outcome */
+    flow_step *collect_step;     /* private */
+    unsigned passes;             /* private */
+};
+
+/* file_bucket_delete deletes a bucket without files, and discards its uploads. Close `collect`. */
+void file_bucket_delete(struct file_bucket_delete *deletion);
+
+#endif

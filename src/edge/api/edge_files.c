@@ -1,0 +1,313 @@
+/* edge_files.c: the routes under /v1/files (docs/reference/files.md). */
+#include <stdlib.h>
+
+#include "edge_api_impl.h"
+
+struct files_request {
+    struct edge_transfer transfer;
+    const struct edge *edge;
+    struct file_flow *current; /* the flow whose outcome is the request's */
+    struct file_flow creation; /* of the bucket */
+    struct file_write write;
+    struct edge_download download;
+    struct file_list list;
+    json_t *files, *prefixes; /* owned */
+};
+
+static void files_close(struct edge_transfer *transfer)
+{
+    struct files_request *request = (struct files_request *)transfer;
+
+    file_flow_close(&request->creation);
+    file_write_close(&request->write);
+    file_read_close(&request->download.read);
+    file_flow_close(&request->list.base);
+    json_decref(request->files);
+    json_decref(request->prefixes);
+}
+
+/* Reads the bucket, and the path if `has_path`. It returns NULL after setting call->fault. */
+static struct files_request *files_open(struct edge_call *call, enum op_kind kind, bool has_path)
+{
+    struct http_slot *slot = call->slot;
+    struct files_request *request;
+
+    edge_kv_kind(call, kind);
+    if (!edge_path_ns(call, call->parts[0], &slot->ns) ||
+        (has_path && (!edge_path_key(call, call->parts[1], &slot->key) ||
+                      !edge_file_is_path(call->fault, slot->key))))
+        return NULL;
+    call->op->ns = slot->ns; /* for the check of the token */
+    call->op->key = slot->key;
+    request = calloc(1, sizeof *request);
+    if (!request) {
+        (void)edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+        return NULL;
+    }
+    request->edge = call->edge;
+    request->transfer.close = files_close;
+    (void)edge_call_transfer(call, &request->transfer);
+    return request;
+}
+
+static enum edge_verdict files_run(struct files_request *request, struct file_flow *flow,
+                                   flow_step *step)
+{
+    request->current = flow;
+    request->transfer.flow.step = step;
+    edge_transfer_adopt(&request->transfer, &flow->flow);
+    return VERDICT_OP;
+}
+
+static bool files_step(struct flow *flow, const struct result *result)
+{
+    struct files_request *request = (struct files_request *)flow;
+
+    return edge_transfer_resume(&request->transfer, &request->current->flow, result);
+}
+
+/* Renders the error, if the request has one. Only after a result does a peer know for certain
+ * whether a namespace is strong. */
+static bool files_refuse(struct edge_answer *answer)
+{
+    const struct file_flow *flow = ((struct files_request *)answer->slot->route_data)->current;
+    struct edge_fault fault;
+
+    if (flow->outcome != FILE_FAILED && flow->outcome != FILE_NOT_STRONG &&
+        answer->slot->kind != OP_PUT && !edge_is_strong(answer->edge, answer->slot->ns))
+        edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no such bucket", NULL);
+    else if (flow->outcome == FILE_MISSING && answer->slot->kind == OP_PUT) /* If-Match */
+        edge_fault_set(&fault, PROBLEM_PRECONDITION_FAILED, "there is no such file", NULL);
+    else if (flow->outcome != FILE_OK && flow->outcome != FILE_NOT_MODIFIED)
+        edge_file_fault(&fault, flow);
+    else
+        return false;
+    edge_answer_fault(answer, &fault, flow->outcome == FILE_FAILED ? &flow->error : NULL);
+    return true;
+}
+
+/* Unlike other keys, a path is shown unescaped even if it has control characters. */
+static json_t *files_name(struct slice path)
+{
+    json_t *text = json_stringn((const char *)path.data, path.size);
+
+    return text ? text : edge_json_name(path); /* another API has written it */
+}
+
+static json_t *files_json(struct slice path, const struct file_info *info)
+{
+    json_t *file = json_object();
+    char etag[FILE_ETAG_SIZE];
+
+    edge_json_put(file, "path", files_name(path));
+    edge_json_put(file, "size", edge_json_number(info->size));
+    edge_json_put(file, "etag", json_string(file_etag(info, etag)));
+    edge_json_put(file, "modified", edge_json_time(info->modified_ms));
+    return file;
+}
+
+/* --- PUT */
+
+static size_t put_take(struct edge_transfer *transfer, struct slice bytes)
+{
+    return edge_file_feed(transfer, &((struct files_request *)transfer)->write, bytes);
+}
+
+static void put_end(struct edge_transfer *transfer)
+{
+    struct file_write *write = &((struct files_request *)transfer)->write;
+
+    write->base.flow.elapsed = transfer->flow.elapsed;
+    file_write_end(write);
+    edge_file_follow(transfer, write);
+}
+
+static bool put_step(struct flow *flow, const struct result *result)
+{
+    struct files_request *request = (struct files_request *)flow;
+
+    return files_step(flow, result) && edge_file_follow(&request->transfer, &request->write);
+}
+
+static bool put_begin(struct files_request *request)
+{
+    file_write_start(&request->write);
+    files_run(request, &request->write.base, put_step);
+    return edge_file_follow(&request->transfer, &request->write);
+}
+
+static bool put_create_step(struct flow *flow, const struct result *result)
+{
+    struct files_request *request = (struct files_request *)flow;
+
+    if (files_step(flow, result))
+        return true;
+    request->creation.error.outcome = OUTCOME_NOT_STORED;
+    return request->creation.outcome == FILE_OK && put_begin(request);
+}
+
+enum edge_verdict edge_files_put(struct edge_call *call)
+{
+    struct files_request *request = files_open(call, OP_PUT, true);
+    struct file_write *write = request ? &request->write : NULL;
+
+    if (!request || !edge_meta_encode(call, &write->attributes))
+        return VERDICT_FAULT;
+    if (call->head->length > FILE_BYTES_MAX)
+        return edge_call_fault(call, PROBLEM_TOO_LARGE, "a file may have at most 1 TiB");
+    edge_file_prepare(call->edge, &write->base, call->slot->ns, call->slot->key);
+    file_id_make(write->id, call->edge->wall_ms, &call->edge->prng);
+    write->condition = edge_file_condition(call);
+    write->expected_size = call->head->length;
+    request->transfer.take = put_take;
+    request->transfer.end = put_end;
+    if (edge_is_strong(call->edge, call->slot->ns)) {
+        put_begin(request);
+        return VERDICT_OP;
+    }
+    edge_file_prepare(call->edge, &request->creation, call->slot->ns, SLICE_NONE);
+    file_bucket_create(&request->creation);
+    return files_run(request, &request->creation, put_create_step);
+}
+
+void edge_files_put_reply(struct edge_answer *answer, const struct result *result)
+{
+    const struct file_write *write = &((struct files_request *)answer->slot->route_data)->write;
+    json_t *file;
+
+    if (files_refuse(answer))
+        return;
+    file = files_json(write->base.path, &write->info);
+    edge_answer_head(answer, write->is_created ? 201 : 200);
+    edge_answer_route(answer, result);
+    edge_answer_no_store(answer);
+    edge_file_put_etag(&answer->out, &write->info);
+    edge_answer_json(answer, file);
+}
+
+/* --- DELETE */
+
+/* The first result is that of a read, and nothing must be deleted outside a bucket. */
+static bool delete_step(struct flow *flow, const struct result *result)
+{
+    struct files_request *request = (struct files_request *)flow;
+
+    return files_step(flow, result) && edge_is_strong(request->edge, request->current->bucket);
+}
+
+enum edge_verdict edge_files_delete(struct edge_call *call)
+{
+    struct files_request *request = files_open(call, OP_DELETE, true);
+
+    if (!request)
+        return VERDICT_FAULT;
+    edge_file_prepare(call->edge, &request->write.base, call->slot->ns, call->slot->key);
+    request->write.condition = edge_file_condition(call);
+    file_delete(&request->write);
+    return files_run(request, &request->write.base, delete_step);
+}
+
+void edge_files_delete_reply(struct edge_answer *answer, const struct result *result)
+{
+    if (files_refuse(answer))
+        return;
+    edge_answer_head(answer, 204);
+    edge_answer_route(answer, result);
+    edge_answer_no_store(answer);
+    edge_answer_empty(answer);
+}
+
+/* --- GET */
+
+static bool get_step(struct flow *flow, const struct result *result)
+{
+    struct files_request *request = (struct files_request *)flow;
+
+    return edge_download_resume(&request->download, &request->transfer, result);
+}
+
+enum edge_verdict edge_files_get(struct edge_call *call)
+{
+    struct files_request *request = files_open(call, OP_GET, true);
+
+    if (!request)
+        return VERDICT_FAULT;
+    edge_file_prepare(call->edge, &request->download.read.base, call->slot->ns, call->slot->key);
+    edge_download_init(&request->download, call);
+    file_read_start(&request->download.read);
+    return files_run(request, &request->download.read.base, get_step);
+}
+
+void edge_files_get_reply(struct edge_answer *answer, const struct result *result)
+{
+    struct edge_download *download = &((struct files_request *)answer->slot->route_data)->download;
+    struct edge_fault fault;
+
+    if (!download->has_begun && files_refuse(answer))
+        return;
+    if (download->status == 416) {
+        answer->slot->body_size = download->read.info.size;
+        edge_fault_set(&fault, PROBLEM_RANGE_NOT_SATISFIABLE,
+                       "the range begins after the end of the file", NULL);
+        edge_answer_fault(answer, &fault, NULL);
+        return;
+    }
+    if (!download->has_begun) {
+        edge_download_begin(download, answer);
+        edge_answer_route(answer, result);
+        edge_meta_put(&answer->out, download->read.attributes);
+    }
+    edge_download_send(download, answer);
+}
+
+/* --- listings */
+
+static void list_visit(void *context, struct slice path, const struct file_info *info)
+{
+    struct files_request *request = context;
+
+    (void)json_array_append_new(info ? request->files : request->prefixes,
+                                info ? files_json(path, info) : files_name(path));
+}
+
+/* Reads a parameter that is a path or a part of one, and may be empty. */
+static bool list_text(struct edge_call *call, const char *name, struct slice *text)
+{
+    return !edge_query_get(call, name, text) || text->size == 0 ||
+           edge_file_is_path(call->fault, *text);
+}
+
+enum edge_verdict edge_files_list(struct edge_call *call)
+{
+    struct files_request *request = files_open(call, OP_LIST, false);
+    struct file_list *list = request ? &request->list : NULL;
+
+    if (!request)
+        return VERDICT_FAULT;
+    list->limit = LIST_LIMIT_DEFAULT;
+    if (!list_text(call, "prefix", &list->prefix) ||
+        !list_text(call, "start_after", &list->after) ||
+        !list_text(call, "delimiter", &list->delimiter) ||
+        !edge_query_number(call, "limit", LIST_LIMIT_MAX, &list->limit))
+        return VERDICT_FAULT;
+    call->op->list.prefix = list->prefix;
+    request->files = json_array();
+    request->prefixes = json_array();
+    list->visit = list_visit;
+    list->context = request;
+    edge_file_prepare(call->edge, &list->base, call->slot->ns, SLICE_NONE);
+    file_list_start(list);
+    return files_run(request, &list->base, files_step);
+}
+
+void edge_files_list_reply(struct edge_answer *answer, const struct result *result)
+{
+    struct files_request *request = answer->slot->route_data;
+    const struct file_list *list = &request->list;
+
+    if (!files_refuse(answer))
+        edge_json_reply(answer, 200, result,
+                        json_pack("{s:O, s:O, s:o}", "files", request->files, "prefixes",
+                                  request->prefixes, "next",
+                                  list->is_truncated ? files_name(list->last) : json_null()));
+}

@@ -1,0 +1,200 @@
+/* edge_file.c: uploads and downloads over HTTP, for /v1/files and for S3. */
+#include "edge_http.h"
+
+void edge_file_prepare(const struct edge *edge, struct file_flow *flow, struct slice bucket,
+                       struct slice path)
+{
+    if (edge->config.files)
+        flow->config = *edge->config.files;
+    flow->bucket = bucket;
+    flow->path = path;
+    flow->wall_ms = edge->wall_ms;
+}
+
+bool edge_file_is_path(struct edge_fault *fault, struct slice path)
+{
+    json_t *text = json_stringn((const char *)path.data, path.size); /* NULL unless it is UTF-8 */
+    bool is_text = text && !memchr(path.data, 0, path.size) && !memchr(path.data, 1, path.size);
+
+    json_decref(text);
+    if (path.size > KEY_SIZE_MAX)
+        edge_fault_set(fault, PROBLEM_URI_TOO_LONG, "a path may have at most 1024 bytes", NULL);
+    else if (path.size == 0 || !is_text)
+        edge_fault_set(fault, PROBLEM_BAD_REQUEST,
+                       "a path must be UTF-8, not empty, and without the bytes 0 and 1", NULL);
+    return path.size > 0 && path.size <= KEY_SIZE_MAX && is_text;
+}
+
+struct file_condition edge_file_condition(struct edge_call *call)
+{
+    edge_since_parse(call);
+    return (struct file_condition){
+        .match = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_MATCH]),
+        .none_match = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_NONE_MATCH]),
+        .modified_since = call->slot->modified,
+        .unmodified_since = call->slot->unmodified};
+}
+
+void edge_file_fault(struct edge_fault *fault, const struct file_flow *flow)
+{
+    static const struct {
+        enum edge_problem problem;
+        const char *detail, *hint;
+    } rows[FILE_OUTCOMES] = {
+        [FILE_MISSING] = {PROBLEM_NOT_FOUND, "there is no such file", ""},
+        [FILE_WRONG_TYPE] = {PROBLEM_TYPE_MISMATCH, "the key holds something other than a file",
+                             ""},
+        [FILE_PRECONDITION] = {PROBLEM_PRECONDITION_FAILED, "a precondition is false", ""},
+        [FILE_NOT_MODIFIED] = {PROBLEM_PRECONDITION_FAILED, "a precondition is false", ""},
+        [FILE_TOO_LARGE] = {PROBLEM_TOO_LARGE, "a file may have at most 1 TiB", ""},
+        [FILE_NOT_STRONG] = {PROBLEM_NO_ORDER, "a namespace of this name exists and is not strong",
+                             "choose another name, or run `gossamer namespaces set NAME "
+                             "conflict=strong` if it is empty"},
+        [FILE_NOT_EMPTY] = {PROBLEM_CONFLICT, "the bucket is not empty", ""},
+        [FILE_HAS_TTL] = {PROBLEM_CONFLICT,
+                          "a namespace with a TTL cannot hold large files or multipart uploads",
+                          ""},
+        [FILE_EXPIRED] = {PROBLEM_REQUEST_TIMEOUT,
+                          "the upload made no progress for too long, or its bucket was emptied",
+                          "send the file again"},
+        [FILE_CHUNK_GONE] = {PROBLEM_STORAGE_FAILED, "a chunk of the file is missing",
+                             "retry if the file has been replaced meanwhile; otherwise restore it"},
+        [FILE_NO_UPLOAD] = {PROBLEM_NOT_FOUND, "there is no such multipart upload", ""},
+        [FILE_BAD_PART] = {PROBLEM_BAD_REQUEST, "a listed part is missing or has another ETag", ""},
+        [FILE_SMALL_PART] = {PROBLEM_BAD_REQUEST, "only the last part may be below 5 MiB", ""},
+        [FILE_CANCELLED] = {PROBLEM_BAD_REQUEST, "the upload was cancelled", ""},
+    };
+
+    if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FOREIGN) {
+        edge_fault_set(fault, PROBLEM_CONFLICT, "some peers run a version without files", NULL);
+        edge_fault_hint(fault, "upgrade all peers", NULL);
+    } else if (flow->outcome == FILE_FAILED && flow->error.status == STATUS_FULL) {
+        edge_fault_set(
+            fault, PROBLEM_CONFLICT,
+            "there are 256 buckets and other namespaces with settings, which is the limit", NULL);
+    } else if (flow->outcome == FILE_FAILED) {
+        edge_fault_of_result(fault, &flow->error);
+        if (fault->problem != PROBLEM_QUOTA_EXCEEDED)
+            fault->hint[0] = 0; /* those hints are about keys */
+    } else {
+        ensure(rows[flow->outcome].detail);
+        edge_fault_set(fault, rows[flow->outcome].problem, rows[flow->outcome].detail, NULL);
+        edge_fault_hint(fault, rows[flow->outcome].hint, NULL);
+    }
+}
+
+void edge_file_put_etag(struct edge_out *out, const struct file_info *info)
+{
+    char etag[FILE_ETAG_SIZE];
+
+    EDGE_PUT(out, "ETag: \"");
+    edge_put_text(out, file_etag(info, etag));
+    EDGE_PUT(out, "\"\r\n");
+}
+
+/* --- uploads */
+
+bool edge_file_follow(struct edge_transfer *transfer, const struct file_write *write)
+{
+    transfer->wants_body = write->wants_content;
+    transfer->held = write->chunk.size;
+    return write->wants_content || edge_transfer_adopt(transfer, &write->base.flow);
+}
+
+size_t edge_file_feed(struct edge_transfer *transfer, struct file_write *write, struct slice bytes)
+{
+    size_t taken;
+
+    write->base.flow.elapsed = transfer->flow.elapsed;
+    taken = file_write_feed(write, bytes);
+    edge_file_follow(transfer, write);
+    return taken;
+}
+
+/* --- downloads */
+
+/* If-Range names the version of which the client has the beginning. */
+static bool download_is_same(const struct edge_download *download)
+{
+    const struct file_info *info = &download->read.info;
+    struct file_condition same = {.match = download->if_range};
+    uint64_t date_ms;
+
+    if (date_read(download->if_range, download->read.base.wall_ms, &date_ms))
+        return date_ms / 1000 == info->modified_ms / 1000;
+    return file_condition_check(&same, info) == FILE_OK;
+}
+
+static void download_select(struct file_read *read)
+{
+    struct edge_download *download = (struct edge_download *)read;
+
+    download->status = 200;
+    if (download->part > 0)
+        download->status = !file_read_part(read, download->part) ? 416
+                           : read->end > read->first             ? 206
+                                                                 : 200;
+    else if (download_is_same(download))
+        download->status = edge_range_select(download->range, &read->first, &read->end);
+    download->first = read->first;
+    download->end = read->end;
+    if (download->is_head || download->status == 416)
+        read->first = read->end = 0;
+}
+
+void edge_download_init(struct edge_download *download, struct edge_call *call)
+{
+    download->read.condition = edge_file_condition(call);
+    download->read.select = download_select;
+    download->range = edge_call_copy(call, call->head->fields[EDGE_FIELD_RANGE]);
+    download->if_range = edge_call_copy(call, call->head->fields[EDGE_FIELD_IF_RANGE]);
+    download->is_head = call->slot->is_head;
+}
+
+bool edge_download_resume(struct edge_download *download, struct edge_transfer *transfer,
+                          const struct result *result)
+{
+    bool continues = edge_transfer_resume(transfer, &download->read.base.flow, result);
+
+    transfer->has_output = download->read.output.size > 0;
+    return continues;
+}
+
+void edge_download_begin(struct edge_download *download, struct edge_answer *answer)
+{
+    const struct file_info *info = &download->read.info;
+    bool is_known = download->read.base.outcome == FILE_NOT_MODIFIED;
+    struct edge_out *out = &answer->out;
+    char date[29];
+
+    edge_answer_head(answer, is_known ? 304 : download->status);
+    edge_file_put_etag(out, info);
+    date_http(info->modified_ms, date);
+    edge_put_value_field(out, "Last-Modified: ", slice_of(date, sizeof date));
+    EDGE_PUT(out, "Accept-Ranges: bytes\r\n");
+    if (download->status != 206)
+        return;
+    EDGE_PUT(out, "Content-Range: bytes ");
+    edge_put_number(out, download->first);
+    EDGE_PUT(out, "-");
+    edge_put_number(out, download->end - 1);
+    EDGE_PUT(out, "/");
+    edge_put_number(out, info->size);
+    EDGE_PUT(out, "\r\n");
+}
+
+void edge_download_send(struct edge_download *download, struct edge_answer *answer)
+{
+    if (download->read.base.outcome == FILE_NOT_MODIFIED) {
+        edge_answer_empty(answer);
+        return;
+    }
+    if (!download->has_begun) {
+        EDGE_PUT(&answer->out, "Content-Length: ");
+        edge_put_number(&answer->out, download->end - download->first);
+        EDGE_PUT(&answer->out, "\r\n\r\n");
+    }
+    download->has_begun = true;
+    edge_put_slice(&answer->out, download->read.output);
+    answer->out.is_full |= download->read.base.outcome != FILE_OK;
+}

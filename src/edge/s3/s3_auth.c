@@ -1,0 +1,98 @@
+/* s3_auth.c: finds the access key of a request, and checks its signature and its rights. Keys are
+ * cached briefly, so that most requests need no read for them. */
+#include <stdio.h>
+
+#include "s3_impl.h"
+
+#define CACHE_MS 1000u /* so long may a revoked key still work */
+
+static struct s3_key *auth_cached(const struct s3_request *request)
+{
+    struct s3_peer *peer = request->edge->states[LISTENER_S3];
+    struct slice id = request->signature.key_id;
+
+    return &peer->keys[hash_xxh64(0, id.data, id.size) % S3_KEYS_CACHED];
+}
+
+bool s3_key_covers(const struct s3_key *key, struct slice bucket)
+{
+    return !key->bucket[0] || bucket.size == 0 || s3_is(bucket, key->bucket);
+}
+
+/* A form signs only its policy. */
+static bool auth_is_signed(struct s3_request *request)
+{
+    struct s3_signature *signature = &request->signature;
+    char hex[2 * S3_SHA256_SIZE];
+
+    if (!(request->operation->flags & S3_FORM))
+        return s3_signature_check(signature, "", signature->request, signature->signature);
+    s3_sign(signature, s3_get(&request->headers, "policy"), hex);
+    return signature->signature.size == sizeof hex &&
+           sodium_memcmp(signature->signature.data, hex, sizeof hex) == 0;
+}
+
+static bool auth_verify(struct s3_request *request, struct s3_key *key)
+{
+    s3_signing_key(key, request->signature.scope);
+    memcpy(request->signature.signing, key->signing, S3_SHA256_SIZE);
+    request->access = *key;
+    if (!auth_is_signed(request))
+        return s3_fail(request, S3_SignatureDoesNotMatch,
+                       "the signature is wrong; check the secret access key");
+    if (!s3_key_covers(key, request->bucket) || !s3_key_covers(key, request->source_bucket))
+        return s3_fail(request, S3_AccessDenied, "this access key is limited to another bucket");
+    if (key->is_read_only && request->operation->flags & S3_WRITES)
+        return s3_fail(request, S3_AccessDenied, "this access key is read-only");
+    return request->then(request);
+}
+
+static bool auth_decode(struct slice stored, struct s3_key *key)
+{
+    json_t *json = json_loadb((const char *)stored.data, stored.size, 0, NULL);
+    const char *secret = "", *bucket = "";
+    int is_read_only = 0;
+    bool is_valid = json_unpack(json, "{s:s, s?s, s?b}", "secret_access_key", &secret, "bucket",
+                                &bucket, "read_only", &is_read_only) == 0;
+
+    (void)snprintf(key->secret, sizeof key->secret, "%s", secret);
+    (void)snprintf(key->bucket, sizeof key->bucket, "%s", bucket);
+    key->is_read_only = is_read_only;
+    json_decref(json);
+    return is_valid;
+}
+
+static bool auth_unknown(struct s3_request *request)
+{
+    return s3_fail(request, S3_InvalidAccessKeyId, "there is no access key with this id");
+}
+
+static bool auth_key_read(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return s3_op_failed(request, result);
+    if (result->value_count == 0 || result->values[0].is_tombstone ||
+        !auth_decode(result->values[0].body, &request->access))
+        return auth_unknown(request);
+    *auth_cached(request) = request->access;
+    return auth_verify(request, auth_cached(request));
+}
+
+bool s3_authenticate(struct s3_request *request, s3_stage *then)
+{
+    struct s3_key *cached = auth_cached(request);
+    struct slice id = request->signature.key_id;
+
+    request->then = then;
+    if (id.size > S3_KEY_SIZE_MAX || field_plain_size(id) < id.size)
+        return auth_unknown(request);
+    if (s3_is(id, cached->id) && request->edge->wall_ms - cached->read_ms < CACHE_MS)
+        return auth_verify(request, cached);
+    memcpy(request->access.id, id.data, id.size);
+    request->access.read_ms = request->edge->wall_ms;
+    s3_run_op(request, auth_key_read, OP_GET, slice_text(S3_KEYS_NAMESPACE), id);
+    request->transfer.flow.op.kv.is_fresh = true;
+    return true;
+}

@@ -1,0 +1,274 @@
+/* s3_body.c: decodes the body of a request, and verifies everything that the client claims about
+ * it: its SHA-256, Content-MD5, a checksum, and the signatures of aws-chunked:
+ *
+ *   SIZE[;chunk-signature=HEX] CRLF data CRLF     any number of times
+ *   0[;chunk-signature=HEX] CRLF
+ *   [x-amz-checksum-NAME:BASE64 CRLF [x-amz-trailer-signature:HEX CRLF]] CRLF
+ *
+ * Content is passed on before it has been verified, but nothing is committed until then. */
+#include <md5.h>
+#include <stdio.h>
+
+#include "s3_impl.h"
+
+#define DOCUMENT_MAX (4u << 20) /* bytes; enough for 10,000 parts or 1,000 long keys */
+
+/* --- headers */
+
+static bool body_init_checksum(struct s3_request *request)
+{
+    struct s3_body *body = &request->body;
+    const struct slice *trailer = s3_find(&request->headers, "x-amz-trailer");
+    enum s3_algorithm algorithm = trailer ? s3_checksum_named(*trailer) : SUM_NONE;
+
+    if (trailer && (algorithm == SUM_NONE || !body->is_chunked))
+        return s3_fail(request, S3_InvalidRequest,
+                       "x-amz-trailer must name a checksum, and needs an aws-chunked body");
+    for (uint32_t i = 0; i < request->headers.count; i++) {
+        const struct s3_pair *header = &request->headers.items[i];
+
+        if (s3_checksum_named(header->name) == SUM_NONE)
+            continue;
+        if (algorithm != SUM_NONE)
+            return s3_fail(request, S3_InvalidRequest, "a request may have only one checksum");
+        if (request->operation->flags & S3_JOINS)
+            return s3_fail(request, S3_NotImplemented,
+                           "a checksum of a whole multipart upload is not supported");
+        algorithm = s3_checksum_named(header->name);
+        edge_text_copy(body->claimed, sizeof body->claimed, header->value);
+    }
+    s3_checksum_begin(&body->checksum, algorithm, request->edge->states[LISTENER_S3]);
+    return true;
+}
+
+bool s3_body_init(struct s3_request *request)
+{
+    struct s3_body *body = &request->body;
+    struct slice kind = s3_get(&request->headers, "x-amz-content-sha256");
+    const struct slice *md5 = s3_find(&request->headers, "content-md5");
+
+    body->is_signed = edge_words_have("STREAMING-AWS4-HMAC-SHA256-PAYLOAD "
+                                      "STREAMING-AWS4-HMAC-SHA256-PAYLOAD-TRAILER",
+                                      kind);
+    body->is_chunked = body->is_signed || s3_is(kind, "STREAMING-UNSIGNED-PAYLOAD-TRAILER");
+    body->is_hashed = !body->is_chunked && kind.size > 0 && !s3_is(kind, "UNSIGNED-PAYLOAD");
+    if (body->is_hashed && kind.size != 2 * S3_SHA256_SIZE)
+        return s3_fail(request, S3_InvalidArgument, "x-amz-content-sha256 has an unknown value");
+    body->has_expected =
+        s3_number(s3_get(&request->headers,
+                         body->is_chunked ? "x-amz-decoded-content-length" : "content-length"),
+                  &body->expected);
+    if (body->expected > FILE_BYTES_MAX)
+        return s3_fail(request, S3_EntityTooLarge, "an object may have at most 1 TiB");
+    body->has_md5 = md5 != NULL;
+    if (md5 && s3_base64(*md5, body->md5, sizeof body->md5) != sizeof body->md5)
+        return s3_fail(request, S3_InvalidDigest, "Content-MD5 must be 16 bytes in base64");
+    crypto_hash_sha256_init(&body->sha256);
+    return body_init_checksum(request);
+}
+
+/* --- aws-chunked */
+
+static bool body_malformed(struct s3_request *request)
+{
+    return s3_fail(request, S3_IncompleteBody, "the aws-chunked body is malformed or incomplete");
+}
+
+/* Verifies the signature of what has been hashed since the last one. */
+static bool body_check_signature(struct s3_request *request, const char *kind, struct slice claimed)
+{
+    uint8_t hash[S3_SHA256_SIZE];
+
+    if (!request->body.is_signed)
+        return true;
+    crypto_hash_sha256_final(&request->body.sha256, hash);
+    crypto_hash_sha256_init(&request->body.sha256);
+    return s3_signature_check(&request->signature, kind, hash, claimed) ||
+           s3_fail(request, S3_SignatureDoesNotMatch, "the signature of a chunk is wrong");
+}
+
+static bool body_chunk_line(struct s3_request *request, struct slice line)
+{
+    struct s3_body *body = &request->body;
+    struct slice size = s3_split(&line, ';');
+
+    if (size.size == 0 || size.size > 12 || field_hex(size, &body->left) != size.size)
+        return body_malformed(request);
+    if (body->is_signed &&
+        (!s3_is(s3_split(&line, '='), "chunk-signature") || line.size != sizeof body->signature))
+        return body_malformed(request);
+    if (body->is_signed)
+        memcpy(body->signature, line.data, line.size);
+    body->state = body->left > 0 ? CHUNK_DATA : CHUNK_TRAILER;
+    return body->left > 0 || body_check_signature(request, "-PAYLOAD", line);
+}
+
+static bool body_trailer_line(struct s3_request *request, struct slice line)
+{
+    struct s3_body *body = &request->body;
+    struct slice value = line, name = s3_split(&value, ':');
+    char text[sizeof body->line + 2];
+
+    if (line.size == 0)
+        return true;
+    if (s3_is(name, "x-amz-trailer-signature")) {
+        body->has_trailer_signature = true;
+        return body_check_signature(request, "-TRAILER", s3_trim(value));
+    }
+    if (body->claimed[0] || body->has_trailer_signature || s3_checksum_named(name) == SUM_NONE ||
+        s3_checksum_named(name) != body->checksum.algorithm)
+        return body_malformed(request);
+    edge_text_copy(body->claimed, sizeof body->claimed, s3_trim(value));
+    (void)snprintf(text, sizeof text, "%s:%s\n", s3_checksum_header(body->checksum.algorithm),
+                   body->claimed);
+    crypto_hash_sha256_update(&body->sha256, (const uint8_t *)text, strlen(text));
+    return true;
+}
+
+/* Takes the bytes of a line of framing, and returns their number. */
+static size_t body_take_line(struct s3_request *request, struct slice bytes)
+{
+    struct s3_body *body = &request->body;
+    const uint8_t *end = memchr(bytes.data, '\n', bytes.size);
+    size_t size = end ? (size_t)(end - bytes.data) + 1 : bytes.size;
+    struct slice line;
+
+    if (size > sizeof body->line - body->line_size)
+        return body_malformed(request);
+    memcpy(body->line + body->line_size, bytes.data, size);
+    body->line_size += size;
+    if (!end)
+        return size;
+    line = s3_trim(slice_of(body->line, body->line_size));
+    body->line_size = 0;
+    if (body->state == CHUNK_LINE) {
+        (void)body_chunk_line(request, line);
+    } else if (body->state == CHUNK_TRAILER) {
+        (void)body_trailer_line(request, line);
+    } else if (line.size > 0) {
+        (void)body_malformed(request);
+    } else {
+        body->state = CHUNK_LINE;
+        (void)body_check_signature(request, "-PAYLOAD",
+                                   slice_of(body->signature, sizeof body->signature));
+    }
+    return size;
+}
+
+/* --- the transfer's callbacks */
+
+static size_t body_take_content(struct s3_request *request, struct slice bytes)
+{
+    struct s3_body *body = &request->body;
+
+    if (body->is_chunked && bytes.size > body->left)
+        bytes.size = (size_t)body->left;
+    bytes.size = body->sink(request, bytes);
+    if (body->is_signed || body->is_hashed)
+        crypto_hash_sha256_update(&body->sha256, bytes.data, bytes.size);
+    s3_checksum_add(&body->checksum, bytes);
+    body->size += bytes.size;
+    if (body->is_chunked && (body->left -= bytes.size) == 0)
+        body->state = CHUNK_END;
+    return bytes.size;
+}
+
+static size_t body_take(struct edge_transfer *transfer, struct slice bytes)
+{
+    struct s3_request *request = (struct s3_request *)transfer;
+    size_t taken = 0;
+
+    while (taken < bytes.size && transfer->wants_body && request->error == S3_OK) {
+        struct slice rest = slice_of(bytes.data + taken, bytes.size - taken);
+
+        taken += request->body.is_chunked && request->body.state != CHUNK_DATA
+                     ? body_take_line(request, rest)
+                     : body_take_content(request, rest);
+    }
+    s3_settle(request, request->error == S3_OK || !transfer->wants_body);
+    return taken;
+}
+
+static bool body_verify(struct s3_request *request)
+{
+    struct s3_body *body = &request->body;
+    enum s3_algorithm algorithm = body->checksum.algorithm;
+    char hex[2 * S3_SHA256_SIZE], sum[sizeof body->claimed];
+    uint8_t hash[S3_SHA256_SIZE];
+
+    if (body->is_chunked && (body->state != CHUNK_TRAILER || body->line_size > 0 ||
+                             (body->has_expected && body->size != body->expected) ||
+                             (body->is_signed && s3_find(&request->headers, "x-amz-trailer") &&
+                              !body->has_trailer_signature)))
+        return body_malformed(request);
+    if (body->is_hashed) {
+        crypto_hash_sha256_final(&body->sha256, hash);
+        field_put_hex(hash, sizeof hash, hex);
+        if (!slice_equal(slice_of(hex, sizeof hex),
+                         s3_get(&request->headers, "x-amz-content-sha256")))
+            return s3_fail(request, S3_XAmzContentSHA256Mismatch,
+                           "the body does not match x-amz-content-sha256");
+    }
+    if (algorithm == SUM_NONE)
+        return true;
+    s3_checksum_end(&body->checksum, sum);
+    (void)snprintf(body->sum_header, sizeof body->sum_header, "%s: %s\r\n",
+                   s3_checksum_header(algorithm), sum);
+    return strcmp(sum, body->claimed) == 0 ||
+           s3_fail(request, S3_BadDigest, "the body does not match its checksum");
+}
+
+/* A form may have to store a chunk before it can end, and is then called again. */
+static void body_end(struct edge_transfer *transfer)
+{
+    struct s3_request *request = (struct s3_request *)transfer;
+    bool is_intact = request->body.is_verified || body_verify(request);
+
+    request->body.is_verified = true;
+    transfer->wants_body = false;
+    s3_settle(request, is_intact && request->body.end(request));
+}
+
+bool s3_body_stream(struct s3_request *request, s3_sink *sink, s3_stage *end)
+{
+    request->body.sink = sink;
+    request->body.end = end;
+    request->transfer.take = body_take;
+    request->transfer.end = body_end;
+    return request->transfer.wants_body = true;
+}
+
+bool s3_body_has_md5(struct s3_request *request, const uint8_t md5[FILE_MD5_SIZE])
+{
+    return !request->body.has_md5 || memcmp(md5, request->body.md5, FILE_MD5_SIZE) == 0 ||
+           s3_fail(request, S3_BadDigest, "the body does not match Content-MD5");
+}
+
+/* --- documents */
+
+static size_t document_take(struct s3_request *request, struct slice bytes)
+{
+    if (request->document.size + bytes.size > DOCUMENT_MAX)
+        return s3_fail(request, S3_MaxMessageLengthExceeded, "the body exceeds 4 MiB");
+    s3_add(&request->document, bytes);
+    request->transfer.held = request->document.size;
+    return bytes.size;
+}
+
+static bool document_end(struct s3_request *request)
+{
+    uint8_t md5[FILE_MD5_SIZE];
+    MD5_CTX state;
+
+    MD5Init(&state);
+    if (request->body.has_md5 && request->document.size > 0)
+        MD5Update(&state, request->document.data, request->document.size);
+    MD5Final(md5, &state);
+    return s3_body_has_md5(request, md5) && request->then(request);
+}
+
+bool s3_body_collect(struct s3_request *request, s3_stage *end)
+{
+    request->then = end;
+    return s3_body_stream(request, document_take, document_end);
+}

@@ -1,0 +1,132 @@
+/* s3_bucket.c: lists, creates, describes and deletes buckets. Every strong namespace is one. */
+#include "s3_impl.h"
+
+/* --- ListBuckets */
+
+static bool buckets_listed(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+    struct slice last = s3_get(&request->params, "continuation-token");
+    struct buffer *out = &request->response;
+    uint32_t count = 0, i;
+
+    if (result->status != STATUS_OK)
+        return s3_op_failed(request, result);
+    s3_xml_begin(out, "ListAllMyBucketsResult");
+    s3_put(out, "<Owner>" S3_OWNER "</Owner><Buckets>");
+    for (i = 0; i < result->spaces.count; i++) {
+        struct slice name = result->spaces.items[i].name;
+
+        if (!edge_is_strong(request->edge, name) || !s3_key_covers(&request->access, name) ||
+            !slice_has_prefix(name, request->list.prefix) || slice_compare(name, last) <= 0)
+            continue;
+        if (count++ == request->list.limit)
+            break;
+        s3_put(out, "<Bucket>");
+        s3_xml_put(out, "Name", last = name);
+        s3_xml_time(out, "CreationDate", result->spaces.items[i].created_ms);
+        s3_put(out, "</Bucket>");
+    }
+    s3_put(out, "</Buckets>");
+    if (i < result->spaces.count)
+        s3_xml_put(out, "ContinuationToken", last);
+    s3_put(out, "</ListAllMyBucketsResult>");
+    return false;
+}
+
+bool s3_list_buckets(struct s3_request *request)
+{
+    return s3_list_params(request, "max-buckets") &&
+           s3_run_op(request, buckets_listed, OP_SPACE_LIST, SLICE_NONE, SLICE_NONE);
+}
+
+/* --- CreateBucket */
+
+/* S3's rules are stricter than those for namespaces, so that every name is valid in a host. */
+static bool bucket_is_name(struct slice name)
+{
+    bool is_address = true;
+    unsigned dots = 0;
+
+    for (size_t i = 0; i < name.size; i++) {
+        uint8_t c = name.data[i], before = i > 0 ? name.data[i - 1] : '.';
+        bool is_digit = c >= '0' && c <= '9', is_mark = c == '.' || c == '-';
+
+        if (is_mark ? before == '.' || i + 1 == name.size || (c == '.' && before == '-')
+                    : !is_digit && (c < 'a' || c > 'z'))
+            return false;
+        dots += c == '.';
+        is_address &= is_digit || c == '.';
+    }
+    return name.size >= 3 && name.size <= 63 && !(is_address && dots == 3);
+}
+
+static bool bucket_created(struct s3_request *request)
+{
+    if (s3_succeeded(request, &request->single)) {
+        s3_put(&request->extra, "Location: /");
+        s3_add(&request->extra, request->bucket);
+        s3_put(&request->extra, "\r\n");
+    }
+    return false;
+}
+
+/* Creating a bucket that exists succeeds, as in the region us-east-1. Any region is accepted. */
+bool s3_create_bucket(struct s3_request *request)
+{
+    if (!bucket_is_name(request->bucket))
+        return s3_fail(request, S3_InvalidBucketName,
+                       "a bucket's name must be a host name of 3 to 63 lower-case letters, digits, "
+                       "dots and hyphens");
+    if (request->document.size > 0 && !s3_xml_read(request, "CreateBucketConfiguration"))
+        return false;
+    if (json_object_size(request->xml) > 1u + !!json_object_get(request->xml, "LocationConstraint"))
+        return s3_fail(request, S3_NotImplemented, "a bucket can only have a LocationConstraint");
+    s3_prepare(request, &request->single);
+    file_bucket_create(&request->single);
+    return s3_run(request, &request->single.flow, bucket_created);
+}
+
+/* --- the others */
+
+static bool bucket_deleted(struct s3_request *request)
+{
+    (void)s3_succeeded(request, &request->deletion.collect.base);
+    return false;
+}
+
+/* Deleting a bucket also deletes its quota, which a key for that bucket must not evade. */
+bool s3_delete_bucket(struct s3_request *request)
+{
+    if (request->access.bucket[0])
+        return s3_fail(request, S3_AccessDenied, "an access key for one bucket cannot delete it");
+    s3_prepare(request, &request->deletion.collect.base);
+    file_bucket_delete(&request->deletion);
+    return s3_run(request, &request->deletion.collect.base.flow, bucket_deleted);
+}
+
+bool s3_head_bucket(struct s3_request *request)
+{
+    (void)request;
+    return false;
+}
+
+/* A bucket is in whichever region the client has named. S3 spells us-east-1 as nothing. */
+bool s3_get_location(struct s3_request *request)
+{
+    struct slice scope = request->signature.scope, region;
+
+    (void)s3_split(&scope, '/');
+    region = s3_split(&scope, '/');
+    s3_xml_begin(&request->response, "LocationConstraint");
+    s3_put_encoded(&request->response, s3_is(region, "us-east-1") ? SLICE_NONE : region, "");
+    s3_put(&request->response, "</LocationConstraint>");
+    return false;
+}
+
+bool s3_get_versioning(struct s3_request *request)
+{
+    s3_xml_begin(&request->response, "VersioningConfiguration");
+    s3_put(&request->response, "</VersioningConfiguration>");
+    return false;
+}

@@ -1,0 +1,102 @@
+/* s3_checksum.c: the algorithms of the x-amz-checksum-* headers. Debian has no library for
+ * CRC-64/NVME, so that and CRC-32C share one implementation, which takes eight bytes per step. */
+#include <endian.h>
+#include <zlib.h>
+
+#include "s3_impl.h"
+
+static const struct {
+    const char *header;
+    size_t size;
+    uint64_t polynomial; /* reflected */
+} ALGORITHMS[SUMS] = {
+    [SUM_CRC32C] = {"x-amz-checksum-crc32c", 4, 0x82f63b78},
+    [SUM_CRC64NVME] = {"x-amz-checksum-crc64nvme", 8, 0x9a6c9329ac4bc9b5},
+    [SUM_CRC32] = {"x-amz-checksum-crc32", 4, 0},
+    [SUM_SHA1] = {"x-amz-checksum-sha1", SHA1_DIGEST_LENGTH, 0},
+    [SUM_SHA256] = {"x-amz-checksum-sha256", S3_SHA256_SIZE, 0},
+};
+
+enum s3_algorithm s3_checksum_named(struct slice header)
+{
+    for (enum s3_algorithm algorithm = SUM_CRC32C; algorithm < SUMS; algorithm++)
+        if (s3_is(header, ALGORITHMS[algorithm].header))
+            return algorithm;
+    return SUM_NONE;
+}
+
+const char *s3_checksum_header(enum s3_algorithm algorithm)
+{
+    return ALGORITHMS[algorithm].header;
+}
+
+static void crc_fill(uint64_t tables[8][256], uint64_t polynomial)
+{
+    for (unsigned byte = 0; byte < 256; byte++) {
+        uint64_t crc = byte;
+
+        for (unsigned bit = 0; bit < 64; bit++) {
+            crc = crc >> 1 ^ (crc & 1 ? polynomial : 0);
+            tables[bit / 8][byte] = crc;
+        }
+    }
+}
+
+static uint64_t crc_add(uint64_t tables[8][256], uint64_t crc, struct slice bytes)
+{
+    size_t at = 0;
+
+    for (uint64_t word; at + 8 <= bytes.size; at += 8) {
+        memcpy(&word, bytes.data + at, 8);
+        word = le64toh(word) ^ crc;
+        crc = tables[7][word & 0xff] ^ tables[6][word >> 8 & 0xff] ^ tables[5][word >> 16 & 0xff] ^
+              tables[4][word >> 24 & 0xff] ^ tables[3][word >> 32 & 0xff] ^
+              tables[2][word >> 40 & 0xff] ^ tables[1][word >> 48 & 0xff] ^ tables[0][word >> 56];
+    }
+    for (; at < bytes.size; at++)
+        crc = crc >> 8 ^ tables[0][(crc ^ bytes.data[at]) & 0xff];
+    return crc;
+}
+
+void s3_checksum_begin(struct s3_checksum *checksum, enum s3_algorithm algorithm,
+                       struct s3_peer *peer)
+{
+    checksum->algorithm = algorithm;
+    SHA1Init(&checksum->sha1);
+    crypto_hash_sha256_init(&checksum->sha256);
+    if (ALGORITHMS[algorithm].polynomial == 0)
+        return;
+    checksum->crc = UINT64_MAX >> (64 - 8 * ALGORITHMS[algorithm].size);
+    checksum->tables = peer->crc_tables[algorithm - SUM_CRC32C];
+    if (checksum->tables[0][1] == 0)
+        crc_fill(checksum->tables, ALGORITHMS[algorithm].polynomial);
+}
+
+void s3_checksum_add(struct s3_checksum *checksum, struct slice bytes)
+{
+    if (bytes.size == 0)
+        return;
+    if (checksum->tables)
+        checksum->crc = crc_add(checksum->tables, checksum->crc, bytes);
+    else if (checksum->algorithm == SUM_CRC32)
+        checksum->crc = crc32_z(checksum->crc, bytes.data, bytes.size);
+    else if (checksum->algorithm == SUM_SHA1)
+        SHA1Update(&checksum->sha1, bytes.data, bytes.size);
+    else if (checksum->algorithm == SUM_SHA256)
+        crypto_hash_sha256_update(&checksum->sha256, bytes.data, bytes.size);
+}
+
+void s3_checksum_end(struct s3_checksum *checksum, char text[48])
+{
+    size_t size = ALGORITHMS[checksum->algorithm].size;
+    uint8_t digest[S3_SHA256_SIZE];
+
+    if (checksum->algorithm == SUM_SHA1)
+        SHA1Final(digest, &checksum->sha1);
+    else if (checksum->algorithm == SUM_SHA256)
+        crypto_hash_sha256_final(&checksum->sha256, digest);
+    else
+        bytes_store_u64(digest, (checksum->tables ? ~checksum->crc : checksum->crc)
+                                    << (64 - 8 * size));
+    sodium_bin2base64(text, 48, digest, size, sodium_base64_VARIANT_ORIGINAL);
+}

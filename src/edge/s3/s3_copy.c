@@ -1,0 +1,176 @@
+/* s3_copy.c: CopyObject and UploadPartCopy. The peer reads the source and writes its content again,
+ * so no chunk ever belongs to two objects. request->document holds the content in between. */
+#include "s3_impl.h"
+
+#define HEADER_TAGS                                                                                \
+    (1u << META_CONTENT_TYPE | 1u << META_CONTENT_ENCODING | 1u << META_CACHE_CONTROL |            \
+     1u << META_USER | 1u << FILE_HEADERS)
+
+static bool copy_replaces(const struct s3_request *request, const char *directive)
+{
+    return s3_is(s3_get(&request->headers, directive), "REPLACE");
+}
+
+/* Combines the attributes of the source with those of the request. */
+static void copy_edit(void *context, struct slice attributes, struct buffer *out)
+{
+    const struct s3_request *request = context;
+
+    s3_attributes_mix(
+        out, s3_slice(&request->attributes), attributes,
+        (copy_replaces(request, "x-amz-metadata-directive") ? HEADER_TAGS : 0) |
+            (copy_replaces(request, "x-amz-tagging-directive") ? 1u << FILE_TAGS : 0));
+}
+
+static bool copy_done(struct s3_request *request)
+{
+    bool is_part = request->write.part > 0;
+    struct buffer *out = &request->response;
+
+    s3_xml_begin(out, is_part ? "CopyPartResult" : "CopyObjectResult");
+    s3_xml_time(out, "LastModified", request->write.info.modified_ms);
+    s3_xml_etag(out, &request->write.info);
+    s3_put(out, is_part ? "</CopyPartResult>" : "</CopyObjectResult>");
+    return s3_write_done(request);
+}
+
+/* --- the source */
+
+static void copy_select(struct file_read *read)
+{
+    struct s3_request *request = list_entry(read, struct s3_request, download.read);
+    struct slice last = s3_get(&request->headers, "x-amz-copy-source-range");
+    struct buffer mixed;
+    uint64_t from, to;
+
+    buffer_init(&mixed, SIZE_MAX);
+    if (request->write.part == 0)
+        copy_edit(request, read->attributes, &mixed);
+    buffer_close(&request->attributes);
+    request->attributes = mixed;
+    if (last.size > 0) {
+        if (request->write.part == 0 || !s3_is(s3_split(&last, '='), "bytes") ||
+            !s3_number(s3_split(&last, '-'), &from) || !s3_number(last, &to) || from > to)
+            (void)s3_fail(
+                request, S3_InvalidArgument,
+                "x-amz-copy-source-range must be bytes=FIRST-LAST, and is only for parts");
+        else if (to >= read->end)
+            (void)s3_fail(request, S3_InvalidRange, "the range ends after the end of the source");
+        read->first = request->error == S3_OK ? from : 0;
+        read->end = request->error == S3_OK ? to + 1 : 0;
+    }
+    request->write.expected_size = read->end - read->first;
+}
+
+static uint64_t copy_date(const struct s3_request *request, const char *header)
+{
+    uint64_t wall_ms;
+
+    return date_read(s3_get(&request->headers, header), request->edge->wall_ms, &wall_ms)
+               ? wall_ms / 1000 + 1
+               : 0;
+}
+
+static struct file_condition copy_condition(const struct s3_request *request)
+{
+    return (struct file_condition){
+        .match = s3_get(&request->headers, "x-amz-copy-source-if-match"),
+        .none_match = s3_get(&request->headers, "x-amz-copy-source-if-none-match"),
+        .modified_since = copy_date(request, "x-amz-copy-source-if-modified-since"),
+        .unmodified_since = copy_date(request, "x-amz-copy-source-if-unmodified-since")};
+}
+
+/* --- alternating between the read and the write */
+
+static flow_step copy_read_step, copy_write_step;
+
+/* Continues when the write wants content. */
+static bool copy_pump(struct s3_request *request)
+{
+    struct file_write *write = &request->write;
+    struct flow *flow = &request->transfer.flow;
+
+    write->base.flow.elapsed = flow->elapsed;
+    buffer_consume(&request->document, file_write_feed(write, s3_slice(&request->document)));
+    flow->step = write->wants_content && request->is_reading ? copy_read_step : copy_write_step;
+    if (write->wants_content && !request->is_reading)
+        return s3_write_end(request);
+    return edge_transfer_adopt(&request->transfer, write->wants_content
+                                                       ? &request->download.read.base.flow
+                                                       : &write->base.flow);
+}
+
+static bool copy_write_step(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+
+    if (!edge_transfer_resume(&request->transfer, &request->write.base.flow, result))
+        return copy_done(request);
+    return !request->write.wants_content || copy_pump(request);
+}
+
+static bool copy_read_step(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+    struct file_read *read = &request->download.read;
+
+    request->is_reading = flow_resume(&read->base.flow, result, flow->elapsed);
+    if (!s3_succeeded(request, &read->base)) {
+        s3_settle(request, false);
+        return true;
+    }
+    s3_add(&request->document, read->output);
+    return copy_pump(request);
+}
+
+static bool copy_begin(struct s3_request *request)
+{
+    struct file_read *read = &request->download.read;
+
+    s3_prepare(request, &read->base);
+    read->base.bucket = request->source_bucket;
+    read->base.path = request->source_key;
+    read->condition = copy_condition(request);
+    read->select = copy_select;
+    file_read_start(read);
+    s3_write_begin(request, copy_done);
+    request->is_reading = true;
+    request->body.has_md5 = false; /* that was about the request's own body */
+    request->document.size = 0;
+    return copy_pump(request);
+}
+
+/* A copy of an object to itself only changes its attributes. */
+static bool copy_in_place(struct s3_request *request)
+{
+    struct file_write *write = &request->write;
+
+    if (!copy_replaces(request, "x-amz-metadata-directive") &&
+        !copy_replaces(request, "x-amz-tagging-directive"))
+        return s3_fail(request, S3_InvalidRequest,
+                       "a copy of an object to itself must replace its metadata or its tags");
+    s3_prepare(request, &write->base);
+    write->condition = copy_condition(request);
+    write->edit = copy_edit;
+    write->edit_context = request;
+    write->touches = true;
+    file_update(write);
+    return s3_run(request, &write->base.flow, copy_done);
+}
+
+bool s3_copy(struct s3_request *request)
+{
+    const struct file_condition *own = &request->write.condition;
+
+    if (s3_find(&request->params, "uploadId"))
+        return s3_upload_open(request, true, copy_begin);
+    if (s3_find(&request->headers, "x-amz-checksum-algorithm"))
+        return s3_refuse(request, "header", slice_text("x-amz-checksum-algorithm"));
+    if (!s3_attributes_read(request))
+        return false;
+    if (slice_equal(request->bucket, request->source_bucket) &&
+        slice_equal(request->key, request->source_key) &&
+        own->match.size + own->none_match.size + own->unmodified_since == 0)
+        return copy_in_place(request);
+    return copy_begin(request);
+}

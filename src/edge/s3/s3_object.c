@@ -1,0 +1,254 @@
+/* s3_object.c: PutObject, GetObject, HeadObject, DeleteObject, DeleteObjects and the tags. */
+#include "s3_impl.h"
+
+/* --- writing content, also for parts, copies and forms */
+
+void s3_write_begin(struct s3_request *request, s3_stage *then)
+{
+    s3_prepare(request, &request->write.base);
+    file_id_make(request->write.id, request->edge->wall_ms, &request->edge->prng);
+    file_write_start(&request->write);
+    request->is_writing = true;
+    s3_run(request, &request->write.base.flow, then);
+}
+
+size_t s3_write_feed(struct s3_request *request, struct slice bytes)
+{
+    return edge_file_feed(&request->transfer, &request->write, bytes);
+}
+
+bool s3_write_end(struct s3_request *request)
+{
+    struct file_write *write = &request->write;
+    uint8_t md5[FILE_MD5_SIZE];
+
+    file_write_md5(write, md5);
+    if (!s3_body_has_md5(request, md5))
+        return false;
+    if (request->operation->flags & S3_STREAMS)
+        s3_attribute_put(&request->attributes, FILE_CHECKSUM, slice_text(request->body.sum_header));
+    write->attributes = s3_slice(&request->attributes);
+    write->base.flow.elapsed = request->transfer.flow.elapsed;
+    file_write_end(write);
+    return edge_file_follow(&request->transfer, write);
+}
+
+bool s3_write_body(struct s3_request *request)
+{
+    if (!s3_find(&request->headers, "content-length") &&
+        !s3_find(&request->headers, "transfer-encoding"))
+        return s3_fail(request, S3_MissingContentLength, "the header Content-Length is missing");
+    request->write.expected_size = request->body.expected;
+    s3_write_begin(request, s3_write_done);
+    return s3_body_stream(request, s3_write_feed, s3_write_end);
+}
+
+/* --- PutObject */
+
+bool s3_put_object(struct s3_request *request)
+{
+    if (s3_find(&request->headers, "content-range"))
+        return s3_fail(request, S3_NotImplemented, "a PUT must send the whole object");
+    return s3_attributes_read(request) && s3_write_body(request);
+}
+
+void s3_put_object_reply(struct s3_request *request, struct edge_answer *answer)
+{
+    s3_reply_head(request, answer, 200);
+    edge_file_put_etag(&answer->out, &request->write.info);
+    edge_put_text(&answer->out, request->body.sum_header);
+    s3_reply_document(request, answer);
+}
+
+/* --- GetObject and HeadObject */
+
+static bool get_step(struct flow *flow, const struct result *result)
+{
+    struct s3_request *request = (struct s3_request *)flow;
+    struct edge_download *download = &request->download;
+
+    if (edge_download_resume(download, &request->transfer, result))
+        return true;
+    if (download->status == 416)
+        return s3_fail(request, download->part > 0 ? S3_InvalidPart : S3_InvalidRange,
+                       "the object has no such range or part");
+    if (download->read.base.outcome != FILE_NOT_MODIFIED)
+        (void)s3_succeeded(request, &download->read.base);
+    return false;
+}
+
+bool s3_get_object(struct s3_request *request)
+{
+    const struct slice *part = s3_find(&request->params, "partNumber");
+    uint64_t number = 0;
+
+    if (part && (!s3_number(*part, &number) || number < 1 || number > FILE_PARTS_MAX ||
+                 request->download.range.size > 0))
+        return s3_fail(request, S3_InvalidArgument,
+                       "partNumber must be from 1 to 10000, and excludes Range");
+    request->download.part = (uint32_t)number;
+    s3_prepare(request, &request->download.read.base);
+    file_read_start(&request->download.read);
+    request->transfer.flow.step = get_step;
+    return edge_transfer_adopt(&request->transfer, &request->download.read.base.flow);
+}
+
+void s3_get_object_reply(struct s3_request *request, struct edge_answer *answer)
+{
+    struct edge_download *download = &request->download;
+    char count[EDGE_NUMBER_TEXT];
+
+    if (!download->has_begun) {
+        edge_download_begin(download, answer);
+        s3_put_extra(request, answer);
+        s3_attributes_render(request, &answer->out);
+        if (download->part > 0 && download->read.info.parts > 0)
+            edge_put_value_field(&answer->out, "x-amz-mp-parts-count: ",
+                                 slice_text(edge_text_number(count, download->read.info.parts)));
+    }
+    edge_download_send(download, answer);
+}
+
+/* --- DeleteObject and DeleteObjects. An object that does not exist counts as deleted. */
+
+static bool delete_done(struct s3_request *request)
+{
+    return request->write.base.outcome != FILE_MISSING && s3_write_done(request);
+}
+
+bool s3_delete_object(struct s3_request *request)
+{
+    s3_prepare(request, &request->write.base);
+    file_delete(&request->write);
+    return s3_run(request, &request->write.base.flow, delete_done);
+}
+
+static bool delete_next(struct s3_request *request);
+
+/* Reports on the object request->key, and moves to the next. */
+static void delete_report(struct s3_request *request)
+{
+    bool is_quiet = edge_words_have("true True", s3_trim(s3_xml_child(request->xml, "Quiet")));
+    struct buffer *out = &request->response;
+
+    if (request->error != S3_OK) {
+        s3_put(out, "<Error>");
+        s3_xml_put(out, "Key", request->key);
+        s3_put_error(out, request);
+        s3_put(out, "</Error>");
+    } else if (!is_quiet) {
+        s3_put(out, "<Deleted>");
+        s3_xml_put(out, "Key", request->key);
+        s3_put(out, "</Deleted>");
+    }
+    request->error = S3_OK;
+    request->index++;
+}
+
+/* Without a quorum, each further key would wait for its timeout. So that fails the request. */
+static bool delete_one_done(struct s3_request *request)
+{
+    (void)delete_done(request);
+    if (request->error == S3_ServiceUnavailable)
+        return false;
+    delete_report(request);
+    return delete_next(request);
+}
+
+static bool delete_next(struct s3_request *request)
+{
+    const json_t *objects = json_object_get(request->xml, "Object"), *object;
+    struct edge_fault fault;
+
+    for (; (object = json_array_get(objects, request->index)); delete_report(request)) {
+        struct slice version = s3_xml_child(object, "VersionId");
+
+        request->key = s3_xml_child(object, "Key");
+        if (!edge_file_is_path(&fault, request->key)) {
+            (void)s3_fail(request, S3_InvalidArgument, fault.detail);
+        } else if ((version.size > 0 && !s3_is(version, "null")) ||
+                   json_object_get(object, "Size") || json_object_get(object, "LastModifiedTime")) {
+            (void)s3_fail(request, S3_NotImplemented,
+                          "versions, and conditions other than ETag, are not supported");
+        } else {
+            request->write.condition =
+                (struct file_condition){.match = s3_xml_child(object, "ETag")};
+            s3_prepare(request, &request->write.base);
+            file_delete(&request->write);
+            return s3_run(request, &request->write.base.flow, delete_one_done);
+        }
+    }
+    s3_put(&request->response, "</DeleteResult>");
+    return false;
+}
+
+bool s3_delete_objects(struct s3_request *request)
+{
+    size_t count;
+
+    if (!s3_xml_read(request, "Delete"))
+        return false;
+    count = json_array_size(json_object_get(request->xml, "Object"));
+    if (count < 1 || count > S3_PAGE_MAX)
+        return s3_fail(request, S3_MalformedXML, "a request must name 1 to 1000 objects");
+    s3_xml_begin(&request->response, "DeleteResult");
+    return delete_next(request);
+}
+
+/* --- tags */
+
+static void tags_select(struct file_read *read)
+{
+    read->end = 0;
+}
+
+static bool tags_read(struct s3_request *request)
+{
+    struct slice stored = s3_attribute(request->download.read.attributes, FILE_TAGS);
+    struct buffer *out = &request->response;
+    struct s3_pairs tags = {0};
+
+    if (!s3_succeeded(request, &request->download.read.base))
+        return false;
+    if (!buffer_reserve(&request->document, stored.size + 1) ||
+        !s3_parse_query(stored, &request->document, &tags))
+        return s3_fail(request, S3_InternalError, "the stored tags cannot be read");
+    s3_xml_begin(out, "Tagging");
+    s3_put(out, "<TagSet>");
+    for (uint32_t i = 0; i < tags.count; i++) {
+        s3_put(out, "<Tag>");
+        s3_xml_put(out, "Key", tags.items[i].name);
+        s3_xml_put(out, "Value", tags.items[i].value);
+        s3_put(out, "</Tag>");
+    }
+    s3_put(out, "</TagSet></Tagging>");
+    return false;
+}
+
+bool s3_get_tags(struct s3_request *request)
+{
+    struct file_read *read = &request->download.read;
+
+    s3_prepare(request, &read->base);
+    read->select = tags_select;
+    file_read_start(read);
+    return s3_run(request, &read->base.flow, tags_read);
+}
+
+static void tags_edit(void *context, struct slice attributes, struct buffer *out)
+{
+    s3_attributes_mix(out, s3_slice(&((struct s3_request *)context)->attributes), attributes,
+                      1u << FILE_TAGS);
+}
+
+bool s3_put_tags(struct s3_request *request)
+{
+    if (request->method == EDGE_PUT &&
+        !(s3_xml_read(request, "Tagging") && s3_tags_from_xml(request, request->xml)))
+        return false;
+    s3_prepare(request, &request->write.base);
+    request->write.edit = tags_edit;
+    request->write.edit_context = request;
+    file_update(&request->write);
+    return s3_run(request, &request->write.base.flow, s3_write_done);
+}

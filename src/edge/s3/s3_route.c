@@ -1,0 +1,249 @@
+/* s3_route.c: reads the header section of a request, and chooses its operation. A parameter that
+ * is not listed here is refused, because ignoring it could mislead the client. */
+#include <strings.h>
+
+#include "s3_impl.h"
+
+#define GET_HEAD ((unsigned)EDGE_GET | EDGE_HEAD)
+#define LIST "prefix delimiter encoding-type max-keys"
+#define READ                                                                                       \
+    "versionId partNumber response-content-type response-content-language response-expires "       \
+    "response-cache-control response-content-disposition response-content-encoding"
+
+/* The first row that matches is chosen. */
+static const struct s3_operation OPERATIONS[] = {
+    {TARGET_SERVICE, GET_HEAD, "", "prefix max-buckets continuation-token", 0, s3_list_buckets,
+     s3_reply_ok},
+    {TARGET_BUCKET, EDGE_OPTIONS, "", "", 0, NULL, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "location", "", 0, s3_get_location, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "versioning", "", 0, s3_get_versioning, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "cors", "", 0, s3_get_cors, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_PUT, "cors", "", S3_WRITES, s3_put_cors, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_DELETE, "cors", "", S3_WRITES, s3_delete_cors, s3_reply_empty},
+    {TARGET_BUCKET, EDGE_GET, "uploads",
+     "prefix delimiter encoding-type max-uploads key-marker upload-id-marker", 0, s3_list_uploads,
+     s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "versions", LIST " key-marker version-id-marker", 0, s3_list_objects,
+     s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "list-type", LIST " continuation-token start-after fetch-owner", 0,
+     s3_list_objects, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_GET, "", LIST " marker", 0, s3_list_objects, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_HEAD, "", "", 0, s3_head_bucket, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_PUT, "", "", S3_WRITES | S3_NEW_BUCKET, s3_create_bucket, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_DELETE, "", "", S3_WRITES, s3_delete_bucket, s3_reply_empty},
+    {TARGET_BUCKET, EDGE_POST, "delete", "", S3_WRITES, s3_delete_objects, s3_reply_ok},
+    {TARGET_BUCKET, EDGE_POST, "", "", S3_WRITES | S3_STREAMS | S3_FORM, s3_post_object,
+     s3_post_object_reply},
+    {TARGET_OBJECT, EDGE_OPTIONS, "", "", 0, NULL, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_GET, "tagging", "versionId", 0, s3_get_tags, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "tagging", "versionId", S3_WRITES, s3_put_tags, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_DELETE, "tagging", "versionId", S3_WRITES, s3_put_tags, s3_reply_empty},
+    {TARGET_OBJECT, EDGE_POST, "uploads", "", S3_WRITES, s3_create_upload, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "uploadId", "partNumber", S3_WRITES | S3_COPIES, s3_copy,
+     s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "uploadId", "partNumber", S3_WRITES | S3_STREAMS, s3_upload_part,
+     s3_put_object_reply},
+    {TARGET_OBJECT, EDGE_GET, "uploadId", "max-parts part-number-marker", 0, s3_list_parts,
+     s3_reply_ok},
+    {TARGET_OBJECT, EDGE_POST, "uploadId", "", S3_WRITES | S3_JOINS, s3_complete_upload,
+     s3_reply_ok},
+    {TARGET_OBJECT, EDGE_DELETE, "uploadId", "", S3_WRITES, s3_abort_upload, s3_reply_empty},
+    {TARGET_OBJECT, GET_HEAD, "", READ, 0, s3_get_object, s3_get_object_reply},
+    {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_COPIES, s3_copy, s3_reply_ok},
+    {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_STREAMS, s3_put_object, s3_put_object_reply},
+    {TARGET_OBJECT, EDGE_DELETE, "", "versionId", S3_WRITES, s3_delete_object, s3_reply_empty},
+};
+
+#define SIGNATURE_PARAMS                                                                           \
+    "X-Amz-Algorithm X-Amz-Credential X-Amz-Date X-Amz-Expires X-Amz-SignedHeaders "               \
+    "X-Amz-Signature X-Amz-Content-Sha256"
+
+/* A presigned URL may have x-amz-* headers in its query. */
+static bool route_is_header(struct slice param)
+{
+    return param.size > 6 && strncasecmp((const char *)param.data, "x-amz-", 6) == 0;
+}
+
+static bool route_hoist(struct s3_request *request)
+{
+    for (uint32_t i = 0; i < request->params.count; i++) {
+        const struct s3_pair *param = &request->params.items[i];
+
+        if (route_is_header(param->name) && !edge_words_have(SIGNATURE_PARAMS, param->name) &&
+            !s3_header_add(request, &request->text, param->name, param->value))
+            return false;
+    }
+    return true;
+}
+
+/* --- the target */
+
+/* Returns the bucket that the host names, or nothing. */
+static struct slice route_host_bucket(const struct s3_request *request)
+{
+    struct slice port = s3_get(&request->headers, "host"), host = s3_split(&port, ':');
+    struct slice domain = edge_setting_text(request->edge, "s3.domain");
+    size_t size = host.size > domain.size + 1 ? host.size - domain.size - 1 : 0;
+
+    if (domain.size == 0 || size == 0 || host.data[size] != '.' ||
+        strncasecmp((const char *)host.data + size + 1, (const char *)domain.data, domain.size) !=
+            0)
+        return SLICE_NONE;
+    return slice_of(host.data, size);
+}
+
+static bool route_names(struct s3_request *request, struct slice bucket, struct slice key)
+{
+    struct edge_fault fault;
+
+    if (!edge_ns_check(&fault, bucket))
+        return s3_fail(request, S3_InvalidBucketName, fault.detail);
+    return key.size == 0 || edge_file_is_path(&fault, key) ||
+           s3_fail(request, key.size > KEY_SIZE_MAX ? S3_KeyTooLongError : S3_InvalidURI,
+                   fault.detail);
+}
+
+static bool route_target(struct s3_request *request, struct slice path)
+{
+    if (path.size == 0 || path.data[0] != '/' ||
+        !edge_percent_decode(&request->text, slice_of(path.data + 1, path.size - 1), '+',
+                             &request->key))
+        return s3_fail(request, S3_InvalidURI, "the path is not correctly encoded");
+    request->bucket = route_host_bucket(request);
+    if (request->bucket.size == 0)
+        request->bucket = s3_split(&request->key, '/');
+    return request->bucket.size + request->key.size == 0 ||
+           route_names(request, request->bucket, request->key);
+}
+
+static bool route_source(struct s3_request *request)
+{
+    struct slice query = s3_get(&request->headers, "x-amz-copy-source");
+    struct slice *key = &request->source_key;
+
+    if (!(request->operation->flags & S3_COPIES))
+        return s3_refuse(request, "parameter or header", slice_text("x-amz-copy-source"));
+    if (!edge_percent_decode(&request->text, s3_split(&query, '?'), '+', key))
+        return s3_fail(request, S3_InvalidArgument, "x-amz-copy-source is not correctly encoded");
+    if (query.size > 0 && !s3_is(query, "versionId=null"))
+        return s3_refuse(request, "version", query);
+    if (slice_has_prefix(*key, slice_text("/")))
+        (void)s3_split(key, '/');
+    request->source_bucket = s3_split(key, '/');
+    if (key->size == 0)
+        return s3_fail(request, S3_InvalidArgument, "x-amz-copy-source must be BUCKET/KEY");
+    return route_names(request, request->source_bucket, *key);
+}
+
+/* --- the operation */
+
+static bool route_choose(struct s3_request *request)
+{
+    enum s3_target target = request->key.size > 0      ? TARGET_OBJECT
+                            : request->bucket.size > 0 ? TARGET_BUCKET
+                                                       : TARGET_SERVICE;
+
+    for (size_t i = 0; !request->operation && i < sizeof OPERATIONS / sizeof *OPERATIONS; i++) {
+        const struct s3_operation *row = &OPERATIONS[i];
+
+        if (row->target == target && row->methods & request->method &&
+            (!row->selector[0] || s3_find(&request->params, row->selector)) &&
+            (!(row->flags & S3_COPIES) || s3_find(&request->headers, "x-amz-copy-source")))
+            request->operation = row;
+    }
+    if (!request->operation && request->params.count > 0)
+        return s3_refuse(request, "parameter", request->params.items[0].name);
+    return request->operation ||
+           s3_fail(request, S3_MethodNotAllowed, "this method is not allowed here");
+}
+
+static bool route_check_params(struct s3_request *request)
+{
+    for (uint32_t i = 0; i < request->params.count; i++) {
+        const struct s3_pair *param = &request->params.items[i];
+
+        if (s3_is(param->name, "versionId") && !s3_is(param->value, "null"))
+            return s3_refuse(request, "version", param->value);
+        if (s3_is(param->name, "list-type") && !s3_is(param->value, "2"))
+            return s3_refuse(request, "list-type", param->value);
+        if (!s3_is(param->name, request->operation->selector) && !s3_is(param->name, "x-id") &&
+            !edge_words_have(request->operation->params, param->name) &&
+            !route_is_header(param->name))
+            return s3_refuse(request, "parameter", param->name);
+    }
+    return true;
+}
+
+static bool route_read(struct s3_request *request, const struct edge_call *call)
+{
+    struct slice lines = slice_of(request->text.data, call->head_bytes.size), line, method;
+
+    s3_add(&request->text, call->head_bytes);
+    line = s3_split(&lines, '\n');
+    method = s3_split(&line, ' ');
+    while ((line = s3_trim(s3_split(&lines, '\n'))).size > 0) {
+        struct slice name = s3_split(&line, ':');
+
+        if (!s3_header_add(request, &request->text, name, s3_trim(line)))
+            return false;
+    }
+    if (!s3_parse_query(call->head->query, &request->text, &request->params))
+        return s3_fail(request, S3_InvalidURI, "the query is not correctly encoded");
+    if (!route_target(request, call->head->path) || !route_choose(request))
+        return false;
+    if (request->method == EDGE_OPTIONS)
+        return true;
+    if (!(request->operation->flags & S3_FORM) &&
+        !s3_signature_read(request, method, call->head->path))
+        return false;
+    return route_hoist(request) && route_check_params(request) &&
+           s3_headers_are_supported(request) &&
+           (!s3_find(&request->headers, "x-amz-copy-source") || route_source(request)) &&
+           s3_body_init(request);
+}
+
+/* --- the first stages */
+
+static bool route_start(struct s3_request *request)
+{
+    if (request->operation->flags & S3_STREAMS)
+        return request->operation->start(request);
+    return s3_body_collect(request, request->operation->start);
+}
+
+static bool route_authenticated(struct s3_request *request)
+{
+    if (request->operation->target == TARGET_SERVICE || request->operation->flags & S3_NEW_BUCKET)
+        return route_start(request);
+    return s3_check_bucket(request, route_start);
+}
+
+static bool route_authenticate(struct s3_request *request)
+{
+    if (request->operation->flags & S3_FORM)
+        return s3_post_object(request);
+    return s3_authenticate(request, route_authenticated);
+}
+
+static enum edge_verdict route_build(struct edge_call *call)
+{
+    struct s3_request *request = s3_request_new(call->edge, call->head_bytes.size);
+
+    if (!request)
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    request->method = call->head->method;
+    edge_download_init(&request->download, call);
+    request->write.condition = request->download.read.condition;
+    s3_settle(request, route_read(request, call) && s3_cors_check(request, route_authenticate));
+    return edge_call_transfer(call, &request->transfer);
+}
+
+static const struct edge_route ROUTE = {
+    .pattern = "/{bucket}/{key...}", .scope = SCOPE_READ, .build = route_build, .reply = s3_reply};
+
+const struct edge_routes s3_routes = {.routes = &ROUTE,
+                                      .count = 1,
+                                      .state_size = sizeof(struct s3_peer),
+                                      .put_fault = s3_put_fault,
+                                      .fault_type = "application/xml",
+                                      .is_self_routing = true};

@@ -1,0 +1,95 @@
+/* s3_text.c: the small encodings of S3's headers and queries. */
+#include "s3_impl.h"
+
+const struct slice *s3_find(const struct s3_pairs *pairs, const char *name)
+{
+    struct slice wanted = slice_text(name);
+
+    for (uint32_t i = 0; i < pairs->count; i++)
+        if (slice_equal(pairs->items[i].name, wanted))
+            return &pairs->items[i].value;
+    return NULL;
+}
+
+struct slice s3_get(const struct s3_pairs *pairs, const char *name)
+{
+    const struct slice *value = s3_find(pairs, name);
+
+    return value ? *value : slice_text("");
+}
+
+struct slice s3_split(struct slice *text, char mark)
+{
+    const uint8_t *found = text->size > 0 ? memchr(text->data, mark, text->size) : NULL;
+    struct slice before = slice_of(text->data, found ? (size_t)(found - text->data) : text->size);
+
+    *text = found ? slice_of(found + 1, text->size - before.size - 1) : slice_text("");
+    return before;
+}
+
+struct slice s3_trim(struct slice text)
+{
+    while (text.size > 0 && text.data[text.size - 1] <= ' ')
+        text.size--;
+    while (text.size > 0 && text.data[0] <= ' ')
+        text = slice_of(text.data + 1, text.size - 1);
+    return text;
+}
+
+bool s3_number(struct slice text, uint64_t *number)
+{
+    return text.size > 0 && edge_decimal(text, number);
+}
+
+size_t s3_base64(struct slice text, uint8_t *bytes, size_t capacity)
+{
+    size_t size;
+
+    if (text.size == 0 ||
+        sodium_base642bin(bytes, capacity, (const char *)text.data, text.size, "\r\n", &size, NULL,
+                          sodium_base64_VARIANT_ORIGINAL) != 0)
+        return SIZE_MAX;
+    return size;
+}
+
+bool s3_parse_query(struct slice query, struct buffer *text, struct s3_pairs *pairs)
+{
+    while (query.size > 0) {
+        struct slice value = s3_split(&query, '&'), name = s3_split(&value, '=');
+        struct s3_pair *pair = &pairs->items[pairs->count];
+
+        if (name.size == 0 && value.size == 0)
+            continue;
+        if (pairs->count == S3_PAIRS_MAX || !edge_percent_decode(text, name, ' ', &pair->name) ||
+            !edge_percent_decode(text, value, ' ', &pair->value))
+            return false;
+        pairs->count++;
+    }
+    return true;
+}
+
+void s3_add(struct buffer *out, struct slice bytes)
+{
+    if (!buffer_append(out, bytes.data, bytes.size))
+        ensure_unreachable();
+}
+
+void s3_put(struct buffer *out, const char *text)
+{
+    s3_add(out, slice_text(text));
+}
+
+void s3_put_encoded(struct buffer *out, struct slice text, const char *kept)
+{
+    static const char digits[] = "0123456789ABCDEF";
+
+    for (size_t i = 0; i < text.size; i++) {
+        uint8_t c = text.data[i], letter = c | 0x20;
+
+        if ((letter >= 'a' && letter <= 'z') || (c >= '0' && c <= '9') ||
+            (c != 0 && (strchr("-._~", c) || strchr(kept, c))))
+            s3_add(out, slice_of(&c, 1));
+        else
+            s3_add(out, slice_of((char[]){'%', digits[c >> 4], digits[c & 15]}, 3));
+    }
+}

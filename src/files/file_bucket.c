@@ -1,0 +1,98 @@
+/* file_bucket.c: creates and deletes buckets, which are the settings of a namespace. */
+#include "files_impl.h"
+
+#define PASSES_MAX 4u /* an open multipart upload takes three, and the last finds nothing */
+
+/* --- creating */
+
+static bool bucket_settings_read(struct flow *flow, const struct result *result)
+{
+    struct file_flow *base = (struct file_flow *)flow;
+
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return file_fail(base, result);
+    return file_finish(base, result->status == STATUS_OK &&
+                                     result->spaces.items[0].own.conflict == CONFLICT_STRONG
+                                 ? FILE_OK
+                                 : FILE_NOT_STRONG);
+}
+
+/* The namespace may have settings or keys because another client has just created the bucket. */
+static bool bucket_created(struct flow *flow, const struct result *result)
+{
+    struct file_flow *base = (struct file_flow *)flow;
+
+    if (result->status == STATUS_PRECONDITION || result->status == STATUS_CONFLICT)
+        return file_op(base, bucket_settings_read, OP_SPACE_GET, base->bucket, SLICE_NONE);
+    return result->status != STATUS_OK && file_fail(base, result);
+}
+
+void file_bucket_create(struct file_flow *flow)
+{
+    file_flow_begin(flow);
+    file_op(flow, bucket_created, OP_SPACE_PUT, flow->bucket, SLICE_NONE);
+    flow->flow.op.condition = CONDITION_ABSENT;
+    flow->flow.op.space.settings =
+        (struct space_settings){.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG};
+}
+
+/* --- deleting. Only the collector deletes chunks, because an upload may commit meanwhile. */
+
+static bool bucket_deleted(struct flow *flow, const struct result *result)
+{
+    struct file_flow *base = (struct file_flow *)flow;
+
+    if (result->status == STATUS_CONFLICT)
+        return file_finish(base, FILE_NOT_EMPTY);
+    return result->status != STATUS_OK && result->status != STATUS_MISSING &&
+           file_fail(base, result);
+}
+
+static bool bucket_cors_deleted(struct flow *flow, const struct result *result)
+{
+    struct file_collect *collect = (struct file_collect *)flow;
+
+    if (result->status != STATUS_OK && result->status != STATUS_MISSING)
+        return file_fail(&collect->base, result);
+    return file_op(&collect->base, bucket_deleted, OP_SPACE_DELETE, collect->only_bucket,
+                   SLICE_NONE);
+}
+
+/* Runs the collector's steps, and begins another pass as long as it finds records. */
+static bool bucket_collected(struct flow *flow, const struct result *result)
+{
+    struct file_bucket_delete *deletion = (struct file_bucket_delete *)flow;
+    struct file_collect *collect = &deletion->collect;
+
+    if (!deletion->collect_step || !deletion->collect_step(flow, result)) {
+        if (collect->base.outcome != FILE_OK)
+            return false;
+        if (deletion->passes > 0 && (collect->found == 0 || deletion->passes == PASSES_MAX))
+            return file_op(&collect->base, bucket_cors_deleted, OP_DELETE, collect->only_bucket,
+                           slice_text(FILE_CORS_KEY));
+        deletion->passes++;
+        file_collect_start(collect);
+    }
+    deletion->collect_step = flow->step;
+    flow->step = bucket_collected;
+    return true;
+}
+
+static bool bucket_listed(struct flow *flow, const struct result *result)
+{
+    if (result->status != STATUS_OK)
+        return file_fail((struct file_flow *)flow, result);
+    if (result->list.item_count > 0)
+        return file_finish((struct file_flow *)flow, FILE_NOT_EMPTY);
+    return bucket_collected(flow, result);
+}
+
+void file_bucket_delete(struct file_bucket_delete *deletion)
+{
+    struct file_flow *base = &deletion->collect.base;
+
+    file_flow_begin(base);
+    deletion->collect.only_bucket = base->bucket;
+    file_op(base, bucket_listed, OP_LIST, base->bucket, SLICE_NONE);
+    base->flow.op.list = (struct op_list){.after = slice_text(FILE_RESERVED "\xff"), .limit = 1};
+}

@@ -1,0 +1,128 @@
+/* files_impl.h: the stored formats, and the ops that the flows of this module have in common. */
+#ifndef GOSSAMER_FILES_IMPL_H
+#define GOSSAMER_FILES_IMPL_H
+
+#include "edit.h"
+#include "ensure.h"
+#include "files.h"
+#include "txn.h"
+
+#define RECORD_PREFIX "r/" /* then the bucket, "/", the kind and the id in hex */
+#define RETRIES_MAX 4u     /* attempts of an op that may be repeated */
+
+enum record_kind {
+    RECORD_UPLOAD = 'u',    /* an extent that a request is writing */
+    RECORD_GARBAGE = 'g',   /* extents whose chunks are to be deleted */
+    RECORD_MULTIPART = 'm', /* an open multipart upload, with the attributes of its file */
+    RECORD_CLOSED = 'c',    /* a closed one; it lists the parts that its file uses */
+};
+
+struct extent {
+    uint8_t id[FILE_ID_SIZE];
+    uint64_t size;
+    uint32_t chunk_size;
+};
+#define EXTENT_SIZE (FILE_ID_SIZE + 12u)
+
+/* The value of a chunked file, of a part or of a record. Only a record has a path. */
+struct manifest {
+    struct slice path, attributes, extents;
+};
+
+/* --- file_format.c */
+void extent_put(uint8_t bytes[EXTENT_SIZE], const struct extent *extent);
+struct extent extent_at(struct slice extents, size_t index);
+bool extents_have(struct slice extents, const uint8_t id[FILE_ID_SIZE]);
+/* manifest_encode replaces the contents of `out`, and returns them. */
+struct slice manifest_encode(struct buffer *out, const struct manifest *manifest);
+bool manifest_decode(struct slice bytes, struct manifest *manifest);
+/* file_meta_encode does the same for the metadata of a file's value. */
+struct slice file_meta_encode(struct buffer *out, const struct file_info *info,
+                              struct slice attributes);
+/* file_is_inlined returns whether the metadata of a value has space for these attributes. */
+bool file_is_inlined(struct slice attributes);
+/* file_info_decode describes a value, and returns the attributes that are in its metadata. */
+struct slice file_info_decode(const struct result_value *value, struct file_info *info);
+/* file_decode describes the file in the result of a read. `content` has no extents unless the file
+ * is chunked. */
+enum file_outcome file_decode(const struct result *result, struct file_info *info,
+                              struct manifest *content);
+/* These write a key into a buffer of FILE_KEY_SIZE bytes. With NULL for `id` or 0 for `number`,
+ * they return the prefix of all such keys. */
+struct slice marker_key(uint8_t *buffer, const uint8_t id[FILE_ID_SIZE]);
+struct slice chunk_key(uint8_t *buffer, const uint8_t id[FILE_ID_SIZE], uint64_t index);
+struct slice record_key(uint8_t *buffer, struct slice bucket, enum record_kind kind,
+                        const uint8_t id[FILE_ID_SIZE]);
+struct slice part_key(uint8_t *buffer, const uint8_t upload[FILE_ID_SIZE], uint16_t number);
+/* record_key_decode and part_key_decode are their inverses; a malformed part has the number 0. */
+bool record_key_decode(struct slice key, struct slice *bucket, enum record_kind *kind,
+                       uint8_t id[FILE_ID_SIZE]);
+uint16_t part_key_decode(struct slice key);
+
+/* --- file_op.c. The functions that prepare an op return true, so that a step can end with them. */
+/* file_flow_begin completes the configuration. It may be called again. */
+void file_flow_begin(struct file_flow *flow);
+/* file_op prepares an op with a quorum, whose result goes to `step`. */
+bool file_op(struct file_flow *flow, flow_step *step, enum op_kind kind, struct slice ns,
+             struct slice key);
+/* file_record_put prepares a write of a record, which must not get a default TTL. */
+bool file_record_put(struct file_flow *flow, flow_step *step, struct slice key,
+                     const struct manifest *record);
+/* file_marker_put prepares the write of the marker of an upload. */
+bool file_marker_put(struct file_flow *flow, flow_step *step, const uint8_t id[FILE_ID_SIZE]);
+/* file_finish and file_fail set the outcome and return false. */
+bool file_finish(struct file_flow *flow, enum file_outcome outcome);
+bool file_fail(struct file_flow *flow, const struct result *result);
+/* file_fail_with fails as if an op had returned `status` without writing anything. */
+bool file_fail_with(struct file_flow *flow, enum status status);
+/* file_retries returns whether to send flow->op again after this result. */
+bool file_retries(struct file_flow *flow, const struct result *result);
+/* file_is_absent returns whether a read has succeeded and found no value. */
+bool file_is_absent(const struct result *result);
+/* file_keep replaces the contents of a buffer. */
+struct slice file_keep(struct buffer *buffer, struct slice bytes);
+
+/* One key of a transaction. */
+struct change {
+    struct slice ns, key;
+    enum { IF_ANY, IF_ABSENT, IF_PRESENT, IF_REVISION } condition;
+    uint64_t revision;
+    enum { DO_SET, DO_DELETE, DO_TOUCH } action; /* DO_TOUCH gives it a new revision */
+    struct slice meta, value;
+    bool may_expire; /* it gets the TTL of its namespace */
+};
+/* file_txn prepares a transaction. file_txn_is_applied returns whether its conditions held, if the
+ * result is STATUS_OK. */
+bool file_txn(struct file_flow *flow, flow_step *step, const struct change *changes, size_t count);
+bool file_txn_is_applied(const struct result *result);
+/* file_record_close prepares the transaction that replaces the record `key` of an upload by one for
+ * the collector. With a revision other than 0, the record must be unchanged. */
+bool file_record_close(struct file_flow *flow, flow_step *step, struct slice key, uint64_t revision,
+                       struct slice value);
+
+static inline struct slice files_ns(void)
+{
+    return slice_text(FILES_NAMESPACE);
+}
+
+static inline struct slice buffer_slice(const struct buffer *buffer)
+{
+    return slice_of(buffer->data, buffer->size);
+}
+
+/* --- file_write.c */
+/* file_write_begin initializes the private fields. */
+void file_write_begin(struct file_write *write);
+/* file_write_abandon ends a write that has failed: it hands any chunks to the collector. */
+bool file_write_abandon(struct file_write *write);
+
+/* --- file_commit.c */
+/* file_commit makes the flow's change to its file or part, if the conditions hold. The content is
+ * write->extents if write->info.is_chunked, and otherwise write->chunk. */
+bool file_commit(struct file_write *write);
+
+/* --- file_upload.c */
+/* file_upload_collect reads the upload and its parts, and then commits. */
+bool file_upload_collect(struct file_write *write);
+
+#endif

@@ -1,0 +1,355 @@
+"""Uses files through boto3 and through /v1/files, at three peers that run with sanitizers."""
+import base64
+import contextlib
+import hashlib
+import http.client
+import json
+import os
+import random
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import traceback
+import urllib.error
+import urllib.parse
+import urllib.request
+import zlib
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+from typing import Any
+
+import boto3
+from botocore.config import Config
+from botocore.exceptions import ClientError
+from daemons import BUILD, daemon, free_port, wait_until
+
+MIB = 1 << 20
+LARGE = random.Random(1).randbytes(5 * MIB + 123)
+SECRET = "0123456789abcdef"
+
+
+def fetch(url, method="GET", body=None, **headers):
+    """Returns the status, the headers and the body."""
+    fields = {name.replace("_", "-"): value for name, value in headers.items()}
+    try:
+        response = urllib.request.urlopen(urllib.request.Request(url, body, fields, method=method))
+    except urllib.error.HTTPError as error:
+        response = error
+    return response.status, response.headers, response.read()
+
+
+def refused(code, call, **arguments):
+    try:
+        call(**arguments)
+    except ClientError as error:
+        assert error.response["Error"]["Code"] == code, error.response["Error"]
+    else:
+        raise AssertionError(f"expected {code}")
+
+
+class Cluster:
+    def __init__(self, stack, folder):
+        self.folder, self.ports, self.redis = folder, [], free_port()
+        self.peers: list[Any] = []
+        for i in range(3):
+            self.ports.append(free_port())
+            more = [f"mesh.seeds=127.0.0.1:{self.peers[0].mesh}"] if i else [
+                f"resp.listen=127.0.0.1:{self.redis}", "resp.namespace=edited"]
+            self.peers.append(stack.enter_context(daemon(
+                folder, f"peer-{i}", f"s3.listen=127.0.0.1:{self.ports[i]}", "files.grace=1s",
+                "cluster.partitions=1024", *more)))
+        wait_until("the peers have joined", lambda: all(
+            json.loads(self.api("/v1/cluster", peer=i)[2])["members"]["active"] == 3
+            for i in range(3)))
+        self.s3 = self.client("all")
+        self.other = self.client("all", peer=1)
+
+    def api(self, path, method="GET", body=None, peer=2, **headers):
+        return fetch(f"http://127.0.0.1:{self.peers[peer].http}{path}", method, body, **headers)
+
+    def client(self, key, peer=0, secret=SECRET, **rights):
+        self.api(f"/v1/s3/keys/{key}", "PUT",
+                 json.dumps({"name": key, "secret_access_key": SECRET, **rights}).encode())
+        return boto3.client(
+            "s3", endpoint_url=f"http://127.0.0.1:{self.ports[peer]}", region_name="anywhere",
+            aws_access_key_id=key, aws_secret_access_key=secret,
+            config=Config(signature_version="s3v4", retries={"max_attempts": 0}))
+
+    def read(self, bucket, key, **arguments):
+        return self.other.get_object(Bucket=bucket, Key=key, **arguments)["Body"].read()
+
+    def keys(self, bucket):
+        return json.loads(self.api(f"/v1/kv/{bucket}")[2])["items"]
+
+    def tool(self, *words, code=0):
+        done = subprocess.run([BUILD / "gossamer", "--addr", f"127.0.0.1:{self.peers[0].http}",
+                               *words], check=False, capture_output=True)
+        assert done.returncode == code, done
+
+
+def test_both_apis_see_the_same_file_with_ranges_and_conditions(c):
+    status, headers, _ = c.api("/v1/files/same/a%20b/%C3%A4+", "PUT", LARGE, Content_Type="x/y")
+    assert (status, headers["ETag"]) == (201, f'"{hashlib.md5(LARGE).hexdigest()}"')
+    assert c.read("same", "a b/ä+") == LARGE
+    assert c.read("same", "a b/ä+", Range=f"bytes={MIB - 1}-{MIB}") == LARGE[MIB - 1:MIB + 1]
+    assert c.api("/v1/files/same/a%20b/%C3%A4+", Range="bytes=-5")[2] == LARGE[-5:]
+    assert c.s3.head_object(Bucket="same", Key="a b/ä+")["ContentType"] == "x/y"
+    refused("InvalidRange", c.s3.get_object, Bucket="same", Key="a b/ä+", Range="bytes=9000000-")
+    refused("304", c.s3.get_object, Bucket="same", Key="a b/ä+", IfNoneMatch=headers["ETag"])
+    refused("PreconditionFailed", c.s3.copy_object, Bucket="same", Key="copy",
+            CopySource="same/a b/ä+", CopySourceIfNoneMatch=headers["ETag"])
+    assert c.api("/v1/files/same/a%20b/%C3%A4+", "PUT", b"x", If_Match='"other"')[0] == 412
+
+
+def test_one_of_several_clients_creates_a_file(c):
+    def create(i):
+        return c.api("/v1/files/race/f", "PUT", LARGE[i:MIB * (i % 2) + 99], peer=i % 3,
+                     If_None_Match="*")[0]
+    with ThreadPoolExecutor(6) as pool:
+        statuses = list(pool.map(create, range(6)))
+    assert sorted(statuses) == [201] + [412] * 5, statuses
+    i = statuses.index(201)
+    assert c.read("race", "f") == LARGE[i:MIB * (i % 2) + 99]
+
+
+def test_a_multipart_upload_leaves_nothing_after_its_deletion(c):
+    c.s3.create_bucket(Bucket="parts")
+    c.s3.put_object(Bucket="parts", Key="source", Body=LARGE, Metadata={"a": "b"}, Tagging="k=v")
+    at = {"Bucket": "parts", "Key": "f"}
+    at["UploadId"] = c.s3.create_multipart_upload(**at)["UploadId"]
+    first = c.s3.upload_part_copy(**at, PartNumber=1, CopySource="parts/source")["CopyPartResult"]
+    c.s3.upload_part(**at, PartNumber=2, Body=b"unused")
+    last = c.other.upload_part(**at, PartNumber=7, Body=b"end")
+    assert [part["Size"] for part in c.s3.list_parts(**at)["Parts"]] == [len(LARGE), 6, 3]
+    assert c.s3.list_multipart_uploads(Bucket="parts")["Uploads"][0]["UploadId"] == at["UploadId"]
+    parts = [{"PartNumber": 1, "ETag": first["ETag"]}, {"PartNumber": 7, "ETag": last["ETag"]}]
+    refused("InvalidPart", c.s3.complete_multipart_upload, **at,
+            MultipartUpload={"Parts": [parts[0], {"PartNumber": 2, "ETag": last["ETag"]}]})
+    for _ in range(2):  # a retry succeeds too
+        done = c.s3.complete_multipart_upload(**at, MultipartUpload={"Parts": parts})
+    assert done["ETag"].endswith('-2"') and c.read("parts", "f") == LARGE + b"end"
+    c.s3.copy_object(Bucket="parts", Key="copy", CopySource="parts/source")
+    refused("BucketNotEmpty", c.s3.delete_bucket, Bucket="parts")
+    c.s3.delete_objects(Bucket="parts", Delete={"Objects": [{"Key": "source"}, {"Key": "f"}]})
+    wait_until("only the copy is left", lambda: len(c.keys("parts")) == 7)
+    assert c.read("parts", "copy") == LARGE
+    assert c.s3.head_object(Bucket="parts", Key="copy")["Metadata"] == {"a": "b"}
+    assert c.s3.get_object_tagging(Bucket="parts", Key="copy")["TagSet"] == [
+        {"Key": "k", "Value": "v"}]
+    c.s3.delete_object(Bucket="parts", Key="copy")
+    c.s3.delete_bucket(Bucket="parts")
+    refused("404", c.s3.head_bucket, Bucket="parts")
+
+
+def test_listings_page_through_folders(c):
+    paths = ["a", "b&<c>", *(f"dir/{i}" for i in range(40)), "dir0", "e/f/g"]
+    for path in paths:
+        c.api("/v1/files/list/" + urllib.parse.quote(path), "PUT", b"")
+    for kind in ("list_objects", "list_objects_v2"):
+        for delimiter, wanted in (("", sorted(paths)), ("/", ["a", "b&<c>", "dir/", "dir0", "e/"])):
+            pages = c.s3.get_paginator(kind).paginate(Bucket="list", Delimiter=delimiter,
+                                                      PaginationConfig={"PageSize": 3})
+            assert sorted(entry.get("Key") or entry["Prefix"] for page in pages for entry in
+                          page.get("Contents", []) + page.get("CommonPrefixes", [])) == wanted
+
+
+def test_a_wrong_checksum_or_an_unsupported_option_changes_nothing(c):
+    c.s3.create_bucket(Bucket="sums")
+    body = b"123456789"
+    at = {"Bucket": "sums", "Key": "f", "Body": body}
+    sums = {"CRC32": zlib.crc32(body).to_bytes(4, "big"), "CRC32C": bytes.fromhex("e3069283"),
+            "SHA1": hashlib.sha1(body).digest(), "SHA256": hashlib.sha256(body).digest()}
+    for name, digest in sums.items():
+        right = {f"Checksum{name}": base64.b64encode(digest).decode()}
+        c.s3.put_object(**at, **right)
+        refused("BadDigest", c.s3.put_object, **at | {"Body": LARGE}, **right)
+    refused("BadDigest", c.s3.put_object, **at, ContentMD5=base64.b64encode(bytes(16)).decode())
+    refused("NotImplemented", c.s3.put_object, **at | {"Body": b""}, ACL="public-read")
+    refused("NotImplemented", c.s3.put_object, **at | {"Body": b""}, ServerSideEncryption="AES256")
+    refused("NotImplemented", c.s3.put_object_acl, Bucket="sums", Key="f", ACL="private")
+    assert c.read("sums", "f") == at["Body"]
+    wait_until("the refused chunks are deleted", lambda: len(c.keys("sums")) == 1)
+
+
+def test_access_keys_have_only_their_rights(c):
+    for bucket in ("mine", "theirs"):
+        c.api(f"/v1/files/{bucket}/f", "PUT", b"x")
+    limited, reader = c.client("one", bucket="mine"), c.client("reader", read_only=True)
+    limited.put_object(Bucket="mine", Key="g")
+    assert [bucket["Name"] for bucket in limited.list_buckets()["Buckets"]] == ["mine"]
+    refused("AccessDenied", limited.get_object, Bucket="theirs", Key="f")
+    refused("AccessDenied", limited.copy_object, Bucket="mine", Key="g", CopySource="theirs/f")
+    refused("AccessDenied", limited.delete_bucket, Bucket="mine")
+    refused("AccessDenied", reader.delete_object, Bucket="mine", Key="f")
+    refused("InvalidBucketName", c.s3.get_object, Bucket="_s3", Key="all")
+    refused("SignatureDoesNotMatch", c.client("all", secret="wrong").list_buckets)
+    url = reader.generate_presigned_url("get_object", {"Bucket": "mine", "Key": "f"})
+    assert fetch(url)[2] == b"x"
+    assert fetch(url.replace("/f?", "/g?"))[0] == fetch(url.split("?")[0])[0] == 403
+    assert c.api("/v1/s3/keys/reader", "DELETE")[0] == 204
+    wait_until("the key is revoked", lambda: fetch(url)[0] == 403)
+
+
+def test_a_browser_uploads_with_a_form(c):
+    c.s3.create_bucket(Bucket="forms")
+    c.s3.put_bucket_cors(Bucket="forms", CORSConfiguration={"CORSRules": [
+        {"AllowedOrigins": ["https://*.example"], "AllowedMethods": ["POST"]}]})
+    form = c.s3.generate_presigned_post("forms", "up/${filename}",
+                                        Conditions=[["content-length-range", 1, 3 * MIB]])
+
+    def post(content, **more):
+        head = "".join(f'--B\r\nContent-Disposition: form-data; name="{name}"\r\n\r\n{value}\r\n'
+                       for name, value in (form["fields"] | more).items())
+        head += '--B\r\nContent-Disposition: form-data; name="file"; filename="a;b"\r\n\r\n'
+        return fetch(form["url"], "POST", head.encode() + content + b"\r\n--B--\r\n",
+                     Content_Type="multipart/form-data; boundary=B", Origin="https://a.example")
+    status, headers, _ = post(LARGE[:2 * MIB + 1])
+    assert (status, headers["Access-Control-Allow-Origin"]) == (204, "https://a.example")
+    assert [post(LARGE)[0], post(b"")[0], post(b"x", key="other")[0],
+            post(b"x", **{"x-amz-meta-a": "b"})[0]] == [400, 400, 403, 403]
+    assert c.read("forms", "up/a;b") == LARGE[:2 * MIB + 1]
+    assert fetch(form["url"], "OPTIONS", Origin="https://example.org",
+                 Access_Control_Request_Method="POST")[0] == 403
+
+
+def test_pipelined_transfers_and_a_half_closed_connection(c):
+    c.api("/v1/files/pipe/f", "PUT", b"")
+    put = b"PUT /v1/files/pipe/f HTTP/1.1\r\nHost: localhost\r\nContent-Length: %d\r\n\r\n"
+    with socket.create_connection(("127.0.0.1", c.peers[0].http)) as link:
+        link.sendall(put % len(LARGE) + LARGE + put % (3 * MIB) + LARGE[:2 * MIB])
+        link.shutdown(socket.SHUT_WR)
+        assert link.makefile("rb").read().count(b"HTTP/1.1 ") == 1
+    chunked = http.client.HTTPConnection("127.0.0.1", c.peers[1].http)
+    chunked.request("PUT", "/v1/files/pipe/g", iter([LARGE[:MIB], LARGE[MIB:]]))
+    assert json.load(chunked.getresponse())["size"] == len(LARGE)
+    assert c.read("pipe", "f") == c.read("pipe", "g") == LARGE
+
+
+def test_a_full_quota_allows_deletes_and_a_restore_brings_a_file_back(c):
+    c.api("/v1/files/quota/f", "PUT", LARGE)
+    c.tool("backup", c.folder / "backup", "--ns", "quota")
+    c.tool("namespaces", "set", "quota", f"quota_bytes={MIB}")
+    wait_until("the quota is full", lambda: c.api("/v1/files/quota/g", "PUT", b"x" * 999)[0] == 507
+               or not c.api("/v1/files/quota/g", "DELETE"))
+    assert c.api("/v1/files/quota/h", "PUT", LARGE)[0] == 507
+    assert c.api("/v1/files/quota/f", "DELETE")[0] == 204
+    wait_until("the chunks are deleted", lambda: not c.keys("quota"))
+    c.tool("restore", c.folder / "backup", "--replace", "--yes")
+    assert c.read("quota", "f") == LARGE
+
+
+def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
+    backup = c.folder / "undo"
+    for path in ("d/f", "other"):
+        c.api(f"/v1/files/undo/{path}", "PUT", LARGE[:2 * MIB])
+    c.tool("backup", backup, "--ns", "undo")
+    c.api("/v1/files/undo/d/f", "PUT", LARGE[1:2 * MIB])
+    c.api("/v1/files/undo/other", "DELETE")
+    wait_until("the old chunks are deleted", lambda: len(c.keys("undo")) == 3)
+    c.tool("restore", backup, "--prefix", "undo/d/")
+    assert (c.read("undo", "d/f"), len(c.keys("undo"))) == (LARGE[1:2 * MIB], 3)
+    c.tool("restore", backup, "--key", "undo/d/f", "--replace", "--yes")
+    wait_until("the displaced chunks are deleted", lambda: len(c.keys("undo")) == 3)
+    c.tool("restore", backup)
+    assert c.read("undo", "d/f") == c.read("undo", "other") == LARGE[:2 * MIB]
+    assert len(c.keys("undo")) == 6
+
+    c.api("/v1/kv/undo/" + c.keys("undo")[0]["key"], "DELETE")
+    c.tool("backup", c.folder / "incomplete", "--ns", "undo")
+    c.api("/v1/kv/undo?confirm=undo", "DELETE")
+    wait_until("the bucket is empty", lambda: not c.keys("undo"))
+    c.tool("restore", c.folder / "incomplete", code=8)
+    assert len(c.keys("undo")) == 3
+
+
+def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
+    c.s3.create_bucket(Bucket="emptied")
+    at = {"Bucket": "emptied", "Key": "f"}
+    at["UploadId"] = c.s3.create_multipart_upload(**at)["UploadId"]
+    part = {"PartNumber": 1, "ETag": c.s3.upload_part(**at, PartNumber=1, Body=b"x")["ETag"]}
+
+    def content():
+        yield LARGE[:MIB + 1]
+        wait_until("a chunk is stored", lambda: len(c.keys("emptied")) == 4)
+        c.api("/v1/kv/emptied?confirm=emptied", "DELETE")
+        wait_until("the bucket is empty", lambda: not c.keys("emptied"))
+        yield b"end"
+    assert c.api("/v1/files/emptied/g", "PUT", content())[0] == 408
+    refused("NoSuchUpload", c.s3.complete_multipart_upload, **at, MultipartUpload={"Parts": [part]})
+    c.s3.delete_bucket(Bucket="emptied")
+
+
+def test_paths_with_control_characters_are_listed_as_they_are(c):
+    c.api("/v1/files/odd/a%0Ab", "PUT", b"")
+    assert json.loads(c.api("/v1/files/odd")[2])["files"][0]["path"] == "a\nb"
+    assert c.api("/v1/files/odd/absent", "PUT", b"", If_Match="*")[0] == 412
+
+
+def test_an_edit_through_redis_changes_the_entity_tag(c):
+    etag = c.api("/v1/files/edited/n", "PUT", b"1")[1]["ETag"]
+    with socket.create_connection(("127.0.0.1", c.redis)) as link:
+        link.sendall(b"INCR n\r\n")
+        assert link.recv(99) == b":2\r\n"
+    assert c.api("/v1/files/edited/n", If_None_Match=etag)[::2] == (200, b"2")
+
+
+def test_a_later_ttl_does_not_apply_to_a_large_file(c):
+    c.api("/v1/files/later/f", "PUT", LARGE[:2 * MIB])
+    c.tool("namespaces", "set", "later", "ttl=1s")
+    c.s3.put_object_tagging(Bucket="later", Key="f", Tagging={"TagSet": []})
+    c.s3.put_object(Bucket="later", Key="small")
+    wait_until("the small file expires", lambda: c.api("/v1/files/later/small")[0] == 404)
+    assert c.read("later", "f") == LARGE[:2 * MIB]
+    refused("InvalidRequest", c.s3.create_multipart_upload, Bucket="later", Key="g")
+
+
+def test_a_full_disk_allows_deletes(c):
+    with daemon(c.folder, "alone") as peer:
+        assert fetch(f"http://127.0.0.1:{peer.http}/v1/files/full/f", "PUT", LARGE)[0] == 201
+    more_than_free = shutil.disk_usage(c.folder).free * 5 // 4 // MIB
+    if more_than_free > MIB:
+        print("SKIP a full disk: storage.min_free cannot exceed the free space of this disk")
+        return
+    with daemon(c.folder, "alone", f"storage.min_free={more_than_free}MiB",
+                "files.grace=1s") as peer:
+        url = f"http://127.0.0.1:{peer.http}/v1"
+        wait_until("the disk is full", lambda: fetch(f"{url}/files/full/g", "PUT", LARGE)[0] == 507)
+        assert fetch(f"{url}/files/full/f", "DELETE")[0] == 204
+        wait_until("the chunks are deleted",
+                   lambda: not json.loads(fetch(f"{url}/kv/full")[2])["items"])
+
+
+def test_other_namespaces_are_not_buckets(c):
+    c.api("/v1/kv/eventual/k", "PUT", b"v")
+    assert [c.api("/v1/files/eventual/k", method, b"x" if method == "PUT" else None)[0]
+            for method in ("PUT", "GET", "DELETE")] == [409, 404, 404]
+    assert c.api("/v1/kv/eventual/k")[2] == b"v"
+    c.tool("namespaces", "set", "brief", "conflict=strong", "ttl=1h")
+    assert c.api("/v1/files/brief/f", "PUT", LARGE, peer=0)[0] == 409
+
+
+def main():
+    tests = [test for name, test in globals().items() if name.startswith("test_")]
+    failed = 0
+    os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
+    with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
+        cluster = Cluster(stack, Path(folder))
+        for test in tests:
+            try:
+                test(cluster)
+            except Exception:
+                failed += 1
+                print("FAIL", test.__name__, traceback.format_exc())
+        for i, peer in enumerate(cluster.peers):  # a clean exit shows that nothing has leaked
+            peer.process.terminate()
+            if peer.process.wait() != 0:
+                failed += 1
+                print("FAIL", Path(folder, f"peer-{i}.log").read_text()[-4000:])
+    print(f"{len(tests) - failed} passed, {failed} failed")
+    sys.exit(failed > 0)
+
+
+if __name__ == "__main__":
+    main()

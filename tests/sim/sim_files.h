@@ -1,0 +1,22 @@
+/* sim_files.h: the profile `files`. sim_files.c has its plan, its faults and the collectors, and
+ * sim_edge_files.c its clients and invariants. */
+#ifndef GOSSAMER_SIM_FILES_H
+#define GOSSAMER_SIM_FILES_H
+
+#include "files.h"
+#include "sim_edge.h"
+
+#define FILES_BUCKET "bucket"
+#define FILES_KEY_ID "KEY"
+#define FILES_SECRET "secret"
+#define FILES_CHUNK_SIZE 100u
+#define FILES_GRACE_MS 3000u
+
+extern const struct front_workload FRONT_FILES, FRONT_OBJECTS;
+
+/* Returns whether the collectors of this run have right clocks, and keep to the stated times. */
+bool files_has_grace(const struct sim *sim);
+/* Runs until no peer stores a record or a part. */
+void files_wait_for_collectors(struct sim *sim);
+
+#endif

@@ -1,0 +1,89 @@
+/* The stored formats must not change, so this test spells them out. */
+#include "files_impl.h"
+#include "test.h"
+
+static const uint8_t ID[FILE_ID_SIZE] = {0xab, [15] = 1};
+
+static void assert_bytes(struct slice bytes, const char *expected, size_t size)
+{
+    assert_int_equal(bytes.size, size);
+    assert_memory_equal(bytes.data, expected, size);
+}
+#define ASSERT_BYTES(bytes, literal) assert_bytes(bytes, literal, sizeof(literal) - 1)
+
+TEST(test_keys)
+{
+    uint8_t buffer[FILE_KEY_SIZE], id[FILE_ID_SIZE];
+    enum record_kind kind;
+    struct slice bucket;
+
+    ASSERT_BYTES(chunk_key(buffer, ID, 258), "\1\1files/ab000000000000000000000000000001/00000102");
+    ASSERT_BYTES(part_key(buffer, ID, 17), "p/ab000000000000000000000000000001/00017");
+    assert_int_equal(part_key_decode(part_key(buffer, ID, 10000)), 10000);
+    ASSERT_BYTES(record_key(buffer, slice_text("b"), RECORD_GARBAGE, ID),
+                 "r/b/gab000000000000000000000000000001");
+    assert_true(record_key_decode(slice_of(buffer, 37), &bucket, &kind, id));
+    ASSERT_BYTES(bucket, "b");
+    assert_int_equal(kind, RECORD_GARBAGE);
+    assert_memory_equal(id, ID, sizeof id);
+    assert_false(record_key_decode(slice_of(buffer, 36), &bucket, &kind, id));
+}
+
+TEST(test_a_manifest_and_its_metadata)
+{
+    struct file_info info = {
+        .size = 5, .modified_ms = 7, .md5 = {9}, .parts = 1, .is_chunked = true};
+    struct buffer body = {.max = SIZE_MAX}, meta = {.max = SIZE_MAX};
+    struct result_value value = {.type = TYPE_VALUE};
+    const struct result result = {.values = &value, .value_count = 1};
+    struct manifest content = {.attributes = slice_text("A")};
+    uint8_t extent[EXTENT_SIZE];
+    char etag[FILE_ETAG_SIZE];
+
+    extent_put(extent, &(struct extent){.id = {1}, .size = 5, .chunk_size = 2});
+    content.extents = slice_of(extent, sizeof extent);
+    value.body = manifest_encode(&body, &content);
+    value.meta = file_meta_encode(&meta, &info, content.attributes);
+    ASSERT_BYTES(value.body, "\1\0\0\0\0\0\1A\1\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0"
+                             "\0\0\0\0\0\0\0\5\0\0\0\2");
+    ASSERT_BYTES(value.meta,
+                 "\1\0\41application/vnd.gossamer.manifest\17\0\43"
+                 "\0\0\0\0\0\0\0\5\0\0\0\0\0\0\0\7\11\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\1\1");
+    assert_int_equal(file_decode(&result, &info, &content), FILE_OK);
+    assert_string_equal(file_etag(&info, etag), "09000000000000000000000000000000-1");
+    while (value.body.size-- > 0) /* a manifest that another API has shortened */
+        assert_int_equal(file_decode(&result, &info, &content), FILE_WRONG_TYPE);
+    buffer_close(&body);
+    buffer_close(&meta);
+}
+
+TEST(test_conditions)
+{
+#define TAG "00000000000000000000000000000000"
+    static const struct {
+        const char *match, *none_match;
+        uint64_t modified_since, unmodified_since;
+        enum file_outcome present, absent;
+    } rows[] = {
+        {"", "", 0, 0, FILE_OK, FILE_OK},
+        {"*", "", 0, 0, FILE_OK, FILE_PRECONDITION},
+        {"\"x\", \"" TAG "\"", "", 0, 1, FILE_OK, FILE_PRECONDITION},
+        {"W/\"" TAG "\"", "", 0, 0, FILE_PRECONDITION, FILE_PRECONDITION},
+        {"", "W/\"" TAG "\"", 0, 0, FILE_NOT_MODIFIED, FILE_OK},
+        {"", TAG, 0, 0, FILE_NOT_MODIFIED, FILE_OK},
+        {"", "\"x\"", 99, 0, FILE_OK, FILE_OK},
+        {"", "", 6, 6, FILE_NOT_MODIFIED, FILE_OK},
+        {"", "", 5, 0, FILE_OK, FILE_OK},
+        {"", "", 0, 5, FILE_PRECONDITION, FILE_OK},
+    };
+
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct file_condition condition = {slice_text(rows[i].match),
+                                           slice_text(rows[i].none_match), rows[i].modified_since,
+                                           rows[i].unmodified_since};
+
+        assert_int_equal(file_condition_check(&condition, &(struct file_info){.modified_ms = 5999}),
+                         rows[i].present);
+        assert_int_equal(file_condition_check(&condition, NULL), rows[i].absent);
+    }
+}
