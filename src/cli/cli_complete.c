@@ -5,10 +5,11 @@
  *   placeholder in the table   offered
  *   one|quorum|all             these words
  *   NS/KEY  NS[/PREFIX]        namespaces, and behind the slash keys
+ *   BUCKET/PATH                namespaces, and after the slash files and folders
  *   PEER  ID  NAME             what the peer lists
  *   NAME=VALUE                 settings of a namespace
- *   FILE  PROGRAM              COMPLETE_FILES: the shell knows files better */
-#include "cli_room.h"
+ *   FILE  DIR  PROGRAM         COMPLETE_FILES: the shell knows files better */
+#include "files/cli_file.h"
 
 #include <stdio.h>
 
@@ -29,6 +30,7 @@ static const struct name_list {
     {"PEER", NULL, "/v1/members", "members", "name", "state"},
     {"ID", "route", "/v1/routes", "routes", "id", "service"},
     {"ID", "token", "/v1/tokens", "tokens", "id", "name"},
+    {"ID", "s3", "/v1/s3/keys", "keys", "access_key_id", "name"},
     {"ID", "keys", "/v1/cluster/keys", "keys", "id", "created"},
     {"ID", "jobs", "/v1/jobs", "jobs", "id", "state"},
     {"ID", "trace", "/v1/debug/traces", "traces", "id", "path"},
@@ -131,6 +133,31 @@ static void offer_keys(const struct wish *wish)
     json_decref(json);
 }
 
+static void offer_files(const struct wish *wish)
+{
+    char path[CLI_URL_MAX], word[2048];
+    struct file_name name;
+    json_t *page, *rows, *row;
+    size_t at;
+
+    if (!strchr(wish->begin, '/')) {
+        offer_namespaces(wish, "/");
+        return;
+    }
+    if (cli_file_name_parse(wish->begin, &name))
+        return;
+    cli_file_list_url(&name, false, "", path);
+    page = names_ask(wish, path);
+    rows = cli_file_rows(page);
+    json_array_foreach(rows, at, row)
+    {
+        snprintf(word, sizeof(word), "%s/%s", name.bucket, cli_file_text(row, "path"));
+        offer(wish, word, NULL);
+    }
+    json_decref(rows);
+    json_decref(page);
+}
+
 /* Words between bars, such as one|quorum|all; those in capitals stand for something else. Of
  * add=N|remove=PEER the beginnings are offered. */
 static void offer_choices(const struct wish *wish, const char *text)
@@ -174,11 +201,16 @@ static void offer_value(const struct wish *wish, const char *what)
         offer_keys(wish);
         return;
     }
-    if (strncmp(what, "NS", 2) == 0) {
+    if (strncmp(what, "BUCKET/", 7) == 0 || strncmp(what, "BUCKET[", 7) == 0) {
+        offer_files(wish);
+        return;
+    }
+    if (strncmp(what, "NS", 2) == 0 || strcmp(what, "BUCKET") == 0) {
         offer_namespaces(wish, "");
         return;
     }
-    if (strncmp(what, "FILE", 4) == 0 || strncmp(what, "PROGRAM", 7) == 0) {
+    if (strncmp(what, "FILE", 4) == 0 || strncmp(what, "DIR", 3) == 0 ||
+        strncmp(what, "PROGRAM", 7) == 0) {
         puts(COMPLETE_FILES);
         return;
     }
@@ -307,6 +339,8 @@ static const char *next_placeholder(const struct wish *wish)
     const char *text = wish->cli.command->arguments, *space;
     unsigned at = wish->cli.argument_count;
 
+    if (wish->cli.options[OPTION_DOWNLOAD])
+        text = "BUCKET[/PREFIX] DIR";
     while ((space = strchr(text, ' ')) && at > 0) {
         text = space + 1;
         if (strncmp(text, "-- ", 3) == 0 || strncmp(text, "[-- ", 4) == 0)

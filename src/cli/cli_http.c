@@ -305,7 +305,7 @@ static void http_set(CURL *curl, const struct cli *cli, const struct cli_request
                      cli->timeout_ms);
     curl_easy_setopt(curl, CURLOPT_USERAGENT, "gossamer/" GOSSAMER_VERSION);
     curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request->method);
-    if (request->body.data || strcmp(request->method, "PUT") == 0 ||
+    if (request->body.data || (strcmp(request->method, "PUT") == 0 && !request->prepare) ||
         strcmp(request->method, "POST") == 0) {
         curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE, (curl_off_t)request->body.size);
         curl_easy_setopt(curl, CURLOPT_POSTFIELDS,
@@ -348,8 +348,8 @@ static void http_url(const struct cli *cli, const char *base, const char *path,
         *url = '\0'; /* curl refuses it */
 }
 
-static CURLcode http_ask(const struct cli *cli, const struct cli_request *request,
-                         const struct cli_peer *peer, struct cli_reply *reply)
+CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
+                    const struct cli_peer *peer, struct cli_reply *reply)
 {
     struct http_call call = {.request = request, .reply = reply};
     CURL *curl = curl_easy_init();
@@ -357,6 +357,8 @@ static CURLcode http_ask(const struct cli *cli, const struct cli_request *reques
     char url[CLI_URL_MAX];
     CURLcode outcome;
 
+    memset(reply, 0, sizeof(*reply));
+    buffer_init(&reply->body, CLI_BODY_MAX);
     if (!curl)
         return CURLE_OUT_OF_MEMORY;
     http_url(cli, peer->base, request->path, url);
@@ -369,6 +371,8 @@ static CURLcode http_ask(const struct cli *cli, const struct cli_request *reques
     curl_easy_setopt(curl, CURLOPT_WRITEDATA, &call);
     curl_easy_setopt(curl, CURLOPT_HEADERFUNCTION, http_head);
     curl_easy_setopt(curl, CURLOPT_HEADERDATA, reply);
+    if (request->prepare)
+        request->prepare(request->taker, curl);
     outcome = curl_easy_perform(curl);
     curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &reply->status);
     curl_slist_free_all(fields);
@@ -400,6 +404,12 @@ static const char *http_hint(const struct cli_peer *peer, CURLcode outcome)
            "checkout), or set the address with --addr or GOSSAMER_ADDR";
 }
 
+int cli_unreachable(const struct cli_peer *peer, CURLcode outcome)
+{
+    return cli_fail(CLI_UNREACHABLE, http_hint(peer, outcome), "cannot reach gossamerd at %s: %s",
+                    peer->socket[0] ? peer->socket : peer->base, curl_easy_strerror(outcome));
+}
+
 /* Tells whether the next peer may be asked: nothing was sent, or a question got no answer. */
 static bool http_goes_on(const struct cli_request *request, const struct cli_reply *reply,
                          CURLcode outcome)
@@ -420,7 +430,7 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
     count = cli_peers_parse(cli->addresses, peers);
     if (count == 0)
         return CLI_USAGE;
-    while (http_goes_on(request, reply, outcome = http_ask(cli, request, &peers[at], reply)) &&
+    while (http_goes_on(request, reply, outcome = cli_ask_at(cli, request, &peers[at], reply)) &&
            at + 1 < count)
         at++;
     if (outcome == CURLE_OK ||
@@ -428,9 +438,7 @@ int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli
         return CLI_DONE; /* a stream ends somehow */
     if (request->is_quiet)
         return CLI_UNREACHABLE;
-    return cli_fail(
-        CLI_UNREACHABLE, http_hint(&peers[at], outcome), "cannot reach gossamerd at %s: %s",
-        peers[at].socket[0] ? peers[at].socket : peers[at].base, curl_easy_strerror(outcome));
+    return cli_unreachable(&peers[at], outcome);
 }
 
 void cli_reply_close(struct cli_reply *reply)

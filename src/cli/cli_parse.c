@@ -348,6 +348,9 @@ static int parse_unknown(const struct cli *cli)
 
     snprintf(words, sizeof(words), "%.60s%s%.60s", cli->arguments[0], has_group ? " " : "",
              has_group ? cli->arguments[1] : "");
+    if (cli->argument_count > 2 && is_group(words))
+        snprintf(words, sizeof(words), "%.30s %.30s %.60s", cli->arguments[0], cli->arguments[1],
+                 cli->arguments[2]);
     near = parse_near(cli, words);
     snprintf(hint, sizeof(hint), near ? "did you mean \"gossamer %s\"?" : "see gossamer --help%s",
              near ? near : "");
@@ -476,13 +479,16 @@ static int parse_help(struct cli *cli)
 {
     bool is_asked = cli->options[OPTION_HELP] != NULL;
     const char *group = cli->argument_count ? cli->arguments[0] : NULL;
+    char two[2 * WORD_MAX + 2] = ""; /* a group of two words, such as "s3 key" */
 
     cli->command = NULL;
+    if (cli->argument_count == 2)
+        snprintf(two, sizeof(two), "%.60s %.60s", group, cli->arguments[1]);
     if (!group && cli->options[OPTION_VERSION]) {
         printf("gossamer %s\n", GOSSAMER_VERSION);
         return CLI_DONE;
     }
-    if (group && (!is_group(group) || cli->argument_count > 1))
+    if (group && (!is_group(group) || (cli->argument_count > 1 && !is_group(two))))
         return parse_unknown(cli);
     cli_help(group);
     return is_asked ? CLI_DONE : CLI_USAGE;

@@ -89,6 +89,11 @@ enum cli_option {
     OPTION_PARTIAL,
     OPTION_VERBATIM,
     OPTION_NUMBERS,
+    OPTION_RECURSIVE,
+    OPTION_DOWNLOAD,
+    OPTION_DELETE,
+    OPTION_BUCKET,
+    OPTION_READ_ONLY,
     OPTION_COUNT
 };
 typedef unsigned __int128 cli_option_set; /* one bit for each option */
@@ -205,6 +210,8 @@ struct cli_request {
     /* Takes the body of a good answer piece by piece, however long that goes on; false ends it.
      * NULL: it is gathered in the reply. */
     bool (*take)(void *taker, struct slice bytes);
+    /* Sets further options, such as a streamed body, before the request is sent; may be NULL. */
+    void (*prepare)(void *taker, CURL *curl);
     void *taker;
     bool is_quiet;       /* a peer that cannot be reached is no news */
     bool (*stops)(void); /* tells that nobody wants the answer any more; NULL: it is waited for */
@@ -213,7 +220,7 @@ struct cli_request {
 struct cli_reply {
     long status; /* 0: none came */
     struct buffer body;
-    char context[2100], siblings[24], route[512], etag[40];
+    char context[2100], siblings[24], route[512], etag[48];
     char type[128], date[32], expires[32];
     char kept[3600]; /* the other fields that are stored with a value, as `fields` of a request */
     char next[CLI_NEXT_MAX], partitions[32]; /* of a backup */
@@ -239,6 +246,11 @@ const char *cli_patience(const struct cli *cli, char mark, char room[CLI_PATIENC
 /* cli_ask sends one request to the first address that takes connections. CLI_DONE for any reply;
  * else told already. */
 int cli_ask(const struct cli *cli, const struct cli_request *request, struct cli_reply *reply);
+/* cli_ask_at sends one request to one peer and prints nothing. The caller closes `reply`. */
+CURLcode cli_ask_at(const struct cli *cli, const struct cli_request *request,
+                    const struct cli_peer *peer, struct cli_reply *reply);
+/* cli_unreachable prints why a request to a peer failed, and returns CLI_UNREACHABLE. */
+int cli_unreachable(const struct cli_peer *peer, CURLcode outcome);
 void cli_reply_close(struct cli_reply *reply);
 /* cli_ask_json does the same, tells problems, and parses the answer; free with json_decref.
  * cli_get_json asks for a path. */
@@ -540,6 +552,14 @@ int cli_export(struct cli *cli);
 int cli_index_add(struct cli *cli);
 int cli_index_list(struct cli *cli);
 int cli_index_remove(struct cli *cli);
+int cli_file_put(struct cli *cli);
+int cli_file_get(struct cli *cli);
+int cli_file_ls(struct cli *cli);
+int cli_file_rm(struct cli *cli);
+int cli_file_sync(struct cli *cli);
+int cli_s3_key_add(struct cli *cli);
+int cli_s3_key_list(struct cli *cli);
+int cli_s3_key_remove(struct cli *cli);
 
 /* --- files and progress */
 

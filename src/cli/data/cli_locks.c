@@ -91,7 +91,7 @@ static void observe_tell(const struct cli *cli, const struct cli_reply *reply)
 
 static int elect_observe(struct cli_lock *lock)
 {
-    char etag[40] = "", what[40];
+    char etag[48] = "", what[40];
     int code = CLI_DONE;
 
     while (code == CLI_DONE && !locks_stops() && !ferror(stdout)) {

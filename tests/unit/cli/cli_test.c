@@ -7,16 +7,12 @@ TEST(test_every_help_begins_with_an_example)
     struct told told;
 
     for (unsigned i = 0; (command = cli_command_at(i)); i++) {
-        char words[64], *second;
+        char words[64], *first, *second;
 
         snprintf(words, sizeof(words), "%s", command->words);
-        second = strchr(words, ' ');
-        if (second)
-            *second++ = 0;
-        if (second)
-            tool(&told, words, second, "--help", NULL);
-        else
-            tool(&told, words, "--help", NULL);
+        first = strtok(words, " ");
+        second = strtok(NULL, " ");
+        tool(&told, "--help", first, second, second ? strtok(NULL, " ") : NULL, NULL);
         assert_int_equal(told.code, CLI_DONE);
         assert_memory_equal(told.out, "example: ", 9);
         assert_has(told.out, command->example);

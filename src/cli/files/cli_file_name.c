@@ -1,0 +1,162 @@
+/* cli_file_name.c: names of remote files, their URLs and their media types. */
+#include "cli_file.h"
+
+const char *cli_file_name_append(struct file_name *name, const char *text)
+{
+    size_t used = strlen(name->path);
+
+    if (strlen(text) > KEY_SIZE_MAX - used)
+        return "a path may have at most 1024 bytes";
+    if (!cli_is_utf8(slice_text(text)) || strchr(text, 1))
+        return "a path must be UTF-8 without the byte 1";
+    memcpy(name->path + used, text, strlen(text) + 1);
+    return NULL;
+}
+
+const char *cli_file_name_parse(const char *text, struct file_name *name)
+{
+    size_t size = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789._-");
+
+    if (size == 0 || size > NS_SIZE_MAX || strchr("._-", text[0]) ||
+        (text[size] && text[size] != '/'))
+        return "a bucket name is a letter or digit followed by up to 63 of A-Z a-z 0-9 . _ -";
+    snprintf(name->bucket, sizeof(name->bucket), "%.*s", (int)size, text);
+    name->path[0] = 0;
+    return cli_file_name_append(name, text + size + (text[size] == '/'));
+}
+
+const char *cli_file_name_folder(struct file_name *name)
+{
+    return cli_file_base(name->path)[0] ? cli_file_name_append(name, "/") : NULL;
+}
+
+bool cli_file_is_relative(const char *path)
+{
+    for (;;) {
+        size_t size = strcspn(path, "/");
+
+        if (size <= 2 && strspn(path, ".") == size)
+            return false;
+        if (!path[size])
+            return true;
+        path += size + 1;
+    }
+}
+
+const char *cli_file_base(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+
+    return slash ? slash + 1 : path;
+}
+
+const char *cli_file_type(const char *path)
+{
+    static const char *const types[][2] = {
+        {".avif", "image/avif"},
+        {".css", "text/css; charset=utf-8"},
+        {".csv", "text/csv; charset=utf-8"},
+        {".gif", "image/gif"},
+        {".gz", "application/gzip"},
+        {".htm", "text/html; charset=utf-8"},
+        {".html", "text/html; charset=utf-8"},
+        {".ico", "image/x-icon"},
+        {".jpeg", "image/jpeg"},
+        {".jpg", "image/jpeg"},
+        {".js", "text/javascript; charset=utf-8"},
+        {".json", "application/json"},
+        {".md", "text/markdown; charset=utf-8"},
+        {".mjs", "text/javascript; charset=utf-8"},
+        {".mp3", "audio/mpeg"},
+        {".mp4", "video/mp4"},
+        {".ogg", "audio/ogg"},
+        {".pdf", "application/pdf"},
+        {".png", "image/png"},
+        {".svg", "image/svg+xml"},
+        {".tar", "application/x-tar"},
+        {".ttf", "font/ttf"},
+        {".txt", "text/plain; charset=utf-8"},
+        {".wasm", "application/wasm"},
+        {".wav", "audio/wav"},
+        {".webm", "video/webm"},
+        {".webp", "image/webp"},
+        {".woff", "font/woff"},
+        {".woff2", "font/woff2"},
+        {".xml", "application/xml"},
+        {".zip", "application/zip"},
+        {".zst", "application/zstd"},
+    };
+    const char *extension = strrchr(path, '.');
+
+    for (size_t i = 0; extension && i < sizeof(types) / sizeof(types[0]); i++)
+        if (strcasecmp(extension, types[i][0]) == 0)
+            return types[i][1];
+    return NULL;
+}
+
+bool cli_file_is_md5(const char *etag)
+{
+    return strlen(etag) == FILE_MD5_SIZE - 1 && !strchr(etag, '-');
+}
+
+/* A URL holds at most two paths, and escaping triples their size. */
+_Static_assert(6 * KEY_SIZE_MAX + 512 < CLI_URL_MAX, "the URL of a listing fits");
+
+static struct writer url_begin(const struct file_name *name, char url[CLI_URL_MAX])
+{
+    struct writer out = writer_over(url, CLI_URL_MAX - 1);
+
+    write_slice(&out, slice_text("/v1/files/"));
+    write_slice(&out, slice_text(name->bucket));
+    return out;
+}
+
+void cli_file_url(const struct file_name *name, char url[CLI_URL_MAX])
+{
+    struct writer out = url_begin(name, url);
+
+    write_u8(&out, '/');
+    /* Escaped slashes keep a proxy from resolving the dot segments between them. */
+    cli_escape(&out, slice_text(name->path), cli_file_is_relative(name->path));
+    url[out.size] = 0;
+}
+
+void cli_file_list_url(const struct file_name *prefix, bool is_recursive, const char *after,
+                       char url[CLI_URL_MAX])
+{
+    struct writer out = url_begin(prefix, url);
+
+    write_slice(&out, slice_text("?limit=1000&prefix="));
+    cli_escape(&out, slice_text(prefix->path), false);
+    write_slice(&out, slice_text(is_recursive ? "&start_after=" : "&delimiter=%2F&start_after="));
+    cli_escape(&out, slice_text(after), false);
+    url[out.size] = 0;
+}
+
+const char *cli_file_text(const json_t *object, const char *member)
+{
+    const char *text = json_string_value(json_object_get(object, member));
+
+    return text ? text : "";
+}
+
+json_t *cli_file_rows(const json_t *page)
+{
+    json_t *files = json_object_get(page, "files"), *folders = json_object_get(page, "prefixes");
+    json_t *rows = json_array();
+
+    for (size_t next_file = 0, next_folder = 0;;) {
+        json_t *file = json_array_get(files, next_file);
+        const char *folder = json_string_value(json_array_get(folders, next_folder));
+
+        if (file && (!folder || strcmp(cli_file_text(file, "path"), folder) < 0)) {
+            (void)json_array_append(rows, file);
+            next_file++;
+        } else if (folder) {
+            (void)json_array_append_new(rows, json_pack("{s:s}", "path", folder));
+            next_folder++;
+        } else {
+            return rows;
+        }
+    }
+}
