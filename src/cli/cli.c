@@ -325,7 +325,7 @@ static const struct cli_command commands[] = {
     {"file rm", "BUCKET/PATH", "delete a file, or with --recursive a folder",
      "gossamer file rm media/2026/photo.jpg", OPTION(RECURSIVE) | OPTION(YES), 1, 1, cli_file_rm},
     {"file sync", "DIR BUCKET[/PREFIX]",
-     "upload the files of a directory that differ; --download reverses the arguments",
+     "upload new and changed files; to download, use `--download BUCKET[/PREFIX] DIR`",
      "gossamer file sync ./public media/site --dry-run",
      OPTION(DOWNLOAD) | OPTION(DELETE) | OPTION(DRY_RUN) | OPTION(YES), 2, 2, cli_file_sync},
     {"s3 key add", "NAME", "create an access key for S3 clients",

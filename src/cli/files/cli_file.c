@@ -125,8 +125,8 @@ int cli_file_get(struct cli *cli)
 
     if (code != CLI_DONE)
         return code;
-    if (!name.path[0])
-        return cli_fail(CLI_USAGE, "use `gossamer file sync --download` for a whole bucket",
+    if (!name.path[0] || (!cli_file_base(name.path)[0] && cli->argument_count == 1))
+        return cli_fail(CLI_USAGE, "use `gossamer file sync --download` for a bucket or a folder",
                         "expected BUCKET/PATH, got \"%s\"", cli->arguments[0]);
     if (is_output)
         cli->is_json = false; /* an error document would be mistaken for content */
@@ -211,12 +211,29 @@ static int rm_find_folder(struct file_client *client, struct file_name *name, js
                        cli_file_text(json_array_get(files, 0), "path"));
 }
 
+/* Deleting a missing file succeeds, so only another listing shows that the folder is empty. */
+static int rm_verify(struct file_client *client, const struct file_name *folder)
+{
+    json_t *files = json_array();
+    struct file_listing listing = {
+        .is_recursive = true, .visit = cli_file_collect, .context = files};
+    int code = cli_file_list(client, folder, &listing);
+
+    if (code == CLI_DONE && json_array_size(files) > 0)
+        code = cli_fail(CLI_PARTIAL, "another client may be uploading files",
+                        "the folder still contains %s",
+                        cli_file_text(json_array_get(files, 0), "path"));
+    json_decref(files);
+    return code;
+}
+
 static int rm_folder(struct file_client *client, struct file_name *name)
 {
     const struct cli *cli = client->cli;
     json_t *files = json_array();
     int code = rm_find_folder(client, name, files);
     size_t count = json_array_size(files), done = 0;
+    struct file_name file = *name;
     struct cli_bar bar;
 
     if (code == CLI_DONE && count == 0)
@@ -224,9 +241,9 @@ static int rm_folder(struct file_client *client, struct file_name *name)
                         "there are no files in %s/%s", name->bucket, name->path);
     cli_bar_begin(&bar, "deleting", count);
     while (code == CLI_DONE && done < count) {
-        snprintf(name->path, sizeof(name->path), "%s",
+        snprintf(file.path, sizeof(file.path), "%s",
                  cli_file_text(json_array_get(files, done), "path"));
-        code = cli_file_delete(client, name);
+        code = cli_file_delete(client, &file);
         done += code == CLI_DONE;
         cli_bar_show(&bar, done, done == count && bar.shown_s > bar.started_s);
     }
@@ -235,6 +252,9 @@ static int rm_folder(struct file_client *client, struct file_name *name)
         return done == 0 ? code
                          : cli_fail(CLI_PARTIAL, "run the same command again to continue",
                                     "deleted only %zu of %zu files", done, count);
+    code = rm_verify(client, name);
+    if (code != CLI_DONE)
+        return code;
     if (cli->is_json)
         return cli_put_json(json_pack("{s:I}", "deleted", (json_int_t)done));
     fprintf(stderr, "deleted %zu file%s in %s\n", done, done == 1 ? "" : "s", cli->arguments[0]);

@@ -216,6 +216,23 @@ TEST(test_ls_reads_all_pages)
         "{\"files\":[{\"path\":\"b\"},{\"path\":\"d\"}],\"prefixes\":[\"a/\",\"c+/\"]}\n");
 }
 
+TEST(test_rm_reports_a_file_that_remains)
+{
+    static const struct exchange script[] = {
+        {"prefix=d%2F&", PAGE("{\"files\":[{\"path\":\"d/f\"}]}")},
+        {"DELETE /v1/files/b/d/f ", "HTTP/1.1 204 No Content\r\n\r\n"},
+        {"prefix=d%2F&", PAGE("{\"files\":[{\"path\":\"d/f\"}]}")},
+        {NULL, NULL}};
+    static struct told told;
+    struct stub peer;
+
+    script_open(&peer, script);
+    tool(&told, "file", "rm", "-r", "b/d", "--yes", "--addr", peer.addr, NULL);
+    stub_close(&peer);
+    assert_has(told.err, "still contains d/f");
+    assert_int_equal(told.code, CLI_PARTIAL);
+}
+
 TEST(test_sync_compares_a_multipart_file_by_time)
 {
 #define PARTS HELLO_MD5 "-10000"
