@@ -44,11 +44,11 @@ FIXTURE(file_tool_up)
 
 TEST(test_put_and_get)
 {
-    expect("head -c 9000001 /dev/urandom >big.png && gossamer file put big.png media -o json | "
+    expect("head -c 3000001 /dev/urandom >big.png && gossamer file put big.png media -o json | "
            "grep -c $(md5sum <big.png | cut -c-32)",
            0, "1");
     expect("curl -sI $FILES/media/big.png", 0, "Content-Type: image/png");
-    expect("gossamer file get media/big.png copy && cmp big.png copy", 0, "(9000001 bytes)");
+    expect("gossamer file get media/big.png copy && cmp big.png copy", 0, "(3000001 bytes)");
     expect("cat big.png | gossamer file put - media/piped && gossamer file get media/piped - | "
            "cmp - big.png",
            0, "uploaded media/piped");

@@ -41,17 +41,20 @@ TEST_WITH(test_every_command_is_offered, set_up, tear_down)
     const struct cli_command *command;
 
     for (unsigned i = 0; (command = cli_command_at(i)); i++) {
-        char word[64], group[64];
+        const char *last = strrchr(command->words, ' ');
+        char word[64], group[64], *inner = group, *outer;
         struct told told;
 
-        snprintf(group, sizeof(group), "%.*s", (int)strcspn(command->words, " "), command->words);
-        if (strchr(command->words, ' ')) {
-            snprintf(word, sizeof(word), "%s\t", strchr(command->words, ' ') + 1);
-            tool(&told, "completion", "zsh", "--", group, "", NULL);
-        } else {
-            snprintf(word, sizeof(word), "%s\t", group);
+        snprintf(word, sizeof(word), "%s\t", last ? last + 1 : command->words);
+        snprintf(group, sizeof(group), "%.*s", last ? (int)(last - command->words) : 0,
+                 command->words);
+        outer = strsep(&inner, " ");
+        if (inner)
+            tool(&told, "completion", "zsh", "--", outer, inner, "", NULL);
+        else if (last)
+            tool(&told, "completion", "zsh", "--", outer, "", NULL);
+        else
             tool(&told, "completion", "zsh", "--", "", NULL);
-        }
         assert_has(told.out, word);
     }
 }

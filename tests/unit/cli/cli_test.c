@@ -7,12 +7,12 @@ TEST(test_every_help_begins_with_an_example)
     struct told told;
 
     for (unsigned i = 0; (command = cli_command_at(i)); i++) {
-        char words[64], *first, *second;
+        char words[64], *rest = words, *first, *second;
 
         snprintf(words, sizeof(words), "%s", command->words);
-        first = strtok(words, " ");
-        second = strtok(NULL, " ");
-        tool(&told, "--help", first, second, second ? strtok(NULL, " ") : NULL, NULL);
+        first = strsep(&rest, " ");
+        second = strsep(&rest, " ");
+        tool(&told, "--help", first, second, rest, NULL);
         assert_int_equal(told.code, CLI_DONE);
         assert_memory_equal(told.out, "example: ", 9);
         assert_has(told.out, command->example);

@@ -1,7 +1,7 @@
 /* cli_file_test.c: names of files, and transfers with a peer that misbehaves. */
 #include <sys/stat.h>
 
-#include "../cli_fixture.h"
+#include "cli_fixture.h"
 #include "files/cli_file.h"
 #include "scratch.h"
 
