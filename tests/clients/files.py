@@ -49,6 +49,14 @@ def refused(code, call, **arguments):
         raise AssertionError(f"expected {code}")
 
 
+@contextlib.contextmanager
+def ready_daemon(*arguments):
+    with daemon(*arguments) as peer:
+        wait_until("the peer is ready",
+                   lambda: fetch(f"http://127.0.0.1:{peer.http}/readyz")[0] == 200)
+        yield peer
+
+
 class Cluster:
     def __init__(self, stack, folder):
         self.folder, self.ports, self.redis = folder, [], free_port()
@@ -57,7 +65,7 @@ class Cluster:
             self.ports.append(free_port())
             more = [f"mesh.seeds=127.0.0.1:{self.peers[0].mesh}"] if i else [
                 f"resp.listen=127.0.0.1:{self.redis}", "resp.namespace=edited"]
-            self.peers.append(stack.enter_context(daemon(
+            self.peers.append(stack.enter_context(ready_daemon(
                 folder, f"peer-{i}", f"s3.listen=127.0.0.1:{self.ports[i]}", "files.grace=1s",
                 "cluster.partitions=1024", *more)))
         wait_until("the peers have joined", lambda: all(
@@ -306,14 +314,14 @@ def test_a_later_ttl_does_not_apply_to_a_large_file(c):
 
 
 def test_a_full_disk_allows_deletes(c):
-    with daemon(c.folder, "alone") as peer:
+    with ready_daemon(c.folder, "alone") as peer:
         assert fetch(f"http://127.0.0.1:{peer.http}/v1/files/full/f", "PUT", LARGE)[0] == 201
     more_than_free = shutil.disk_usage(c.folder).free * 5 // 4 // MIB
     if more_than_free > MIB:
         print("SKIP a full disk: storage.min_free cannot exceed the free space of this disk")
         return
     with daemon(c.folder, "alone", f"storage.min_free={more_than_free}MiB",
-                "files.grace=1s") as peer:
+                "files.grace=1s") as peer:  # /readyz fails while it cannot write
         url = f"http://127.0.0.1:{peer.http}/v1"
         wait_until("the disk is full", lambda: fetch(f"{url}/files/full/g", "PUT", LARGE)[0] == 507)
         assert fetch(f"{url}/files/full/f", "DELETE")[0] == 204
