@@ -13,15 +13,15 @@ $(CHAOS): $(CHAOS_OBJECTS) $(BUILD)/$(FLAVOR)/libtest.a $(BUILD)/$(FLAVOR)/libco
 
 # Peers of two versions in one cluster, some upgraded on the way: the released one is built from git.
 OLD_VERSION ?= a20300c
-OLD := $(abspath $(BUILD))/old/$(OLD_VERSION)
+OLD_TREE := $(abspath $(BUILD))/old/$(OLD_VERSION)
 
-$(OLD)/build/gossamerd:
-	@mkdir -p $(OLD) && git archive $(OLD_VERSION) | tar -x -C $(OLD)
-	@$(MAKE) --no-print-directory -C $(OLD) BUILD=build LTO= build/gossamerd >$(OLD)/log 2>&1 || { tail $(OLD)/log; exit 1; }
+$(OLD_TREE)/build/gossamerd:
+	@mkdir -p $(OLD_TREE) && git archive $(OLD_VERSION) | tar -x -C $(OLD_TREE)
+	@$(MAKE) --no-print-directory -C $(OLD_TREE) BUILD=build LTO= build/gossamerd >$(OLD_TREE)/log 2>&1 || { tail $(OLD_TREE)/log; exit 1; }
 
 .PHONY: upgrade-test
-upgrade-test: $(OLD)/build/gossamerd ## CHAOS_MINUTES (5) of `make chaos` with peers of OLD_VERSION among them
-	@CHAOS_OLD=$(OLD)/build/gossamerd CHAOS_MINUTES=$(or $(CHAOS_MINUTES),5) $(SELF) chaos
+upgrade-test: $(OLD_TREE)/build/gossamerd ## CHAOS_MINUTES (5) of `make chaos` with peers of OLD_VERSION among them
+	@CHAOS_OLD=$(OLD_TREE)/build/gossamerd CHAOS_MINUTES=$(or $(CHAOS_MINUTES),5) $(SELF) chaos
 
 chaos: $(CHAOS) $(BUILD)/$(FLAVOR)/gossamerd ## kill, stop and cut real daemons under load, judge the histories
 	@GOSSAMERD=$(or $(GOSSAMERD),$(BUILD)/$(FLAVOR)/gossamerd) $(CHAOS)
