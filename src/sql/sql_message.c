@@ -204,6 +204,9 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
     if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
         return "text that is not a number; a calculation uses only its leading digits, so that "
                "'1,234' counts as 1 and 'n/a' as 0";
+    if ((column->seen & SEEN_LOSSY) && (column->uses & (USE_RETURNED | USE_UNKNOWN)))
+        return "strings in hashes that this statement reads as numbers, so that 1.10 is returned "
+               "as 1.1; select value ->> 'FIELD' for the stored text";
     if (is_time && (column->uses & USE_OTHER_TIME))
         return "times such as '2026-01-31 08:00:00.000', which are compared as text; convert the "
                "other side with datetime()";

@@ -68,6 +68,7 @@ enum {
     USE_OTHER_TIME = 2048, /* compares it with a time in another format than SQLite's */
     USE_QUOTED_BOOLEAN = 4096, /* compares it with 'true' or 'false' */
     USE_UNKNOWN = 8192,        /* passes it to an expression that the analysis cannot follow */
+    USE_RETURNED = 16384,      /* returns its values as they are */
 };
 
 struct sql_column {
@@ -104,10 +105,12 @@ static inline bool sql_is_declared(const struct sql_column *column)
     return column->state >= COLUMN_ASSUMED;
 }
 
-/* Returns whether the strings in hashes are not converted to numbers. */
+/* Returns whether the strings in hashes are not converted to numbers: the statement needs their
+ * text, or does nothing with them that a number would change. */
 static inline bool sql_keeps_text(const struct sql_column *column)
 {
-    return column->is_text || (column->uses & USE_EQUALS_TEXT);
+    return column->is_text || (column->uses & USE_EQUALS_TEXT) ||
+           !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_AS_ALIAS));
 }
 
 /* Returns the field that a column stands for; "$.size" is the field `size`. */

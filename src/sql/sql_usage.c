@@ -372,7 +372,7 @@ static unsigned usage_of_name(const struct sql_table *table, struct slice name)
 static void usage_pass(struct sql_column *column, unsigned uses)
 {
     unsigned kept = USE_NUMBER | USE_EXPRESSION | USE_ORDER | USE_NEAR_TEXT | USE_ARITHMETIC |
-                    USE_CHARACTERS | USE_UNKNOWN;
+                    USE_CHARACTERS | USE_UNKNOWN | USE_RETURNED;
 
     usage_add(column,
               (uses & kept) | (uses & (USE_EQUALS_TEXT | USE_RANGE_OF_TEXT) ? USE_NEAR_TEXT : 0));
@@ -433,7 +433,9 @@ static void scope_pass(struct scope *scope, const struct sql_token *item,
         if (!column || usage_defines_name(token) || (mention = mention_at(token)).is_consumed)
             continue;
         /* The text of a minimum or maximum is that of the number. */
-        usage_pass(column, mention.uses & USE_ORDER ? uses & ~(unsigned)USE_CHARACTERS : uses);
+        usage_pass(column, mention.uses & USE_ORDER
+                               ? uses & ~(unsigned)(USE_CHARACTERS | USE_RETURNED)
+                               : uses);
     }
 }
 
@@ -473,6 +475,7 @@ static void usage_of_results(const struct sql_text *text, struct sql_table *tabl
         if (!from || !sql_token_is(from, "select with"))
             continue;
         scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}};
+        scope.of_all = to == text->end && !result ? USE_RETURNED : 0;
         scope_survey(&scope);
         for (const struct sql_token *token = from; token < to; token++)
             if (token->depth == from->depth && sql_token_is(token, "select"))
@@ -503,7 +506,7 @@ bool sql_usage_find(const struct sql_text *text, struct sql_table *table,
     bool is_ok = sql_text_expand(&expanded, text->first, text->end);
 
     for (uint32_t i = 0; i < table->count; i++)
-        table->columns[i].uses = is_natural ? USE_CHARACTERS | USE_UNKNOWN : 0;
+        table->columns[i].uses = is_natural ? USE_EXPRESSION | USE_CHARACTERS | USE_UNKNOWN : 0;
     if (is_ok) {
         usage_of_names(&expanded, table);
         usage_of_results(&expanded, table, result);

@@ -47,6 +47,18 @@ static void expect(const char *text, const char *rows)
     expect_field(text, "rows", rows);
 }
 
+/* Checks a part of the first warning, or that there is none if `part` is NULL. */
+static void expect_warning(const char *text, const char *part)
+{
+    json_t *result = run(text);
+    const char *warning = json_string_value(json_array_get(json_object_get(result, "warnings"), 0));
+
+    assert_non_null(result);
+    if (part ? !warning || !strstr(warning, part) : !!warning)
+        fail_msg("%s: %s", text, warning);
+    json_decref(result);
+}
+
 static void expect_error(const char *text, enum status status, const char *detail, const char *hint)
 {
     if (run(text))
@@ -277,16 +289,8 @@ static const char *const CASES[][2] = {
 TEST(test_mixed_types_and_hidden_aliases_cause_a_warning)
 {
     open_users();
-    for (size_t i = 0; i < SQL_COUNT(CASES); i++) {
-        json_t *result = run(CASES[i][0]);
-        const char *text =
-            json_string_value(json_array_get(json_object_get(result, "warnings"), 0));
-
-        assert_non_null(result);
-        if (CASES[i][1] ? !text || !strstr(text, CASES[i][1]) : !!text)
-            fail_msg("%s: %s", CASES[i][0], text);
-        json_decref(result);
-    }
+    for (size_t i = 0; i < SQL_COUNT(CASES); i++)
+        expect_warning(CASES[i][0], CASES[i][1]);
     sql_fixture_close(&fixture);
 }
 
@@ -489,7 +493,7 @@ TEST(test_maps_and_expiry)
             "SELECT value, age FROM maps ORDER BY key",
             "[['{\\'age\\':\\'25\\',\\'in\\':{\\'a\\':[\\'x\\',\\'y\\'],\\'b\\':true},\\'zip\\':\\'"
             "007\\'}',"
-            "25],['[\\'e\\']',null],['1',null]]");
+            "'25'],['[\\'e\\']',null],['1',null]]");
     expect("SELECT age FROM maps WHERE age IN ('24', '25')", "[['25']]");
     expect("SELECT age FROM maps WHERE age IN (SELECT value FROM json_each('[\"25\"]'))",
            "[['25']]");
@@ -510,6 +514,11 @@ TEST(test_maps_and_expiry)
 
 /* Statements on hashes, each with its rows, or NULL if it must be refused. */
 static const char *const HASH_CASES[][2] = {
+    /* A field that is only returned is the stored text. */
+    {"SELECT v FROM maps ORDER BY key", "[['1.1'],['1.10'],['2']]"},
+    {"SELECT * FROM maps WHERE key = 'b'", "[['b','1.10','10']]"},
+    {"SELECT w FROM (SELECT coalesce(v, '') w, key FROM maps) WHERE key = 'b'", "[['1.10']]"},
+    {"SELECT v FROM maps WHERE zip > 9 AND v IS NOT NULL ORDER BY key", "[['1.10'],['2']]"},
     /* Different strings stay different. */
     {"SELECT count(*) FROM maps GROUP BY v", "[[1],[1],[1]]"},
     {"SELECT v, count(*) FROM maps GROUP BY 1 ORDER BY 2", "[['1.1',1],['1.10',1],['2',1]]"},
@@ -529,13 +538,13 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT 1 FROM maps a JOIN maps b USING (v)", NULL},
     {"WITH t(w) AS (SELECT v FROM maps) SELECT w FROM t GROUP BY w HAVING w > 1", NULL},
     /* Numbers stay numbers. */
-    {"SELECT v FROM maps WHERE v > 1 ORDER BY v, key", "[[1.1],[1.1],[2]]"},
+    {"SELECT key FROM maps WHERE v > 1 ORDER BY v, key DESC", "[['b'],['a'],['c']]"},
     {"SELECT v + 0, count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.1,2],[2,1]]"},
     {"SELECT floor(v), count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.0,2],[2,1]]"},
     {"SELECT zip, max(v) FROM maps GROUP BY 1 ORDER BY 1", "[[9,1.1],[10,2]]"},
     {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z", "[[9,1.1],[10,3.1]]"},
     {"SELECT count(*) FROM maps WHERE coalesce(zip, 0) > 9", "[[2]]"},
-    {"SELECT v FROM maps WHERE zip = '10' ORDER BY v DESC", "[[2],[1.1]]"},
+    {"SELECT v + 0 FROM maps WHERE zip = '10' ORDER BY v DESC", "[[2],[1.1]]"},
     {"SELECT max(zip) FROM maps WHERE strftime('%Y', modified) = '2026'", "[[10]]"},
     {"SELECT count(*) FROM maps m JOIN codes c ON m.zip = c.key AND m.v < c.most", "[[2]]"},
     {"SELECT count(*) FROM maps m JOIN codes c ON m.zip = c.number", "[[2]]"},
@@ -553,6 +562,8 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT 1 FROM maps WHERE '9' IN (zip, v)", NULL},
     {"SELECT 1 FROM maps WHERE '9' IS zip", NULL},
     {"SELECT 1 FROM maps WHERE (zip, 1) IN (SELECT text, 1 FROM codes)", NULL},
+    {"SELECT 1 FROM (SELECT zip FROM maps) NATURAL JOIN (SELECT text zip FROM codes)", NULL},
+    {"SELECT 1 FROM (SELECT zip AS key FROM maps) NATURAL JOIN (SELECT key FROM codes)", NULL},
     {"SELECT 1 FROM maps, split('9 10') WHERE zip = part", NULL},
     {"SELECT 1 FROM maps m JOIN codes c ON m.zip = c.text", NULL},
     {"SELECT 1 FROM codes c JOIN maps m ON m.zip = c.text", NULL},
@@ -581,6 +592,9 @@ TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
             expect_error(HASH_CASES[i][0], STATUS_BAD, "unclear", "for the stored text");
         }
     }
+    expect("SELECT v FROM maps WHERE v > 1 ORDER BY v", "[[1.1],[1.1],[2]]");
+    expect_warning("SELECT v FROM maps WHERE v > 1 ORDER BY v", "1.10 is returned as 1.1");
+    expect_warning("SELECT json_array(v) FROM maps", "1.10 is returned as 1.1");
     sql_fixture_put(&fixture, "maps", "d", "{\"v\":2}");
     expect_error("SELECT count(DISTINCT v) FROM maps", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
