@@ -556,10 +556,7 @@ static size_t serve_partial(const struct edge_conn *conn)
 
 static size_t serve_held(const struct edge_conn *conn)
 {
-    const struct edge_transfer *transfer = edge_transfer_reading(conn);
-
-    return (http_conn(conn)->chunked ? http_conn(conn)->chunked->bytes.size : 0) +
-           (transfer ? transfer->held : 0) +
+    return serve_partial(conn) + edge_transfer_reserved(conn) +
            (http_conn(conn)->batch ? http_conn(conn)->body_size : 0);
 }
 
@@ -577,4 +574,5 @@ const struct edge_protocol http_protocol = {.conn_size = sizeof(struct http_conn
                                             .release = serve_release,
                                             .is_blocked = serve_is_held,
                                             .partial = serve_partial,
-                                            .held = serve_held};
+                                            .held = serve_held,
+                                            .is_reserved = edge_transfer_is_sending};

@@ -118,7 +118,8 @@ void edge_budget_reply(struct edge_conn *conn, uint32_t slot, const struct resul
             edge_budget_update(conn); /* a paused script that was refused leaves space for others */
         return;
     }
-    if (conn->edge->held + size <= EDGE_BUDGET)
+    if (conn->edge->held + size <= EDGE_BUDGET ||
+        (conn->protocol->is_reserved && conn->protocol->is_reserved(conn, slot)))
         conn->protocol->reply(conn, slot, result);
     else
         budget_refuse(conn, slot, result->kind);

@@ -132,6 +132,8 @@ struct edge_protocol {
     size_t (*held)(const struct edge_conn *conn);
     /* Returns whether an op that is not a plain read nevertheless changes nothing. */
     bool (*only_reads)(const struct edge_conn *conn, uint32_t number);
+    /* Returns whether `held` already counts the reply to a request, so that it is not refused. */
+    bool (*is_reserved)(const struct edge_conn *conn, uint32_t number);
     /* Appends metrics in the Prometheus text format. */
     void (*put_metrics)(struct edge_out *out, const struct edge *edge);
 };

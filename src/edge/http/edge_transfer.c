@@ -158,11 +158,25 @@ static void transfer_drop_body(struct edge_conn *conn, struct http_slot *slot)
 
 /* --- the response */
 
-bool edge_transfer_may_run(const struct edge_conn *conn, uint32_t number)
+bool edge_transfer_is_sending(const struct edge_conn *conn, uint32_t number)
 {
     const struct edge_transfer *transfer = http_slot_at(&conn->ring, number)->transfer;
 
-    return !transfer || !transfer->is_sending ||
+    return transfer && transfer->is_sending;
+}
+
+size_t edge_transfer_reserved(const struct edge_conn *conn)
+{
+    size_t reserved = 0;
+
+    if (edge_ring_count(&conn->ring) > 0 && edge_transfer_is_sending(conn, conn->ring.head))
+        reserved = http_slot_at(&conn->ring, conn->ring.head)->transfer->reserved;
+    return reserved > conn->output.size ? reserved - conn->output.size : 0;
+}
+
+bool edge_transfer_may_run(const struct edge_conn *conn, uint32_t number)
+{
+    return !edge_transfer_is_sending(conn, number) ||
            (number == conn->ring.head && conn->output.size - conn->sent < UNSENT_MAX);
 }
 
@@ -183,6 +197,8 @@ void edge_transfer_reply(struct edge_conn *conn, uint32_t number, const struct r
     if (!continues && !transfer->is_body_complete && conn->phase == PHASE_BODY)
         transfer_drop_body(conn, slot);
     transfer->is_sending = true;
+    if (result->values && result->value_count > 0 && result->values->body.size > transfer->reserved)
+        transfer->reserved = result->values->body.size;
     conn->since = conn->now;
     buffer_consume(&conn->output, conn->sent);
     conn->sent = 0;

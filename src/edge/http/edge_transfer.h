@@ -22,6 +22,7 @@ struct edge_transfer {
     /* Private. */
     bool is_sending, is_body_complete, expects_continue;
     size_t progress; /* bytes of the body since conn->since */
+    size_t reserved; /* bytes of the largest part of the response so far */
 };
 
 /* edge_call_transfer makes the request a transfer, which has its first op or wants the body. */
@@ -56,6 +57,10 @@ enum edge_step edge_transfer_read(struct edge_conn *conn);
 void edge_transfer_reply(struct edge_conn *conn, uint32_t number, const struct result *result);
 /* edge_transfer_may_run returns whether the next op of a request may start. */
 bool edge_transfer_may_run(const struct edge_conn *conn, uint32_t number);
+/* A response that has begun cannot be refused any more, so it keeps its share of the memory for
+ * clients. edge_transfer_reserved returns the bytes of that share which the output does not use. */
+bool edge_transfer_is_sending(const struct edge_conn *conn, uint32_t number);
+size_t edge_transfer_reserved(const struct edge_conn *conn);
 /* edge_transfer_release frees the route's data of a request, and the transfer in it. */
 void edge_transfer_release(struct http_slot *slot);
 

@@ -1,0 +1,60 @@
+/* edge_transfer_test.c: downloads while the memory for clients is exhausted. */
+#include "../files/files_impl.h"
+#include "edge_client.h"
+
+#define CHUNK 200000u
+
+static void reply_with(struct client *client, struct slice meta, struct slice body)
+{
+    struct result_value value = {.type = TYPE_VALUE, .meta = meta, .body = body};
+
+    client_reply(
+        client, &(struct result){
+                    .kind = OP_GET, .types = 1u << TYPE_VALUE, .value_count = 1, .values = &value});
+}
+
+/* Answers the next op with a chunk, and returns what the client then receives. */
+static const char *reply_with_chunk(struct client *client)
+{
+    static char chunk[CHUNK];
+
+    memset(chunk, 'x', CHUNK);
+    assert_true(edge_conn_next(client->conn, &client->op, &client->slot));
+    reply_with(client, SLICE_NONE, slice_of(chunk, CHUNK));
+    return client_take(client);
+}
+
+/* Requests a file of three chunks, and answers the read of its manifest. */
+static void request_file(struct client *client)
+{
+    struct buffer meta = {.max = SIZE_MAX}, manifest = {.max = SIZE_MAX};
+    struct file_info info = {.size = UINT64_C(3) * CHUNK, .is_chunked = true};
+    uint8_t extent[EXTENT_SIZE];
+
+    extent_put(extent, &(struct extent){.size = info.size, .chunk_size = CHUNK});
+    assert_true(client_ask(client, "GET /v1/files/strong/file", ""));
+    reply_with(
+        client, file_meta_encode(&meta, &info, SLICE_NONE),
+        manifest_encode(&manifest, &(struct manifest){.extents = slice_of(extent, EXTENT_SIZE)}));
+    buffer_close(&meta);
+    buffer_close(&manifest);
+}
+
+TEST(test_a_download_is_refused_at_its_start_or_not_at_all)
+{
+    struct client client;
+
+    client_open(&client, NULL);
+    request_file(&client);
+    assert_has(reply_with_chunk(&client), "HTTP/1.1 200 ");
+    assert_true(edge_conn_account(client.conn) >= CHUNK); /* although everything has been sent */
+    edge_hold(client.edge, 0, EDGE_BUDGET);
+    assert_int_equal(strlen(reply_with_chunk(&client)), CHUNK);
+    assert_int_equal(strlen(reply_with_chunk(&client)), CHUNK);
+    assert_int_equal(edge_conn_account(client.conn), 0);
+    request_file(&client);
+    for (unsigned i = 0; i < RETRIES_MAX; i++)
+        assert_string_equal(reply_with_chunk(&client), "");
+    assert_has(reply_with_chunk(&client), "HTTP/1.1 503 ");
+    client_close(&client);
+}
