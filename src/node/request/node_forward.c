@@ -66,11 +66,11 @@ bool node_forward_was_tried(const struct node_task *task, uint64_t id8)
     return false;
 }
 
-bool node_forward_to(struct node *node, struct node_task *task, uint64_t to)
+bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, bool is_last)
 {
     const struct op *op = &task->op;
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
-    uint64_t turn = forward_turn(task, left);
+    uint64_t turn = is_last ? left : forward_turn(task, left);
     instant until = forward_takes_turns(op) ? node->now + turn - turn / MARGIN : task->deadline;
 
     ensure(task->kind == TASK_CLIENT && task->away.to == 0);
@@ -200,11 +200,13 @@ void node_forward(struct node *node, struct node_task *task, const struct place_
     bool is_first = task->away.tries == 0 ||
                     (task->away.tries == 1 && node_peer_is_silent(node, task->away.tried[0]));
     enum quorum_why why = is_first ? QUORUM_FIRST : QUORUM_RETRY;
+    /* An ordered write may still run here, or return to the first owner. */
+    bool is_last = forward_is_ordered(node, &task->op) ? owners->base_count == 1 : count == 1;
 
     if (count > 0 && !node_may_ask(node, why, !node_op_is_write(&task->op)))
         count = 0;
     for (uint8_t i = 0; i < count; i++)
-        if (node_forward_to(node, task, ids[i]))
+        if (node_forward_to(node, task, ids[i], is_last))
             return;
     if (node_session_restarts(node, task))
         return;

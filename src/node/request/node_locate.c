@@ -39,7 +39,7 @@ static bool locate_forward(struct node *node, struct node_task *task,
         return false;
     node_balance_rank(node, task, ids, count, order);
     for (uint8_t i = 0; i < count; i++)
-        if (node_forward_to(node, task, ids[order[i]]))
+        if (node_forward_to(node, task, ids[order[i]], owners->base_count == 1))
             return true;
     return false;
 }

@@ -52,6 +52,27 @@ TEST(test_conditions_are_judged_at_the_owner)
     net_delete(net);
 }
 
+TEST(test_the_only_owner_may_use_the_whole_timeout)
+{
+    for (int is_strong = 0; is_strong <= 1; is_strong++) {
+        struct net *net = net_formed(3, 1);
+        unsigned owner, edge = edge_of(net, "k", &owner);
+        struct op op = net_op(OP_PUT, "k", "v");
+        struct op strong = {.kind = OP_SPACE_PUT,
+                            .ns = op.ns,
+                            .space.settings = {.set = SPACE_CONFLICT, .conflict = CONFLICT_STRONG}};
+
+        if (is_strong)
+            assert_int_equal(net_do(net, 0, &strong)->status, STATUS_OK);
+        net_run(net, 3000);
+        assert_int_equal(net_do(net, edge, &op)->status, STATUS_OK);
+        op.timeout_ms = 300;
+        net->delay_ms = 60; /* of the request, the commit and the reply */
+        assert_int_equal(net_do(net, edge, &op)->status, STATUS_OK);
+        net_delete(net);
+    }
+}
+
 TEST(test_D14_a_silent_owner_leaves_the_outcome_unknown)
 {
     struct net *net = net_formed(3, 1);
