@@ -1,9 +1,9 @@
 """A cluster of peers in memory for a benchmark, with its own ports and directories.
 
-    with cluster.Cluster("build", 5) as peers:      # dicts: process, and ports http, mesh, proxy
+    with cluster.Cluster("build", 5) as peers:      # dicts: process, and ports http, mesh, proxy, s3
         ...
 
-It is there when every peer counts all of them and nothing moves any more.
+In a setting, {s3} stands for that port. It is there when every peer counts all of them and nothing moves any more.
 """
 import json
 import os
@@ -52,21 +52,21 @@ class Cluster(list[dict[str, Any]]):
     def start(self):
         most = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
         resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))  # servers and load inherit it
-        ports = free_ports(self.build, 3 * self.size)
+        ports = free_ports(self.build, 4 * self.size)
         subprocess.run([f"{self.build}/gossamerd", "keygen", f"{self.work}/key"], check=True,
                        stdout=subprocess.DEVNULL)
         for i in range(self.size):
-            http, mesh, proxy = ports[3 * i:3 * i + 3]
+            http, mesh, proxy, s3 = ports[4 * i:4 * i + 4]
             args = [f"{self.build}/gossamerd", "--data", f"{self.work}/{i}", "--name",
                     f"peer-{i + 1}", "--http", f"127.0.0.1:{http}", "--mesh", f"127.0.0.1:{mesh}"]
             for setting in (f"node.host=host-{i + 1}", f"mesh.secret_file={self.work}/key",
                             "mesh.profile=local", "storage.engine=memory",
                             f"proxy.listen=127.0.0.1:{proxy}", *self.settings):
-                args += ["--set", setting]
+                args += ["--set", setting.replace("{s3}", s3)]
             if self:
                 args += ["--join", f"127.0.0.1:{self[0]['mesh']}"]
             with open(f"{self.work}/{i}.log", "w", encoding="utf-8") as log:
-                self.append({"http": http, "mesh": mesh, "proxy": proxy, "process":
+                self.append({"http": http, "mesh": mesh, "proxy": proxy, "s3": s3, "process":
                              subprocess.Popen(pinned(0, args), stdout=log, stderr=log)})
             time.sleep(0.2)
         end = time.time() + 60

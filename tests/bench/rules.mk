@@ -60,6 +60,12 @@ bench-sql: $(BUILD)/gossamerd $(BUILD)/bench/load ## SQL queries at three peers,
 	@.ci/deps postgresql python3-psycopg2
 	@/usr/bin/python3 tests/bench/sql.py $(BUILD)
 
+PROVIDES += bench-files
+.PHONY: bench-files
+bench-files: $(BUILD)/gossamerd $(BUILD)/gossamer $(BENCH_PROGRAMS) ## files and a site, compared with SeaweedFS and nginx
+	@.ci/deps nginx nghttp2-client
+	@tests/bench/files.py $(BUILD)
+
 PROVIDES += bench-proxy
 .PHONY: bench-proxy
 bench-proxy: $(BUILD)/gossamerd $(BENCH_PROGRAMS) ## requests to a service through a peer, nginx and haproxy
