@@ -46,9 +46,10 @@ struct files_config {
 
 /* Tags of attributes, in addition to those of enum meta_tag. */
 enum file_attribute {
-    FILE_HEADERS = 6,  /* further header lines, each with its CRLF */
-    FILE_TAGS = 7,     /* in the format of a URL's query */
-    FILE_CHECKSUM = 8, /* one header line, with its CRLF */
+    FILE_HEADERS = 6,       /* further header lines, each with its CRLF */
+    FILE_TAGS = 7,          /* in the format of a URL's query */
+    FILE_CHECKSUM = 8,      /* one header line, with its CRLF */
+    FILE_CHECKSUM_PLAN = 9, /* of a multipart upload: how its checksum is to be computed */
 };
 
 struct file_info {
@@ -103,7 +104,7 @@ enum file_outcome {
     FILE_NO_UPLOAD,    /* there is no such multipart upload */
     FILE_BAD_PART,     /* a listed part does not exist, or has other content */
     FILE_SMALL_PART,   /* a part other than the last is below `part_min` */
-    FILE_CANCELLED,    /* by file_write_cancel */
+    FILE_CANCELLED,    /* by file_write_cancel, or by a file_join */
     FILE_OUTCOMES
 };
 
@@ -139,6 +140,13 @@ struct file_part {
 /* Changes the attributes of an existing file. It appends the new ones to `out`. */
 typedef void file_edit(void *context, struct slice attributes, struct buffer *out);
 
+struct file_write;
+/* Receives the attributes and the size of `parts[index]` while an upload is completed. After a
+ * concurrent change, the calls begin again at 0. It may replace write->attributes, which are those
+ * of the upload, and returns false to leave the upload open. */
+typedef bool file_join(struct file_write *write, uint32_t index, struct slice attributes,
+                       uint64_t size);
+
 struct file_write {
     struct file_flow base;
     /* Parameters. */
@@ -150,6 +158,7 @@ struct file_write {
     uint16_t part;                /* not 0: the content is this part of `upload` */
     const struct file_part *parts;
     uint32_t part_count;
+    file_join *join; /* may be NULL */
     file_edit *edit;
     void *edit_context;
     bool touches; /* file_update sets the modification time */
@@ -189,10 +198,11 @@ void file_write_close(struct file_write *write);
 
 /* file_upload_create begins the multipart upload `upload` of `path`, with `attributes`. */
 void file_upload_create(struct file_write *write);
-/* file_upload_check only finds out whether `upload` is open and belongs to `path`. */
+/* file_upload_check finds out whether `upload` is open and belongs to `path`, and sets
+ * `attributes` to those of the upload. */
 void file_upload_check(struct file_write *write);
 /* file_upload_complete makes the file from `parts`, which are in ascending order. Their total size
- * must be `expected_size`, if that is known. */
+ * must be `expected_size`, if that is known. It sets `attributes` to those of the file. */
 void file_upload_complete(struct file_write *write);
 /* file_upload_abort discards the upload and its parts. */
 void file_upload_abort(struct file_write *write);

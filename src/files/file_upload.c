@@ -28,6 +28,7 @@ static bool upload_decode(struct file_write *write, const struct result *result,
         !slice_equal(record->path, write->base.path))
         return file_finish(&write->base, FILE_NO_UPLOAD);
     write->upload_revision = result->values[0].revision;
+    write->attributes = record->attributes;
     return true;
 }
 
@@ -128,6 +129,8 @@ static bool upload_part_read(struct flow *flow, const struct result *result)
         return file_finish(&write->base, FILE_TOO_LARGE);
     if (!buffer_append(&write->extents, content.extents.data, content.extents.size))
         ensure_unreachable();
+    if (write->join && !write->join(write, write->parts_read - 1, content.attributes, part.size))
+        return file_finish(&write->base, FILE_CANCELLED);
     return upload_next_part(write);
 }
 
@@ -157,6 +160,7 @@ static bool upload_file_read(struct flow *flow, const struct result *result)
         memcmp(file.md5, write->info.md5, FILE_MD5_SIZE) != 0)
         return file_finish(&write->base, FILE_NO_UPLOAD);
     write->info = file;
+    write->attributes = file_keep(&write->upload_value, content.attributes);
     return file_finish(&write->base, FILE_OK);
 }
 
@@ -170,7 +174,6 @@ static bool upload_found(struct flow *flow, const struct result *result)
                        write->base.path);
     if (!upload_decode(write, result, &record))
         return false;
-    write->attributes = record.attributes;
     write->parts_read = 0;
     write->info.size = write->extents.size = 0;
     return upload_next_part(write);

@@ -338,8 +338,8 @@ def test_other_namespaces_are_not_buckets(c):
     assert c.api("/v1/files/brief/f", "PUT", LARGE, peer=0)[0] == 409
 
 
-def main():
-    tests = [test for name, test in globals().items() if name.startswith("test_")]
+def main(names):
+    tests = [test for name, test in names.items() if name.startswith("test_")]
     failed = 0
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:
@@ -360,4 +360,4 @@ def main():
 
 
 if __name__ == "__main__":
-    main()
+    main(globals())

@@ -24,3 +24,4 @@ DEPS_TEST += python3-boto3
 .PHONY: files
 files: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/files.py
+	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_options.py

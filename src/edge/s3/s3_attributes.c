@@ -226,6 +226,20 @@ static struct slice attributes_header(struct slice attributes, size_t row)
     return lines;
 }
 
+/* The checksum describes neither a part of the object, nor content that another API has edited. */
+static void attributes_put_checksum(const struct edge_download *download, struct edge_out *out)
+{
+    const struct file_read *read = &download->read;
+    struct s3_stored_sum stored = s3_checksum_stored(read->attributes);
+
+    if (stored.algorithm == SUM_NONE || read->info.is_plain || download->status != 200 ||
+        download->end - download->first != read->info.size)
+        return;
+    edge_put_value_field(out, "", s3_trim(s3_attribute(read->attributes, FILE_CHECKSUM)));
+    edge_put_value_field(
+        out, "x-amz-checksum-type: ", slice_text(s3_checksum_type(stored.is_composite)));
+}
+
 void s3_attributes_render(const struct s3_request *request, struct edge_out *out)
 {
     const struct edge_download *download = &request->download;
@@ -245,12 +259,8 @@ void s3_attributes_render(const struct s3_request *request, struct edge_out *out
     if (count > 0)
         edge_put_value_field(out,
                              "x-amz-tagging-count: ", slice_text(edge_text_number(name, count)));
-    text = s3_trim(s3_attribute(attributes, FILE_CHECKSUM));
-    if (text.size > 0 && download->status == 200 &&
-        s3_find(&request->headers, "x-amz-checksum-mode")) {
-        edge_put_value_field(out, "", text);
-        EDGE_PUT(out, "x-amz-checksum-type: FULL_OBJECT\r\n");
-    }
+    if (s3_find(&request->headers, "x-amz-checksum-mode"))
+        attributes_put_checksum(download, out);
     while (edge_meta_next(&attributes, &tag, &text))
         if (tag == META_USER)
             edge_put_value_field(out, USER_PREFIX, text);

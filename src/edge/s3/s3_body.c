@@ -31,12 +31,14 @@ static bool body_init_checksum(struct s3_request *request)
             continue;
         if (algorithm != SUM_NONE)
             return s3_fail(request, S3_InvalidRequest, "a request may have only one checksum");
-        if (request->operation->flags & S3_JOINS)
-            return s3_fail(request, S3_NotImplemented,
-                           "a checksum of a whole multipart upload is not supported");
         algorithm = s3_checksum_named(header->name);
         edge_text_copy(body->claimed, sizeof body->claimed, header->value);
     }
+    if (request->operation->flags & S3_JOINS && !trailer)
+        algorithm = SUM_NONE;
+    body->has_claim = algorithm != SUM_NONE;
+    if (!body->has_claim && request->operation->flags & S3_STREAMS)
+        algorithm = s3_algorithm_named(s3_get(&request->headers, "x-amz-checksum-algorithm"));
     s3_checksum_begin(&body->checksum, algorithm, request->edge->states[LISTENER_S3]);
     return true;
 }
@@ -115,7 +117,7 @@ static bool body_trailer_line(struct s3_request *request, struct slice line)
         body->has_trailer_signature = true;
         return body_check_signature(request, "-TRAILER", s3_trim(value));
     }
-    if (body->claimed[0] || body->has_trailer_signature || s3_checksum_named(name) == SUM_NONE ||
+    if (body->claimed[0] || body->has_trailer_signature || !body->has_claim ||
         s3_checksum_named(name) != body->checksum.algorithm)
         return body_malformed(request);
     edge_text_copy(body->claimed, sizeof body->claimed, s3_trim(value));
@@ -192,8 +194,7 @@ static size_t body_take(struct edge_transfer *transfer, struct slice bytes)
 static bool body_verify(struct s3_request *request)
 {
     struct s3_body *body = &request->body;
-    enum s3_algorithm algorithm = body->checksum.algorithm;
-    char hex[2 * S3_SHA256_SIZE], sum[sizeof body->claimed];
+    char hex[2 * S3_SHA256_SIZE], claim[S3_CHECKSUM_LINE];
     uint8_t hash[S3_SHA256_SIZE];
 
     if (body->is_chunked && (body->state != CHUNK_TRAILER || body->line_size > 0 ||
@@ -209,12 +210,12 @@ static bool body_verify(struct s3_request *request)
             return s3_fail(request, S3_XAmzContentSHA256Mismatch,
                            "the body does not match x-amz-content-sha256");
     }
-    if (algorithm == SUM_NONE)
+    s3_checksum_end(&body->checksum, 0, body->sum_header);
+    if (!body->has_claim)
         return true;
-    s3_checksum_end(&body->checksum, sum);
-    (void)snprintf(body->sum_header, sizeof body->sum_header, "%s: %s\r\n",
-                   s3_checksum_header(algorithm), sum);
-    return strcmp(sum, body->claimed) == 0 ||
+    (void)snprintf(claim, sizeof claim, "%s: %s\r\n", s3_checksum_header(body->checksum.algorithm),
+                   body->claimed);
+    return strcmp(claim, body->sum_header) == 0 ||
            s3_fail(request, S3_BadDigest, "the body does not match its checksum");
 }
 

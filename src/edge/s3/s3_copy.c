@@ -11,15 +11,18 @@ static bool copy_replaces(const struct s3_request *request, const char *directiv
     return s3_is(s3_get(&request->headers, directive), "REPLACE");
 }
 
-/* Combines the attributes of the source with those of the request. */
+/* Returns the mask of the attributes that come from the request, and not from the source. */
+static unsigned copy_replaced(const struct s3_request *request)
+{
+    return (copy_replaces(request, "x-amz-metadata-directive") ? HEADER_TAGS : 0) |
+           (copy_replaces(request, "x-amz-tagging-directive") ? 1u << FILE_TAGS : 0);
+}
+
 static void copy_edit(void *context, struct slice attributes, struct buffer *out)
 {
     const struct s3_request *request = context;
 
-    s3_attributes_mix(
-        out, s3_slice(&request->attributes), attributes,
-        (copy_replaces(request, "x-amz-metadata-directive") ? HEADER_TAGS : 0) |
-            (copy_replaces(request, "x-amz-tagging-directive") ? 1u << FILE_TAGS : 0));
+    s3_attributes_mix(out, s3_slice(&request->attributes), attributes, copy_replaced(request));
 }
 
 static bool copy_done(struct s3_request *request)
@@ -27,14 +30,28 @@ static bool copy_done(struct s3_request *request)
     bool is_part = request->write.part > 0;
     struct buffer *out = &request->response;
 
+    if (!s3_succeeded(request, &request->write.base))
+        return false;
     s3_xml_begin(out, is_part ? "CopyPartResult" : "CopyObjectResult");
     s3_xml_time(out, "LastModified", request->write.info.modified_ms);
     s3_xml_etag(out, &request->write.info);
+    s3_xml_checksum(out, &request->write);
     s3_put(out, is_part ? "</CopyPartResult>" : "</CopyObjectResult>");
     return s3_write_done(request);
 }
 
 /* --- the source */
+
+/* A copy has no parts, so it cannot keep a composite checksum. Its checksum is computed anew. */
+static enum s3_algorithm copy_algorithm(const struct s3_request *request)
+{
+    const struct slice *named = s3_find(&request->headers, "x-amz-checksum-algorithm");
+
+    if (request->write.part > 0)
+        return request->join.algorithm;
+    return named ? s3_algorithm_named(*named)
+                 : s3_checksum_stored(request->download.read.attributes).algorithm;
+}
 
 static void copy_select(struct file_read *read)
 {
@@ -45,7 +62,10 @@ static void copy_select(struct file_read *read)
 
     buffer_init(&mixed, SIZE_MAX);
     if (request->write.part == 0)
-        copy_edit(request, read->attributes, &mixed);
+        s3_attributes_mix(&mixed, s3_slice(&request->attributes), read->attributes,
+                          copy_replaced(request) | 1u << FILE_CHECKSUM);
+    s3_checksum_begin(&request->body.checksum, copy_algorithm(request),
+                      request->edge->states[LISTENER_S3]);
     buffer_close(&request->attributes);
     request->attributes = mixed;
     if (last.size > 0) {
@@ -93,8 +113,10 @@ static bool copy_pump(struct s3_request *request)
     write->base.flow.elapsed = flow->elapsed;
     buffer_consume(&request->document, file_write_feed(write, s3_slice(&request->document)));
     flow->step = write->wants_content && request->is_reading ? copy_read_step : copy_write_step;
-    if (write->wants_content && !request->is_reading)
+    if (write->wants_content && !request->is_reading) {
+        s3_checksum_end(&request->body.checksum, 0, request->body.sum_header);
         return s3_write_end(request);
+    }
     return edge_transfer_adopt(&request->transfer, write->wants_content
                                                        ? &request->download.read.base.flow
                                                        : &write->base.flow);
@@ -120,6 +142,7 @@ static bool copy_read_step(struct flow *flow, const struct result *result)
         return true;
     }
     s3_add(&request->document, read->output);
+    s3_checksum_add(&request->body.checksum, read->output);
     return copy_pump(request);
 }
 
@@ -164,12 +187,11 @@ bool s3_copy(struct s3_request *request)
 
     if (s3_find(&request->params, "uploadId"))
         return s3_upload_open(request, true, copy_begin);
-    if (s3_find(&request->headers, "x-amz-checksum-algorithm"))
-        return s3_refuse(request, "header", slice_text("x-amz-checksum-algorithm"));
     if (!s3_attributes_read(request))
         return false;
     if (slice_equal(request->bucket, request->source_bucket) &&
         slice_equal(request->key, request->source_key) &&
+        !s3_find(&request->headers, "x-amz-checksum-algorithm") &&
         own->match.size + own->none_match.size + own->unmodified_since == 0)
         return copy_in_place(request);
     return copy_begin(request);

@@ -129,7 +129,7 @@ static bool form_authenticated(struct s3_request *request)
     for (uint32_t i = 0; i < fields->count; i++) {
         if (s3_is(fields->items[i].name, "acl"))
             fields->items[i].name = slice_text("x-amz-acl");
-        if (s3_checksum_named(fields->items[i].name) != SUM_NONE ||
+        if (slice_has_prefix(fields->items[i].name, slice_text("x-amz-checksum-")) ||
             s3_is(fields->items[i].name, "content-md5"))
             return s3_fail(request, S3_NotImplemented, "a form cannot have a checksum");
         if (!edge_words_have(SIGNATURE_FIELDS, fields->items[i].name))

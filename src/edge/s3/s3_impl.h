@@ -26,6 +26,7 @@
 #define S3_PAIRS_MAX 160u /* headers, parameters or form fields of a request */
 #define S3_PAGE_MAX 1000u /* entries of a listing, and keys of one deletion */
 #define S3_SHA256_SIZE 32u
+#define S3_CHECKSUM_LINE 96u /* bytes of a checksum as a header line, with its terminator */
 #define S3_KEYS_CACHED 32u
 
 enum s3_error {
@@ -76,6 +77,20 @@ struct s3_checksum {
     crypto_hash_sha256_state sha256;
 };
 
+/* The attribute FILE_CHECKSUM of an object or a part. */
+struct s3_stored_sum {
+    enum s3_algorithm algorithm; /* SUM_NONE: there is no checksum */
+    struct slice value;
+    bool is_composite;
+};
+
+/* The checksum of a multipart upload. */
+struct s3_join {
+    enum s3_algorithm algorithm;
+    bool is_composite;
+    struct s3_checksum checksum;
+};
+
 struct s3_request;
 typedef bool s3_stage(struct s3_request *request);
 /* Receives decoded bytes of the body, and returns how many it has taken, like a transfer's `take`.
@@ -93,8 +108,9 @@ struct s3_body {
     char signature[2 * S3_SHA256_SIZE];
     uint8_t md5[FILE_MD5_SIZE];
     struct s3_checksum checksum;
-    char claimed[48];    /* the checksum in base64, from a header or from the trailer */
-    char sum_header[96]; /* the verified checksum as a header line */
+    bool has_claim;   /* the request names a checksum; otherwise one may still be computed */
+    char claimed[48]; /* the checksum in base64, from a header or from the trailer */
+    char sum_header[S3_CHECKSUM_LINE]; /* the verified checksum as a header line */
     bool has_trailer_signature;
     char line[256];
     size_t line_size;
@@ -117,7 +133,7 @@ struct s3_operation {
 #define S3_COPIES 4u     /* the request has x-amz-copy-source */
 #define S3_NEW_BUCKET 8u /* the bucket need not exist */
 #define S3_FORM 16u      /* the signature and the headers are among the fields of its body */
-#define S3_JOINS 32u     /* a checksum header would be about the object, and not the body */
+#define S3_JOINS 32u     /* a checksum header is about the object, and not the body */
 
 struct s3_form {
     struct slice boundary; /* with the line break and the dashes before it */
@@ -140,6 +156,7 @@ struct s3_request {
     struct s3_key access;
     struct s3_body body;
     struct s3_form form;
+    struct s3_join join;
 
     /* The flow that is running, and the stage that follows it. */
     struct flow *inner;
@@ -251,6 +268,8 @@ void s3_xml_number(struct buffer *out, const char *name, uint64_t number);
 void s3_xml_time(struct buffer *out, const char *name, uint64_t wall_ms);
 void s3_xml_etag(struct buffer *out, const struct file_info *info);
 void s3_xml_flag(struct buffer *out, const char *name, bool is_true);
+/* s3_xml_checksum appends the checksum of the object or part that was written, if it has one. */
+void s3_xml_checksum(struct buffer *out, const struct file_write *write);
 /* s3_xml_object makes the response a document that describes the object that was written. */
 void s3_xml_object(struct s3_request *request, const char *root);
 
@@ -278,11 +297,33 @@ bool s3_key_covers(const struct s3_key *key, struct slice bucket);
 /* s3_checksum_named returns the algorithm of a header such as x-amz-checksum-crc32, or SUM_NONE. */
 enum s3_algorithm s3_checksum_named(struct slice header);
 const char *s3_checksum_header(enum s3_algorithm algorithm);
+/* s3_algorithm_named does the same for a name such as CRC32. */
+enum s3_algorithm s3_algorithm_named(struct slice name);
+const char *s3_algorithm_name(enum s3_algorithm algorithm);
+bool s3_algorithm_is_crc(enum s3_algorithm algorithm);
+static inline const char *s3_checksum_type(bool is_composite)
+{
+    return is_composite ? "COMPOSITE" : "FULL_OBJECT";
+}
+struct s3_stored_sum s3_checksum_stored(struct slice attributes);
 void s3_checksum_begin(struct s3_checksum *checksum, enum s3_algorithm algorithm,
                        struct s3_peer *peer);
 void s3_checksum_add(struct s3_checksum *checksum, struct slice bytes);
-/* s3_checksum_end writes the checksum in base64. */
-void s3_checksum_end(struct s3_checksum *checksum, char text[48]);
+/* s3_checksum_combine extends a CRC by `size` bytes whose own CRC is `digest`. */
+void s3_checksum_combine(struct s3_checksum *checksum, struct slice digest, uint64_t size);
+/* s3_checksum_end writes the checksum as a header line, which is empty for SUM_NONE. `parts` is the
+ * number of parts of a composite checksum, and otherwise 0. */
+void s3_checksum_end(struct s3_checksum *checksum, uint32_t parts, char line[S3_CHECKSUM_LINE]);
+
+/* --- s3_join.c */
+/* s3_join_plan adds the checksum algorithm and type of a new upload to request->attributes and to
+ * the response. s3_join_read_plan sets request->join from the attributes of request->write. */
+bool s3_join_plan(struct s3_request *request);
+void s3_join_read_plan(struct s3_request *request);
+file_join s3_join_part;
+/* s3_join_verify returns whether the checksum in the attributes of request->write matches the
+ * request's headers, and otherwise sets the error. */
+bool s3_join_verify(struct s3_request *request);
 
 /* --- s3_body.c */
 /* s3_body_init reads the headers that describe the body. */

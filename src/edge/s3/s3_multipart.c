@@ -33,6 +33,7 @@ static bool upload_select(struct s3_request *request)
 
 static bool upload_opened(struct s3_request *request)
 {
+    s3_join_read_plan(request);
     return s3_succeeded(request, &request->write.base) && request->after_open(request);
 }
 
@@ -58,7 +59,7 @@ bool s3_create_upload(struct s3_request *request)
 {
     struct file_write *write = &request->write;
 
-    if (!s3_attributes_read(request))
+    if (!s3_attributes_read(request) || !s3_join_plan(request))
         return false;
     s3_prepare(request, &write->base);
     file_id_make(write->upload, request->edge->wall_ms, &request->edge->prng);
@@ -70,9 +71,23 @@ bool s3_create_upload(struct s3_request *request)
     return s3_run(request, &write->base.flow, s3_write_done);
 }
 
+/* A part gets the upload's checksum even if the client sends none. */
+static bool part_write(struct s3_request *request)
+{
+    struct s3_checksum *checksum = &request->body.checksum;
+    enum s3_algorithm planned = request->join.algorithm;
+
+    if (checksum->algorithm == SUM_NONE)
+        s3_checksum_begin(checksum, planned, request->edge->states[LISTENER_S3]);
+    if (planned != SUM_NONE && planned != checksum->algorithm)
+        return s3_fail(request, S3_InvalidRequest,
+                       "the upload was created with another checksum algorithm");
+    return s3_write_body(request);
+}
+
 bool s3_upload_part(struct s3_request *request)
 {
-    return s3_upload_open(request, true, s3_write_body);
+    return s3_upload_open(request, true, part_write);
 }
 
 bool s3_abort_upload(struct s3_request *request)
@@ -85,8 +100,11 @@ bool s3_abort_upload(struct s3_request *request)
 
 /* --- CompleteMultipartUpload */
 
+/* A repeated request reads no parts, so its checksum has not been verified yet. */
 static bool complete_done(struct s3_request *request)
 {
+    if (!s3_succeeded(request, &request->write.base) || !s3_join_verify(request))
+        return false;
     s3_xml_object(request, "CompleteMultipartUploadResult");
     return s3_write_done(request);
 }
@@ -128,6 +146,7 @@ bool s3_complete_upload(struct s3_request *request)
         s3_add(&request->folders, slice_of(&part, sizeof part));
     }
     write->parts = (const void *)request->folders.data;
+    write->join = s3_join_part;
     file_upload_complete(write);
     return s3_run(request, &write->base.flow, complete_done);
 }

@@ -25,8 +25,7 @@ bool s3_write_end(struct s3_request *request)
     file_write_md5(write, md5);
     if (!s3_body_has_md5(request, md5))
         return false;
-    if (request->operation->flags & S3_STREAMS)
-        s3_attribute_put(&request->attributes, FILE_CHECKSUM, slice_text(request->body.sum_header));
+    s3_attribute_put(&request->attributes, FILE_CHECKSUM, slice_text(request->body.sum_header));
     write->attributes = s3_slice(&request->attributes);
     write->base.flow.elapsed = request->transfer.flow.elapsed;
     file_write_end(write);

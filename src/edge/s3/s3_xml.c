@@ -160,6 +160,19 @@ void s3_xml_flag(struct buffer *out, const char *name, bool is_true)
     s3_xml_put(out, name, slice_text(is_true ? "true" : "false"));
 }
 
+void s3_xml_checksum(struct buffer *out, const struct file_write *write)
+{
+    struct s3_stored_sum stored = s3_checksum_stored(write->attributes);
+    char name[24];
+
+    if (stored.algorithm == SUM_NONE || write->info.is_plain)
+        return;
+    (void)snprintf(name, sizeof name, "Checksum%s", s3_algorithm_name(stored.algorithm));
+    s3_xml_put(out, name, stored.value);
+    if (write->part == 0)
+        s3_xml_put(out, "ChecksumType", slice_text(s3_checksum_type(stored.is_composite)));
+}
+
 void s3_xml_object(struct s3_request *request, const char *root)
 {
     struct buffer *out = &request->response;
@@ -173,6 +186,7 @@ void s3_xml_object(struct s3_request *request, const char *root)
     s3_xml_put(out, "Bucket", request->bucket);
     s3_xml_put(out, "Key", request->key);
     s3_xml_etag(out, &request->write.info);
+    s3_xml_checksum(out, &request->write);
     s3_put(out, "</");
     s3_put(out, root);
     s3_put(out, ">");

@@ -1,0 +1,133 @@
+"""Checks S3's checksums, conditions and unusual headers, with the cluster of files.py."""
+import base64
+import hashlib
+import re
+import socket
+import zlib
+
+from botocore.auth import S3SigV4Auth
+from botocore.awsrequest import AWSRequest
+from botocore.credentials import Credentials
+from files import LARGE, MIB, SECRET, fetch, main, refused
+
+PARTS = [LARGE, LARGE[1:], b"the end"]
+WHOLE = b"".join(PARTS)
+
+
+def encode(digest):
+    return base64.b64encode(digest).decode()
+
+
+def crc32(content):
+    return zlib.crc32(content).to_bytes(4, "big")
+
+
+def send(c, method, target, body=b"", **headers):
+    """Sends a signed request, for the headers that an older boto3 does not know."""
+    request = AWSRequest(method, f"http://127.0.0.1:{c.ports[0]}/{target}", data=body, headers={
+        name.replace("_", "-"): value for name, value in headers.items()})
+    S3SigV4Auth(Credentials("all", SECRET), "s3", "anywhere").add_auth(request)
+    return fetch(request.url, method, body, **request.headers)
+
+
+def element(response, name):
+    found = re.search(f"<{name}>(.*?)</{name}>", response[2].decode())
+    return found and found[1]
+
+
+def stored(c, target, algorithm):
+    headers = send(c, "HEAD", target, x_amz_checksum_mode="ENABLED")[1]
+    return headers[f"x-amz-checksum-{algorithm}"], headers["x-amz-checksum-type"]
+
+
+def upload(c, target, parts, **headers):
+    """Uploads parts without checksums, and returns a function that completes the upload."""
+    target += "?uploadId=" + element(send(c, "POST", f"{target}?uploads", **headers), "UploadId")
+    listed = "".join(
+        f"<Part><PartNumber>{i}</PartNumber><ETag>"
+        f"{send(c, 'PUT', f'{target}&partNumber={i}', part)[1]['ETag']}</ETag></Part>"
+        for i, part in enumerate(parts, 1))
+    body = f"<CompleteMultipartUpload>{listed}</CompleteMultipartUpload>".encode()
+    return lambda **more: send(c, "POST", target, body, **more)
+
+
+def test_a_composite_checksum_is_verified_and_stored(c):
+    c.s3.create_bucket(Bucket="composite")
+    c.s3.put_object(Bucket="composite", Key="source", Body=PARTS[1])
+    digests = [hashlib.sha256(part).digest() for part in PARTS]
+    right = encode(hashlib.sha256(b"".join(digests)).digest()) + "-3"
+    at = {"Bucket": "composite", "Key": "f"}
+    created = c.s3.create_multipart_upload(**at, ChecksumAlgorithm="SHA256", ContentType="x/y")
+    assert created["ChecksumAlgorithm"] == "SHA256"
+    at["UploadId"] = created["UploadId"]
+    refused("InvalidRequest", c.s3.upload_part, **at, PartNumber=1, ChecksumAlgorithm="CRC32")
+    answers = [
+        c.s3.upload_part(**at, PartNumber=1, Body=PARTS[0], ChecksumAlgorithm="SHA256"),
+        c.s3.upload_part_copy(**at, PartNumber=2, CopySource="composite/source")["CopyPartResult"],
+        c.other.upload_part(**at, PartNumber=3, Body=PARTS[2], ChecksumAlgorithm="SHA256")]
+    assert [answer["ChecksumSHA256"] for answer in answers] == list(map(encode, digests))
+    parts = [{"PartNumber": i, "ETag": answer["ETag"], "ChecksumSHA256": answer["ChecksumSHA256"]}
+             for i, answer in enumerate(answers, 1)]
+    complete = c.s3.complete_multipart_upload
+    refused("InvalidPart", complete, **at, MultipartUpload={
+        "Parts": [*parts[:2], parts[2] | {"ChecksumSHA256": encode(digests[0])}]})
+    at["MultipartUpload"] = {"Parts": parts}
+    refused("BadDigest", complete, **at, ChecksumSHA256=encode(digests[0]) + "-3")
+    refused("404", c.s3.head_object, Bucket="composite", Key="f")
+    for claim in (right, right[:-2]):  # the second request is a retry
+        assert complete(**at, ChecksumSHA256=claim)["ChecksumSHA256"] == right
+    refused("BadDigest", complete, **at, ChecksumSHA256=right[:-1] + "4")
+    assert stored(c, "composite/f", "sha256") == (right, "COMPOSITE")
+    assert c.s3.head_object(Bucket="composite", Key="f")["ContentType"] == "x/y"
+    assert c.read("composite", "f", ChecksumMode="ENABLED") == WHOLE
+
+    c.s3.copy_object(Bucket="composite", Key="copy", CopySource="composite/f")
+    assert stored(c, "composite/copy", "sha256") == (
+        encode(hashlib.sha256(WHOLE).digest()), "FULL_OBJECT")
+    copy = c.s3.copy_object(Bucket="composite", Key="f", CopySource="composite/f",
+                            ChecksumAlgorithm="CRC32")
+    assert copy["CopyObjectResult"]["ChecksumCRC32"] == encode(crc32(WHOLE))
+    assert stored(c, "composite/f", "sha256")[0] is None
+
+
+def test_the_crcs_of_parts_combine_to_that_of_the_content(c):
+    c.s3.create_bucket(Bucket="full")
+    for name, check in (("CRC32", "cbf43926"), ("CRC32C", "e3069283"),
+                        ("CRC64NVME", "ae8b14860a799888")):
+        header = f"x-amz-checksum-{name}"
+        small, whole = (send(c, "PUT", "full/one", body, x_amz_checksum_algorithm=name)[1][header]
+                        for body in (b"123456789", WHOLE))
+        assert small == encode(bytes.fromhex(check))
+        complete = upload(c, "full/f", PARTS, x_amz_checksum_algorithm=name,
+                          x_amz_checksum_type="FULL_OBJECT")
+        assert element(complete(**{header: small}), "Code") == "BadDigest"
+        assert element(complete(x_amz_checksum_type="COMPOSITE"), "Code") == "BadDigest"
+        assert element(complete(**{header: whole}), f"Checksum{name}") == whole
+        assert stored(c, "full/f", name) == (whole, "FULL_OBJECT")
+
+
+def test_a_checksum_that_cannot_be_computed_is_refused(c):
+    c.s3.create_bucket(Bucket="plans")
+    for name, kind in (("SHA1", "FULL_OBJECT"), ("CRC64NVME", "COMPOSITE"), ("", "COMPOSITE")):
+        headers = {"x_amz_checksum_algorithm": name} if name else {}
+        assert element(send(c, "POST", "plans/f?uploads", **headers, x_amz_checksum_type=kind),
+                       "Code") == "InvalidRequest"
+    complete = upload(c, "plans/f", [b"x"])
+    assert element(complete(x_amz_checksum_crc32=encode(crc32(b"x"))), "Code") == "InvalidPart"
+    assert complete()[0] == 200
+
+
+def test_a_checksum_is_returned_only_with_the_content_that_it_describes(c):
+    c.s3.create_bucket(Bucket="edited")
+    upload(c, "edited/f", [LARGE[:5 * MIB], b""], x_amz_checksum_algorithm="CRC64NVME")()
+    assert stored(c, "edited/f", "crc64nvme")[0]
+    assert [stored(c, f"edited/f?partNumber={i}", "crc64nvme")[0] for i in (1, 2)] == [None] * 2
+    c.s3.put_object(Bucket="edited", Key="n", Body=b"1", ChecksumAlgorithm="CRC32")
+    with socket.create_connection(("127.0.0.1", c.redis)) as link:
+        link.sendall(b"INCR n\r\n")
+        assert link.recv(99) == b":2\r\n"
+    assert c.read("edited", "n", ChecksumMode="ENABLED") == b"2"
+
+
+if __name__ == "__main__":
+    main(globals())
