@@ -8,6 +8,7 @@ import zlib
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
+from daemons import wait_until
 from files import LARGE, MIB, SECRET, fetch, main, refused
 
 PARTS = [LARGE, LARGE[1:], b"the end"]
@@ -127,6 +128,19 @@ def test_a_checksum_is_returned_only_with_the_content_that_it_describes(c):
         link.sendall(b"INCR n\r\n")
         assert link.recv(99) == b":2\r\n"
     assert c.read("edited", "n", ChecksumMode="ENABLED") == b"2"
+
+
+def test_the_files_api_verifies_content_md5(c):
+    right = encode(hashlib.md5(LARGE).digest())
+    assert c.api("/v1/files/md5/f", "PUT", LARGE, Content_MD5=right)[0] == 201
+    for body in (b"small", LARGE[1:]):
+        status, _, problem = c.api("/v1/files/md5/f", "PUT", body, Content_MD5=right)
+        assert status == 400 and b"does not match Content-MD5" in problem
+    for malformed in ("", right[:8], right + right, hashlib.md5(b"").hexdigest()):
+        status, _, problem = c.api("/v1/files/md5/f", "PUT", b"", Content_MD5=malformed)
+        assert status == 400 and b"16 bytes in base64" in problem
+    assert c.read("md5", "f") == LARGE
+    wait_until("the refused chunks are deleted", lambda: len(c.keys("md5")) == 7)
 
 
 if __name__ == "__main__":

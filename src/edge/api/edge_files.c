@@ -1,4 +1,5 @@
 /* edge_files.c: the routes under /v1/files (docs/reference/files.md). */
+#include <sodium.h>
 #include <stdlib.h>
 
 #include "edge_api_impl.h"
@@ -12,6 +13,8 @@ struct files_request {
     struct edge_download download;
     struct file_list list;
     json_t *files, *prefixes; /* owned */
+    bool has_md5;
+    uint8_t md5[FILE_MD5_SIZE]; /* from Content-MD5 */
 };
 
 static void files_close(struct edge_transfer *transfer)
@@ -78,6 +81,8 @@ static bool files_refuse(struct edge_answer *answer)
         edge_fault_set(&fault, PROBLEM_NOT_FOUND, "there is no such bucket", NULL);
     else if (flow->outcome == FILE_MISSING && answer->slot->kind == OP_PUT) /* If-Match */
         edge_fault_set(&fault, PROBLEM_PRECONDITION_FAILED, "there is no such file", NULL);
+    else if (flow->outcome == FILE_CANCELLED) /* by put_end */
+        edge_fault_set(&fault, PROBLEM_BAD_REQUEST, "the body does not match Content-MD5", NULL);
     else if (flow->outcome != FILE_OK && flow->outcome != FILE_NOT_MODIFIED)
         edge_file_fault(&fault, flow);
     else
@@ -115,10 +120,16 @@ static size_t put_take(struct edge_transfer *transfer, struct slice bytes)
 
 static void put_end(struct edge_transfer *transfer)
 {
-    struct file_write *write = &((struct files_request *)transfer)->write;
+    struct files_request *request = (struct files_request *)transfer;
+    struct file_write *write = &request->write;
+    uint8_t md5[FILE_MD5_SIZE];
 
     write->base.flow.elapsed = transfer->flow.elapsed;
-    file_write_end(write);
+    file_write_md5(write, md5);
+    if (request->has_md5 && memcmp(md5, request->md5, sizeof md5) != 0)
+        file_write_cancel(write);
+    else
+        file_write_end(write);
     edge_file_follow(transfer, write);
 }
 
@@ -146,6 +157,20 @@ static bool put_create_step(struct flow *flow, const struct result *result)
     return request->creation.outcome == FILE_OK && put_begin(request);
 }
 
+/* Returns false if the request has a Content-MD5 header that is malformed. */
+static bool put_read_md5(struct files_request *request, const struct edge_head *head)
+{
+    struct slice text = head->fields[EDGE_FIELD_CONTENT_MD5];
+    size_t size = 0;
+
+    request->has_md5 = head->seen[EDGE_FIELD_CONTENT_MD5] > 0;
+    return !request->has_md5 ||
+           (text.size > 0 &&
+            sodium_base642bin(request->md5, sizeof request->md5, (const char *)text.data, text.size,
+                              NULL, &size, NULL, sodium_base64_VARIANT_ORIGINAL) == 0 &&
+            size == sizeof request->md5);
+}
+
 enum edge_verdict edge_files_put(struct edge_call *call)
 {
     struct files_request *request = files_open(call, OP_PUT, true);
@@ -155,6 +180,8 @@ enum edge_verdict edge_files_put(struct edge_call *call)
         return VERDICT_FAULT;
     if (call->head->length > FILE_BYTES_MAX)
         return edge_call_fault(call, PROBLEM_TOO_LARGE, "a file may have at most 1 TiB");
+    if (!put_read_md5(request, call->head))
+        return edge_call_fault(call, PROBLEM_BAD_REQUEST, "Content-MD5 must be 16 bytes in base64");
     edge_file_prepare(call->edge, &write->base, call->slot->ns, call->slot->key);
     file_id_make(write->id, call->edge->wall_ms, &call->edge->prng);
     write->condition = edge_file_condition(call);

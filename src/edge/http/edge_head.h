@@ -55,6 +55,7 @@ enum edge_method {
     EDGE_FIELD(CONTENT_ENCODING, "content-encoding", true)                                         \
     EDGE_FIELD(CACHE_CONTROL, "cache-control", true)                                               \
     EDGE_FIELD(CONTENT_RANGE, "content-range", false)                                              \
+    EDGE_FIELD(CONTENT_MD5, "content-md5", false)                                                  \
     EDGE_FIELD(TRACEPARENT, "traceparent", true)                                                   \
     EDGE_FIELD(CONSUL_TOKEN, "x-consul-token", false)
 
