@@ -70,6 +70,8 @@ struct file_condition {
     struct slice match, none_match; /* "*" or a list of entity tags; empty: none */
     /* Seconds since 1970, plus 1; 0: none. */
     uint64_t modified_since, unmodified_since;
+    /* S3's conditions of a delete: the exact time as above, and the size plus 1; 0: none. */
+    uint64_t modified_at, size;
 };
 
 /* --- stored keys and values, for restores */

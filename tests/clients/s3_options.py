@@ -143,5 +143,25 @@ def test_the_files_api_verifies_content_md5(c):
     wait_until("the refused chunks are deleted", lambda: len(c.keys("md5")) == 7)
 
 
+def test_a_delete_depends_on_the_size_and_the_time(c):
+    c.s3.create_bucket(Bucket="deletes")
+    for key in "abc":
+        c.s3.put_object(Bucket="deletes", Key=key)
+    time = send(c, "HEAD", "deletes/a")[1]["Last-Modified"]
+    past = "Thu, 01 Jan 2015 00:00:00 GMT"
+    assert send(c, "PUT", "deletes/a", x_amz_if_match_size="0")[0] == 501
+    assert [send(c, "DELETE", "deletes/a", x_amz_if_match_size=size,
+                 x_amz_if_match_last_modified_time=at)[0]
+            for size, at in (("1", time), ("0", past), ("-1", time), ("0", "today"), ("0", time),
+                             ("1", past))] == [412, 412, 400, 400, 204, 204]
+    answer = send(c, "POST", "deletes?delete", (
+        "<Delete><Object><Key>b</Key><Size>1</Size></Object><Object><Key>b</Key><Size/></Object>"
+        f"<Object><Key>b</Key><LastModifiedTime>{past}</LastModifiedTime></Object>"
+        "<Object><Key>c</Key></Object></Delete>").encode())
+    assert re.findall(rb"<Code>(\w+)", answer[2]) == [
+        b"PreconditionFailed", b"InvalidArgument", b"PreconditionFailed"]
+    assert [item["key"] for item in c.keys("deletes")] == ["b"]
+
+
 if __name__ == "__main__":
     main(globals())

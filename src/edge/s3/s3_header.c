@@ -56,6 +56,9 @@ bool s3_headers_are_supported(struct s3_request *request)
         bool is_supported = !slice_has_prefix(header->name, amz) ||
                             slice_has_prefix(header->name, slice_text("x-amz-meta-"));
 
+        if (request->operation->flags & S3_DELETES)
+            is_supported |= edge_words_have("x-amz-if-match-size x-amz-if-match-last-modified-time",
+                                            header->name);
         for (size_t k = 0; !is_supported && k < sizeof HEADERS / sizeof *HEADERS; k++)
             is_supported =
                 edge_words_have(HEADERS[k].name, slice_of(header->name.data + amz.size,

@@ -134,6 +134,7 @@ struct s3_operation {
 #define S3_NEW_BUCKET 8u /* the bucket need not exist */
 #define S3_FORM 16u      /* the signature and the headers are among the fields of its body */
 #define S3_JOINS 32u     /* a checksum header is about the object, and not the body */
+#define S3_DELETES 64u   /* it takes the x-amz-if-match-* headers */
 
 struct s3_form {
     struct slice boundary; /* with the line break and the dashes before it */
@@ -243,6 +244,8 @@ struct slice s3_split(struct slice *text, char mark);
 struct slice s3_trim(struct slice text);
 /* s3_number reads a decimal number of at least one digit. */
 bool s3_number(struct slice text, uint64_t *number);
+/* s3_date reads a date as in HTTP, or with the zone +0000 or -0000 in place of GMT. */
+bool s3_date(struct slice text, uint64_t now_ms, uint64_t *wall_ms);
 /* s3_base64 decodes padded base64, and returns the size, or SIZE_MAX if it is invalid or larger. */
 size_t s3_base64(struct slice text, uint8_t *bytes, size_t capacity);
 /* s3_parse_query decodes a query into `text`, which must have the capacity for it. */

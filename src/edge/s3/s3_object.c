@@ -115,8 +115,25 @@ static bool delete_done(struct s3_request *request)
     return request->write.base.outcome != FILE_MISSING && s3_write_done(request);
 }
 
+/* Adds the conditions on the size and the modification time, each of which may be NULL. */
+static bool delete_if(struct s3_request *request, const struct slice *size,
+                      const struct slice *time)
+{
+    uint64_t bytes = 0, wall_ms = 0;
+
+    if ((size && (!s3_number(*size, &bytes) || bytes == UINT64_MAX)) ||
+        (time && !s3_date(*time, request->edge->wall_ms, &wall_ms)))
+        return s3_fail(request, S3_InvalidArgument, "a condition has an invalid size or time");
+    request->write.condition.size = size ? bytes + 1 : 0;
+    request->write.condition.modified_at = time ? wall_ms / 1000 + 1 : 0;
+    return true;
+}
+
 bool s3_delete_object(struct s3_request *request)
 {
+    if (!delete_if(request, s3_find(&request->headers, "x-amz-if-match-size"),
+                   s3_find(&request->headers, "x-amz-if-match-last-modified-time")))
+        return false;
     s3_prepare(request, &request->write.base);
     file_delete(&request->write);
     return s3_run(request, &request->write.base.flow, delete_done);
@@ -161,17 +178,17 @@ static bool delete_next(struct s3_request *request)
 
     for (; (object = json_array_get(objects, request->index)); delete_report(request)) {
         struct slice version = s3_xml_child(object, "VersionId");
+        struct slice size = s3_trim(s3_xml_child(object, "Size"));
+        struct slice time = s3_trim(s3_xml_child(object, "LastModifiedTime"));
 
+        request->write.condition = (struct file_condition){.match = s3_xml_child(object, "ETag")};
         request->key = s3_xml_child(object, "Key");
         if (!edge_file_is_path(&fault, request->key)) {
             (void)s3_fail(request, S3_InvalidArgument, fault.detail);
-        } else if ((version.size > 0 && !s3_is(version, "null")) ||
-                   json_object_get(object, "Size") || json_object_get(object, "LastModifiedTime")) {
-            (void)s3_fail(request, S3_NotImplemented,
-                          "versions, and conditions other than ETag, are not supported");
-        } else {
-            request->write.condition =
-                (struct file_condition){.match = s3_xml_child(object, "ETag")};
+        } else if (version.size > 0 && !s3_is(version, "null")) {
+            (void)s3_fail(request, S3_NotImplemented, "versions are not supported");
+        } else if (delete_if(request, json_object_get(object, "Size") ? &size : NULL,
+                             json_object_get(object, "LastModifiedTime") ? &time : NULL)) {
             s3_prepare(request, &request->write.base);
             file_delete(&request->write);
             return s3_run(request, &request->write.base.flow, delete_one_done);

@@ -51,7 +51,8 @@ static const struct s3_operation OPERATIONS[] = {
     {TARGET_OBJECT, GET_HEAD, "", READ, 0, s3_get_object, s3_get_object_reply},
     {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_COPIES, s3_copy, s3_reply_ok},
     {TARGET_OBJECT, EDGE_PUT, "", "", S3_WRITES | S3_STREAMS, s3_put_object, s3_put_object_reply},
-    {TARGET_OBJECT, EDGE_DELETE, "", "versionId", S3_WRITES, s3_delete_object, s3_reply_empty},
+    {TARGET_OBJECT, EDGE_DELETE, "", "versionId", S3_WRITES | S3_DELETES, s3_delete_object,
+     s3_reply_empty},
 };
 
 #define SIGNATURE_PARAMS                                                                           \

@@ -41,6 +41,19 @@ bool s3_number(struct slice text, uint64_t *number)
     return text.size > 0 && edge_decimal(text, number);
 }
 
+bool s3_date(struct slice text, uint64_t now_ms, uint64_t *wall_ms)
+{
+    char date[] = "Sun, 06 Nov 1994 08:49:37 GMT";
+    const size_t zone = sizeof date - sizeof "GMT";
+
+    if (text.size > zone &&
+        edge_words_have("+0000 -0000", slice_of(text.data + zone, text.size - zone))) {
+        memcpy(date, text.data, zone);
+        text = slice_of(date, sizeof date - 1);
+    }
+    return date_read(text, now_ms, wall_ms);
+}
+
 size_t s3_base64(struct slice text, uint8_t *bytes, size_t capacity)
 {
     size_t size;
