@@ -163,5 +163,11 @@ def test_a_delete_depends_on_the_size_and_the_time(c):
     assert [item["key"] for item in c.keys("deletes")] == ["b"]
 
 
+def test_a_date_with_a_numeric_zone_and_an_unknown_expectation_are_accepted(c):
+    c.s3.create_bucket(Bucket="headers")
+    assert send(c, "PUT", "headers/f", b"x", Date="")[0] == 200  # the signer writes "... -0000"
+    assert [send(c, "PUT", "headers/f", b"x", Expect=value)[0] for value in ("", "200")] == [200] * 2
+
+
 if __name__ == "__main__":
     main(globals())

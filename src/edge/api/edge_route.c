@@ -594,7 +594,7 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
     edge_trace_read(call->slot, head->fields[EDGE_FIELD_TRACEPARENT]);
     if (!head->is_foreign && !is_self_routing && !edge_auth_host(call))
         return VERDICT_FAULT;
-    if (!edge_call_expects(call))
+    if (!is_self_routing && !edge_call_expects(call)) /* S3 ignores other expectations */
         return edge_call_fault(call, PROBLEM_EXPECTATION_FAILED,
                                "the Expect header must be 100-continue");
     verdict = edge_route_call(call);

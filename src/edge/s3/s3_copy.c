@@ -86,7 +86,7 @@ static uint64_t copy_date(const struct s3_request *request, const char *header)
 {
     uint64_t wall_ms;
 
-    return date_read(s3_get(&request->headers, header), request->edge->wall_ms, &wall_ms)
+    return s3_date(s3_get(&request->headers, header), request->edge->wall_ms, &wall_ms)
                ? wall_ms / 1000 + 1
                : 0;
 }

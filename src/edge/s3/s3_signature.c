@@ -212,7 +212,7 @@ static bool signature_time(struct s3_request *request, bool is_presigned)
 
     if (!date_read_utc(text, &signed_ms) &&
         (is_presigned || text.size > 0 ||
-         !date_read(s3_get(&request->headers, "date"), now_ms, &signed_ms)))
+         !s3_date(s3_get(&request->headers, "date"), now_ms, &signed_ms)))
         return s3_fail(request, S3_AccessDenied, "the request needs a valid x-amz-date or Date");
     date_rfc3339(signed_ms, iso);
     (void)snprintf(request->signature.time, sizeof request->signature.time,
