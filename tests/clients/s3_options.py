@@ -169,5 +169,15 @@ def test_a_date_with_a_numeric_zone_and_an_unknown_expectation_are_accepted(c):
     assert [send(c, "PUT", "headers/f", b"x", Expect=value)[0] for value in ("", "200")] == [200] * 2
 
 
+def test_a_copy_source_in_the_query_is_refused(c):
+    for path in ("query/source", "query/f"):
+        c.api(f"/v1/files/{path}", "PUT", path.encode())
+    part = "partNumber=1&uploadId=" + element(send(c, "POST", "query/f?uploads"), "UploadId")
+    for query in ("x-amz-copy-source=query%2Fsource", "X-Amz-Copy-Source=query%2Fsource",
+                  f"{part}&x-amz-copy-source=query%2Fsource"):
+        assert element(send(c, "PUT", f"query/f?{query}"), "Code") == "NotImplemented"
+    assert c.read("query", "f") == b"query/f"
+
+
 if __name__ == "__main__":
     main(globals())
