@@ -115,7 +115,8 @@ def test_a_checksum_that_cannot_be_computed_is_refused(c):
                        "Code") == "InvalidRequest"
     complete = upload(c, "plans/f", [b"x"])
     assert element(complete(x_amz_checksum_crc32=encode(crc32(b"x"))), "Code") == "InvalidPart"
-    assert complete()[0] == 200
+    assert [complete(x_amz_mp_object_size=size)[0] for size in "0212"] == [400, 400, 200, 400]
+    assert send(c, "PUT", "plans/f", x_amz_checksum_type="COMPOSITE")[0] == 400
 
 
 def test_a_checksum_is_returned_only_with_the_content_that_it_describes(c):

@@ -172,6 +172,9 @@ bool s3_attributes_read(struct s3_request *request)
     struct buffer *out = &request->attributes;
     size_t start;
 
+    if (s3_is(s3_get(&request->headers, "x-amz-checksum-type"), "COMPOSITE") &&
+        !s3_find(&request->params, "uploads"))
+        return s3_fail(request, S3_InvalidRequest, "only a multipart upload can be COMPOSITE");
     for (size_t i = 0; i < STORED_COUNT; i++) {
         struct slice value = s3_get(&request->headers, STORED[i].name);
 

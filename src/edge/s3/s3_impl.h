@@ -324,7 +324,7 @@ void s3_checksum_end(struct s3_checksum *checksum, uint32_t parts, char line[S3_
 bool s3_join_plan(struct s3_request *request);
 void s3_join_read_plan(struct s3_request *request);
 file_join s3_join_part;
-/* s3_join_verify returns whether the checksum in the attributes of request->write matches the
+/* s3_join_verify returns whether the size and the checksum of request->write match the
  * request's headers, and otherwise sets the error. */
 bool s3_join_verify(struct s3_request *request);
 

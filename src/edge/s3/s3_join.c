@@ -64,6 +64,10 @@ bool s3_join_verify(struct s3_request *request)
     const struct slice *claim = join_claim(request, &algorithm);
     struct slice rest = stored.value, bare = s3_split(&rest, '-');
 
+    if (s3_find(&request->headers, "x-amz-mp-object-size") &&
+        request->write.expected_size != request->write.info.size)
+        return s3_fail(request, S3_InvalidRequest,
+                       "the object does not match x-amz-mp-object-size");
     if (type && !s3_is(*type, s3_checksum_type(stored.is_composite)))
         return s3_fail(request, S3_BadDigest, "the upload was created with another checksum type");
     if (claim && (algorithm != stored.algorithm ||
