@@ -4,11 +4,13 @@ import hashlib
 import re
 import socket
 import zlib
+from typing import Any
 
 from botocore.auth import S3SigV4Auth
 from botocore.awsrequest import AWSRequest
 from botocore.credentials import Credentials
 from daemons import wait_until
+
 from files import LARGE, MIB, SECRET, fetch, main, refused
 
 PARTS = [LARGE, LARGE[1:], b"the end"]
@@ -57,7 +59,7 @@ def test_a_composite_checksum_is_verified_and_stored(c):
     c.s3.put_object(Bucket="composite", Key="source", Body=PARTS[1])
     digests = [hashlib.sha256(part).digest() for part in PARTS]
     right = encode(hashlib.sha256(b"".join(digests)).digest()) + "-3"
-    at = {"Bucket": "composite", "Key": "f"}
+    at: dict[str, Any] = {"Bucket": "composite", "Key": "f"}
     created = c.s3.create_multipart_upload(**at, ChecksumAlgorithm="SHA256", ContentType="x/y")
     assert created["ChecksumAlgorithm"] == "SHA256"
     at["UploadId"] = created["UploadId"]
@@ -167,7 +169,8 @@ def test_a_delete_depends_on_the_size_and_the_time(c):
 def test_a_date_with_a_numeric_zone_and_an_unknown_expectation_are_accepted(c):
     c.s3.create_bucket(Bucket="headers")
     assert send(c, "PUT", "headers/f", b"x", Date="")[0] == 200  # the signer writes "... -0000"
-    assert [send(c, "PUT", "headers/f", b"x", Expect=value)[0] for value in ("", "200")] == [200] * 2
+    for value in ("", "200"):
+        assert send(c, "PUT", "headers/f", b"x", Expect=value)[0] == 200
 
 
 def test_a_copy_source_in_the_query_is_refused(c):
