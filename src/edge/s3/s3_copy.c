@@ -58,7 +58,7 @@ static void copy_select(struct file_read *read)
     struct s3_request *request = list_entry(read, struct s3_request, download.read);
     struct slice last = s3_get(&request->headers, "x-amz-copy-source-range");
     struct buffer mixed;
-    uint64_t from, to;
+    uint64_t from = 0, to = 0;
 
     buffer_init(&mixed, SIZE_MAX);
     if (request->write.part == 0)
