@@ -79,8 +79,11 @@ TEST(test_conditions)
 
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         struct file_condition condition = {slice_text(rows[i].match),
-                                           slice_text(rows[i].none_match), rows[i].modified_since,
-                                           rows[i].unmodified_since};
+                                           slice_text(rows[i].none_match),
+                                           rows[i].modified_since,
+                                           rows[i].unmodified_since,
+                                           0,
+                                           0};
 
         assert_int_equal(file_condition_check(&condition, &(struct file_info){.modified_ms = 5999}),
                          rows[i].present);
