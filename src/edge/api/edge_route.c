@@ -322,6 +322,11 @@ static size_t route_dots(struct slice path)
     return 0;
 }
 
+static bool route_has_key(const char *pattern)
+{
+    return strncmp(pattern, "{ns}/{", 6) == 0 || strncmp(pattern, "{bucket}/{", 10) == 0;
+}
+
 bool edge_route_matches(const char *pattern, struct slice path, struct slice parts[2])
 {
     size_t at = 0;
@@ -344,7 +349,7 @@ bool edge_route_matches(const char *pattern, struct slice path, struct slice par
             return true;
         }
         end = at < path.size ? memchr(path.data + at, '/', path.size - at) : NULL;
-        dots = !end && strncmp(pattern, "{ns}/{", 6) == 0 ? route_dots(path) : 0;
+        dots = !end && route_has_key(pattern) ? route_dots(path) : 0;
         if (dots && path.size - at > dots + 3) {
             parts[part] = slice_of(path.data + at, path.size - at - dots - 3);
             parts[part + 1] = slice_of(path.data + path.size - dots, dots);
