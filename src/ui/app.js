@@ -5,6 +5,8 @@ import { makeFind } from "./find.js";
 import { listen, start } from "./store.js";
 import { showDrafts } from "./value.js";
 import * as events from "./events.js";
+import * as file from "./file.js";
+import * as files from "./files.js";
 import * as home from "./home.js";
 import * as key from "./key.js";
 import * as keys from "./keys.js";
@@ -20,6 +22,8 @@ const VIEWS = {
   keys,
   key,
   conflicts: keys,
+  files,
+  file,
   sql,
   services,
   events,
@@ -31,6 +35,7 @@ const TABS = [
   ["", "Overview", []],
   ["peers", "Peers", ["peer", "thread", "trace"]],
   ["keys", "Keys", ["key", "conflicts"]],
+  ["files", "Files", ["file"]],
   ["sql", "SQL", []],
   ["services", "Services", []],
   ["events", "Events", []],

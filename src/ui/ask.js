@@ -176,6 +176,32 @@ export const change = (method, path, body, headers = {}) =>
         : JSON.stringify(body),
   });
 
+/* Whether a plain link can download from the cluster: it sends no token, and only to the page's own peer. */
+export const isLinkable = () => !token && !hasMoved();
+
+/* Sends or receives a file, and returns the response as a Blob. Unlike fetch, XMLHttpRequest reports the progress of
+ * an upload. There is no timeout, no failover and no prompt for a token. */
+export const transfer = (method, path, { headers = {}, body, signal, progress }) =>
+  new Promise((done, fail) => {
+    signal.throwIfAborted();
+    const request = new XMLHttpRequest();
+    request.open(method, asked.base + path);
+    request.responseType = "blob";
+    for (const [name, value] of Object.entries(headers)) request.setRequestHeader(name, value);
+    if (token) request.setRequestHeader("Authorization", `Bearer ${token}`);
+    if (!body) request.setRequestHeader("Cache-Control", "no-cache");
+    (body ? request.upload : request).onprogress = ({ loaded, total }) => progress(loaded, total);
+    request.onabort = () => fail(signal.reason);
+    request.onerror = () =>
+      fail(new Error(body ? "The upload was interrupted, and may or may not have been stored." : "The download was interrupted."));
+    request.onload = async () => {
+      if (request.status < 400) done(request.response);
+      else fail(new Refusal(request.status, await new Response(request.response).json().catch(() => ({}))));
+    };
+    signal.addEventListener("abort", () => request.abort());
+    request.send(body);
+  });
+
 /* Reads a stream of events until `signal` ends it; begins again when the peer does. */
 export async function follow(path, signal, begin, take) {
   while (!signal.aborted) {

@@ -24,6 +24,8 @@ ui_files:
     file deeds.js
     file dom.js
     file events.js
+    file file.js
+    file files.js
     file find.js
     file home.js
     file icon.svg
@@ -41,6 +43,7 @@ ui_files:
     file store.js
     file style.css
     file trace.js
+    file transfers.js
     file typed.js
     file value.js
     file verdict.js

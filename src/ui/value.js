@@ -139,15 +139,19 @@ function dump(data) {
   return lines.join("\n");
 }
 
-/* `data` is a Uint8Array. A picture runs no script: it is shown as an image and not as a document. */
-export function present(data, type = "") {
+/* `data` is a Uint8Array with the beginning of a value of `size` bytes. A picture runs no script: it is shown as an
+ * image and not as a document. */
+export function present(data, type = "", size = data.length) {
   if (type.startsWith("image/")) {
     const address = URL.createObjectURL(new Blob([data], { type }));
     const picture = el("img", {
       src: address,
       alt: "The value as an image",
       load: () => URL.revokeObjectURL(address),
-      error: () => picture.replaceWith(el("pre", { tabindex: 0 }, dump(data))),
+      error: () => {
+        URL.revokeObjectURL(address);
+        picture.replaceWith(el("pre", { tabindex: 0 }, dump(data)));
+      },
     });
     return el("figure", { class: "picture" }, picture);
   }
@@ -156,7 +160,7 @@ export function present(data, type = "") {
     return [
       el("pre", { class: "bytes", tabindex: 0 }, dump(data)),
       data.length > BYTES_SHOWN
-        ? el("p", { class: "soft" }, `Showing the first ${BYTES_SHOWN} bytes of ${bytes(data.length)}.`)
+        ? el("p", { class: "soft" }, `Showing the first ${BYTES_SHOWN} bytes of ${bytes(size)}.`)
         : null,
     ];
   const isJson = jsonOf(text) !== undefined,
@@ -167,8 +171,8 @@ export function present(data, type = "") {
       { class: isJson ? "json" : null, tabindex: 0 },
       isJson && text.length <= SHOWN_MAX ? colored(indented(text)) : shown || "(empty)",
     ),
-    text.length > SHOWN_MAX
-      ? el("p", { class: "soft" }, `Showing the first ${bytes(SHOWN_MAX)} of ${bytes(data.length)}.`)
+    text.length > SHOWN_MAX || size > data.length
+      ? el("p", { class: "soft" }, `Showing the first ${bytes(SHOWN_MAX)} of ${bytes(size)}.`)
       : null,
   ];
 }

@@ -16,6 +16,7 @@ from contextlib import ExitStack
 from functools import cache, partial
 from pathlib import Path
 
+import buckets
 import console
 import drafts
 import entries
@@ -337,7 +338,7 @@ def test_tables(browser: Browser, cluster: Cluster) -> None:
 
 VIEWS = ["#/", "#/peers", "#/peer/peer-2", "#/thread/peer-1/peer-2", "#/trace/0", "#/keys"]
 VIEWS += ["#/keys/app", "#/key/app/chart", "#/conflicts", "#/services", "#/events"]
-VIEWS += ["#/keys/redis", "#/key/redis/user", "#/sql"]
+VIEWS += ["#/keys/redis", "#/key/redis/user", "#/sql", "#/files", "#/file/preview/logo.svg"]
 
 
 def test_safe(browser: Browser, cluster: Cluster) -> None:
@@ -462,7 +463,7 @@ def main() -> int:
     PICTURES.mkdir(parents=True, exist_ok=True)
     alone: list[Callable[[Browser], None]] = [test_size, test_sentences, test_fifty, test_token]
     alone += [test_silence, test_charts]
-    alone += hands.ALONE + drafts.ALONE + entries.ALONE + console.ALONE
+    alone += hands.ALONE + drafts.ALONE + entries.ALONE + console.ALONE + buckets.ALONE
     shared: list[Callable[[Browser, Cluster], None]] = [
         test_keys,
         test_trace,
@@ -476,6 +477,7 @@ def main() -> int:
         *entries.SHARED,
         *names.SHARED,
         *console.SHARED,
+        *buckets.SHARED,
         test_safe,
         test_sixth,
         test_dead,
