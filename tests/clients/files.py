@@ -3,6 +3,7 @@ import base64
 import contextlib
 import hashlib
 import http.client
+import http.server
 import json
 import os
 import random
@@ -11,6 +12,7 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import traceback
 import urllib.error
 import urllib.parse
@@ -91,10 +93,40 @@ class Cluster:
     def keys(self, bucket):
         return json.loads(self.api(f"/v1/kv/{bucket}")[2])["items"]
 
-    def tool(self, *words, code=0):
-        done = subprocess.run([BUILD / "gossamer", "--addr", f"127.0.0.1:{self.peers[0].http}",
-                               *words], check=False, capture_output=True)
+    def tool(self, *words, code=0, port=None):
+        address = f"127.0.0.1:{port or self.peers[0].http}"
+        done = subprocess.run([BUILD / "gossamer", "--addr", address, *words],
+                              check=False, capture_output=True)
         assert done.returncode == code, done
+        return done
+
+    @contextlib.contextmanager
+    def relay(self, before):
+        """Yields a port that forwards to a peer. `before` sees the path and body of each request
+        first, and may return a status with which to refuse it."""
+        cluster = self
+
+        class Handler(http.server.BaseHTTPRequestHandler):
+            def forward(self):
+                body = self.rfile.read(int(self.headers["Content-Length"] or 0))
+                status, headers, reply = before(self.path, body), {}, b"{}"
+                if not status:
+                    status, headers, reply = cluster.api(
+                        self.path, self.command, body or None, peer=0,
+                        Content_Type=self.headers["Content-Type"] or "application/json")
+                self.send_response_only(status)
+                for name, value in headers.items():
+                    self.send_header(name, value)
+                self.end_headers()
+                self.wfile.write(reply)
+            do_GET = do_PUT = do_POST = forward
+
+        with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
+            threading.Thread(target=server.serve_forever, args=(0.01,)).start()
+            try:
+                yield server.server_port
+            finally:
+                server.shutdown()
 
 
 def test_both_apis_see_the_same_file_with_ranges_and_conditions(c):
@@ -265,11 +297,103 @@ def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
     assert len(c.keys("undo")) == 6
 
     c.api("/v1/kv/undo/" + c.keys("undo")[0]["key"], "DELETE")
-    c.tool("backup", c.folder / "incomplete", "--ns", "undo")
+    assert b"incomplete: undo/" in c.tool("backup", c.folder / "incomplete", "--ns", "undo",
+                                          code=8).stderr
     c.api("/v1/kv/undo?confirm=undo", "DELETE")
     wait_until("the bucket is empty", lambda: not c.keys("undo"))
     c.tool("restore", c.folder / "incomplete", code=8)
     assert len(c.keys("undo")) == 3
+
+
+def test_a_restore_takes_keys_outside_buckets_for_ordinary_keys(c):
+    chunk = f"%00files/{'0' * 32}/00000000"
+    paths = [f"/v1/kv/plain/{chunk}", f"/v1/kv/lookalike/{chunk}-notes"]
+    c.s3.create_bucket(Bucket="lookalike")
+    for path in paths:
+        ns = path.split("/")[3]
+        c.api(path, "PUT", b"saved", peer=0)
+        c.tool("backup", c.folder / ns, "--ns", ns)
+        assert c.api(path, "DELETE")[0] == 204
+        c.tool("restore", c.folder / ns)
+        assert c.api(path)[2] == b"saved", path
+
+
+def test_a_backup_has_whole_files_although_they_change(c):
+    paths = [f"/v1/files/moving/{i}" for i in range(6)]
+    versions = {path: [LARGE[i:2 * MIB]] for i, path in enumerate(paths)}
+    for path in paths:
+        c.api(path, "PUT", versions[path][0])
+    pages = []
+
+    def change(request, _):
+        """Replaces all files in the middle of the scan, and waits until the old chunks are gone."""
+        pages.append("after=" in request)
+        if sum(pages) == 6 and pages[-1]:
+            for i, path in enumerate(paths):
+                versions[path].append(LARGE[i + 9:2 * MIB] if i else b"small")
+                c.api(path, "PUT", versions[path][1])
+            wait_until("the old chunks are deleted", lambda: len(c.keys("moving")) == 16)
+    with c.relay(change) as port:
+        c.tool("backup", c.folder / "moving", "--ns", "moving", port=port)
+    assert len(versions[paths[0]]) == 2
+    c.api("/v1/kv/moving?confirm=moving", "DELETE")
+    wait_until("the bucket is empty", lambda: not c.keys("moving"))
+    c.tool("restore", c.folder / "moving")
+    assert all(c.api(path)[2] in versions[path] for path in paths)
+
+
+def test_an_interrupted_restore_leaves_no_partial_file_and_no_chunks(c):
+    backup, sent = c.folder / "halted", 0
+    c.api("/v1/files/halted/f", "PUT", LARGE)
+    c.tool("backup", backup, "--ns", "halted")
+    c.api("/v1/files/halted/f", "DELETE")
+    wait_until("the chunks are deleted", lambda: not c.keys("halted"))
+
+    def is_last_chunk(body):
+        nonlocal sent
+        chunks = body.count(b"\1\1files/")
+        sent += chunks
+        return chunks > 0 and sent % 6 == 0
+    with c.relay(lambda _, body: is_last_chunk(body) and 400) as port:
+        c.tool("restore", backup, port=port, code=2)
+    assert c.api("/v1/files/halted/f")[0] == 404 and c.keys("halted")
+    c.s3.delete_bucket(Bucket="halted")  # this collects its records without waiting for the lease
+    assert not c.keys("halted")
+
+    def lose_chunks(_, body):
+        if is_last_chunk(body):
+            c.s3.delete_bucket(Bucket="halted")
+            c.s3.create_bucket(Bucket="halted")
+    with c.relay(lose_chunks) as port:
+        assert b"has discarded chunks" in c.tool("restore", backup, port=port, code=1).stderr
+    assert c.api("/v1/files/halted/f")[0] == 404
+    c.tool("restore", backup)
+    assert c.read("halted", "f") == LARGE
+
+
+def test_a_restore_does_not_bring_back_a_file_that_is_deleted_meanwhile(c):
+    c.api("/v1/files/meanwhile/f", "PUT", LARGE[:2 * MIB])
+    c.tool("backup", c.folder / "meanwhile", "--ns", "meanwhile")
+
+    def delete(request, body):
+        if b"_files" in body and "replace" not in request:  # all chunks have been sent
+            c.api("/v1/files/meanwhile/f", "DELETE")
+            wait_until("the chunks are deleted", lambda: not c.keys("meanwhile"))
+    with c.relay(delete) as port:
+        assert b"left alone: meanwhile/f" in c.tool("restore", c.folder / "meanwhile",
+                                                    port=port).stderr
+    assert not c.keys("meanwhile")
+
+
+def test_a_restored_small_file_frees_the_chunks_of_a_large_one(c):
+    c.api("/v1/files/shrink/f", "PUT", b"small")
+    c.tool("backup", c.folder / "shrink", "--ns", "shrink")
+    c.api("/v1/files/shrink/f", "PUT", LARGE[:2 * MIB])
+    c.tool("restore", c.folder / "shrink")
+    assert c.read("shrink", "f") == LARGE[:2 * MIB]
+    c.tool("restore", c.folder / "shrink", "--replace", "--yes")
+    assert c.read("shrink", "f") == b"small"
+    wait_until("the chunks are deleted", lambda: len(c.keys("shrink")) == 1)
 
 
 def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):
@@ -339,7 +463,8 @@ def test_other_namespaces_are_not_buckets(c):
 
 
 def main(names):
-    tests = [test for name, test in names.items() if name.startswith("test_")]
+    tests = [test for name, test in names.items()
+             if name.startswith("test_") and all(word in name for word in sys.argv[1:])]
     failed = 0
     os.environ["AWS_EC2_METADATA_DISABLED"] = "true"
     with tempfile.TemporaryDirectory() as folder, contextlib.ExitStack() as stack:

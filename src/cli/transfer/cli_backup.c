@@ -163,7 +163,8 @@ static bool backup_few(const struct cli *cli, struct archive *archive, int *code
     return is_done;
 }
 
-static int backup_rows(const struct cli *cli, struct archive *archive)
+/* Sets `incomplete` to the number of large files that lack chunks in the archive. */
+static int backup_rows(const struct cli *cli, struct archive *archive, unsigned *incomplete)
 {
     char next[CLI_NEXT_MAX] = "", note[80];
     double started = cli_now_s();
@@ -198,6 +199,7 @@ static int backup_rows(const struct cli *cli, struct archive *archive)
         cli_bar_show(&bar, done, code == CLI_DONE && is_last);
         cli_reply_close(&reply);
     }
+    *incomplete = large.files.incomplete;
     cli_large_close(&large);
     return code;
 }
@@ -280,6 +282,7 @@ static int backup_consent(const struct cli *cli)
 int cli_backup(struct cli *cli)
 {
     struct archive *archive;
+    unsigned incomplete = 0;
     bool may_be_empty;
     uint64_t size;
     int code;
@@ -300,7 +303,7 @@ int cli_backup(struct cli *cli)
     if (code == CLI_DONE && !may_be_empty && cli_census_is_empty(cli, cli->options[OPTION_NS]))
         code = backup_nothing(cli);
     if (code == CLI_DONE)
-        code = backup_rows(cli, archive);
+        code = backup_rows(cli, archive, &incomplete);
     if (code == CLI_DONE && !may_be_empty && archive->totals.rows == 0)
         code = backup_nothing(cli);
     if (code == CLI_DONE && !archive_finish(archive))
@@ -314,6 +317,14 @@ int cli_backup(struct cli *cli)
         printf("%s: %llu rows, %.1f MB, %.1f MB compressed\n", cli->arguments[0],
                (unsigned long long)archive->totals.rows, (double)archive->totals.bytes / 1e6,
                (double)archive->at / 1e6);
+    fflush(stdout);
+    if (code == CLI_DONE && incomplete > 0)
+        code = cli_fail(CLI_PARTIAL,
+                        "all other data is in the backup; if these files cannot be downloaded "
+                        "either, upload them again or delete them",
+                        "%u files are incomplete in the backup, because they lack chunks in the "
+                        "cluster or were replaced too often",
+                        incomplete);
     archive_close(archive);
     free(archive);
     return code;

@@ -2,6 +2,8 @@
 #ifndef GOSSAMER_CLI_BACKUP_H
 #define GOSSAMER_CLI_BACKUP_H
 
+#include <time.h>
+
 #include "cli_archive.h"
 #include "cli_room.h"
 #include "files.h"
@@ -19,6 +21,41 @@ const char *cli_backup_note(const struct archive_totals *totals, double started_
  * false: they have to be looked for everywhere. */
 bool cli_backup_few(const struct cli *cli, struct buffer *rows);
 
+/* --- the rows of large files (cli_file_rows.c) */
+
+#define CLI_FULL_NAME_MAX (NS_SIZE_MAX + 1 + KEY_SIZE_MAX)
+#define CLI_CHUNK_KEY_SIZE (FILE_MARKER_SIZE + 8)
+
+enum cli_row_kind {
+    ROW_EVENTUAL, /* it is not a strong key, or there is no row */
+    ROW_STRONG,   /* a strong key that is none of the following; it may be deleted */
+    ROW_MANIFEST,
+    ROW_CHUNK,
+    ROW_UNUSED, /* the marker of an upload, or a deleted chunk */
+};
+struct cli_file_row {
+    enum cli_row_kind kind;
+    uint64_t revision;
+    uint64_t origin;          /* the revision at which a client wrote the value; 0: it has none */
+    struct slice meta, body;  /* of the value; they point into the row */
+    struct slice extents;     /* of a manifest */
+    uint8_t id[FILE_ID_SIZE]; /* of a chunk's extent */
+};
+struct cli_file_row cli_file_row_of(const struct row *row);
+/* cli_full_name writes NS/NAME into `buffer`. */
+struct slice cli_full_name(struct slice ns, struct slice name, char buffer[CLI_FULL_NAME_MAX]);
+/* cli_file_report prints "LABEL: NS/NAME" to stderr. */
+void cli_file_report(const char *label, const struct row *row);
+
+/* --- backups */
+
+/* The large files of a backup (cli_backup_files.c). */
+struct cli_saved_files {
+    struct buffer manifests; /* packed rows that are held back */
+    json_t *chunks;          /* the set of those that are in the archive */
+    unsigned incomplete;     /* files that lack chunks in the archive */
+};
+
 /* Rows on their way into an archive (cli_backup_large.c). */
 struct cli_large {
     const struct cli *cli;
@@ -27,6 +64,7 @@ struct cli_large {
     struct buffer held; /* the row of a large value */
     json_t *pages;      /* an object: those of it that are in the archive */
     bool is_short;      /* one that it names is gone */
+    struct cli_saved_files files;
     int code;
 };
 void cli_large_open(struct cli_large *large, const struct cli *cli, struct archive *archive);
@@ -34,6 +72,14 @@ void cli_large_open(struct cli_large *large, const struct cli *cli, struct archi
  * code; told already. */
 int cli_large_put(struct cli_large *large, struct slice rows, bool is_last);
 void cli_large_close(struct cli_large *large);
+/* cli_saved_files_add takes the next row, and passes it to cli_large_add unless it is a manifest.
+ * cli_saved_files_finish passes on the manifests and their missing chunks. All three report
+ * failures in large->code. */
+void cli_saved_files_add(struct cli_large *large, const struct row *row);
+void cli_saved_files_finish(struct cli_large *large);
+void cli_large_add(struct cli_large *large, const struct row *row);
+void cli_saved_files_open(struct cli_saved_files *files);
+void cli_saved_files_close(struct cli_saved_files *files);
 /* cli_large_body returns the body of an encoded row if it is the root of a large collection, else
  * an empty slice. */
 struct slice cli_large_body(struct slice object);
@@ -41,21 +87,43 @@ struct slice cli_large_body(struct slice object);
  * caller closes; its object is empty if there is no such row. Returns an exit code. */
 int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, struct cli_reply *reply,
                  struct row *row);
-/* cli_row_origin reads the strong key that `row` names, and sets the revision at which a client
- * wrote its value, or 0 if it has none. If that is a large file, `visit` receives its extents.
- * Returns an exit code. */
-int cli_row_origin(const struct cli *cli, const struct row *row, uint64_t *origin,
-                   file_extent_visit *visit, void *context);
+
+/* --- restores. The functions that return an int return an exit code. */
+
+/* The records that a restore writes for the collector (cli_restore_records.c). */
+struct cli_restore_records {
+    const struct cli *cli;
+    struct buffer uploads, garbage; /* packed rows: those to renew, and those not yet written */
+    time_t renewed;
+};
+void cli_restore_records_open(struct cli_restore_records *records, const struct cli *cli);
+/* cli_restore_records_upload covers the chunks of a manifest before the first one is sent. */
+int cli_restore_records_upload(struct cli_restore_records *records, const struct row *manifest);
+/* cli_restore_records_renew extends the lease of those records if it is due, and fails if the
+ * collector has taken one of them. */
+int cli_restore_records_renew(struct cli_restore_records *records, bool is_forced);
+/* cli_restore_records_displace covers the chunks of a manifest of the cluster before it is
+ * overwritten. Afterwards, cli_restore_records_release hands them to the collector. */
+int cli_restore_records_displace(struct cli_restore_records *records, const struct row *manifest);
+int cli_restore_records_release(struct cli_restore_records *records);
+void cli_restore_records_close(struct cli_restore_records *records);
 
 /* The large files of an archive that is being restored (cli_restore_files.c). */
 struct cli_restored_files {
     const struct cli *cli;
-    json_t *files;       /* the selected ones by NS/PATH */
-    json_t *extents;     /* by NS/ID: their file, and their number of chunks in the archive */
-    unsigned incomplete; /* files that lack chunks in the archive */
+    uint64_t number;         /* random; it makes the new ids */
+    json_t *files;           /* the selected ones by NS/PATH */
+    json_t *extents;         /* by NS/ID: their file, and their number of chunks in the archive */
+    json_t *buckets;         /* by name: whether the cluster had chunks there */
+    struct buffer manifests; /* the packed rows of `files` */
+    struct cli_restore_records records;
+    unsigned incomplete;  /* files that lack chunks in the archive */
+    bool has_sent_chunks; /* the caller sets it before it passes `manifests` once more */
+    bool lacks_memory;
 };
 enum cli_file_plan {
     PLAN_NO_FILE, /* the row is no part of a large file */
+    PLAN_LATER,   /* it is in `manifests` */
     PLAN_SKIP,
     PLAN_KEEP, /* it is skipped, because the cluster has a newer file */
     PLAN_SEND,
@@ -65,12 +133,18 @@ void cli_restored_files_open(struct cli_restored_files *files, const struct cli 
 /* cli_restored_files_survey must see all rows of the archive before any is planned. */
 void cli_restored_files_survey(struct cli_restored_files *files, const struct row *row,
                                bool is_selected);
-/* cli_restored_files_plan decides about the row that is to be sent next. Returns an exit code. */
+/* cli_restored_files_plan decides about the row that is to be sent next. */
 int cli_restored_files_plan(struct cli_restored_files *files, const struct row *row,
                             enum cli_file_plan *plan);
-/* cli_restored_files_rename changes the ids of the extents in a packed row by `number`. */
-void cli_restored_files_rename(uint8_t *packed, size_t size, uint64_t number);
+/* cli_restored_files_displace must be called before a row is sent. If the row will overwrite a
+ * large file, it makes sure that the chunks of that file are deleted. */
+int cli_restored_files_displace(struct cli_restored_files *files, const struct row *row);
+/* cli_restored_files_rename changes the ids of the extents in the packed row at `start`. */
+void cli_restored_files_rename(const struct cli_restored_files *files, struct buffer *rows,
+                               size_t start);
 void cli_restored_files_close(struct cli_restored_files *files);
+
+/* --- archives and settings */
 
 /* cli_archive_verify reads a whole archive and reports what is wrong with it. `header` may be NULL.
  * So may `visit`, which is called for each block. */

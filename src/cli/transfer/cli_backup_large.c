@@ -8,8 +8,6 @@
  */
 #include <stdio.h>
 
-#include <time.h>
-
 #include "cli_backup.h"
 #include "redis.h"
 #include "rows.h"
@@ -109,26 +107,6 @@ int cli_row_read(const struct cli *cli, struct slice ns, struct slice name, stru
     return code;
 }
 
-int cli_row_origin(const struct cli *cli, const struct row *row, uint64_t *origin,
-                   file_extent_visit *visit, void *context)
-{
-    static struct crdt_object object;
-    struct crdt_order order = {0};
-    struct cli_reply reply;
-    struct row present;
-    int code = cli_row_read(cli, row->ns, row->name, &reply, &present);
-
-    *origin = 0;
-    if (crdt_object_decode(present.object, &object) == STATUS_OK &&
-        !crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000)) {
-        crdt_order_open(&object, &order);
-        *origin = crdt_order_origin(&order);
-        (void)file_list_extents(object.values[0].meta, object.values[0].body, visit, context);
-    }
-    cli_reply_close(&reply);
-    return code;
-}
-
 /* Reads one row beside the one that is held. False: it is not there, or large->code. */
 static bool large_read(struct cli_large *large, struct slice name, struct cli_reply *reply,
                        struct row *row)
@@ -210,6 +188,17 @@ void cli_large_open(struct cli_large *large, const struct cli *cli, struct archi
     *large = (struct cli_large){.cli = cli, .archive = archive, .pages = json_object()};
     buffer_init(&large->held, ARCHIVE_BLOCK_MAX);
     buffer_init(&large->rows, ARCHIVE_BLOCK_MAX);
+    cli_saved_files_open(&large->files);
+}
+
+void cli_large_add(struct cli_large *large, const struct row *row)
+{
+    if (large->held.size > 0 && !large_is_beside(large, row))
+        large_settle(large);
+    if (large->held.size == 0 && cli_large_body(row->object).size > 0)
+        large_append(large, &large->held, row);
+    else
+        large_put(large, row);
 }
 
 int cli_large_put(struct cli_large *large, struct slice rows, bool is_last)
@@ -218,17 +207,13 @@ int cli_large_put(struct cli_large *large, struct slice rows, bool is_last)
     enum status status = STATUS_END;
     struct row row;
 
-    while (large->code == CLI_DONE && (status = row_read(&in, &row)) == STATUS_OK) {
-        if (large->held.size > 0 && !large_is_beside(large, &row))
-            large_settle(large);
-        if (large->held.size == 0 && cli_large_body(row.object).size > 0)
-            large_append(large, &large->held, &row);
-        else
-            large_put(large, &row);
-    }
+    while (large->code == CLI_DONE && (status = row_read(&in, &row)) == STATUS_OK)
+        cli_saved_files_add(large, &row);
     if (large->code == CLI_DONE && status != STATUS_END)
         large->code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
                                "the response contains an invalid row");
+    if (is_last)
+        cli_saved_files_finish(large);
     if (large->code == CLI_DONE && is_last && large->held.size > 0)
         large_settle(large);
     large_flush(large);
@@ -240,4 +225,5 @@ void cli_large_close(struct cli_large *large)
     buffer_close(&large->held);
     buffer_close(&large->rows);
     json_decref(large->pages);
+    cli_saved_files_close(&large->files);
 }

@@ -16,7 +16,6 @@
 
 #define REQUEST_ROWS_MAX 1000u /* an answer names that many rows that it left alone */
 #define KEPT_SHOWN 20u         /* keys printed for people; -o json has all */
-#define FULL_NAME_MAX (NS_SIZE_MAX + 1 + KEY_SIZE_MAX)
 
 struct restore {
     const struct cli *cli;
@@ -89,20 +88,10 @@ static int restore_select(struct restore *restore)
 
 /* --- verifying the archive */
 
-static struct slice restore_full_name(const struct row *row, uint8_t buffer[FULL_NAME_MAX])
-{
-    struct writer out = writer_over(buffer, FULL_NAME_MAX);
-
-    write_slice(&out, row->ns);
-    write_u8(&out, '/');
-    write_slice(&out, restore_key(row->name));
-    return writer_done(&out);
-}
-
 static void restore_note_large(struct restore *restore, const struct row *row, json_t *state)
 {
-    uint8_t buffer[FULL_NAME_MAX];
-    struct slice name = restore_full_name(row, buffer);
+    char buffer[CLI_FULL_NAME_MAX];
+    struct slice name = cli_full_name(row->ns, restore_key(row->name), buffer);
 
     (void)json_object_setn_new_nocheck(restore->large, (const char *)name.data, name.size, state);
 }
@@ -154,8 +143,10 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         return;
     cli_census_note(restore->namespaces, bytes);
     while (row_read(&in, &row) == STATUS_OK) {
-        cli_restored_files_survey(&restore->files, &row, restore_selects(restore, &row));
-        if (!restore_selects(restore, &row))
+        bool is_selected = restore_selects(restore, &row);
+
+        cli_restored_files_survey(&restore->files, &row, is_selected);
+        if (!is_selected)
             continue;
         restore->selected++;
         if (crdt_object_decode(row.object, &object) != STATUS_OK)
@@ -239,10 +230,10 @@ static int restore_flush(struct restore *restore)
                                   .body = slice_of(restore->request.data, restore->request.size),
                                   .type = "application/vnd.gossamer.rows"};
     struct cli_reply reply;
-    int code;
+    int code = cli_restore_records_renew(&restore->files.records, false);
 
-    if (restore->request_rows == 0)
-        return CLI_DONE;
+    if (code != CLI_DONE || restore->request_rows == 0)
+        return code;
     if (restore->is_replacing)
         snprintf(path, sizeof(path), "/v1/restore?timeout=30s&replace=%016llx",
                  (unsigned long long)restore->number);
@@ -251,7 +242,7 @@ static int restore_flush(struct restore *restore)
         restore_count(restore, &reply);
     cli_reply_close(&reply);
     restore->request.size = restore->request_rows = 0;
-    return code;
+    return code == CLI_DONE ? cli_restore_records_release(&restore->files.records) : code;
 }
 
 static void restore_count_kept(struct restore *restore, const struct row *row)
@@ -272,10 +263,12 @@ static void restore_count_kept(struct restore *restore, const struct row *row)
  * it is older than the archive, and its chunks would only take up space. */
 static int restore_decide_large(struct restore *restore, const struct row *row, uint64_t revision)
 {
-    struct row root = {.ns = row->ns, .name = restore_key(row->name)};
-    uint64_t origin;
-    int code = cli_row_origin(restore->cli, &root, &origin, NULL, NULL);
+    struct cli_reply reply;
+    struct row root;
+    int code = cli_row_read(restore->cli, row->ns, restore_key(row->name), &reply, &root);
+    uint64_t origin = cli_file_row_of(&root).origin;
 
+    cli_reply_close(&reply);
     restore_note_large(restore, row, json_boolean(origin < revision));
     if (origin > revision)
         restore_count_kept(restore, row);
@@ -285,8 +278,8 @@ static int restore_decide_large(struct restore *restore, const struct row *row, 
 /* Sets whether a chunk or the root of a large collection is sent. Orphaned chunks are not. */
 static int restore_wants_large(struct restore *restore, const struct row *row, bool *is_wanted)
 {
-    uint8_t buffer[FULL_NAME_MAX];
-    struct slice name = restore_full_name(row, buffer);
+    char buffer[CLI_FULL_NAME_MAX];
+    struct slice name = cli_full_name(row->ns, restore_key(row->name), buffer);
     const json_t *state = json_object_getn(restore->large, (const char *)name.data, name.size);
     int code = CLI_DONE;
 
@@ -307,27 +300,17 @@ static void restore_rename(void *context, const uint8_t *name)
     bytes_store_u64(actor, bytes_load_u64(actor) ^ restore->number);
 }
 
-static int restore_add(struct restore *restore, const struct row *row)
+/* Adds a row to the next request. `is_large`: it is a part of a large collection. */
+static int restore_send(struct restore *restore, const struct row *row, bool is_large,
+                        enum cli_file_plan plan)
 {
-    bool is_large = chunk_name_of_row(row->name) || cli_large_body(row->object).size > 0;
     size_t start = restore->request.size;
-    bool is_wanted = true, is_selected = restore_selects(restore, row);
-    enum cli_file_plan plan = PLAN_NO_FILE;
-    int code = is_large && is_selected ? restore_wants_large(restore, row, &is_wanted)
-                                       : cli_restored_files_plan(&restore->files, row, &plan);
+    int code = cli_restored_files_displace(&restore->files, row);
     struct reader in;
     struct row copy;
 
-    if (code != CLI_DONE || (!is_selected && plan < PLAN_SEND))
+    if (code != CLI_DONE)
         return code;
-    if (plan == PLAN_KEEP)
-        restore_count_kept(restore, row);
-    if (!is_wanted || plan == PLAN_SKIP || plan == PLAN_KEEP) {
-        restore->done.rows++;
-        restore->done.bytes += row_size(row);
-        restore->unchanged++;
-        return CLI_DONE;
-    }
     if (!cli_rows_append(&restore->request, row))
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
     in = reader_over(slice_of(restore->request.data + start, restore->request.size - start));
@@ -338,9 +321,30 @@ static int restore_add(struct restore *restore, const struct row *row)
             redis_list_chunks(cli_large_body(copy.object), restore_rename, restore);
     }
     if (plan == PLAN_RENAME)
-        cli_restored_files_rename(restore->request.data + start, restore->request.size - start,
-                                  restore->number);
-    return ++restore->request_rows == REQUEST_ROWS_MAX ? restore_flush(restore) : CLI_DONE;
+        cli_restored_files_rename(&restore->files, &restore->request, start);
+    return ++restore->request_rows == REQUEST_ROWS_MAX || restore->request.size > SCAN_BYTES_MAX
+               ? restore_flush(restore)
+               : CLI_DONE;
+}
+
+static int restore_add(struct restore *restore, const struct row *row)
+{
+    bool is_large = chunk_name_of_row(row->name) || cli_large_body(row->object).size > 0;
+    bool is_wanted = true, is_selected = restore_selects(restore, row);
+    enum cli_file_plan plan = PLAN_NO_FILE;
+    int code = is_large && is_selected ? restore_wants_large(restore, row, &is_wanted)
+                                       : cli_restored_files_plan(&restore->files, row, &plan);
+
+    if (code != CLI_DONE || plan == PLAN_LATER || (!is_selected && plan < PLAN_SEND))
+        return code;
+    if (plan == PLAN_KEEP)
+        restore_count_kept(restore, row);
+    if (is_wanted && plan != PLAN_SKIP && plan != PLAN_KEEP)
+        return restore_send(restore, row, is_large, plan);
+    restore->done.rows++;
+    restore->done.bytes += row_size(row);
+    restore->unchanged++;
+    return CLI_DONE;
 }
 
 static int restore_block(struct restore *restore, struct slice rows)
@@ -354,6 +358,18 @@ static int restore_block(struct restore *restore, struct slice rows)
     return code == CLI_DONE ? restore_flush(restore) : code;
 }
 
+/* Sends the manifests of large files, after checking that the cluster has kept their chunks. */
+static int restore_manifests(struct restore *restore)
+{
+    struct cli_restored_files *files = &restore->files;
+    int code = cli_restore_records_renew(&files->records, true);
+
+    files->has_sent_chunks = true;
+    return code == CLI_DONE
+               ? restore_block(restore, slice_of(files->manifests.data, files->manifests.size))
+               : code;
+}
+
 static int restore_rows(struct restore *restore, struct archive *archive, unsigned long total)
 {
     enum status status = STATUS_OK;
@@ -365,6 +381,7 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
     while (restore->number == 0)
         if (getrandom(&restore->number, sizeof(restore->number), 0) != sizeof(restore->number))
             return cli_fail(CLI_FAILURE, NULL, "cannot get random bytes from the system");
+    restore->files.number = restore->number;
     cli_bar_begin(&bar, "restore", total);
     while (code == CLI_DONE && status == STATUS_OK) {
         enum archive_kind kind;
@@ -380,6 +397,8 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
                                     restore->is_replacing && restore->name.size == 0);
         if (status == STATUS_OK && kind == ARCHIVE_ROWS)
             code = restore_block(restore, rows);
+        if (status == STATUS_END)
+            code = restore_manifests(restore);
         bar.note = cli_backup_note(&restore->done, started, note);
         cli_bar_show(&bar, archive->totals.rows, status == STATUS_END);
     }
@@ -459,7 +478,7 @@ static int restore_report(const struct restore *restore)
         restore_report_kept(restore);
     if (restore->files.incomplete > 0)
         return cli_fail(CLI_PARTIAL, "restore them from another backup",
-                        "%u files were not restored, because they changed during the backup",
+                        "%u files were not restored, because they are incomplete in the backup",
                         restore->files.incomplete);
     return code;
 }

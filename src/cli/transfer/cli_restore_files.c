@@ -1,48 +1,45 @@
-/* cli_restore_files.c: decides which rows of large files a restore sends. A chunk is sent only with
- * the manifest that lists it, and a manifest only if the archive has all its chunks. The extents
- * get new ids, because the old ones may be waiting for the collector. They keep their ids if the
- * cluster still has the same file. */
+/* cli_restore_files.c: decides which rows of large files a restore sends, and when. A chunk is sent
+ * only with the manifest that lists it, and a manifest only if the archive has all its chunks.
+ * Manifests are sent last, so a file never appears without its chunks. The extents get new ids,
+ * because the old ones may be waiting for the collector. They keep their ids if the cluster still
+ * has the same file. */
 #include "cli_backup.h"
 
-#include <stdio.h>
-
-#include "crdt.h"
 #include "rows.h"
 
-#define FULL_NAME_MAX (NS_SIZE_MAX + 1 + KEY_SIZE_MAX)
-
-/* A file in `files`, and the namespace of the row that is being processed. */
+/* A file of the archive whose extents are being surveyed. */
 struct visit {
     struct cli_restored_files *files;
     struct slice ns;
-    json_t *file; /* path, revision, the number of missing chunks and, once it is made, the plan */
-    bool has_extents, is_same; /* about the cluster's file */
+    json_t *file; /* its offset in `manifests`, its number of missing chunks and its plan */
 };
 
 void cli_restored_files_open(struct cli_restored_files *files, const struct cli *cli)
 {
-    *files =
-        (struct cli_restored_files){.cli = cli, .files = json_object(), .extents = json_object()};
+    *files = (struct cli_restored_files){
+        .cli = cli, .files = json_object(), .extents = json_object(), .buckets = json_object()};
+    buffer_init(&files->manifests, SIZE_MAX);
+    cli_restore_records_open(&files->records, cli);
 }
 
 void cli_restored_files_close(struct cli_restored_files *files)
 {
     json_decref(files->files);
     json_decref(files->extents);
+    json_decref(files->buckets);
+    buffer_close(&files->manifests);
+    cli_restore_records_close(&files->records);
 }
 
 /* Returns the entry NS/NAME of a map. If there is none, it adds an empty one or returns NULL. */
 static json_t *entry_of(json_t *map, struct slice ns, struct slice name, bool adds)
 {
-    char key[FULL_NAME_MAX];
-    struct writer out = writer_over(key, sizeof key);
+    char key[CLI_FULL_NAME_MAX];
+    size_t size = cli_full_name(ns, name, key).size;
 
-    write_slice(&out, ns);
-    write_u8(&out, '/');
-    write_slice(&out, name);
-    if (adds && !json_object_getn(map, key, out.size))
-        (void)json_object_setn_new_nocheck(map, key, out.size, json_object());
-    return json_object_getn(map, key, out.size);
+    if (adds && !json_object_getn(map, key, size))
+        (void)json_object_setn_new_nocheck(map, key, size, json_object());
+    return json_object_getn(map, key, size);
 }
 
 static json_int_t number_of(const json_t *entry, const char *name)
@@ -55,18 +52,19 @@ static void number_add(json_t *entry, const char *name, json_int_t more)
     (void)json_object_set_new(entry, name, json_integer(number_of(entry, name) + more));
 }
 
-/* Returns the value of a strong key, or NULL. Its slices point into the row. */
-static const struct crdt_value *value_of(const struct row *row, uint64_t *revision)
+static json_t *extent_of(struct cli_restored_files *files, struct slice ns, const uint8_t *id,
+                         bool adds)
 {
-    static struct crdt_object object;
-    static struct crdt_order order;
+    return entry_of(files->extents, ns, slice_of(id, FILE_ID_SIZE), adds);
+}
 
-    if (crdt_object_decode(row->object, &object) != STATUS_OK || !crdt_order_is_closed(&object) ||
-        crdt_object_is_dead(&object, 0))
-        return NULL;
-    *revision = crdt_order_revision(&object);
-    crdt_order_open(&object, &order);
-    return object.values;
+/* Returns the packed row that begins at `start`. */
+static struct row row_at(const struct buffer *rows, size_t start)
+{
+    struct reader in = reader_over(slice_of(rows->data + start, rows->size - start));
+    struct row row;
+
+    return row_read(&in, &row) == STATUS_OK ? row : (struct row){0};
 }
 
 /* --- the survey. Chunks may come before or after their manifest. */
@@ -74,7 +72,7 @@ static const struct crdt_value *value_of(const struct row *row, uint64_t *revisi
 static void survey_extent(void *context, const uint8_t *id, uint64_t chunks)
 {
     struct visit *visit = context;
-    json_t *extent = entry_of(visit->files->extents, visit->ns, slice_of(id, FILE_ID_SIZE), true);
+    json_t *extent = extent_of(visit->files, visit->ns, id, true);
 
     (void)json_object_set(extent, "file", visit->file);
     number_add(visit->file, "missing", (json_int_t)chunks - number_of(extent, "chunks"));
@@ -83,102 +81,20 @@ static void survey_extent(void *context, const uint8_t *id, uint64_t chunks)
 void cli_restored_files_survey(struct cli_restored_files *files, const struct row *row,
                                bool is_selected)
 {
-    uint8_t id[FILE_ID_SIZE];
-    bool is_chunk = file_key_extent(row->name, id) && row->name.size > FILE_MARKER_SIZE;
-    uint64_t revision = 0;
-    const struct crdt_value *value = is_chunk || is_selected ? value_of(row, &revision) : NULL;
+    struct cli_file_row file = cli_file_row_of(row);
     json_t *entry;
 
-    if (value && is_chunk) {
-        entry = entry_of(files->extents, row->ns, slice_of(id, sizeof id), true);
+    if (file.kind == ROW_CHUNK) {
+        entry = extent_of(files, row->ns, file.id, true);
         number_add(entry, "chunks", 1);
         number_add(json_object_get(entry, "file"), "missing", -1);
-    } else if (value && file_list_extents(value->meta, value->body, NULL, NULL)) {
+    } else if (file.kind == ROW_MANIFEST && is_selected) {
         entry = entry_of(files->files, row->ns, row->name, true);
-        (void)json_object_set_new(
-            entry, "path", json_stringn_nocheck((const char *)row->name.data, row->name.size));
-        number_add(entry, "revision", (json_int_t)revision);
-        (void)file_list_extents(value->meta, value->body, survey_extent,
+        (void)json_object_set_new(entry, "offset", json_integer((json_int_t)files->manifests.size));
+        files->lacks_memory |= !cli_rows_append(&files->manifests, row);
+        (void)file_list_extents(file.meta, file.body, survey_extent,
                                 &(struct visit){.files = files, .ns = row->ns, .file = entry});
     }
-}
-
-/* --- the plan */
-
-static void plan_extent(void *context, const uint8_t *id, uint64_t chunks)
-{
-    struct visit *visit = context;
-    json_t *extent = entry_of(visit->files->extents, visit->ns, slice_of(id, FILE_ID_SIZE), false);
-
-    (void)chunks;
-    visit->has_extents = true;
-    visit->is_same |= json_object_get(extent, "file") == visit->file;
-}
-
-/* Compares a file of the archive with the cluster's, as the replicas would. */
-static int plan_make(struct cli_restored_files *files, struct slice ns, json_t *file)
-{
-    const json_t *text = json_object_get(file, "path");
-    struct slice path = slice_of(json_string_value(text), json_string_length(text));
-    struct visit visit = {.files = files, .ns = ns, .file = file};
-    uint64_t origin, revision = (uint64_t)number_of(file, "revision");
-    int code = cli_row_origin(files->cli, &(struct row){.ns = ns, .name = path}, &origin,
-                              plan_extent, &visit);
-    enum cli_file_plan plan = origin > revision ? PLAN_KEEP : PLAN_SKIP;
-
-    if (number_of(file, "missing") > 0) {
-        fprintf(stderr, "incomplete in the backup: %.*s/", (int)ns.size, (const char *)ns.data);
-        cli_plain(stderr, path, false);
-        fputc('\n', stderr);
-        files->incomplete++;
-        plan = PLAN_SKIP;
-    } else if (visit.is_same) {
-        plan = PLAN_SEND;
-    } else if (origin < revision || files->cli->options[OPTION_REPLACE]) {
-        plan = PLAN_RENAME;
-    }
-    number_add(file, "plan", plan);
-    number_add(file, "displaces", plan == PLAN_RENAME && visit.has_extents);
-    return code;
-}
-
-/* Overwriting the manifest of the cluster's file would leave its chunks behind. */
-static int plan_delete(const struct cli *cli, const struct row *row)
-{
-    char path[CLI_URL_MAX];
-    struct writer out = writer_over(path, sizeof path - 1);
-    struct cli_reply reply;
-    int code;
-
-    write_slice(&out, slice_text("/v1/files/"));
-    cli_escape(&out, row->ns, false);
-    write_u8(&out, '/');
-    cli_escape(&out, row->name, false);
-    path[out.size] = 0;
-    code = cli_ask_patiently(cli, &(struct cli_request){.method = "DELETE", .path = path}, &reply);
-    cli_reply_close(&reply);
-    return code;
-}
-
-int cli_restored_files_plan(struct cli_restored_files *files, const struct row *row,
-                            enum cli_file_plan *plan)
-{
-    uint8_t id[FILE_ID_SIZE];
-    bool is_reserved = file_key_extent(row->name, id);
-    json_t *file = entry_of(files->files, row->ns, row->name, false);
-    int code = CLI_DONE;
-
-    if (is_reserved && row->name.size > FILE_MARKER_SIZE)
-        file = json_object_get(entry_of(files->extents, row->ns, slice_of(id, sizeof id), false),
-                               "file");
-    if (file && number_of(file, "plan") == PLAN_NO_FILE)
-        code = plan_make(files, row->ns, file);
-    *plan = (enum cli_file_plan)number_of(file, "plan");
-    if (is_reserved && *plan < PLAN_SEND)
-        *plan = PLAN_SKIP;
-    if (code == CLI_DONE && !is_reserved && number_of(file, "displaces"))
-        code = plan_delete(files->cli, row);
-    return code;
 }
 
 /* --- new ids */
@@ -201,21 +117,165 @@ static void rename_extent(void *context, const uint8_t *id, uint64_t chunks)
     rename_id(renaming->packed + (id - renaming->packed), renaming->number);
 }
 
-void cli_restored_files_rename(uint8_t *packed, size_t size, uint64_t number)
+void cli_restored_files_rename(const struct cli_restored_files *files, struct buffer *rows,
+                               size_t start)
 {
-    struct reader in = reader_over(slice_of(packed, size));
-    const struct crdt_value *value;
-    uint8_t id[FILE_ID_SIZE];
-    uint64_t revision;
-    struct row row;
+    struct row row = row_at(rows, start);
+    struct cli_file_row file = cli_file_row_of(&row);
 
-    if (row_read(&in, &row) != STATUS_OK)
-        return;
-    if (file_key_extent(row.name, id)) {
-        rename_id(id, number);
-        file_key_rename(packed + (row.name.data - packed), id);
-    } else if ((value = value_of(&row, &revision))) {
-        (void)file_list_extents(value->meta, value->body, rename_extent,
-                                &(struct renaming){packed, number});
+    if (file.kind == ROW_CHUNK) {
+        rename_id(file.id, files->number);
+        file_key_rename(rows->data + (row.name.data - rows->data), file.id);
+    } else {
+        (void)file_list_extents(file.meta, file.body, rename_extent,
+                                &(struct renaming){rows->data, files->number});
     }
+}
+
+/* --- the plan */
+
+/* Compares a file of the archive with the cluster's, as the replicas would. */
+static int plan_compare(const struct cli *cli, const struct row *manifest, enum cli_file_plan *plan)
+{
+    struct cli_file_row saved = cli_file_row_of(manifest), present;
+    struct cli_reply reply;
+    struct row row;
+    int code = cli_row_read(cli, manifest->ns, manifest->name, &reply, &row);
+
+    present = cli_file_row_of(&row);
+    if (slice_equal(present.extents, saved.extents))
+        *plan = PLAN_SEND;
+    else if (present.origin < saved.revision || cli->options[OPTION_REPLACE])
+        *plan = PLAN_RENAME;
+    else
+        *plan = present.origin > saved.revision ? PLAN_KEEP : PLAN_SKIP;
+    cli_reply_close(&reply);
+    return code;
+}
+
+/* Writes the upload record for the chunks of a file, under the ids that they will have. */
+static int plan_record(struct cli_restored_files *files, const struct row *manifest,
+                       enum cli_file_plan plan)
+{
+    struct buffer copy;
+    struct row row;
+    int code;
+
+    buffer_init(&copy, SIZE_MAX);
+    if (!cli_rows_append(&copy, manifest))
+        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (plan == PLAN_RENAME)
+        cli_restored_files_rename(files, &copy, 0);
+    row = row_at(&copy, 0);
+    code = cli_restore_records_upload(&files->records, &row);
+    buffer_close(&copy);
+    return code;
+}
+
+/* Returns the plan for a file, which is made on the first call. */
+static int plan_of(struct cli_restored_files *files, json_t *file, enum cli_file_plan *plan)
+{
+    struct row manifest = row_at(&files->manifests, (size_t)number_of(file, "offset"));
+    int code = CLI_DONE;
+
+    *plan = (enum cli_file_plan)number_of(file, "plan");
+    if (*plan != PLAN_NO_FILE)
+        return code;
+    if (number_of(file, "missing") > 0) {
+        cli_file_report("incomplete in the backup", &manifest);
+        files->incomplete++;
+        *plan = PLAN_SKIP;
+    } else {
+        code = plan_compare(files->cli, &manifest, plan);
+    }
+    number_add(file, "plan", *plan);
+    return code == CLI_DONE && *plan >= PLAN_SEND ? plan_record(files, &manifest, *plan) : code;
+}
+
+static int plan_manifest(struct cli_restored_files *files, json_t *file, const struct row *row,
+                         enum cli_file_plan *plan)
+{
+    int code = plan_of(files, file, plan);
+
+    if (!files->has_sent_chunks) {
+        *plan = PLAN_LATER;
+    } else if (code == CLI_DONE && *plan == PLAN_SEND) {
+        /* If a client has replaced or deleted the file meanwhile, its chunks are being deleted. */
+        code = plan_compare(files->cli, row, plan);
+        *plan = *plan == PLAN_SEND ? PLAN_SEND : PLAN_KEEP;
+    }
+    return code;
+}
+
+int cli_restored_files_plan(struct cli_restored_files *files, const struct row *row,
+                            enum cli_file_plan *plan)
+{
+    struct cli_file_row kind = cli_file_row_of(row);
+    json_t *file = NULL;
+    int code = CLI_DONE;
+
+    *plan = PLAN_NO_FILE;
+    if (files->lacks_memory)
+        return cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (kind.kind == ROW_MANIFEST && (file = entry_of(files->files, row->ns, row->name, false)))
+        return plan_manifest(files, file, row, plan);
+    if (kind.kind == ROW_CHUNK &&
+        (file = json_object_get(extent_of(files, row->ns, kind.id, false), "file")))
+        code = plan_of(files, file, plan);
+    if ((kind.kind == ROW_CHUNK || kind.kind == ROW_UNUSED) && *plan < PLAN_SEND)
+        *plan = PLAN_SKIP;
+    return code;
+}
+
+/* --- large files that the restore overwrites */
+
+/* Finds out whether a bucket had chunks before the restore sent any. */
+static int bucket_has_chunks(struct cli_restored_files *files, struct slice ns, bool *has_chunks)
+{
+    const json_t *known = json_object_getn(files->buckets, (const char *)ns.data, ns.size);
+    char path[CLI_URL_MAX];
+    struct writer out = writer_over(path, sizeof path - 1);
+    struct cli_reply reply;
+    json_t *page;
+    int code;
+
+    *has_chunks = json_is_true(known);
+    if (known || ns.data[0] == '_')
+        return CLI_DONE;
+    write_slice(&out, slice_text("/v1/kv/"));
+    cli_escape(&out, ns, false);
+    write_slice(&out, slice_text("?prefix=%00files%2F&limit=1"));
+    path[out.size] = 0;
+    code =
+        cli_ask_patiently(files->cli, &(struct cli_request){.method = "GET", .path = path}, &reply);
+    page = json_loadb((const char *)reply.body.data, reply.body.size, JSON_ALLOW_NUL, NULL);
+    *has_chunks = !page || json_array_size(json_object_get(page, "items")) > 0 ||
+                  json_is_string(json_object_get(page, "next"));
+    (void)json_object_setn_new_nocheck(files->buckets, (const char *)ns.data, ns.size,
+                                       json_boolean(*has_chunks));
+    json_decref(page);
+    cli_reply_close(&reply);
+    return code;
+}
+
+int cli_restored_files_displace(struct cli_restored_files *files, const struct row *row)
+{
+    struct cli_file_row saved = cli_file_row_of(row), present;
+    struct cli_reply reply;
+    struct row old;
+    bool has_chunks;
+    int code;
+
+    if (saved.kind == ROW_EVENTUAL)
+        return CLI_DONE;
+    code = bucket_has_chunks(files, row->ns, &has_chunks);
+    if (code != CLI_DONE || saved.kind == ROW_CHUNK || (!has_chunks && saved.kind != ROW_MANIFEST))
+        return code;
+    code = cli_row_read(files->cli, row->ns, row->name, &reply, &old);
+    present = cli_file_row_of(&old);
+    if (present.kind == ROW_MANIFEST && !slice_equal(present.extents, saved.extents) &&
+        (present.origin < saved.revision || files->cli->options[OPTION_REPLACE]))
+        code = cli_restore_records_displace(&files->records, &old);
+    cli_reply_close(&reply);
+    return code;
 }

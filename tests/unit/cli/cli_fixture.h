@@ -312,7 +312,7 @@ static inline bool stub_peer(int fd, const char *path)
                   path[7] == 'n'
                       ? "{\"items\":[{\"key\":\"a\",\"size\":5},{\"key\":\"b\",\"size\":2}]}"
                       : "{\"items\":[]}"); /* its keys are deleted */
-    else if (strncmp(path, "/v1/kv/nn?limit=1000", 20) == 0)
+    else if (strncmp(path, "/v1/kv/nn?limit=1000", 20) == 0 || strstr(path, "prefix=%00files"))
         stub_json(fd, "200 OK", "{\"items\":[],\"next\":null}");
     else if (strcmp(path, "/tls") == 0 || strcmp(path, "/v1/config/log_level?level=tls") == 0)
         stub_reply(fd, "400 Bad Request", "", "This port speaks TLS: use https://\n", 35);
