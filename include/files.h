@@ -285,7 +285,8 @@ struct file_collect {
     /* Parameter. If set, only this bucket's records are collected, however recent they are. */
     struct slice only_bucket;
     /* Outcome. */
-    uint32_t found; /* records that were due */
+    uint32_t found;   /* records that were due */
+    uint64_t deleted; /* chunks */
     /* Private. */
     struct buffer due, record, kept;
     size_t due_at, extent_count;

@@ -21,8 +21,11 @@ struct host_collector {
 static void collector_done(struct flow *flow, const struct result *result)
 {
     struct host_collector *collector = (struct host_collector *)flow;
+    struct metrics *metrics = &collector->host->metrics;
 
     (void)result;
+    metric_add(metrics, METRIC_FILE_CHUNKS_COLLECTED, collector->collect.deleted);
+    metric_add(metrics, METRIC_FILE_COLLECT_FAILURES, collector->collect.base.outcome != FILE_OK);
     file_collect_close(&collector->collect);
     collector->is_running = false;
 }

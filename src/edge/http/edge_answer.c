@@ -19,7 +19,7 @@ void edge_conn_finish(struct edge_conn *conn, struct edge_answer *answer, bool i
     struct edge_reply reply = {&answer->slot->base, answer->out, answer->start};
 
     if (answer->status && !answer->out.is_full)
-        edge_metrics_count(answer);
+        edge_metrics_count(answer, conn->listener);
     edge_reply_end(conn, &reply, is_more);
     edge_conn_continue(conn);
 }

@@ -120,7 +120,7 @@ void edge_trace_make(struct edge *edge, struct http_slot *slot);
 /* edge_trace_times writes Server-Timing; result may be NULL. */
 void edge_trace_times(struct edge_answer *answer, const struct result *result);
 /* edge_metrics_count counts one answer, and how long the core took for it. */
-void edge_metrics_count(const struct edge_answer *answer);
+void edge_metrics_count(const struct edge_answer *answer, const struct edge_listener *listener);
 
 /* --- edge_auth.c */
 /* edge_auth_host checks the name in Host or in an absolute target (H7, H9). */

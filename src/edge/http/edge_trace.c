@@ -99,12 +99,16 @@ static void edge_metrics_took(struct edge *edge, uint64_t took_us)
     metric_set(metrics, METRIC_HTTP_TOOK_SUM, http_peer(edge)->took_us / 1000);
 }
 
-void edge_metrics_count(const struct edge_answer *answer)
+void edge_metrics_count(const struct edge_answer *answer, const struct edge_listener *listener)
 {
     static const enum metric rows[] = {METRIC_HTTP_REQUESTS_2XX, METRIC_HTTP_REQUESTS_3XX,
                                        METRIC_HTTP_REQUESTS_4XX, METRIC_HTTP_REQUESTS_5XX};
+    static const enum metric s3_rows[] = {METRIC_S3_REQUESTS_2XX, METRIC_S3_REQUESTS_3XX,
+                                          METRIC_S3_REQUESTS_4XX, METRIC_S3_REQUESTS_5XX};
 
     metric_add(answer->edge->config.metrics[0], rows[answer->status / 100 - 2], 1);
+    if (strcmp(listener->name, "s3") == 0)
+        metric_add(answer->edge->config.metrics[0], s3_rows[answer->status / 100 - 2], 1);
     if (answer->slot->asked && !answer->slot->is_stream)
         edge_metrics_took(answer->edge, answer->now - answer->slot->asked);
 }
