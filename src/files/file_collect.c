@@ -100,6 +100,7 @@ static bool collect_chunk_deleted(struct flow *flow, const struct result *result
 
     if (result->status != STATUS_OK && result->status != STATUS_MISSING)
         return collect_done(flow, result);
+    collect->deleted += result->status == STATUS_OK;
     extent.size = (extent.size - 1) / extent.chunk_size * extent.chunk_size;
     extent_put(last, &extent);
     collect->record.size -= extent.size == 0 ? EXTENT_SIZE : 0;

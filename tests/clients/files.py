@@ -100,6 +100,12 @@ class Cluster:
         assert done.returncode == code, done
         return done
 
+    def metric(self, name):
+        """Returns the sum of a metric over all peers."""
+        return sum(int(line.split()[-1]) for i in range(3)
+                   for line in self.api("/metrics", peer=i)[2].decode().splitlines()
+                   if line.startswith(f"gossamer_{name} "))
+
     @contextlib.contextmanager
     def relay(self, before):
         """Yields a port that forwards to a peer. `before` sees the path and body of each request
@@ -394,6 +400,33 @@ def test_a_restored_small_file_frees_the_chunks_of_a_large_one(c):
     c.tool("restore", c.folder / "shrink", "--replace", "--yes")
     assert c.read("shrink", "f") == b"small"
     wait_until("the chunks are deleted", lambda: len(c.keys("shrink")) == 1)
+
+
+def test_metrics_count_transfers_and_collected_chunks(c):
+    names = ['file_bytes_total{dir="in"}', 'file_bytes_total{dir="out"}',
+             's3_requests_total{code="2xx"}', 's3_requests_total{code="4xx"}']
+    before = [c.metric(name) for name in names]
+
+    def content():
+        yield LARGE[:MIB]
+        wait_until("the upload is counted", lambda: c.metric("file_requests_in_flight") == 1)
+        yield LARGE[MIB:]
+    c.api("/v1/files/counted/f", "PUT", content())
+    c.s3.put_object(Bucket="counted", Key="g", Body=b"abc")
+    assert c.read("counted", "f") == LARGE
+    c.api("/v1/files/counted/f", Range="bytes=0-9")
+    refused("NoSuchKey", c.s3.get_object, Bucket="counted", Key="absent")
+    assert [c.metric(name) - old for name, old in zip(names, before, strict=True)] == [
+        len(LARGE) + 3, len(LARGE) + 10, 2, 1]
+    with socket.create_connection(("127.0.0.1", c.peers[0].http)) as link:
+        link.sendall(b"PUT /v1/files/counted/h HTTP/1.1\r\nHost: localhost\r\n"
+                     b"Content-Length: 9\r\n\r\n")
+        wait_until("the upload is counted", lambda: c.metric("file_requests_in_flight") == 1)
+    wait_until("the broken upload has ended", lambda: c.metric("file_requests_in_flight") == 0)
+    collected = c.metric("file_chunks_collected_total")
+    c.api("/v1/files/counted/f", "DELETE")
+    wait_until("chunks are counted",
+               lambda: c.metric("file_chunks_collected_total") >= collected + 6)
 
 
 def test_an_upload_fails_if_its_bucket_is_emptied_meanwhile(c):

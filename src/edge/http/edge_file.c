@@ -107,6 +107,7 @@ size_t edge_file_feed(struct edge_transfer *transfer, struct file_write *write, 
 
     write->base.flow.elapsed = transfer->flow.elapsed;
     taken = file_write_feed(write, bytes);
+    metric_add(transfer->metrics, METRIC_FILE_BYTES_IN, taken);
     edge_file_follow(transfer, write);
     return taken;
 }
@@ -196,5 +197,6 @@ void edge_download_send(struct edge_download *download, struct edge_answer *answ
     }
     download->has_begun = true;
     edge_put_slice(&answer->out, download->read.output);
+    metric_add(answer->edge->config.metrics[0], METRIC_FILE_BYTES_OUT, download->read.output.size);
     answer->out.is_full |= download->read.base.outcome != FILE_OK;
 }

@@ -18,13 +18,17 @@ enum edge_verdict edge_call_transfer(struct edge_call *call, struct edge_transfe
 {
     call->slot->route_data = call->slot->transfer = transfer;
     call->slot->flow = &transfer->flow;
+    transfer->metrics = call->edge->config.metrics[0];
+    metric_add(transfer->metrics, METRIC_FILE_REQUESTS, 1);
     return VERDICT_OP;
 }
 
 void edge_transfer_release(struct http_slot *slot)
 {
-    if (slot->transfer)
+    if (slot->transfer) {
+        metric_add(slot->transfer->metrics, METRIC_FILE_REQUESTS, UINT64_MAX);
         slot->transfer->close(slot->transfer);
+    }
     free(slot->route_data);
     slot->route_data = slot->transfer = NULL;
     slot->flow = NULL;

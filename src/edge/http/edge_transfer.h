@@ -17,8 +17,9 @@ struct edge_transfer {
     void (*end)(struct edge_transfer *transfer);
     void (*close)(struct edge_transfer *transfer); /* frees what it owns */
     bool wants_body;
-    bool has_output; /* the route renders this result too, although the flow continues */
-    size_t held;     /* bytes of the body that it keeps in memory */
+    bool has_output;         /* the route renders this result too, although the flow continues */
+    size_t held;             /* bytes of the body that it keeps in memory */
+    struct metrics *metrics; /* set by edge_call_transfer */
     /* Private. */
     bool is_sending, is_body_complete, expects_continue;
     size_t progress; /* bytes of the body since conn->since */
