@@ -13,6 +13,7 @@ const DEEDS = [
   ["SQL query", to("sql")],
   ["Peers", to("peers")],
   ["Namespaces", to("keys")],
+  ["Files", to("files")],
 ];
 
 /* Namespaces that have the text in their name, and keys that begin with it, of the largest namespaces. */
