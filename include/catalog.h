@@ -104,6 +104,7 @@ struct route {
     struct slice key;           /* ROUTE_KEY: name of the header field; empty: the path */
     struct slice reads, writes; /* tags of the instances that get GET, HEAD and OPTIONS, and those
                                    that get the rest; empty: all do */
+    struct slice deployment;    /* of the static site `host`; empty: the route is not a site */
     uint16_t max;           /* requests that each instance has of one peer at once; 0: any number */
     uint16_t port;          /* of TCP; 0: it is for HTTP. Then `host` is ":port", which is none */
     uint8_t proxy_protocol; /* its version, spoken to instances of TCP; 0: none */
@@ -133,6 +134,23 @@ bool route_path_normalize(struct slice target, bool keeps_parents, struct writer
 /* route_policy_text names a policy; route_policy_read finds it: false, there is none. */
 const char *route_policy_text(enum route_policy policy);
 bool route_policy_read(struct slice text, enum route_policy *policy);
+
+/* --- static sites (docs/internals/sites.md). A site is a route that names a deployment. */
+
+#define SITE_BUCKET "sites"
+/* The service of a site's route. It has no instances, so a peer without sites responds with 503. */
+#define SITE_SERVICE "_sites"
+#define SITE_HOST_MAX 120u /* bytes */
+#define SITE_ID_SIZE 16u   /* lowercase hex digits of a deployment's id */
+/* The file HOST/ID of the bucket exists while no file of that deployment has been deleted. These
+ * follow that name in the paths of the deployment's files, and of their compressed variants. */
+#define SITE_FILES "/files/"
+#define SITE_GZIP "/gzip/"
+
+/* site_is_host returns whether a site may have this name: "*", "*.example.org" or "example.org", in
+ * lower case and without a trailing dot. */
+bool site_is_host(struct slice host);
+bool site_is_id(struct slice id);
 
 /* --- the catalog */
 

@@ -53,6 +53,7 @@ struct edge_listener {
     /* Clients may stay idle forever, so the driver enables TCP keepalive. It also calls
      * edge_conn_set_addresses. */
     bool is_long_lived;
+    bool is_internal; /* it has no socket and no settings: the driver connects to it in process */
     /* What the driver sends to a client over the connection limit before it closes the connection.
      * NULL: it calls edge_conn_over_limit, and the protocol replies. */
     const char *limit_error;

@@ -321,6 +321,16 @@ void proxy_cache_leave(struct proxy_visit *visit, bool is_whole, struct list *wo
 /* proxy_cached_bytes counts what all caches take. */
 uint64_t proxy_cached_bytes(const struct proxy *proxy);
 
+/* --- static sites (proxy_site.c) */
+
+/* Bytes that proxy_site_rewrite may need. */
+#define PROXY_SITE_TARGET_MAX (PROXY_HEAD_MAX + SITE_HOST_MAX + SITE_ID_SIZE + 2u)
+
+/* proxy_site_rewrite returns false unless the request is for a site. It then turns `head` into the
+ * request for the listener `site`, whose target it writes to `target`. Call it right after
+ * proxy_cache_enter, so that the response and the cache belong to the same deployment. */
+bool proxy_site_rewrite(const struct proxy *proxy, struct proxy_head *head, struct writer *target);
+
 /* --- how much clients ask for (proxy_rate.c) */
 
 #define PROXY_SPENT_MAX 512u /* clients that are told of at once */

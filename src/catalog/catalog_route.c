@@ -47,6 +47,8 @@ void route_write(const struct route *route, struct writer *out)
         write_field(&meta, "reads", route->reads);
     if (route->writes.size > 0)
         write_field(&meta, "writes", route->writes);
+    if (route->deployment.size > 0)
+        write_field(&meta, "deployment", route->deployment);
     if (route->max > 0)
         write_field(&meta, "max",
                     slice_of((uint8_t[]){(uint8_t)(route->max >> 8), (uint8_t)route->max}, 2));
@@ -88,6 +90,8 @@ struct route route_read(const struct service *record)
             route.reads = value;
         else if (slice_equal(name, slice_text("writes")))
             route.writes = value;
+        else if (slice_equal(name, slice_text("deployment")))
+            route.deployment = value;
         else if (slice_equal(name, slice_text("max")) && value.size == 2)
             route.max = (uint16_t)(value.data[0] << 8 | value.data[1]);
         else if (slice_equal(name, slice_text("cache")) && value.size == 8)

@@ -37,7 +37,9 @@ static void visit_fill(struct proxy_visit *visit, struct proxy_head *head,
 
     if (!copy)
         return;
-    copy->terms = proxy_terms_of(head, visit->shown, when->wall_ms);
+    copy->terms = visit->page->cache->is_immutable
+                      ? proxy_site_terms(head->status)
+                      : proxy_terms_of(head, visit->shown, when->wall_ms);
     copy->since = when->asked;
     copy->changes = visit->changes;
     copy->framing = proxy_body_of_answer(head, false);

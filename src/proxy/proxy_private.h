@@ -152,6 +152,7 @@ struct proxy_cache {
     struct proxy *proxy;
     uint64_t route, stamp; /* whose it is: another stamp, and it begins anew */
     bool is_routed;        /* else it goes with its last page */
+    bool is_immutable;     /* it is for one deployment of a site, whose responses never change */
     uint64_t size, used;   /* bytes */
     struct map pages;      /* by key; they belong to their copies and to those who hold them */
     struct list recent;    /* copies that are whole, used last at the end */
@@ -235,6 +236,11 @@ const struct proxy_route *proxy_route_of(const struct proxy *proxy, struct proxy
 bool proxy_routes_visit(const struct proxy *proxy, struct proxy_head *head,
                         bool (*visit)(const struct proxy_route *route, void *context),
                         void *context);
+
+/* --- proxy_site.c */
+
+/* The cache policy for a response of a site. Its Cache-Control header is only for the client. */
+struct proxy_terms proxy_site_terms(unsigned status);
 
 /* --- proxy_choose.c */
 

@@ -207,6 +207,8 @@ static bool table_make(struct proxy *proxy, instant now)
         }
         if (route.cache > 0)
             cache = proxy_cache_of(proxy, instance, route.cache);
+        if (cache)
+            cache->is_immutable = route.deployment.size > 0;
         if (route.rate > 0 && !proxy->buckets)
             proxy->buckets = calloc(BUCKETS, sizeof(*proxy->buckets));
         route.host = proxy_host_trim(route.host);

@@ -165,7 +165,9 @@ static enum proxy_cached visit_ask(struct proxy_visit *visit, const struct proxy
 
 static enum proxy_cached visit_begin(struct proxy_visit *visit, const struct proxy_ask *ask)
 {
-    struct proxy_control wish = proxy_control_of(ask->head);
+    bool is_immutable = visit->page->cache->is_immutable;
+    struct proxy_control wish =
+        is_immutable ? (struct proxy_control){0} : proxy_control_of(ask->head);
 
     visit->shown =
         (uint8_t)(proxy_shown_by(ask->head) | (ask->is_authenticated ? SHOWN_PASSWORD : 0));
@@ -187,6 +189,8 @@ static enum proxy_cached visit_begin(struct proxy_visit *visit, const struct pro
     if (proxy_is_method(ask->head, "HEAD") || proxy_says(&wish, WORD_NO_STORE) ||
         proxy_value(ask->head, "range").data) /* parts are not kept */
         return PROXY_CACHE_ASK;
+    if (is_immutable && proxy_value(ask->head, "if-none-match").data)
+        return PROXY_CACHE_ASK; /* after a deployment, an unchanged file still gets a 304 */
     return visit_ask(visit, ask);
 }
 
@@ -217,8 +221,8 @@ enum proxy_cached proxy_cache_enter(struct proxy *proxy, const struct proxy_ask 
         return is_for_instance(ask->head) ? PROXY_CACHE_ASK : visit_begin(visit, ask);
     }
     visit->why = "method";
-    visit->is_change =
-        !proxy_is_method(ask->head, "OPTIONS") && !proxy_is_method(ask->head, "TRACE");
+    visit->is_change = !route->cache->is_immutable && !proxy_is_method(ask->head, "OPTIONS") &&
+                       !proxy_is_method(ask->head, "TRACE");
     return PROXY_CACHE_ASK;
 }
 

@@ -264,6 +264,7 @@ def services(call: Checker) -> None:
             "reads": "v2", "writes": "v2", "max_requests": 9, "rate": "9/s",
             "cache_bytes": 1 << 20, "hedge": True})
     call("PUT /v1/routes/tcp", {"service": "shop", "tcp": call.peer.http, "proxy_protocol": 2})
+    call("PUT /v1/routes/site", {"host": "site.example", "deployment": "0123456789abcdef"})
     call(f"PUT {instance}/health?state=passing")
     call(f"PUT {instance}/load", {"load": 75})
     for method in ("POST", "DELETE"):

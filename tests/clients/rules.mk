@@ -25,3 +25,10 @@ DEPS_TEST += python3-boto3
 files: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## files and S3 through boto3, with three peers
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/files.py
 	@BUILD=$(BUILD)/$(FLAVOR) /usr/bin/python3 -B tests/clients/s3_options.py
+
+CHECK_STEPS += sites
+LIMIT_sites := 300
+
+.PHONY: sites
+sites: $(BUILD)/$(FLAVOR)/gossamerd $(BUILD)/$(FLAVOR)/gossamer ## static sites, with three peers
+	@BUILD=$(BUILD)/$(FLAVOR) python3 -B tests/clients/sites.py

@@ -56,6 +56,11 @@ int cli_file_upload(struct file_client *client, const struct file_name *name, in
 /* cli_file_download writes a file to `fd` and verifies it. `file` is as above. */
 int cli_file_download(struct file_client *client, const struct file_name *name, int fd,
                       json_t **file);
+/* cli_file_ask sends a request whose body, if any, is in memory. Besides a success, it accepts the
+ * status `expected`, or 404 and 412 for CLI_FILE_REFUSALS. The caller closes `reply`. */
+#define CLI_FILE_REFUSALS (-1)
+int cli_file_ask(struct file_client *client, const struct cli_request *request,
+                 struct cli_reply *reply, long expected);
 /* cli_file_is_missing returns true if a peer replies that the file does not exist. */
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name);
 /* cli_file_delete also succeeds if the file does not exist. */

@@ -69,7 +69,7 @@ static int client_check(const struct file_client *client, CURLcode outcome,
     return CLI_DONE;
 }
 
-/* Sends a request without a body. `failures` counts the peers that failed. */
+/* Sends a request without a streamed body. `failures` counts the peers that failed. */
 static CURLcode client_ask(struct file_client *client, const struct cli_request *request,
                            struct cli_reply *reply, unsigned *failures)
 {
@@ -80,6 +80,17 @@ static CURLcode client_ask(struct file_client *client, const struct cli_request 
             return outcome;
         cli_reply_close(reply);
     }
+}
+
+int cli_file_ask(struct file_client *client, const struct cli_request *request,
+                 struct cli_reply *reply, long expected)
+{
+    unsigned failures = 0;
+    CURLcode outcome = client_ask(client, request, reply, &failures);
+    bool is_expected = expected == CLI_FILE_REFUSALS ? reply->status == 404 || reply->status == 412
+                                                     : expected != 0 && reply->status == expected;
+
+    return is_expected ? CLI_DONE : client_check(client, outcome, reply);
 }
 
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name)

@@ -7,6 +7,7 @@
 #define ROUTE_TEXT_MAX 255  /* bytes of a host, a path and the name of a field */
 #define CACHE_MIN (1 << 20) /* bytes; less keeps no usual page */
 #define CACHE_MAX (INT64_C(1) << 40)
+#define SITE_CACHE (64u << 20) /* bytes, unless the route of a site sets cache_bytes */
 #define RATE_MAX 1000000
 
 /* --- requests */
@@ -120,7 +121,7 @@ static const char *proxy_number(const char *name, const json_t *value, struct ro
         return NULL;
     }
     return "removed; the valid fields are host, path, service, policy, key, reads, writes, "
-           "max_requests, rate, burst, cache_bytes, sticky, hedge, tcp, proxy_protocol";
+           "max_requests, rate, burst, cache_bytes, sticky, hedge, tcp, proxy_protocol, deployment";
 }
 
 static const char *proxy_text(const char *name, struct slice text, struct route *route)
@@ -142,6 +143,10 @@ static const char *proxy_text(const char *name, struct slice text, struct route 
         route->service = text;
         return service_name_is_good(text) ? NULL : "the name of a service";
     }
+    if (strcmp(name, "deployment") == 0) {
+        route->deployment = text;
+        return site_is_id(text) ? NULL : "the id of a deployment: 16 lowercase hex digits";
+    }
     if (strcmp(name, "path") == 0) {
         route->path = text;
         return text.data[0] == '/' && !memchr(text.data, '?', text.size)
@@ -159,8 +164,8 @@ static const char *proxy_text(const char *name, struct slice text, struct route 
 
 static const char *proxy_field(const char *name, const json_t *value, struct route *route)
 {
-    static const char *const texts[] = {"host", "rate", "policy", "service",
-                                        "path", "key",  "reads",  "writes"};
+    static const char *const texts[] = {"host", "rate",  "policy", "service",   "path",
+                                        "key",  "reads", "writes", "deployment"};
 
     if (strcmp(name, "sticky") == 0 || strcmp(name, "hedge") == 0) {
         *(strcmp(name, "hedge") == 0 ? &route->is_hedged : &route->is_sticky) = json_is_true(value);
@@ -171,6 +176,21 @@ static const char *proxy_field(const char *name, const json_t *value, struct rou
             return proxy_text(name, slice_of(json_string_value(value), json_string_length(value)),
                               route);
     return proxy_number(name, value, route);
+}
+
+/* Completes the route of a site. Returns NULL, or why it cannot be one. */
+static const char *proxy_site(struct route *route)
+{
+    if ((route->service.size > 0 && !slice_equal(route->service, slice_text(SITE_SERVICE))) ||
+        !slice_equal(route->path, slice_text("/")) || route->port > 0 || route->max > 0 ||
+        route->key.size + route->reads.size + route->writes.size > 0 || route->is_sticky ||
+        route->is_hedged || route->policy != ROUTE_LEAST_CONN)
+        return "a route with `deployment` can only set `host`, `rate`, `burst` and `cache_bytes`";
+    if (route->host.size > 0 && !site_is_host(route->host))
+        return "the host of a site must be a DNS name of at most 120 bytes, without a trailing dot";
+    route->service = slice_text(SITE_SERVICE);
+    route->cache = route->cache > 0 ? route->cache : SITE_CACHE;
+    return NULL;
 }
 
 /* What a route cannot be at once; NULL: it can. */
@@ -238,7 +258,8 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
         wrong = proxy_field(name, value, &route);
         edge_text_copy(field, sizeof field, slice_text(name));
     }
-    clash = proxy_clash(&route);
+    clash = route.deployment.size > 0 ? proxy_site(&route) : NULL;
+    clash = clash ? clash : proxy_clash(&route);
     if (route.port > 0) {
         (void)snprintf(port, sizeof port, ":%u", route.port);
         route.host = slice_text(port); /* so that it differs from others, and is none of HTTP */
@@ -279,6 +300,8 @@ static json_t *proxy_json(const struct catalog_instance *instance)
         edge_json_put(object, "path", edge_json_text(route.path));
     edge_json_put(object, "service", edge_json_text(route.service));
     edge_json_put(object, "policy", json_string(route_policy_text(route.policy)));
+    if (route.deployment.size > 0)
+        edge_json_put(object, "deployment", edge_json_text(route.deployment));
     if (route.key.size > 0)
         edge_json_put(object, "key", edge_json_text(route.key));
     if (route.reads.size > 0)

@@ -173,6 +173,11 @@ void edge_download_begin(struct edge_download *download, struct edge_answer *ans
     date_http(info->modified_ms, date);
     edge_put_value_field(out, "Last-Modified: ", slice_of(date, sizeof date));
     EDGE_PUT(out, "Accept-Ranges: bytes\r\n");
+    edge_download_put_range(download, out);
+}
+
+void edge_download_put_range(const struct edge_download *download, struct edge_out *out)
+{
     if (download->status != 206)
         return;
     EDGE_PUT(out, "Content-Range: bytes ");
@@ -180,7 +185,7 @@ void edge_download_begin(struct edge_download *download, struct edge_answer *ans
     EDGE_PUT(out, "-");
     edge_put_number(out, download->end - 1);
     EDGE_PUT(out, "/");
-    edge_put_number(out, info->size);
+    edge_put_number(out, download->read.info.size);
     EDGE_PUT(out, "\r\n");
 }
 

@@ -47,5 +47,8 @@ bool edge_download_resume(struct edge_download *download, struct edge_transfer *
  * the read has failed since it began, the connection is cut, so that the client notices. */
 void edge_download_begin(struct edge_download *download, struct edge_answer *answer);
 void edge_download_send(struct edge_download *download, struct edge_answer *answer);
+/* edge_download_put_range writes Content-Range if the status is 206; edge_download_begin calls it.
+ */
+void edge_download_put_range(const struct edge_download *download, struct edge_out *out);
 
 #endif

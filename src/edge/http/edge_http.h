@@ -27,7 +27,7 @@ enum edge_step edge_conn_reject(struct edge_conn *conn, enum edge_problem proble
 void edge_answer_begin(struct edge_answer *answer, struct buffer *buffer, size_t size);
 /* edge_answer_head writes the status line and the fields every reply has. */
 void edge_answer_head(struct edge_answer *answer, unsigned status);
-/* edge_answer_head_unsandboxed omits the sandbox policy: only for the files of the web UI. */
+/* edge_answer_head_unsandboxed omits the sandbox policy: only for the web UI and for sites. */
 void edge_answer_head_unsandboxed(struct edge_answer *answer, unsigned status);
 /* edge_answer_route writes Gossamer-Route, and of a timed request Server-Timing; NULL or no hops:
  * only this peer. */

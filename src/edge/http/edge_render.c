@@ -19,6 +19,7 @@ static const struct {
     {202, " Accepted"},
     {206, " Partial Content"},
     {300, " Multiple Choices"},
+    {301, " Moved Permanently"},
     {303, " See Other"},
     {400, " Bad Request"},
     {401, " Unauthorized"},

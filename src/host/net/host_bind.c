@@ -207,7 +207,8 @@ int host_bind_check(const struct host_config *config, bool has_token, struct hos
     if (status == HOST_EXIT_OK)
         status = host_bind_check_dns(config, log);
     for (unsigned i = 0; status == HOST_EXIT_OK && i < LISTENER_COUNT; i++)
-        status = host_bind_guard(config, (enum edge_listener_id)i, has_token, log);
+        if (!edge_listener((enum edge_listener_id)i)->is_internal)
+            status = host_bind_guard(config, (enum edge_listener_id)i, has_token, log);
     return status;
 }
 
@@ -396,7 +397,8 @@ int host_bind_with(struct host_sockets *sockets, const struct host_config *confi
     if (status == HOST_EXIT_OK)
         status = host_bind_mesh(sockets, config, log);
     for (unsigned i = 0; status == HOST_EXIT_OK && i < LISTENER_COUNT; i++) {
-        status = host_bind_clients(sockets, config, (enum edge_listener_id)i, log);
+        if (!edge_listener((enum edge_listener_id)i)->is_internal)
+            status = host_bind_clients(sockets, config, (enum edge_listener_id)i, log);
         if (status == HOST_EXIT_OK && i == LISTENER_HTTP)
             host_bind_paths(sockets, config, admin_path);
     }

@@ -124,6 +124,8 @@ instant host_conn_deadline(const struct host_conn *conn);
 
 /* host_http_open takes over the listening sockets of clients. */
 struct host_http *host_http_open(struct host *host, const struct host_sockets *sockets);
+/* host_http_connect_site returns a socket that is connected to the listener `site`, or -1. */
+int host_http_connect_site(struct host_http *http);
 /* host_http_close cancels what is left. */
 void host_http_close(struct host_http *http);
 /* host_http_reply gives a result to the connection that asked; ignored when it is gone. */

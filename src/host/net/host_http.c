@@ -248,6 +248,24 @@ static void host_http_left(void *context)
     http->count--;
 }
 
+/* --- static sites */
+
+int host_http_connect_site(struct host_http *http)
+{
+    static const struct host_http_listener listener = {.id = LISTENER_SITE};
+    int ends[2];
+
+    if (http->host->is_ending || (http->count >= http->count_max && !host_http_make_place(http)) ||
+        socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0, ends) != 0)
+        return -1;
+    if (ends[0] >= http->files_max || ends[1] >= http->files_max)
+        close(ends[0]);
+    else if (host_conn_new(http, ends[0], &listener, &(struct address){0}))
+        return ends[1];
+    close(ends[1]);
+    return -1;
+}
+
 /* --- deadlines */
 
 void host_http_expire(struct host_http *http)

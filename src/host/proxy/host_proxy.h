@@ -121,6 +121,7 @@ struct host_proxy_client {
     /* the request: */
     bool is_asking; /* it was read, and its answer has not left */
     bool is_head, is_http10, is_idempotent;
+    bool is_site;     /* it has been rewritten for the listener `site` */
     bool may_move;    /* another instance may be asked while this one is silent */
     uint64_t doubted; /* catalog_name of one that was left so; 0: none was */
     bool is_answered; /* the client has seen the beginning of the answer */
@@ -176,6 +177,8 @@ struct host_proxy {
     struct host *host;
     struct proxy *table; /* owned */
     struct proxy_budget budget;
+    struct proxy_target site; /* stands for the listener `site` of this peer */
+    struct proxy_tally site_tally;
     struct host_proxy_rooms rooms;
     struct list names;
     unsigned name_count;

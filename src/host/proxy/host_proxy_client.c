@@ -98,13 +98,15 @@ bool host_proxy_client_head(const struct host_proxy_client *client, struct proxy
 static void client_ask(struct host_proxy_client *client, struct proxy_head *head)
 {
     struct host_proxy_room *out = host_proxy_room(client->up.rooms, &client->up.out);
-    SCRATCH uint8_t room[PROXY_HEAD_MAX];
+    SCRATCH uint8_t room[PROXY_HEAD_MAX], buffer[PROXY_SITE_TARGET_MAX];
     struct writer writer, lines = writer_over(room, sizeof room);
+    struct writer target = writer_over(buffer, sizeof buffer);
 
     if (!out) {
         host_proxy_client_tell(client, 503, "this peer is out of memory");
         return;
     }
+    client->is_site = proxy_site_rewrite(client->proxy->table, head, &target);
     proxy_cache_ask(&client->visit, head, &lines);
     client->who.lines = writer_done(&lines);
     writer = writer_over(out->bytes, HOST_PROXY_BYTES);
@@ -112,7 +114,7 @@ static void client_ask(struct host_proxy_client *client, struct proxy_head *head
     client->who.lines = SLICE_NONE;
     out->ready = out->size = (uint32_t)writer.size;
     proxy_budget_asked(&client->proxy->budget);
-    if (writer.is_full)
+    if (writer.is_full || target.is_full)
         host_proxy_client_tell(client, 431, "the request headers are too large to forward");
     else
         host_proxy_ask(client, head);

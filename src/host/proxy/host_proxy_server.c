@@ -9,6 +9,7 @@
 
 #include "hash.h"
 #include "host_proxy.h"
+#include "net/host_conn.h"
 #include "net/host_reach.h"
 #include "net/host_socket.h"
 #include "os/host_sys.h"
@@ -74,6 +75,23 @@ static bool server_connect(struct host_proxy_server *server, const struct addres
     return true;
 }
 
+/* Connects to the listener `site` through a socketpair. Visitors of sites may occupy at most half
+ * of the connections of the front end. */
+static bool server_bridge(struct host_proxy_server *server, const char **why)
+{
+    struct host_proxy *proxy = server->proxy;
+
+    *why = "cannot be reached: this peer has too many connections";
+    if (proxy->site.connections > (proxy->count_max + 1) / 2)
+        return false;
+    server->end.fd = host_http_connect_site(proxy->host->http);
+    if (server->end.fd < 0)
+        return false;
+    ev_io_set(&server->io, server->end.fd, EV_WRITE);
+    ev_io_start(proxy->host->loop, &server->io);
+    return true;
+}
+
 /* A connection that is being made; NULL: `why`. */
 static struct host_proxy_server *server_new(struct host_proxy *proxy, struct proxy_target *target,
                                             const char **why)
@@ -101,7 +119,9 @@ static struct host_proxy_server *server_new(struct host_proxy *proxy, struct pro
     if (to.family == 0 && target->host.size > 0)
         status = host_proxy_name_find(proxy, target->host, server, &to);
     to.port = target->address.port;
-    if (status == STATUS_INCOMPLETE || (status == STATUS_OK && server_connect(server, &to, why)))
+    if (status == STATUS_INCOMPLETE ||
+        (status == STATUS_OK &&
+         (target == &proxy->site ? server_bridge(server, why) : server_connect(server, &to, why))))
         return server;
     host_proxy_server_free(server, PROXY_LEFT);
     return NULL;
@@ -223,13 +243,14 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
 
     for (;;) {
         struct host_proxy_server *server;
-        struct proxy_way way;
+        struct proxy_way way = {
+            .target = &proxy->site, .service = proxy->site.id, .cookie_path = slice_text("")};
         enum proxy_verdict verdict;
         const char *why = NULL;
 
         memcpy(ask.last, client->last, sizeof ask.last);
         ask.pinned = client->pinned ? client->pinned->target : NULL;
-        verdict = proxy_choose(proxy->table, &ask, &way);
+        verdict = client->is_site ? PROXY_FOUND : proxy_choose(proxy->table, &ask, &way);
         if (verdict == PROXY_BUSY) {
             if (!client->queue)
                 host_proxy_wait(proxy, &client->timed, PROXY_WAIT_TURN);

@@ -166,3 +166,23 @@ TEST_ANEW(test_a_second_route_of_a_host_and_path_is_refused)
     assert_has(client_take(&client), "the route \\\"shop\\\" has this host and path");
     client_close(&client);
 }
+
+TEST_ANEW(test_the_route_of_a_site)
+{
+    static const char *const refused[] = {
+        "{\"deployment\":\"../other\"}", "{\"deployment\":\"0123456789abcdef\",\"host\":\"a%2fb\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"service\":\"shop\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"path\":\"/docs\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"tcp\":80}"};
+    struct client client;
+
+    open_client(&client);
+    for (size_t i = 0; i < sizeof refused / sizeof refused[0]; i++) {
+        assert_false(put(&client, refused[i]));
+        assert_has(client_take(&client), "HTTP/1.1 400");
+    }
+    assert_true(put(&client, "{\"deployment\":\"0123456789abcdef\",\"host\":\"*.A.example\"}"));
+    answer(&client, 1);
+    assert_has(client_take(&client), "\"deployment\":\"0123456789abcdef\"");
+    client_close(&client);
+}

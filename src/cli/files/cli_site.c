@@ -1,0 +1,277 @@
+/* cli_site.c: the commands `gossamer site deploy`, `rollback`, `ls` and `rm`. */
+#include "cli_site.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/random.h>
+#include <time.h>
+#include <unistd.h>
+
+/* The caller frees site->route, whatever the result is. */
+static int site_open(struct site *site, const struct cli *cli, const char *host, bool must_be_free)
+{
+    size_t size = strlen(host);
+    struct file_name bucket;
+    int code;
+
+    *site = (struct site){0};
+    size -= size > 0 && host[size - 1] == '.';
+    for (size_t i = 0; i < size && size <= SITE_HOST_MAX; i++)
+        site->host[i] = (char)tolower((unsigned char)host[i]);
+    if (!site_is_host(slice_text(site->host)))
+        return cli_fail(CLI_USAGE,
+                        "use a name such as www.example.org, '*.example.org' or '*', in ASCII, "
+                        "without a scheme or a port, and of at most 120 bytes",
+                        "invalid host \"%s\"", host);
+    code = cli_file_begin(&site->client, cli, SITE_BUCKET, &bucket);
+    return code == CLI_DONE ? cli_site_route_read(site, must_be_free) : code;
+}
+
+static int site_missing(const struct site *site)
+{
+    return cli_fail(CLI_NOT_FOUND, "`gossamer site ls` lists the sites", "there is no site %s",
+                    site->host);
+}
+
+static int site_report(const struct site *site, const struct site_marker *marker)
+{
+    json_int_t files = json_integer_value(json_object_get(marker->json, "files"));
+    json_int_t bytes = json_integer_value(json_object_get(marker->json, "bytes"));
+
+    if (site->client.cli->is_json)
+        return cli_put_json(json_pack("{s:s, s:s, s:I, s:I}", "host", site->host, "deployment",
+                                      marker->id, "files", files, "bytes", bytes));
+    fprintf(stderr, "%s now serves deployment %s (%lld file%s, %lld bytes)\n", site->host,
+            marker->id, files, files == 1 ? "" : "s", bytes);
+    return CLI_DONE;
+}
+
+/* --- deploy */
+
+static int deploy_begin(struct site *site, struct site_marker *marker)
+{
+    time_t now = time(NULL);
+    char created[32];
+    uint32_t random;
+    struct tm utc;
+    int code;
+
+    if (getrandom(&random, sizeof(random), 0) != sizeof(random))
+        return cli_fail(CLI_FAILURE, NULL, "cannot get random bytes: %s", strerror(errno));
+    snprintf(marker->id, sizeof(marker->id), "%08x%08x", (unsigned)now, random);
+    (void)strftime(created, sizeof(created), "%Y-%m-%dT%H:%M:%SZ", gmtime_r(&now, &utc));
+    marker->json = json_pack("{s:s}", "created", created);
+    code = cli_site_marker_write(site, marker, SITE_UPLOADING);
+    return code == CLI_CONFLICT
+               ? cli_fail(code, "run the command again", "the deployment %s exists", marker->id)
+               : code;
+}
+
+/* Pruning first frees the space of abandoned deployments, which might fill a quota. */
+static int deploy_run(struct site *site, int root, const json_t *paths, struct site_marker *marker)
+{
+    int code = cli_site_prune(site, false);
+
+    if (code == CLI_DONE)
+        code = deploy_begin(site, marker);
+    if (code != CLI_DONE)
+        return code;
+    code = cli_site_upload(site, root, paths, marker);
+    if (code == CLI_DONE)
+        code = cli_site_route_read(site, true);
+    if (code != CLI_DONE) {
+        if (code != CLI_UNREACHABLE)
+            (void)cli_site_discard(site, marker->id, marker->etag);
+        return cli_fail(code, NULL, "the deployment failed, and the site is unchanged");
+    }
+    if (site->route)
+        (void)json_object_set_new(marker->json, "previous", json_string(cli_site_live(site)));
+    code = cli_site_switch(site, marker);
+    if (code == CLI_CONFLICT) /* `site rm` has missed the files that were uploaded after it */
+        (void)cli_site_prune(site, false);
+    if (code != CLI_DONE)
+        return code;
+    if (cli_site_prune(site, false) != CLI_DONE)
+        fputs("warning: old deployments remain; the next deployment deletes them\n", stderr);
+    return site_report(site, marker);
+}
+
+int cli_site_deploy(struct cli *cli)
+{
+    int root = open(cli->arguments[0], O_RDONLY | O_DIRECTORY | O_CLOEXEC), code;
+    struct site_marker marker = {0};
+    struct site site;
+    json_t *paths;
+
+    if (root < 0)
+        return cli_fail(CLI_FAILURE, cli->command->example, "cannot open the directory %s: %s",
+                        cli->arguments[0], strerror(errno));
+    paths = json_array();
+    code = site_open(&site, cli, cli->arguments[1], true);
+    if (code == CLI_DONE)
+        code = cli_site_scan(&site, root, paths);
+    if (code == CLI_DONE)
+        code = deploy_run(&site, root, paths, &marker);
+    json_decref(paths);
+    json_decref(marker.json);
+    json_decref(site.route);
+    close(root);
+    return code;
+}
+
+/* --- rollback */
+
+/* Reads the marker of the deployment `id`, or of the one that the live deployment replaced. */
+static int rollback_find(struct site *site, const char *id, struct site_marker *marker)
+{
+    static const char hint[] = "`gossamer site ls HOST` lists the deployments";
+    struct site_marker live = {0};
+    int code = CLI_DONE;
+
+    if (!id) {
+        code = site->route ? cli_site_marker_read(site, cli_site_live(site), &live)
+                           : site_missing(site);
+        id = cli_file_text(live.json, "previous");
+    }
+    if (code == CLI_DONE && site_is_id(slice_text(id)))
+        code = cli_site_marker_read(site, id, marker);
+    if (code == CLI_DONE && !marker->json)
+        code = cli_fail(CLI_NOT_FOUND, hint, "%s has no %s%s", site->host,
+                        id[0] ? "deployment " : "earlier deployment", id);
+    if (code == CLI_DONE && strcmp(cli_file_text(marker->json, "state"), SITE_UPLOADING) == 0)
+        code = cli_fail(CLI_CONFLICT, hint, "the deployment %s is incomplete", id);
+    json_decref(live.json);
+    return code;
+}
+
+int cli_site_rollback(struct cli *cli)
+{
+    struct site_marker marker = {0};
+    struct site site;
+    int code = site_open(&site, cli, cli->arguments[0], true);
+
+    if (code == CLI_DONE)
+        code = rollback_find(&site, cli->argument_count > 1 ? cli->arguments[1] : NULL, &marker);
+    if (code == CLI_DONE)
+        code = cli_site_switch(&site, &marker);
+    if (code == CLI_DONE)
+        code = site_report(&site, &marker);
+    json_decref(marker.json);
+    json_decref(site.route);
+    return code;
+}
+
+/* --- ls */
+
+static int list_sites(const struct cli *cli)
+{
+    static const struct cli_column columns[] = {{"HOST", "host", false},
+                                                {"DEPLOYMENT", "deployment", false}};
+    json_t *json = NULL, *rows = json_array(), *route;
+    struct cli_reply reply;
+    int code = cli_get_json(cli, "/v1/routes", &json, &reply);
+    size_t at;
+
+    json_array_foreach(json_object_get(json, "routes"), at, route)
+    {
+        if (strcmp(cli_file_text(route, "service"), SITE_SERVICE) == 0)
+            (void)json_array_append_new(rows, json_pack("{s:s, s:O?}", "host",
+                                                        cli_file_text(route, "host"), "deployment",
+                                                        json_object_get(route, "deployment")));
+    }
+    if (code == CLI_DONE)
+        code =
+            cli->is_json
+                ? cli_put_json(json_pack("{s:O}", "sites", rows))
+                : cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
+                           "there are no sites; publish one with `gossamer site deploy DIR HOST`");
+    json_decref(rows);
+    json_decref(json);
+    cli_reply_close(&reply);
+    return code;
+}
+
+static int list_deployments(struct site *site)
+{
+    static const struct cli_column columns[] = {{"DEPLOYMENT", "id", false},
+                                                {"STATE", "state", false},
+                                                {"CREATED", "created", false},
+                                                {"FILES", "files", true},
+                                                {"BYTES", "bytes", true}};
+    json_t *rows = json_array(), *row;
+    int code = cli_site_deployments(site, rows, NULL);
+    size_t at;
+
+    json_array_foreach(rows, at, row)
+    {
+        (void)json_object_del(row, "etag");
+        (void)json_object_del(row, "nonce");
+        if (strcmp(cli_file_text(row, "id"), cli_site_live(site)) == 0)
+            (void)json_object_set_new(row, "state", json_string("live"));
+    }
+    if (code == CLI_DONE && !site->route && json_array_size(rows) == 0)
+        code = site_missing(site);
+    if (code == CLI_DONE)
+        code = site->client.cli->is_json
+                   ? cli_put_json(json_pack("{s:O}", "deployments", rows))
+                   : cli_list(rows, columns, sizeof(columns) / sizeof(columns[0]),
+                              "the files of this site have been deleted; deploy it again");
+    json_decref(rows);
+    return code;
+}
+
+int cli_site_ls(struct cli *cli)
+{
+    struct site site;
+    int code;
+
+    if (cli->argument_count == 0)
+        return list_sites(cli);
+    code = site_open(&site, cli, cli->arguments[0], false);
+    if (code == CLI_DONE)
+        code = list_deployments(&site);
+    json_decref(site.route);
+    return code;
+}
+
+/* --- rm */
+
+/* It also finishes an earlier removal that has deleted only the route. */
+static int remove_run(struct site *site)
+{
+    const struct cli *cli = site->client.cli;
+    json_t *found = json_array(), *folders = json_array();
+    int code = cli_site_deployments(site, found, folders);
+    bool exists = site->route || json_array_size(found) + json_array_size(folders) > 0;
+
+    json_decref(found);
+    json_decref(folders);
+    if (code == CLI_DONE)
+        code = exists ? cli_consent_known(cli, false) : site_missing(site);
+    if (code == CLI_DONE)
+        code = cli_consent(cli, "This will take %s offline and delete all of its deployments.",
+                           site->host);
+    if (code == CLI_DONE)
+        code = cli_site_route_delete(site);
+    if (code == CLI_DONE)
+        code = cli_site_prune(site, true);
+    if (code == CLI_DONE) /* a concurrent deployment may have written the route again */
+        code = cli_site_route_delete_if_dead(site);
+    if (code == CLI_DONE && cli->is_json)
+        return cli_put_json(json_pack("{s:s, s:s}", "done", "removed", "host", site->host));
+    if (code == CLI_DONE)
+        fprintf(stderr, "removed %s\n", site->host);
+    return code;
+}
+
+int cli_site_rm(struct cli *cli)
+{
+    struct site site;
+    int code = site_open(&site, cli, cli->arguments[0], false);
+
+    if (code == CLI_DONE)
+        code = remove_run(&site);
+    json_decref(site.route);
+    return code;
+}

@@ -1,0 +1,67 @@
+/* cli_site.h: what the `gossamer site` commands share (docs/internals/sites.md). Functions that
+ * return an exit code have printed the error.
+ *
+ * The *marker* of a deployment is a small JSON file. Every change to it is conditional, so a
+ * deployment cannot be deleted while another command makes it live. */
+#ifndef GOSSAMER_CLI_SITE_H
+#define GOSSAMER_CLI_SITE_H
+
+#include "catalog.h"
+#include "cli_file.h"
+
+/* The states of a marker. */
+#define SITE_UPLOADING "uploading"
+#define SITE_SWITCHING "switching" /* complete, and a command is about to write the route */
+#define SITE_READY "ready"
+
+struct site {
+    struct file_client client;
+    char host[SITE_HOST_MAX + 1];
+    json_t *route; /* owned; as of the last cli_site_route_read, and NULL if there was none */
+};
+
+struct site_marker {
+    char id[SITE_ID_SIZE + 1];
+    char etag[48]; /* of the stored version; empty if there is none */
+    json_t *json;  /* owned: "state", "created", "files", "bytes", "previous" */
+};
+
+/* --- cli_site_route.c */
+
+/* cli_site_route_read updates site->route. With `must_be_free`, it fails if a route that is not a
+ * site is in the way. */
+int cli_site_route_read(struct site *site, bool must_be_free);
+/* cli_site_live returns the deployment that site->route names, or "". */
+const char *cli_site_live(const struct site *site);
+int cli_site_route_delete(struct site *site);
+/* cli_site_route_delete_if_dead deletes the route if its deployment has no marker. */
+int cli_site_route_delete_if_dead(struct site *site);
+/* cli_site_switch makes a complete deployment live. The route keeps its other settings. */
+int cli_site_switch(struct site *site, struct site_marker *marker);
+
+/* --- cli_site_store.c */
+
+/* cli_site_name returns the name HOST/ID in the bucket, followed by `suffix`. */
+struct file_name cli_site_name(const struct site *site, const char *id, const char *suffix);
+/* cli_site_marker_read leaves `json` NULL if the marker does not exist. */
+int cli_site_marker_read(struct site *site, const char *id, struct site_marker *marker);
+/* cli_site_marker_write returns CLI_CONFLICT, without a message, if the stored marker has changed.
+ */
+int cli_site_marker_write(struct site *site, struct site_marker *marker, const char *state);
+/* cli_site_deployments appends the markers to the array `rows`, the most recently changed first,
+ * with the further members "id", "etag" and "modified". It appends the ids that have files to
+ * `folders`, unless that is NULL. */
+int cli_site_deployments(struct site *site, json_t *rows, json_t *folders);
+/* cli_site_discard deletes a deployment, unless `etag` is not NULL and its marker has another. */
+int cli_site_discard(struct site *site, const char *id, const char *etag);
+/* cli_site_prune deletes old and abandoned deployments, or with `is_all` every one. */
+int cli_site_prune(struct site *site, bool is_all);
+
+/* --- cli_site_upload.c */
+
+/* cli_site_scan appends the paths below the directory `root` that are published to `paths`. */
+int cli_site_scan(const struct site *site, int root, json_t *paths);
+/* cli_site_upload stores those files, and counts them in the marker's JSON. */
+int cli_site_upload(struct site *site, int root, const json_t *paths, struct site_marker *marker);
+
+#endif

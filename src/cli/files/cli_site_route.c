@@ -1,0 +1,124 @@
+/* cli_site_route.c: the route of a site. Writing it is what switches the site to a deployment. */
+#include "cli_site.h"
+
+#include <stdlib.h>
+
+#define ROUTE_ID_PREFIX "site-"
+
+static int route_send(struct site *site, const char *method, const char *id, const char *body)
+{
+    char url[CLI_URL_MAX];
+    struct writer out = writer_over(url, sizeof(url) - 1);
+    struct cli_request request = {.method = method, .path = url};
+    struct cli_reply reply;
+    int code;
+
+    write_slice(&out, slice_text("/v1/routes/"));
+    cli_escape(&out, slice_text(id), false);
+    url[out.size] = 0;
+    if (body) {
+        request.body = slice_text(body);
+        request.type = "application/json";
+    }
+    code = cli_file_ask(&site->client, &request, &reply, body ? 0 : 404);
+    cli_reply_close(&reply);
+    return code;
+}
+
+int cli_site_route_read(struct site *site, bool must_be_free)
+{
+    char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX];
+    struct cli_reply reply;
+    int code = cli_file_ask(
+        &site->client, &(struct cli_request){.method = "GET", .path = "/v1/routes"}, &reply, 0);
+    json_t *json = json_loadb((const char *)reply.body.data, reply.body.size, 0, NULL), *route;
+    size_t at;
+
+    cli_reply_close(&reply);
+    json_decref(site->route);
+    site->route = NULL;
+    snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
+    if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
+        code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
+                        "the response is not a list of routes");
+    json_array_foreach(json_object_get(json, "routes"), at, route)
+    {
+        bool is_same = strcmp(cli_file_text(route, "host"), site->host) == 0 &&
+                       strcmp(cli_file_text(route, "path"), "/") == 0;
+
+        if (is_same && json_object_get(route, "deployment") && !site->route)
+            site->route = json_incref(route);
+        else if (is_same && strcmp(cli_file_text(route, "service"), SITE_SERVICE) == 0 &&
+                 !json_object_get(route, "deployment") && code == CLI_DONE)
+            code = cli_fail(CLI_FAILURE, "upgrade it, or use another peer",
+                            "this peer runs a version without sites");
+        else if (must_be_free && code == CLI_DONE &&
+                 (is_same || strcmp(cli_file_text(route, "id"), id) == 0))
+            code = cli_fail(CLI_CONFLICT, "remove it with `gossamer route rm ID`",
+                            "the route %s to the service %s is in the way of this site",
+                            cli_file_text(route, "id"), cli_file_text(route, "service"));
+    }
+    json_decref(json);
+    return code;
+}
+
+const char *cli_site_live(const struct site *site)
+{
+    return cli_file_text(site->route, "deployment");
+}
+
+int cli_site_route_delete(struct site *site)
+{
+    return site->route ? route_send(site, "DELETE", cli_file_text(site->route, "id"), NULL)
+                       : CLI_DONE;
+}
+
+int cli_site_route_delete_if_dead(struct site *site)
+{
+    int code = cli_site_route_read(site, false);
+    struct file_name marker = cli_site_name(site, cli_site_live(site), "");
+
+    return code == CLI_DONE && site->route && cli_file_is_missing(&site->client, &marker)
+               ? cli_site_route_delete(site)
+               : code;
+}
+
+static int route_write_deployment(struct site *site, const char *deployment)
+{
+    json_t *route = site->route ? json_copy(site->route) : json_pack("{s:s}", "host", site->host);
+    char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX], *body;
+    int code;
+
+    snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
+    (void)json_object_del(route, "id");
+    body = json_object_set_new(route, "deployment", json_string(deployment)) == 0
+               ? json_dumps(route, JSON_COMPACT)
+               : NULL;
+    code = body ? route_send(site, "PUT", site->route ? cli_file_text(site->route, "id") : id, body)
+                : cli_fail(CLI_FAILURE, NULL, "out of memory");
+    free(body);
+    json_decref(route);
+    return code;
+}
+
+int cli_site_switch(struct site *site, struct site_marker *marker)
+{
+    struct file_name name = cli_site_name(site, marker->id, "");
+    int code = cli_site_marker_write(site, marker, SITE_SWITCHING);
+
+    if (code == CLI_CONFLICT)
+        return cli_fail(code, "run the command again",
+                        "another command has changed or deleted the deployment %s", marker->id);
+    if (code == CLI_DONE)
+        code = route_write_deployment(site, marker->id);
+    if (code != CLI_DONE)
+        return code;
+    code = cli_site_marker_write(site, marker, SITE_READY);
+    if (code != CLI_DONE && code != CLI_CONFLICT)
+        return cli_fail(CLI_PARTIAL, NULL, "the deployment %s is live despite this error",
+                        marker->id);
+    if (code == CLI_DONE || !cli_file_is_missing(&site->client, &name))
+        return CLI_DONE; /* a conflict means that another command has chosen it too */
+    (void)cli_site_route_delete_if_dead(site);
+    return cli_fail(CLI_CONFLICT, NULL, "the site was removed during this command");
+}

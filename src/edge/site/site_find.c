@@ -1,0 +1,239 @@
+/* site_find.c: maps a request to a file of one deployment.
+ *
+ *   read the exact file --missing--> probe the other choices --> check the marker --> read
+ *
+ * A deployment that is being deleted lacks files, but its marker is deleted first. If the marker
+ * exists after the probes, the files that they did not find were never part of the deployment. */
+#include <stdlib.h>
+
+#include "site_impl.h"
+
+static flow_step find_on_read, find_on_probe, find_on_marker;
+
+/* --- reads */
+
+static bool find_fail(struct site_request *request, unsigned status, const char *error)
+{
+    request->status = status;
+    request->error = error;
+    return false;
+}
+
+static bool find_is_folder(struct slice path)
+{
+    return path.size == 0 || path.data[path.size - 1] == '/';
+}
+
+/* Returns the path of the current choice in the bucket, or nothing if no file can have it. */
+static struct slice find_name(struct site_request *request, const char *variant)
+{
+    static const char *const suffixes[] = {[SITE_EXACT] = "",
+                                           [SITE_FOLDER] = "/index.html",
+                                           [SITE_PAGE] = ".html",
+                                           [SITE_NOT_FOUND] = "404.html",
+                                           [SITE_APP] = "index.html"};
+    struct writer out = writer_over(request->name, sizeof request->name);
+    bool is_index = request->choice == SITE_EXACT && find_is_folder(request->path);
+    struct edge_fault fault;
+
+    write_slice(&out, request->deployment);
+    write_slice(&out, slice_text(variant));
+    if (request->choice < SITE_NOT_FOUND)
+        write_slice(&out, request->path);
+    write_slice(&out, slice_text(is_index ? "index.html" : suffixes[request->choice]));
+    return !out.is_full && edge_file_is_path(&fault, writer_done(&out)) ? writer_done(&out)
+                                                                        : SLICE_NONE;
+}
+
+/* Only find_on_read receives content. The conditions and the range do not apply to a 404 page. */
+static bool find_start(struct site_request *request, struct slice name, flow_step *step)
+{
+    struct edge_download *download = &request->download;
+
+    file_read_close(&download->read);
+    *download = request->wanted;
+    if (step != find_on_read || request->choice == SITE_NOT_FOUND) {
+        download->read.condition = (struct file_condition){0};
+        download->range = download->if_range = SLICE_NONE;
+    }
+    download->is_head |= step != find_on_read;
+    edge_file_prepare(request->edge, &download->read.base, slice_text(SITE_BUCKET), name);
+    file_read_start(&download->read);
+    request->transfer.flow.step = step;
+    return edge_transfer_adopt(&request->transfer, &download->read.base.flow);
+}
+
+/* Passes a result to the read. Returns whether that continues, and sets `error` if it has failed.
+ */
+static bool find_resume(struct site_request *request, const struct result *result)
+{
+    bool continues = edge_download_resume(&request->download, &request->transfer, result);
+    enum file_outcome outcome = request->download.read.base.outcome;
+
+    if (edge_is_strong(request->edge, slice_text(SITE_BUCKET)) &&
+        (continues || outcome == FILE_OK || outcome == FILE_MISSING ||
+         outcome == FILE_NOT_MODIFIED || outcome == FILE_PRECONDITION))
+        return continues;
+    return find_fail(request, 503, "the files of this site cannot be read at present\n");
+}
+
+static bool find_is_missing(const struct site_request *request)
+{
+    return request->download.read.base.outcome == FILE_MISSING;
+}
+
+/* --- the choices */
+
+/* A missing script or image must not be answered with the application's HTML. */
+static bool find_is_app_path(struct site_request *request)
+{
+    struct slice path = request->path;
+    bool has_extension = false;
+
+    for (size_t i = 0; i < path.size; i++) {
+        if (path.data[i] == '.' && (i == 0 || path.data[i - 1] == '/'))
+            return false;
+        has_extension = path.data[i] == '.' || (has_extension && path.data[i] != '/');
+    }
+    request->varies_by_accept = has_extension;
+    return !has_extension || request->accepts_html;
+}
+
+static bool find_next(struct site_request *request)
+{
+    while (++request->choice < SITE_NOTHING) {
+        struct slice name = find_name(request, SITE_FILES);
+        bool applies = request->choice == SITE_APP
+                           ? find_is_app_path(request)
+                           : request->choice == SITE_NOT_FOUND || !find_is_folder(request->path);
+
+        if (applies && name.size > 0)
+            return find_start(request, name, find_on_probe);
+    }
+    return find_start(request, request->deployment, find_on_marker);
+}
+
+static bool find_read(struct site_request *request, bool is_gzip)
+{
+    struct slice name = find_name(request, is_gzip ? SITE_GZIP : SITE_FILES);
+
+    request->is_gzip = is_gzip;
+    return name.size > 0 ? find_start(request, name, find_on_read) : find_next(request);
+}
+
+static bool find_gone(struct site_request *request)
+{
+    return find_fail(request, 503, "the deployment of this site has been deleted\n");
+}
+
+static bool find_on_read(struct flow *flow, const struct result *result)
+{
+    struct site_request *request = (struct site_request *)flow;
+
+    if (find_resume(request, result))
+        return true;
+    if (request->error || !find_is_missing(request))
+        return false;
+    if (request->is_gzip)
+        return find_read(request, false);
+    return request->choice == SITE_EXACT ? find_next(request) : find_gone(request);
+}
+
+static bool find_on_probe(struct flow *flow, const struct result *result)
+{
+    struct site_request *request = (struct site_request *)flow;
+
+    if (find_resume(request, result))
+        return true;
+    if (request->error)
+        return false;
+    return find_is_missing(request) ? find_next(request)
+                                    : find_start(request, request->deployment, find_on_marker);
+}
+
+static bool find_on_marker(struct flow *flow, const struct result *result)
+{
+    struct site_request *request = (struct site_request *)flow;
+
+    if (find_resume(request, result))
+        return true;
+    if (request->error)
+        return false;
+    if (find_is_missing(request))
+        return find_gone(request);
+    if (request->choice == SITE_NOTHING)
+        return find_fail(request, 404, "not found\n");
+    return request->choice != SITE_FOLDER && find_read(request, request->accepts_gzip);
+}
+
+/* --- the request */
+
+/* Removes the bytes before the first `mark`, and that mark, from `text`. Returns those bytes. */
+static struct slice find_split(struct slice *text, char mark)
+{
+    const uint8_t *at = text->size > 0 ? memchr(text->data, mark, text->size) : NULL;
+    struct slice first = at ? slice_of(text->data, (size_t)(at - text->data)) : *text;
+
+    *text = at ? slice_of(at + 1, text->size - first.size - 1) : SLICE_NONE;
+    return first;
+}
+
+/* edge_coding_asked alone would prefer zstd, which deployments do not have. */
+static bool find_accepts_gzip(struct slice list)
+{
+    while (list.size > 0)
+        if (edge_coding_asked(find_split(&list, ',')) == CODING_GZIP)
+            return true;
+    return false;
+}
+
+static bool find_parse(struct site_request *request, struct edge_call *call)
+{
+    struct slice target = edge_call_copy(call, call->head->path), rest = target, host;
+
+    if (!(call->head->method & (EDGE_GET | EDGE_HEAD)))
+        return find_fail(request, 405, "a site only accepts GET and HEAD\n");
+    (void)find_split(&rest, '/');
+    host = find_split(&rest, '/');
+    if (!site_is_host(host) || !site_is_id(find_split(&rest, '/')) || !rest.data ||
+        !edge_percent_decode(&call->slot->base.text, rest, '+', &request->path))
+        return find_fail(request, 400, "the path is not correctly encoded\n");
+    request->deployment = slice_of(host.data, host.size + 1 + SITE_ID_SIZE);
+    request->raw_path = slice_of(rest.data - 1, rest.size + 1);
+    request->query = edge_call_copy(call, call->head->query);
+    request->accepts_gzip = find_accepts_gzip(call->head->fields[EDGE_FIELD_ACCEPT_ENCODING]);
+    request->accepts_html = edge_accepts(call, "text/html");
+    edge_download_init(&request->wanted, call);
+    /* A rollback makes files older, so their times say nothing about a client's copy. */
+    request->wanted.read.condition.modified_since = 0;
+    request->wanted.read.condition.unmodified_since = 0;
+    return true;
+}
+
+static void find_close(struct edge_transfer *transfer)
+{
+    file_read_close(&((struct site_request *)transfer)->download.read);
+}
+
+static enum edge_verdict find_build(struct edge_call *call)
+{
+    struct site_request *request = calloc(1, sizeof *request);
+
+    if (!request)
+        return edge_call_fault(call, PROBLEM_OVERLOADED, "out of memory for the request");
+    request->edge = call->edge;
+    request->transfer.close = find_close;
+    call->slot->route_data = request;
+    if (!find_parse(request, call))
+        return VERDICT_LOCAL;
+    (void)find_read(request, request->accepts_gzip);
+    return edge_call_transfer(call, &request->transfer);
+}
+
+static const struct edge_route ROUTE = {.pattern = "/{site}/{deployment}/{path...}",
+                                        .scope = SCOPE_READ,
+                                        .build = find_build,
+                                        .reply = site_reply};
+
+const struct edge_routes site_routes = {
+    .routes = &ROUTE, .count = 1, .state_size = 1, .is_self_routing = true};
