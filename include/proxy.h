@@ -316,6 +316,10 @@ bool proxy_cache_saves(struct proxy_visit *visit, instant now);
 void proxy_cache_tell(const struct proxy_visit *visit, struct proxy_head *head);
 struct slice proxy_cache_body(const struct proxy_visit *visit);
 void proxy_cache_lines(const struct proxy_visit *visit, instant now, struct writer *out);
+/* proxy_cache_write writes that header section as proxy_answer_write would, and returns its status.
+ * Of `told`, only `is_closing` and `lines` may be set. */
+unsigned proxy_cache_write(const struct proxy_visit *visit, const struct proxy_told *told,
+                           struct writer *out);
 /* proxy_cache_leave ends a visit; `is_whole`: the answer has come to its end. */
 void proxy_cache_leave(struct proxy_visit *visit, bool is_whole, struct list *woken);
 /* proxy_cached_bytes counts what all caches take. */

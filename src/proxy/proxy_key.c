@@ -1,7 +1,6 @@
 /* proxy_key.c: what tells requests apart at the cache: the URL, as the instance sees it, and the
  * fields that an answer depends on. Texts are compared, not hashes: who finds two of one hash could
  * put a page of his own in the place of another. */
-#include <stdio.h>
 #include <strings.h>
 
 #include "field.h"
@@ -17,10 +16,13 @@ void proxy_put_text(struct writer *out, const char *text)
 
 void proxy_put_number(struct writer *out, uint64_t number)
 {
-    char text[24];
+    char digits[20];
+    size_t at = sizeof(digits);
 
-    (void)snprintf(text, sizeof(text), "%llu", (unsigned long long)number);
-    proxy_put_text(out, text);
+    do
+        digits[--at] = (char)('0' + number % 10);
+    while ((number /= 10) > 0);
+    write_bytes(out, digits + at, sizeof(digits) - at);
 }
 
 /* "Name: value" */

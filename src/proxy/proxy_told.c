@@ -33,6 +33,28 @@ void proxy_cache_tell(const struct proxy_visit *visit, struct proxy_head *head)
     }
 }
 
+/* proxy_answer_write has produced the stored text, so a plain 200 need not be parsed again. */
+unsigned proxy_cache_write(const struct proxy_visit *visit, const struct proxy_told *told,
+                           struct writer *out)
+{
+    struct slice stored = blob_slice(visit->own ? visit->own : visit->copy->head);
+    SCRATCH struct proxy_head head;
+
+    if (visit->is_known || visit->part.is_part ||
+        !slice_has_prefix(stored, slice_text("HTTP/1.1 200 "))) {
+        proxy_cache_tell(visit, &head);
+        proxy_answer_write(&head, told, out);
+        return head.status;
+    }
+    write_bytes(out, stored.data, stored.size - 2); /* without the empty line */
+    proxy_put_text(out, "Content-Length: ");
+    proxy_put_number(out, visit->copy->body.size);
+    proxy_put_text(out, told->is_closing ? "\r\nConnection: close\r\n" : "\r\n");
+    write_slice(out, told->lines);
+    proxy_put_text(out, "\r\n");
+    return 200;
+}
+
 struct slice proxy_cache_body(const struct proxy_visit *visit)
 {
     const struct buffer *body = &visit->copy->body;

@@ -17,17 +17,6 @@ static void write_line(struct writer *out, const char *name, struct slice value)
     write_words(out, "\r\n");
 }
 
-static void write_number(struct writer *out, uint64_t number)
-{
-    char digits[20];
-    size_t at = sizeof(digits);
-
-    do
-        digits[--at] = (char)('0' + number % 10);
-    while ((number /= 10) > 0);
-    write_bytes(out, digits + at, sizeof(digits) - at);
-}
-
 /* How the body ends, in words. */
 static void write_framing(const struct proxy_head *head, struct writer *out)
 {
@@ -35,7 +24,7 @@ static void write_framing(const struct proxy_head *head, struct writer *out)
         write_words(out, "Transfer-Encoding: chunked\r\n");
     } else if (head->has_length) {
         write_words(out, "Content-Length: ");
-        write_number(out, head->length);
+        proxy_put_number(out, head->length);
         write_words(out, "\r\n");
     }
 }
@@ -160,7 +149,7 @@ void proxy_answer_write(const struct proxy_head *head, const struct proxy_told *
                         struct writer *out)
 {
     write_words(out, "HTTP/1.1 ");
-    write_number(out, head->status);
+    proxy_put_number(out, head->status);
     write_u8(out, ' ');
     write_line(out, "", head->reason);
     for (unsigned i = 0; i < head->count; i++)

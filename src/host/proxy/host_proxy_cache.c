@@ -97,8 +97,8 @@ void host_proxy_cache_tell(struct host_proxy_client *client)
     struct host *host = client->proxy->host;
     uint8_t room[LINES_MAX];
     struct writer lines = writer_over(room, sizeof room), text;
-    struct proxy_told told = {.is_http10 = client->is_http10, .is_closing = client->is_closing};
-    SCRATCH struct proxy_head head;
+    struct proxy_told told = {.is_closing = client->is_closing};
+    unsigned status;
 
     client->is_answered = true;
     client->down.body = (struct proxy_body){.is_done = true};
@@ -107,12 +107,11 @@ void host_proxy_cache_tell(struct host_proxy_client *client)
         client->is_closing = true;
         return;
     }
-    proxy_cache_tell(&client->visit, &head);
     proxy_cache_lines(&client->visit, host->now, &lines);
     told.lines = writer_done(&lines);
     text = writer_over(out->bytes + out->size, HOST_PROXY_BYTES - out->size);
-    proxy_answer_write(&head, &told, &text);
-    host_proxy_log_head(client, head.status, text.size);
+    status = proxy_cache_write(&client->visit, &told, &text);
+    host_proxy_log_head(client, status, text.size);
     out->ready = out->size = out->size + (uint32_t)text.size;
     metric_add(&host->metrics, METRIC_PROXY_CACHED, 1);
     (void)host_proxy_cache_pour(client);

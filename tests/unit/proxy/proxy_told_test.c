@@ -95,3 +95,24 @@ TEST_ANEW(test_ranges)
                      (unsigned)part.size);
     }
 }
+
+TEST_ANEW(test_an_unparsed_header_section_equals_the_parsed_one)
+{
+    static const char *const requests[] = {"", "Range: bytes=1-\r\n", "If-None-Match: *\r\n"};
+
+    fetch("GET /", "", MAX_AGE TAG "Connection: x\r\nX: y\r\nContent-Length: 4\r\n", "page");
+    for (unsigned i = 0; i < 2 * (sizeof requests / sizeof requests[0]); i++) {
+        const struct proxy_told told = {.is_closing = i % 2, .lines = slice_text("Age: 1\r\n")};
+        uint8_t buffers[2][512];
+        struct writer one = writer_over(buffers[0], 512), other = writer_over(buffers[1], 512);
+        struct proxy_visit visit = {0};
+        struct proxy_head head;
+
+        assert_int_equal(enter(&visit, "GET /", requests[i / 2]), PROXY_CACHE_HIT);
+        proxy_cache_tell(&visit, &head);
+        proxy_answer_write(&head, &told, &one);
+        assert_int_equal(proxy_cache_write(&visit, &told, &other), head.status);
+        assert_true(slice_equal(writer_done(&one), writer_done(&other)));
+        proxy_cache_leave(&visit, true, NULL);
+    }
+}
