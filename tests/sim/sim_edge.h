@@ -32,7 +32,7 @@
 #define FRONT_FLUSH_NS "db1", "db2", "db3", "db4", "db5", "db6", "db7" /* also flushed */
 #define FRONT_COUNT(array) ((uint32_t)(sizeof(array) / sizeof(*(array))))
 
-enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD, FRONT_S3 };
+enum front_protocol { FRONT_RESP, FRONT_HTTP, FRONT_CONSUL, FRONT_ETCD, FRONT_S3, FRONT_SITE };
 
 /* What a client knows about a request. An unknown one may take effect later, or never. */
 enum front_outcome { FRONT_UNKNOWN, FRONT_DONE, FRONT_REFUSED };
@@ -48,8 +48,9 @@ struct front_reply {
     /* RESP: a string, integer, null or array, and {"error": text} for an error. HTTP: the body if
      * it is JSON. Otherwise NULL. */
     json_t *value;
-    const char *body; /* HTTP */
-    char etag[48];    /* HTTP, with its quotes */
+    const char *body;  /* HTTP */
+    char etag[48];     /* HTTP, with its quotes */
+    struct slice head; /* HTTP: the header section; not valid in a kept reply */
 };
 
 /* Receives the reply to a request, with the request's `tag`. It must not send anything. */

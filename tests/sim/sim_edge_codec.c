@@ -185,6 +185,8 @@ static enum front_outcome codec_http_outcome(struct front_client *client,
 
     if (status / 100 == 2 || status == 404 || status == 410 || status == 412 || status == 423)
         return FRONT_DONE;
+    if (client->workload->protocol == FRONT_SITE && status == 301)
+        return FRONT_DONE;
     if (client->front->files && status == 416)
         return FRONT_DONE;
     if (client->front->files && codec_is_files_error(reply))
@@ -205,6 +207,7 @@ static size_t codec_http(struct front_client *client, struct slice bytes, struct
     if (!body)
         return 0;
     head = slice_of(start, (size_t)(body + 4 - start));
+    reply->head = head;
     length = codec_field(head, "\r\nContent-Length: ");
     size = length ? strtoul(length, NULL, 10) : 0;
     if (bytes.size < head.size + size)

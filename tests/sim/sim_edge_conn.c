@@ -135,11 +135,10 @@ static struct slice conn_arrived(struct front *front, struct front_pipe *pipe)
 
 struct front_conn *front_conn_open(struct front_client *client, struct sim_node *peer)
 {
-    static const enum edge_listener_id listeners[] = {[FRONT_RESP] = LISTENER_RESP,
-                                                      [FRONT_HTTP] = LISTENER_HTTP,
-                                                      [FRONT_CONSUL] = LISTENER_CONSUL,
-                                                      [FRONT_ETCD] = LISTENER_ETCD,
-                                                      [FRONT_S3] = LISTENER_S3};
+    static const enum edge_listener_id listeners[] = {
+        [FRONT_RESP] = LISTENER_RESP,     [FRONT_HTTP] = LISTENER_HTTP,
+        [FRONT_CONSUL] = LISTENER_CONSUL, [FRONT_ETCD] = LISTENER_ETCD,
+        [FRONT_S3] = LISTENER_S3,         [FRONT_SITE] = LISTENER_SITE};
     struct front *front = client->front;
     struct front_conn *conn = front->net->conns;
     enum front_protocol protocol = client->workload->protocol;

@@ -142,15 +142,22 @@ static void files_draw(uint64_t seed, struct sim_plan *plan)
     plan->safety_s = 6;
 }
 
-static void files_start(struct sim *sim)
+static struct front *files_open(struct sim *sim)
 {
     struct front *front = front_open(sim);
-    struct event key = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
 
     front->files = calloc(1, sizeof *front->files);
     ensure(front->files);
     front->files_config = &FILES_CONFIG;
     front->think_us += 20000;
+    return front;
+}
+
+static void files_start(struct sim *sim)
+{
+    struct front *front = files_open(sim);
+    struct event key = {.kind = EVENT_REQUEST, .request.ticket = ++sim->tickets};
+
     front_add_clients(front, &FRONT_FILES, 3);
     front_add_clients(front, &FRONT_OBJECTS, 3);
     key.request.op =
@@ -236,3 +243,31 @@ const struct sim_profile SIM_FILES = {.name = "files",
                                       .lost = files_lost,
                                       .sample = sim_full_sample,
                                       .close = files_close};
+
+/* --- the profile `sites`, with the workloads of sim_edge_sites.c */
+
+static void sites_start(struct sim *sim)
+{
+    struct front *front = files_open(sim);
+
+    front_add_clients(front, &FRONT_DEPLOYS, 2);
+    front_add_clients(front, &FRONT_VISITS, 4);
+    for (uint32_t i = 0; i < sim->node_count; i++)
+        collector_schedule(sim, i, PASS_US);
+}
+
+static void sites_close(struct sim *sim)
+{
+    if (sim->state)
+        sites_close_proxies(sim->state);
+    files_close(sim);
+}
+
+const struct sim_profile SIM_SITES = {.name = "sites",
+                                      .draw = files_draw,
+                                      .start = sites_start,
+                                      .run = front_run,
+                                      .act = files_act,
+                                      .reply = files_reply,
+                                      .lost = files_lost,
+                                      .close = sites_close};

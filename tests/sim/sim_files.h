@@ -12,11 +12,13 @@
 #define FILES_CHUNK_SIZE 100u
 #define FILES_GRACE_MS 3000u
 
-extern const struct front_workload FRONT_FILES, FRONT_OBJECTS;
+extern const struct front_workload FRONT_FILES, FRONT_OBJECTS, FRONT_DEPLOYS, FRONT_VISITS;
 
 /* Returns whether the collectors of this run have right clocks, and keep to the stated times. */
 bool files_has_grace(const struct sim *sim);
 /* Runs until no peer stores a record or a part. */
 void files_wait_for_collectors(struct sim *sim);
+/* Frees what the visitors of the profile `sites` own. */
+void sites_close_proxies(struct front *front);
 
 #endif
