@@ -328,6 +328,13 @@ struct slice record_key(uint8_t *buffer, struct slice bucket, enum record_kind k
     return writer_done(&out);
 }
 
+struct slice file_record_make(uint8_t key[FILE_KEY_SIZE], struct buffer *value, bool is_garbage,
+                              struct slice bucket, struct slice path, struct slice extents)
+{
+    (void)manifest_encode(value, &(struct manifest){.path = path, .extents = extents});
+    return record_key(key, bucket, is_garbage ? RECORD_GARBAGE : RECORD_UPLOAD, extents.data);
+}
+
 bool record_key_decode(struct slice key, struct slice *bucket, enum record_kind *kind,
                        uint8_t id[FILE_ID_SIZE])
 {

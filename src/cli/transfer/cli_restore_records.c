@@ -1,11 +1,8 @@
 /* cli_restore_records.c: writes records for the collector (docs/internals/files.md#restores), so
  * that it deletes the chunks that a restore leaves unused. The collector spares the extents that
  * the file's manifest lists, so a record may also cover chunks that turn out to be needed. */
-#include <stdio.h>
-
 #include "cli_backup.h"
 #include "crdt.h"
-#include "field.h"
 #include "rows.h"
 #include "txn.h"
 
@@ -42,30 +39,17 @@ static struct slice record_object(struct buffer *buffer, struct slice body)
     return crdt_object_encode(&object, &out) == STATUS_OK ? writer_done(&out) : SLICE_NONE;
 }
 
-/* Appends the record of the given kind for the extents of a manifest, in the format that
- * src/files/file_format.c defines. */
-static int record_append(struct buffer *rows, char kind, const struct row *manifest)
+/* Appends a record for the extents of a manifest. */
+static int record_append(struct buffer *rows, bool is_garbage, const struct row *manifest)
 {
-    struct slice extents = cli_file_row_of(manifest).extents;
-    char key[FILE_KEY_SIZE], id[2 * FILE_ID_SIZE];
+    struct buffer value = {.max = SIZE_MAX}, object = {.max = SIZE_MAX};
     struct row record = {.ns = slice_text(FILES_NAMESPACE)};
-    struct buffer value, object;
-    struct writer out;
+    uint8_t key[FILE_KEY_SIZE];
     bool is_appended;
 
-    field_put_hex(extents.data, FILE_ID_SIZE, id);
-    (void)snprintf(key, sizeof key, "r/%.*s/%c%.*s", (int)manifest->ns.size,
-                   (const char *)manifest->ns.data, kind, (int)sizeof id, id);
-    record.name = slice_text(key);
-    buffer_init(&value, SIZE_MAX);
-    buffer_init(&object, SIZE_MAX);
-    out = buffer_writer(&value, 7 + manifest->name.size + extents.size);
-    write_u8(&out, 1); /* the format */
-    write_u16(&out, (uint16_t)manifest->name.size);
-    write_slice(&out, manifest->name);
-    write_u32(&out, 0); /* no attributes */
-    write_slice(&out, extents);
-    record.object = out.is_full ? SLICE_NONE : record_object(&object, writer_done(&out));
+    record.name = file_record_make(key, &value, is_garbage, manifest->ns, manifest->name,
+                                   cli_file_row_of(manifest).extents);
+    record.object = record_object(&object, slice_of(value.data, value.size));
     is_appended = record.object.size > 0 && cli_rows_append(rows, &record);
     buffer_close(&value);
     buffer_close(&object);
@@ -108,7 +92,7 @@ static int records_write(const struct cli *cli, const struct buffer *rows, size_
 int cli_restore_records_upload(struct cli_restore_records *records, const struct row *manifest)
 {
     size_t start = records->uploads.size;
-    int code = record_append(&records->uploads, 'u', manifest);
+    int code = record_append(&records->uploads, false, manifest);
 
     return code == CLI_DONE ? records_write(records->cli, &records->uploads, start, NULL) : code;
 }
@@ -121,7 +105,7 @@ int cli_restore_records_displace(struct cli_restore_records *records, const stru
     int code = cli_restore_records_upload(records, manifest);
 
     records->uploads.size = size;
-    return code == CLI_DONE ? record_append(&records->garbage, 'g', manifest) : code;
+    return code == CLI_DONE ? record_append(&records->garbage, true, manifest) : code;
 }
 
 int cli_restore_records_release(struct cli_restore_records *records)
