@@ -122,7 +122,8 @@ static bool table_compares_digits(const struct sql_table *table, const struct sq
 
     for (const struct sql_column *column = table->columns; column < table->columns + table->count;
          column++)
-        if (column != other && (column->uses & uses) == uses && (column->seen & SEEN_DIGITS))
+        if (column != other && (column->uses & uses) == uses &&
+            ((column->seen & SEEN_DIGITS) || (column->uses & USE_DEFINES_DIGITS)))
             return true;
     return false;
 }
@@ -148,7 +149,8 @@ static bool column_is_misread(const struct sql_plan *plan, const struct sql_colu
     if (sql_keeps_text(column))
         return column->uses & NEEDS_NUMBER;
     return (column->uses & USE_NEAR_TEXT) || column_meets_digits(plan, column) ||
-           ((column->uses & USE_CHARACTERS) && (column->seen & SEEN_LOSSY));
+           ((column->uses & USE_CHARACTERS) && (column->seen & SEEN_LOSSY)) ||
+           ((column->uses & (NEEDS_NUMBER | USE_CHARACTERS)) && (column->seen & SEEN_OTHER_NUMBER));
 }
 
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error)

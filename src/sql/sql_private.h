@@ -50,6 +50,7 @@ enum {
     SEEN_IN_HASH = 16, /* such a string in a hash or map, whether it was converted or not */
     SEEN_WORDS = 32,   /* text that is not a number at all */
     SEEN_LOSSY = 64,   /* a converted string that cannot be recovered from its number, like 1.10 */
+    SEEN_OTHER_NUMBER = 128, /* text that is a number but no such decimal, like 007, +5 or .5 */
 };
 
 /* What a statement does with a column. */
@@ -66,9 +67,10 @@ enum {
     USE_ARITHMETIC = 512,  /* calculates with it */
     USE_CHARACTERS = 1024, /* depends on its text: in a string function, a group or a join */
     USE_OTHER_TIME = 2048, /* compares it with a time in another format than SQLite's */
-    USE_QUOTED_BOOLEAN = 4096, /* compares it with 'true' or 'false' */
-    USE_UNKNOWN = 8192,        /* passes it to an expression that the analysis cannot follow */
-    USE_RETURNED = 16384,      /* returns its values as they are */
+    USE_QUOTED_BOOLEAN = 4096,  /* compares it with 'true' or 'false' */
+    USE_UNKNOWN = 8192,         /* passes it to an expression that the analysis cannot follow */
+    USE_RETURNED = 16384,       /* returns its values as they are */
+    USE_DEFINES_DIGITS = 32768, /* defines it as an expression that may yield digits as text */
 };
 
 struct sql_column {
@@ -110,7 +112,7 @@ static inline bool sql_is_declared(const struct sql_column *column)
 static inline bool sql_keeps_text(const struct sql_column *column)
 {
     return column->is_text || (column->uses & USE_EQUALS_TEXT) ||
-           !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_AS_ALIAS));
+           !(column->uses & ~(USE_RETURNED | USE_WORDS | USE_AS_ALIAS | USE_DEFINES_DIGITS));
 }
 
 /* Returns the field that a column stands for; "$.size" is the field `size`. */

@@ -9,13 +9,15 @@
 #include "sql_private.h"
 
 #define ARITHMETIC "+ - * / % | &"
-#define TEXT_NAMES "key substr substring replace printf format trim ltrim rtrim lower upper"
+#define TEXT_NAMES                                                                                 \
+    "key substr substring replace printf format trim ltrim rtrim lower upper strftime"
 #define TAKES_TEXT                                                                                 \
     "substr substring replace trim ltrim rtrim lower upper length instr split hex group_concat"
 #define TAKES_NUMBERS                                                                              \
     "sum total avg variance variance_pop stddev stddev_pop median percentile abs round floor "     \
     "ceil ceiling trunc sign mod sqrt pow power exp ln log log2 log10"
-#define RETURNS_NUMBER TAKES_NUMBERS " unixepoch julianday length count"
+#define RETURNS_NUMBER                                                                             \
+    TAKES_NUMBERS " unixepoch julianday length count instr row_number rank dense_rank"
 #define COMPARISONS "= < > ! is not in between like glob when"
 #define DEPTHS 32u    /* deeper parentheses share the last level */
 #define POSITIONS 64u /* further result columns share the last position */
@@ -47,6 +49,61 @@ static bool usage_is_name(const struct sql_token *token)
            !sql_token_is(token - (sql_token_is(token - 1, ".") ? 3 : 1), ARITHMETIC " collate");
 }
 
+/* Returns the token after a name, or after the call that begins with it. */
+static const struct sql_token *usage_skip_call(const struct sql_token *name)
+{
+    const struct sql_token *token = name + 1;
+
+    if (!sql_token_is(token, "("))
+        return token;
+    while (token[1].kind != TOKEN_END && token[1].depth > name[1].depth)
+        token++;
+    return token + 1 + (token[1].kind != TOKEN_END);
+}
+
+static bool usage_is_arithmetic(const struct sql_token *token)
+{
+    const struct sql_token *before = token - (sql_token_is(token - 1, ".") ? 3 : 1);
+    const struct sql_token *after = usage_skip_call(token);
+
+    return sql_token_is(before, "+ - * / %") ||
+           (sql_token_is(after, "+ - * / %") && !sql_token_is(after + 1, ">"));
+}
+
+/* Returns whether the operand that begins or ends at a token may yield digits as text, which no
+ * number equals. It may unless it is known not to. A column is judged by its values instead. */
+static bool usage_may_be_digits(const struct sql_token *token)
+{
+    const struct sql_token *after;
+
+    if (sql_token_is(token, ")") && sql_token_is(token - 1, "("))
+        token -= 2;
+    else if (sql_token_is(token, ")") && token[-1].open)
+        token = token[-1].open - 1;
+    if (sql_token_is(token, "over filter"))
+        return usage_may_be_digits(token - 1);
+    after = usage_skip_call(token);
+    if (usage_touches(token, "| -", "| >") || usage_touches(after - 1, "| -", "| >"))
+        return true;
+    if (token->kind == TOKEN_NUMBER || usage_is_arithmetic(token))
+        return false;
+    if (token->kind == TOKEN_STRING)
+        return jsonscan_is_decimal(token->name);
+    if (after == token + 1)
+        return sql_token_is(token, "key") || !(usage_is_name(token) || sql_token_is(token, "null"));
+    if (sql_token_is(token, RETURNS_NUMBER " cast"))
+        return usage_casts_to_text(token);
+    if (token->kind == TOKEN_WORD &&
+        !sql_token_is(token, "min max coalesce ifnull nullif select where on and or not when by"))
+        return true;
+    for (const struct sql_token *item = token + 1; item < after - 1; item++)
+        if ((item == token + 1 || (item->open == token + 1 && sql_token_is(item, ","))) &&
+            usage_may_be_digits(item + 1 + sql_token_is(item + 1, "select") +
+                                2 * sql_token_is(item + 2, ".")))
+            return true;
+    return false;
+}
+
 /* Returns the use of a name that is compared with the operand that begins or ends at `other`. */
 static unsigned usage_operand(const struct sql_token *other, bool is_equality)
 {
@@ -63,13 +120,14 @@ static unsigned usage_operand(const struct sql_token *other, bool is_equality)
         return is_equality ? USE_NUMBER : USE_NUMBER | USE_ORDER;
     if (other->kind == TOKEN_STRING && !jsonscan_is_decimal(other->name))
         return USE_WORDS;
-    if (other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES))
+    if ((other->kind == TOKEN_STRING || sql_token_is(other, TEXT_NAMES)) &&
+        !usage_is_arithmetic(other))
         return is_equality ? USE_EQUALS_TEXT : USE_RANGE_OF_TEXT;
     if (sql_token_is(other, "null"))
         return USE_WORDS;
     if (usage_is_name(other))
         return USE_EXPRESSION | (is_equality ? USE_CHARACTERS : USE_ORDER);
-    return USE_EXPRESSION | USE_UNKNOWN;
+    return USE_EXPRESSION | USE_UNKNOWN | (usage_may_be_digits(other) ? USE_NEAR_TEXT : 0);
 }
 
 /* Recognizes an operand with a Unix time as text, or with the T of RFC 3339. */
@@ -319,12 +377,30 @@ static void usage_add(struct sql_column *column, unsigned uses)
     column->uses |= (uint16_t)uses;
 }
 
+/* Returns whether the statement defines a name, at this token, in a way that may give it digits as
+ * text. The list of columns of a WITH clause and the columns of VALUES are not followed. */
+static bool usage_defines_digits(const struct sql_token *name, bool has_compound)
+{
+    const struct sql_token *close = name + 1;
+
+    if (usage_defines_name(name))
+        return has_compound || usage_may_be_digits(name - 1 - sql_token_is(name - 1, "as"));
+    if (has_compound && slice_has_prefix(name->name, slice_text("column")))
+        return true;
+    for (unsigned i = 0; i < POSITIONS && sql_token_is(close, ",") && sql_token_is_name(close + 1);
+         i++)
+        close += 2;
+    return sql_token_is(name - 1, "( ,") && sql_token_is(close, ")") &&
+           sql_token_is(close + 1, "as") && sql_token_is(close + 2, "( not materialized");
+}
+
 static void usage_of_names(const struct sql_text *text, struct sql_table *table)
 {
     const struct sql_token *clauses[DEPTHS] = {text->first};
     unsigned indirect = usage_indirect(text);
     /* The maps do not report the types in the columns of these tables. */
     bool has_function_table = sql_tokens_find(text->first, text->end, "json_each json_tree split");
+    bool has_compound = sql_tokens_find(text->first, text->end, "union values");
 
     for (const struct sql_token *token = text->first; token < text->end; token++) {
         const struct sql_token **clause =
@@ -344,6 +420,7 @@ static void usage_of_names(const struct sql_text *text, struct sql_table *table)
             !(sql_token_is(*clause, "order") && sql_token_is(token - 1, "by ,") &&
               (token + 1 == text->end || sql_token_is(token + 1, ", asc desc limit"))))
             column->uses |= USE_AS_ALIAS;
+        column->uses |= usage_defines_digits(token, has_compound) ? USE_DEFINES_DIGITS : 0;
         if (usage_defines_name(token))
             continue;
         mention = mention_at(token);
@@ -406,6 +483,7 @@ static void scope_survey(struct scope *scope)
         if (sql_token_is(token, "union except intersect"))
             scope->of_all |=
                 sql_token_is(token + 1, "all") ? USE_UNKNOWN : USE_EXPRESSION | USE_CHARACTERS;
+        scope->of_all |= sql_token_is(token, "values") ? USE_NEAR_TEXT : 0;
         if (sql_token_is(token, "select group having order limit"))
             uses = sql_token_is(token, "group")   ? USE_CHARACTERS
                    : sql_token_is(token, "order") ? USE_ORDER
@@ -433,9 +511,7 @@ static void scope_pass(struct scope *scope, const struct sql_token *item,
         if (!column || usage_defines_name(token) || (mention = mention_at(token)).is_consumed)
             continue;
         /* The text of a minimum or maximum is that of the number. */
-        usage_pass(column, mention.uses & USE_ORDER
-                               ? uses & ~(unsigned)(USE_CHARACTERS | USE_RETURNED)
-                               : uses);
+        usage_pass(column, mention.uses & USE_ORDER ? uses & ~(unsigned)USE_CHARACTERS : uses);
     }
 }
 
@@ -458,6 +534,9 @@ static void scope_select(struct scope *scope, const struct sql_token *select)
         if (sql_token_is_name(end - 1) && (select->depth > 0 || usage_defines_name(end - 1)))
             *uses |= usage_of_name(scope->table, end[-1].name);
         *uses |= usage_of_name(scope->result, end[-1].name);
+        if ((scope->of_all & USE_EXPRESSION) && !sql_token_is_star(end - 1) &&
+            usage_may_be_digits(item + 2 * sql_token_is(item + 1, ".")))
+            *uses |= USE_NEAR_TEXT; /* UNION, EXCEPT or INTERSECT compares it */
         scope_pass(scope, item, end, *uses | of_all);
     } while (end < scope->to && sql_token_is(end, ","));
 }
@@ -477,9 +556,11 @@ static void usage_of_results(const struct sql_text *text, struct sql_table *tabl
         scope = (struct scope){from, to, table, to == text->end ? result : NULL, 0, {0}};
         scope.of_all = to == text->end && !result ? USE_RETURNED : 0;
         scope_survey(&scope);
-        for (const struct sql_token *token = from; token < to; token++)
-            if (token->depth == from->depth && sql_token_is(token, "select"))
-                scope_select(&scope, token);
+        /* The second pass gives each SELECT of a compound the uses from the later ones. */
+        for (int pass = 0; pass < (scope.of_all & USE_EXPRESSION ? 2 : 1); pass++)
+            for (const struct sql_token *token = from; token < to; token++)
+                if (token->depth == from->depth && sql_token_is(token, "select"))
+                    scope_select(&scope, token);
     }
 }
 

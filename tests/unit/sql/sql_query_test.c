@@ -516,7 +516,7 @@ TEST(test_maps_and_expiry)
 static const char *const HASH_CASES[][2] = {
     /* A field that is only returned is the stored text. */
     {"SELECT v FROM maps ORDER BY key", "[['1.1'],['1.10'],['2']]"},
-    {"SELECT * FROM maps WHERE key = 'b'", "[['b','1.10','10']]"},
+    {"SELECT * FROM maps WHERE key = 'b'", "[['b','12','1.10','10']]"},
     {"SELECT w FROM (SELECT coalesce(v, '') w, key FROM maps) WHERE key = 'b'", "[['1.10']]"},
     {"SELECT v FROM maps WHERE zip > 9 AND v IS NOT NULL ORDER BY key", "[['1.10'],['2']]"},
     /* Different strings stay different. */
@@ -541,7 +541,19 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT key FROM maps WHERE v > 1 ORDER BY v, key DESC", "[['b'],['a'],['c']]"},
     {"SELECT v + 0, count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.1,2],[2,1]]"},
     {"SELECT floor(v), count(*) FROM maps GROUP BY 1 ORDER BY 1", "[[1.0,2],[2,1]]"},
-    {"SELECT zip, max(v) FROM maps GROUP BY 1 ORDER BY 1", "[[9,1.1],[10,2]]"},
+    {"SELECT zip, max(v + 0) FROM maps GROUP BY 1 ORDER BY 1", "[[9,1.1],[10,2]]"},
+    {"SELECT count(*) FROM maps WHERE zip = (SELECT max(zip) FROM maps)", "[[2]]"},
+    {"SELECT count(*) FROM maps WHERE (SELECT avg(zip) FROM maps) < zip", "[[2]]"},
+    {"SELECT count(*) FROM maps WHERE (v + 7.5) < zip", "[[3]]"},
+    {"SELECT count(*) FROM maps WHERE zip > coalesce(NULL, CAST(9.5 AS int))", "[[2]]"},
+    {"SELECT count(*) FROM maps WHERE zip > strftime('%m', '2026-10-01') - 1", "[[2]]"},
+    {"SELECT count(*) FROM maps, (SELECT avg(zip) OVER () a FROM maps) WHERE zip > a", "[[6]]"},
+    {"SELECT zip FROM maps EXCEPT SELECT number FROM codes", "[[9]]"},
+    /* 07 is a number only in calculations, so the other values must not be numbers either. */
+    {"SELECT month FROM maps GROUP BY month", "[['+5'],['07'],['12']]"},
+    {"SELECT max(month + 0), sum(month) FROM maps", "[[12,24]]"},
+    {"SELECT max(month) FROM maps", NULL},
+    {"SELECT key FROM maps WHERE month > zip", NULL},
     {"SELECT z, sum(w) FROM (SELECT zip z, v w FROM maps) GROUP BY z", "[[9,1.1],[10,3.1]]"},
     {"SELECT count(*) FROM maps WHERE coalesce(zip, 0) > 9", "[[2]]"},
     {"SELECT v + 0 FROM maps WHERE zip = '10' ORDER BY v DESC", "[[2],[1.1]]"},
@@ -559,6 +571,17 @@ static const char *const HASH_CASES[][2] = {
      "[['a']]"},
     {"SELECT key FROM maps WHERE zip IS NOT DISTINCT FROM '9'", "[['a']]"},
     {"SELECT key FROM maps m WHERE CASE m.zip WHEN 'x' THEN 0 WHEN '9' THEN 1 END", "[['a']]"},
+    {"SELECT count(*) FROM maps WHERE zip = strftime('%m', '2026-10-01')", "[[2]]"},
+    {"SELECT 1 FROM maps WHERE zip > strftime('%s', '2020-01-01')", NULL},
+    {"SELECT 1 FROM maps WHERE zip = json_extract('[\"9\"]', '$[0]')", NULL},
+    {"SELECT 1 FROM maps WHERE (coalesce(NULL, date(0))) < zip", NULL},
+    {"WITH w(u) AS (VALUES('9')) SELECT 1 FROM maps JOIN w ON zip = u", NULL},
+    {"SELECT 1 FROM maps JOIN (VALUES('9')) ON zip = column1", NULL},
+    {"SELECT 1 FROM maps JOIN (SELECT substr(key, 1) AS u FROM codes) ON zip = u", NULL},
+    {"SELECT 1 FROM maps JOIN (SELECT key k FROM codes) ON k = zip", NULL},
+    {"SELECT zip FROM maps EXCEPT SELECT substr(key, 1) FROM codes", NULL},
+    {"SELECT zip FROM maps INTERSECT SELECT '9'", NULL},
+    {"SELECT zip FROM maps INTERSECT VALUES('9')", NULL},
     {"SELECT 1 FROM maps WHERE '9' IN (zip, v)", NULL},
     {"SELECT 1 FROM maps WHERE '9' IS zip", NULL},
     {"SELECT 1 FROM maps WHERE (zip, 1) IN (SELECT text, 1 FROM codes)", NULL},
@@ -572,17 +595,18 @@ static const char *const HASH_CASES[][2] = {
     {"SELECT 1 WHERE '9' = (SELECT zip FROM maps WHERE key = 'a')", NULL},
     {"SELECT 1 FROM maps WHERE zip = '9' OR coalesce(zip, 0) = 10", NULL}};
 
-#define HASH(key, v, zip)                                                                          \
+#define HASH(key, v, zip, month)                                                                   \
     (ELEMENT(key, CRDT_MAP, ""), ELEMENT(key "\0\4v\0\7", CRDT_REGISTER, v),                       \
+     ELEMENT(key "\0\4month\0\7", CRDT_REGISTER, month),                                           \
      ELEMENT(key "\0\4zip\0\7", CRDT_REGISTER, zip))
 
 TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
 {
     sql_fixture_open(&fixture);
     fixture.rows_max = 1;
-    HASH("a", "1.1", "9");
-    HASH("b", "1.10", "10");
-    HASH("c", "2", "10");
+    HASH("a", "1.1", "9", "07");
+    HASH("b", "1.10", "10", "12");
+    HASH("c", "2", "10", "+5");
     sql_fixture_put(&fixture, "codes", "10", "{\"text\":\"10\",\"number\":10,\"most\":3}");
     for (size_t i = 0; i < SQL_COUNT(HASH_CASES); i++) {
         if (HASH_CASES[i][1]) {
@@ -594,6 +618,7 @@ TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
     }
     expect("SELECT v FROM maps WHERE v > 1 ORDER BY v", "[[1.1],[1.1],[2]]");
     expect_warning("SELECT v FROM maps WHERE v > 1 ORDER BY v", "1.10 is returned as 1.1");
+    expect_warning("SELECT min(v) FROM maps", "1.10 is returned as 1.1");
     expect_warning("SELECT json_array(v) FROM maps", "1.10 is returned as 1.1");
     sql_fixture_put(&fixture, "maps", "d", "{\"v\":2}");
     expect_error("SELECT count(DISTINCT v) FROM maps", STATUS_BAD, "unclear", "");
