@@ -261,6 +261,8 @@ bool edge_conn_next(struct edge_conn *conn, struct op *op, uint32_t *slot);
 /* edge_conn_may_pause returns whether the driver may delay the next ops of a long request until a
  * later loop iteration, as it does after an OP_PAUSE. */
 bool edge_conn_may_pause(const struct edge_conn *conn);
+/* edge_conn_is_uploading returns whether the input continues the upload of a file. */
+bool edge_conn_is_uploading(const struct edge_conn *conn);
 /* edge_conn_reply renders the result of a slot. The reply reaches the output after those of all
  * earlier requests. If the result has `is_more`, the slot stays open for further results. */
 void edge_conn_reply(struct edge_conn *conn, uint32_t slot, instant now,

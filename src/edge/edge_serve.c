@@ -576,3 +576,8 @@ const struct edge_protocol http_protocol = {.conn_size = sizeof(struct http_conn
                                             .partial = serve_partial,
                                             .held = serve_held,
                                             .is_reserved = edge_transfer_is_sending};
+
+bool edge_conn_is_uploading(const struct edge_conn *conn)
+{
+    return conn->protocol == &http_protocol && edge_transfer_reading(conn);
+}

@@ -301,10 +301,12 @@ def slow_clients(port: str) -> None:
             digest.update(reader.read(len(piece)))
             writer.send(piece)
         time.sleep(0.5)
-    failed = sum(digest.hexdigest() != expected for _, digest in readers)
-    failed += sum(writer.getresponse().status != 201 for writer in writers)
+    failed = [f"a download with status {reader.status} lacks {reader.length} bytes"
+              for reader, digest in readers if digest.hexdigest() != expected]
+    failed += [reply.read().decode() for writer in writers
+               if (reply := writer.getresponse()).status != 201]
     if failed:
-        sys.exit(f"bench: {failed} of the slow clients failed")
+        sys.exit(f"bench: {len(failed)} of the slow clients failed: {failed[0]}")
 
 
 def peak_mib(peers: Cluster) -> int:

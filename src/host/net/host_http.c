@@ -73,8 +73,11 @@ bool host_http_pump(struct host_http *http)
         struct host_conn *conn = list_entry(waiter, struct host_conn, waiter);
 
         is_busy = true;
-        if (turn == HOST_TURN_REFUSE)
+        if (turn == HOST_TURN_REFUSE && !edge_conn_is_uploading(conn->edge))
             host_conn_pump(conn, true);
+        else if (turn == HOST_TURN_REFUSE &&
+                 !host_admit_enter(&http->admit, waiter, http->host->now))
+            continue; /* refusing one chunk would waste all earlier ones, so it waits again */
         host_http_hear(http, conn);
     }
     return host_http_ask_all(http) || is_busy;

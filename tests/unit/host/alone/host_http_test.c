@@ -286,6 +286,35 @@ TEST_WITH(test_large_requests_wait_for_room, world_open, world_close)
     close(client);
 }
 
+TEST_WITH(test_an_upload_that_has_begun_is_not_shed, world_open, world_close)
+{
+    struct host_admit *admit = &world.http->admit;
+    int client = connect_http();
+    struct host_waiter *waiter;
+
+    world_is_ordered = true;
+    say(client, "PUT /v1/files/app/f HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\na");
+    for (unsigned i = 0; i < 20; i++)
+        world_turn();
+    admit->working = UINT32_MAX / 2;
+    say(client, "b");
+    for (unsigned i = 0; i < TURNS_MAX && list_is_empty(&admit->waiting); i++)
+        world_turn();
+    waiter = list_entry(admit->waiting.next, struct host_waiter, in_waiting);
+    waiter->since = 0;
+    admit->is_busy = true;
+    admit->credit = 100;
+    host_http_pump(world.http);
+    assert_true(waiter->since > 0);
+    assert_int_equal(world.metrics.values[METRIC_REJECTED], 0);
+    admit->working = 0;
+    for (unsigned i = 0; i < TURNS_MAX && world_count(EVENT_REQUEST) == 0; i++)
+        world_turn();
+    assert_int_equal(world_count(EVENT_REQUEST), 1);
+    world_is_ordered = false;
+    close(client);
+}
+
 /* A listener with somebody waiting is always ready: without descriptors it must rest. */
 TEST_WITH(test_no_descriptor_left, world_open, world_close)
 {
