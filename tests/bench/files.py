@@ -26,6 +26,7 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterator
+from concurrent.futures import ThreadPoolExecutor
 from typing import NamedTuple
 from urllib.parse import urlencode
 
@@ -39,7 +40,7 @@ LARGE_GB = float(os.environ.get("LARGE_GB", "5"))
 KEY, SECRET, BUCKET, HOST = "bench", "benchbenchbench", "bench", "site.example"
 MB, MIB = 10**6, 1 << 20
 BUDGET_MIB, CLIENT_MIB = 256, 256  # storage.memory, and the fixed memory for clients
-SLOW_CLIENTS = 200
+SLOW_CLIENTS, SLOW_RATE = 200, 200_000  # bytes per second
 
 
 class Row(NamedTuple):
@@ -261,18 +262,21 @@ def rates(work: str) -> None:
 # --- memory and disk
 
 
-def upload(port: str, path: str, size: int) -> str:
+def upload(port: str, path: str, size: int, piece: int = MB, pause_s: float = 0) -> str:
     """Uploads incompressible bytes, and returns their MD5."""
-    digest, block = hashlib.md5(), os.urandom(MB)
+    digest, block = hashlib.md5(), os.urandom(piece)
 
     def blocks() -> Iterator[bytes]:
-        for i in range(size // MB):
+        for i in range(size // piece):
             numbered = i.to_bytes(8) + block[8:]
             digest.update(numbered)
             yield numbered
+            time.sleep(pause_s)
 
     with contextlib.closing(http.client.HTTPConnection(f"127.0.0.1:{port}", timeout=120)) as link:
-        link.request("PUT", f"/v1/files/{BUCKET}/{path}", blocks(), {"Content-Length": str(size)})
+        with contextlib.suppress(BrokenPipeError):  # the response names the cause
+            link.request("PUT", f"/v1/files/{BUCKET}/{path}", blocks(),
+                         {"Content-Length": str(size)})
         reply = link.getresponse()
         if reply.status >= 300:
             sys.exit(f"bench: the upload failed: {reply.read()!r}")
@@ -288,25 +292,25 @@ def download(port: str, path: str) -> http.client.HTTPResponse:
     return link.getresponse()
 
 
+def slow_download(port: str, expected: str) -> None:
+    digest, reply = hashlib.md5(), download(port, "slow")
+    while piece := reply.read(SLOW_RATE):
+        digest.update(piece)
+        time.sleep(1)
+    if digest.hexdigest() != expected:
+        sys.exit(f"bench: a download with the status {reply.status} lacks {reply.length} bytes")
+
+
 def slow_clients(port: str) -> None:
-    """Half of the clients download 8 MB and the others upload as much, 100 KB each in turn."""
-    size, piece = 8 * MB, os.urandom(100_000)
+    """Half of the clients download a file, and the others upload one."""
+    size = 8 * MB
     expected = upload(port, "slow", size)
-    readers = [(download(port, "slow"), hashlib.md5()) for _ in range(SLOW_CLIENTS // 2)]
-    writers = [http.client.HTTPConnection(f"127.0.0.1:{port}", timeout=120) for _ in readers]
-    for i, writer in enumerate(writers):
-        writer.request("PUT", f"/v1/files/{BUCKET}/slow{i}", headers={"Content-Length": str(size)})
-    for _ in range(size // len(piece)):
-        for (reader, digest), writer in zip(readers, writers, strict=True):
-            digest.update(reader.read(len(piece)))
-            writer.send(piece)
-        time.sleep(0.5)
-    failed = [f"a download with status {reader.status} lacks {reader.length} bytes"
-              for reader, digest in readers if digest.hexdigest() != expected]
-    failed += [reply.read().decode() for writer in writers
-               if (reply := writer.getresponse()).status != 201]
-    if failed:
-        sys.exit(f"bench: {len(failed)} of the slow clients failed: {failed[0]}")
+    with ThreadPoolExecutor(SLOW_CLIENTS) as pool:
+        clients = [pool.submit(slow_download, port, expected) if i % 2 else
+                   pool.submit(upload, port, f"slow{i}", size, SLOW_RATE, 1)
+                   for i in range(SLOW_CLIENTS)]
+        for client in clients:
+            client.result()
 
 
 def peak_mib(peers: Cluster) -> int:

@@ -33,6 +33,17 @@ static bool conn_is_scripted(const struct op *op)
     return op->kind == OP_PAUSE || (op->kind == OP_UPDATE && op->kv.txn.script);
 }
 
+/* The small ops of an upload count with its chunk, which follows without being admitted again. */
+static size_t host_request_size(const struct host_conn *conn, const struct op *op)
+{
+    struct edge_client client;
+
+    if (!edge_conn_is_uploading(conn->edge))
+        return op_is_kv(op) ? op->kv.body.size : op->kind == OP_RESTORE ? op->restore.rows.size : 0;
+    edge_conn_show(conn->edge, &client);
+    return client.unread;
+}
+
 static struct host_request *host_request_new(struct host_conn *conn, uint32_t slot,
                                              const struct op *op)
 {
@@ -43,9 +54,7 @@ static struct host_request *host_request_new(struct host_conn *conn, uint32_t sl
         return NULL;
     if (host_admit_counts(op)) {
         request->begun = http->host->now;
-        request->size = op_is_kv(op)             ? op->kv.body.size
-                        : op->kind == OP_RESTORE ? op->restore.rows.size
-                                                 : 0;
+        request->size = host_request_size(conn, op);
         host_admit_begin(&http->admit, request->size);
     }
     request->ticket =
@@ -360,7 +369,8 @@ static bool host_conn_is_h2(struct host_conn *conn)
 static void host_conn_take(struct host_conn *conn, struct slice bytes)
 {
     enum status status = bytes.size == 0 ? STATUS_CLOSED : STATUS_OK;
-    bool may_wait = bytes.size < HOST_READ_SIZE; /* else it is in the middle of a large body */
+    /* A full read is in the middle of a large body, where only an upload can start an op. */
+    bool may_wait = bytes.size < HOST_READ_SIZE || edge_conn_is_uploading(conn->edge);
     struct edge_client client = {.unread = 0};
 
     conn->is_ended |= bytes.size == 0;
@@ -511,7 +521,8 @@ void host_conn_expire(struct host_conn *conn)
         return;
     }
     conn->is_paused = false;
-    edge_conn_expire(conn->edge, now);
+    if (list_is_empty(&conn->waiter.in_waiting) || !edge_conn_is_uploading(conn->edge))
+        edge_conn_expire(conn->edge, now); /* otherwise the delay is not the client's */
     deadline = host_conn_deadline(conn);
     if (deadline != INSTANT_NEVER && deadline < now + EXPIRE_STEP_US)
         deadline = now + EXPIRE_STEP_US;
