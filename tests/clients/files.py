@@ -29,6 +29,7 @@ from daemons import BUILD, daemon, free_port, wait_until
 
 MIB = 1 << 20
 LARGE = random.Random(1).randbytes(5 * MIB + 123)
+MANIFEST = b"application/vnd.gossamer.manifest"
 SECRET = "0123456789abcdef"
 
 
@@ -125,7 +126,7 @@ class Cluster:
                     self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(reply)
-            do_GET = do_PUT = do_POST = forward
+            do_GET = do_HEAD = do_PUT = do_POST = forward
 
         with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
             threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -377,18 +378,53 @@ def test_an_interrupted_restore_leaves_no_partial_file_and_no_chunks(c):
     assert c.read("halted", "f") == LARGE
 
 
-def test_a_restore_does_not_bring_back_a_file_that_is_deleted_meanwhile(c):
+def test_a_restore_leaves_a_file_whole_that_a_client_changes_meanwhile(c):
+    at, backup = {"Bucket": "meanwhile", "Key": "f"}, c.folder / "meanwhile"
     c.api("/v1/files/meanwhile/f", "PUT", LARGE[:2 * MIB])
-    c.tool("backup", c.folder / "meanwhile", "--ns", "meanwhile")
+    c.tool("backup", backup, "--ns", "meanwhile")
 
-    def delete(request, body):
-        if b"_files" in body and "replace" not in request:  # all chunks have been sent
-            c.api("/v1/files/meanwhile/f", "DELETE")
-            wait_until("the chunks are deleted", lambda: not c.keys("meanwhile"))
-    with c.relay(delete) as port:
-        assert b"left alone: meanwhile/f" in c.tool("restore", c.folder / "meanwhile",
-                                                    port=port).stderr
-    assert not c.keys("meanwhile")
+    def restore(is_due, *words):
+        """Replaces the file before one request, and waits until its chunks are collected."""
+        chunks = {item["key"] for item in c.keys("meanwhile")} - {"f"}
+
+        def overwrite(request, body):
+            if chunks and is_due(request, body):
+                c.s3.put_object(**at, Body=b"new")
+                wait_until("the chunks are deleted", lambda: not any(
+                    item["key"] in chunks for item in c.keys("meanwhile")))
+                chunks.clear()
+        with c.relay(overwrite) as port:
+            c.tool("restore", backup, *words, port=port)
+        assert not chunks
+
+    c.s3.put_object_tagging(**at, Tagging={"TagSet": [{"Key": "k", "Value": "v"}]})
+    restore(lambda _, body: MANIFEST in body, "--replace", "--yes")
+    assert c.read("meanwhile", "f") == LARGE[:2 * MIB]
+    restore(lambda request, body: b"_files" in body and "replace" not in request)
+    assert c.read("meanwhile", "f") == b"new"
+
+
+def test_a_restore_fails_if_its_bucket_is_emptied_and_the_next_one_repairs_the_file(c):
+    backup = c.folder / "wiped"
+    c.api("/v1/files/wiped/f", "PUT", LARGE[:2 * MIB])
+    c.tool("backup", backup, "--ns", "wiped")
+    c.api("/v1/files/wiped/f", "DELETE")
+    wait_until("the chunks are deleted", lambda: not c.keys("wiped"))
+
+    def restore(is_due):
+        def empty(request, body):
+            if is_due(request, body):
+                c.api("/v1/kv/wiped?confirm=wiped", "DELETE")
+                wait_until("the bucket is empty", lambda: not c.keys("wiped"))
+        with c.relay(empty) as port:
+            return c.tool("restore", backup, port=port, code=1).stderr
+
+    assert b"not restored: wiped/f" in restore(
+        lambda request, body: b"_files" in body and "replace" not in request)
+    assert not c.keys("wiped")
+    assert b"incomplete: wiped/f" in restore(lambda _, body: MANIFEST in body)
+    c.tool("restore", backup)
+    assert (c.read("wiped", "f"), len(c.keys("wiped"))) == (LARGE[:2 * MIB], 3)
 
 
 def test_a_restored_small_file_frees_the_chunks_of_a_large_one(c):

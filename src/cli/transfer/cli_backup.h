@@ -8,8 +8,8 @@
 #include "cli_room.h"
 #include "files.h"
 
-/* cli_ask_patiently asks again, through one address after the other, while the answer is that it
- * cannot be done now; tells problems. Both kinds of pages may be asked for twice. */
+/* cli_ask_patiently repeats a request after temporary failures, at one address after the other, and
+ * prints any error. A 404 for a HEAD request is not an error. */
 int cli_ask_patiently(const struct cli *cli, const struct cli_request *request,
                       struct cli_reply *reply);
 /* cli_rows_append packs one more row; false: there is no room. */
@@ -116,6 +116,7 @@ struct cli_restored_files {
     json_t *extents;         /* by NS/ID: their file, and their number of chunks in the archive */
     json_t *buckets;         /* by name: whether the cluster had chunks there */
     struct buffer manifests; /* the packed rows of `files` */
+    struct buffer renamed;   /* one of them, with its ids in the cluster */
     struct cli_restore_records records;
     unsigned incomplete;  /* files that lack chunks in the archive */
     bool has_sent_chunks; /* the caller sets it before it passes `manifests` once more */
@@ -125,9 +126,9 @@ enum cli_file_plan {
     PLAN_NO_FILE, /* the row is no part of a large file */
     PLAN_LATER,   /* it is in `manifests` */
     PLAN_SKIP,
-    PLAN_KEEP, /* it is skipped, because the cluster has a newer file */
-    PLAN_SEND,
-    PLAN_RENAME, /* it is sent after cli_restored_files_rename */
+    PLAN_KEEP,   /* it is skipped, because the cluster has a newer file */
+    PLAN_SEND,   /* it is sent after cli_restored_files_rename */
+    PLAN_REPAIR, /* likewise; it is a chunk of a file that the cluster has too */
 };
 void cli_restored_files_open(struct cli_restored_files *files, const struct cli *cli);
 /* cli_restored_files_survey must see all rows of the archive before any is planned. */
@@ -140,8 +141,10 @@ int cli_restored_files_plan(struct cli_restored_files *files, const struct row *
  * large file, it makes sure that the chunks of that file are deleted. */
 int cli_restored_files_displace(struct cli_restored_files *files, const struct row *row);
 /* cli_restored_files_rename changes the ids of the extents in the packed row at `start`. */
-void cli_restored_files_rename(const struct cli_restored_files *files, struct buffer *rows,
-                               size_t start);
+void cli_restored_files_rename(struct cli_restored_files *files, struct buffer *rows, size_t start);
+/* cli_restored_files_check fails if the cluster has lost a chunk that was sent, or may be deleting
+ * one. It is called before and after the manifests are sent. */
+int cli_restored_files_check(struct cli_restored_files *files, bool has_sent_manifests);
 void cli_restored_files_close(struct cli_restored_files *files);
 
 /* --- archives and settings */

@@ -320,7 +320,7 @@ static int restore_send(struct restore *restore, const struct row *row, bool is_
         else
             redis_list_chunks(cli_large_body(copy.object), restore_rename, restore);
     }
-    if (plan == PLAN_RENAME)
+    if (plan >= PLAN_SEND)
         cli_restored_files_rename(&restore->files, &restore->request, start);
     return ++restore->request_rows == REQUEST_ROWS_MAX || restore->request.size > SCAN_BYTES_MAX
                ? restore_flush(restore)
@@ -358,16 +358,17 @@ static int restore_block(struct restore *restore, struct slice rows)
     return code == CLI_DONE ? restore_flush(restore) : code;
 }
 
-/* Sends the manifests of large files, after checking that the cluster has kept their chunks. */
+/* Sends the manifests of large files. The first check keeps a file without chunks from replacing an
+ * intact one. The second check finds chunks that were deleted after the first. */
 static int restore_manifests(struct restore *restore)
 {
     struct cli_restored_files *files = &restore->files;
-    int code = cli_restore_records_renew(&files->records, true);
+    int code = cli_restored_files_check(files, false);
 
     files->has_sent_chunks = true;
-    return code == CLI_DONE
-               ? restore_block(restore, slice_of(files->manifests.data, files->manifests.size))
-               : code;
+    if (code == CLI_DONE)
+        code = restore_block(restore, slice_of(files->manifests.data, files->manifests.size));
+    return code == CLI_DONE ? cli_restored_files_check(files, true) : code;
 }
 
 static int restore_rows(struct restore *restore, struct archive *archive, unsigned long total)
