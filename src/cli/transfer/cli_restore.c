@@ -13,6 +13,7 @@
 #include "keyname.h"
 #include "redis.h"
 #include "rows.h"
+#include "txn.h"
 
 #define REQUEST_ROWS_MAX 1000u /* an answer names that many rows that it left alone */
 #define KEPT_SHOWN 20u         /* keys printed for people; -o json has all */
@@ -29,6 +30,7 @@ struct restore {
     /* What the verification found: */
     json_t *namespaces;
     uint64_t selected, live; /* rows; of them those with a value */
+    uint64_t deletions;      /* selected rows for which restore_is_deletion is true */
     struct buffer seeded; /* packed rows: HyperLogLogs that hash with the seed of their cluster */
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
@@ -38,6 +40,7 @@ struct restore {
     unsigned request_rows;
     struct archive_totals done;
     uint64_t unchanged, kept; /* rows left alone; of them those that differ from the archive */
+    uint64_t deleted;         /* written rows that have deleted a value of the cluster */
     json_t *kept_keys;
     bool is_old_peer; /* an answer came from a version that only merges */
 };
@@ -56,6 +59,19 @@ static bool restore_selects(const struct restore *restore, const struct row *row
     return restore->name.size == 0 ||
            (restore->is_prefix ? slice_has_prefix(restore_key(row->name), restore->name)
                                : slice_equal(restore_key(row->name), restore->name));
+}
+
+/* Returns whether a row is a tombstone or has expired, so that it can only delete a client's value.
+ * Chunks and the records of transactions and idempotent writes do not count. */
+static bool restore_is_deletion(const struct row *row)
+{
+    static struct crdt_object object;
+    size_t path = restore_key(row->name).size + 1;
+
+    return !txn_is_record(row->ns) && (row->name.size <= path || row->name.data[path] != 0) &&
+           crdt_object_decode(row->object, &object) == STATUS_OK &&
+           crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000) &&
+           cli_file_row_of(row).kind != ROW_UNUSED;
 }
 
 /* Reads --ns, --key and --prefix. With --ns, a key or prefix is given without its namespace. */
@@ -149,6 +165,7 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         if (!is_selected)
             continue;
         restore->selected++;
+        restore->deletions += restore_is_deletion(&row);
         if (crdt_object_decode(row.object, &object) != STATUS_OK)
             continue; /* the cluster will refuse it */
         /* Chunks and idempotency records have a second zero byte after the key. */
@@ -182,6 +199,11 @@ static int restore_confirm(const struct restore *restore)
                         (const char *)restore->name.data, restore->ns);
     if (!restore->is_replacing)
         return CLI_DONE;
+    if (restore->deletions > 0)
+        fprintf(stderr,
+                "warning: %llu rows of the backup are deleted or expired; --replace deletes them "
+                "in the cluster too\n",
+                (unsigned long long)restore->deletions);
     if (restore->ns[0] && restore->name.size == 0)
         return cli_consent(
             cli, "The backup of \"%s\" will overwrite the current data, even if it is newer.",
@@ -347,15 +369,30 @@ static int restore_add(struct restore *restore, const struct row *row)
     return CLI_DONE;
 }
 
+/* Sends the deletions of a block in requests of their own, so that the replies count them. */
 static int restore_block(struct restore *restore, struct slice rows)
 {
+    struct buffer deletions = {.max = SIZE_MAX};
     struct reader in = reader_over(rows);
     int code = CLI_DONE;
+    uint64_t written;
     struct row row;
 
+    while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK) {
+        if (!restore->is_replacing || !restore_is_deletion(&row))
+            code = restore_add(restore, &row);
+        else if (!cli_rows_append(&deletions, &row))
+            code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    }
+    code = code == CLI_DONE ? restore_flush(restore) : code;
+    written = restore->done.rows - restore->unchanged;
+    in = reader_over(slice_of(deletions.data, deletions.size));
     while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK)
         code = restore_add(restore, &row);
-    return code == CLI_DONE ? restore_flush(restore) : code;
+    code = code == CLI_DONE ? restore_flush(restore) : code;
+    restore->deleted += restore->done.rows - restore->unchanged - written;
+    buffer_close(&deletions);
+    return code;
 }
 
 /* Sends the manifests of large files. The first check keeps a file without chunks from replacing an
@@ -457,11 +494,12 @@ static int restore_report(const struct restore *restore)
     int code = CLI_DONE;
 
     if (cli->is_json)
-        code = cli_put_json(json_pack(
-            "{s:o?, s:I, s:I, s:I, s:I, s:O, s:I}", "file", json_string(cli->arguments[0]), "rows",
-            (json_int_t)rows, "bytes", (json_int_t)restore->done.bytes, "written",
-            (json_int_t)(rows - unchanged), "kept", (json_int_t)restore->kept, "kept_keys",
-            restore->kept_keys, "unchanged", (json_int_t)unchanged));
+        code = cli_put_json(
+            json_pack("{s:o?, s:I, s:I, s:I, s:I, s:I, s:O, s:I}", "file",
+                      json_string(cli->arguments[0]), "rows", (json_int_t)rows, "bytes",
+                      (json_int_t)restore->done.bytes, "written", (json_int_t)(rows - unchanged),
+                      "deleted", (json_int_t)restore->deleted, "kept", (json_int_t)restore->kept,
+                      "kept_keys", restore->kept_keys, "unchanged", (json_int_t)unchanged));
     else if (unchanged == 0)
         printf("restored %llu rows, %.1f MB: %llu written, 0 left alone\n", rows,
                (double)restore->done.bytes / 1e6, rows);
@@ -470,6 +508,9 @@ static int restore_report(const struct restore *restore)
                "cluster has a different value\n",
                rows - unchanged, rows, unchanged - restore->kept,
                (unsigned long long)restore->kept);
+    if (!cli->is_json && restore->deleted > 0)
+        printf("deleted %llu rows that are deleted or expired in the backup\n",
+               (unsigned long long)restore->deleted);
     fflush(stdout);
     if (restore->is_old_peer)
         return cli_fail(CLI_PARTIAL, "upgrade all peers, then run the restore again",

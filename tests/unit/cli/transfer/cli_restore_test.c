@@ -176,6 +176,33 @@ TEST(test_one_key_or_prefix)
     unlink(name);
 }
 
+TEST(test_replacing_reports_what_it_deletes)
+{
+    uint8_t bytes[1000];
+    struct writer rows = writer_over(bytes, sizeof(bytes));
+    struct stub stub;
+    struct told told;
+
+    put_row(&rows, slice_text("gone"), CRDT_TOMBSTONE, SLICE_NONE);
+    put_row(&rows, slice_text("live"), CRDT_VALUE, slice_text("v"));
+    archive_of(writer_done(&rows));
+    stub_restored = receive;
+    stub_open(&stub);
+    tool(&told, "restore", name, "--replace", "--addr", stub.addr, NULL);
+    assert_string_equal(received_keys(), "live gone ");
+    assert_has(told.err, "warning: 1 rows of the backup are deleted or expired");
+    assert_has(told.out, "deleted 1 rows");
+    tool(&told, "restore", name, "--replace", "-o", "json", "--addr", stub.addr, NULL);
+    assert_string_equal(received_keys(), "live gone ");
+    assert_has(told.out, "\"written\":2,\"deleted\":1,");
+    tool(&told, "restore", name, "--replace", "--key", "large/live", "--addr", stub.addr, NULL);
+    assert_string_equal(received_keys(), "live ");
+    assert_null(strstr(told.err, "warning"));
+    stub_close(&stub);
+    stub_restored = NULL;
+    unlink(name);
+}
+
 static void show_present(int fd, const char *path)
 {
     (void)path;
