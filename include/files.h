@@ -88,10 +88,11 @@ typedef void file_extent_visit(void *context, const uint8_t *id, uint64_t chunks
 bool file_list_extents(struct slice meta, struct slice body, file_extent_visit *visit,
                        void *context);
 
-/* file_record_make encodes an upload record or a garbage record for the extents of a file. It
- * replaces the contents of `value`, and returns the record's key. */
-struct slice file_record_make(uint8_t key[FILE_KEY_SIZE], struct buffer *value, bool is_garbage,
-                              struct slice bucket, struct slice path, struct slice extents);
+/* file_record_key returns the key of an upload record or a garbage record for the extents of a
+ * file. file_record_value replaces the contents of `out` by its value, and returns them. */
+struct slice file_record_key(uint8_t key[FILE_KEY_SIZE], bool is_garbage, struct slice bucket,
+                             struct slice extents);
+struct slice file_record_value(struct buffer *out, struct slice path, struct slice extents);
 
 /* --- what all flows have in common */
 

@@ -328,11 +328,15 @@ struct slice record_key(uint8_t *buffer, struct slice bucket, enum record_kind k
     return writer_done(&out);
 }
 
-struct slice file_record_make(uint8_t key[FILE_KEY_SIZE], struct buffer *value, bool is_garbage,
-                              struct slice bucket, struct slice path, struct slice extents)
+struct slice file_record_key(uint8_t key[FILE_KEY_SIZE], bool is_garbage, struct slice bucket,
+                             struct slice extents)
 {
-    (void)manifest_encode(value, &(struct manifest){.path = path, .extents = extents});
     return record_key(key, bucket, is_garbage ? RECORD_GARBAGE : RECORD_UPLOAD, extents.data);
+}
+
+struct slice file_record_value(struct buffer *out, struct slice path, struct slice extents)
+{
+    return manifest_encode(out, &(struct manifest){.path = path, .extents = extents});
 }
 
 bool record_key_decode(struct slice key, struct slice *bucket, enum record_kind *kind,

@@ -44,12 +44,12 @@ static int record_append(struct buffer *rows, bool is_garbage, const struct row 
 {
     struct buffer value = {.max = SIZE_MAX}, object = {.max = SIZE_MAX};
     struct row record = {.ns = slice_text(FILES_NAMESPACE)};
+    struct slice extents = cli_file_row_of(manifest).extents;
     uint8_t key[FILE_KEY_SIZE];
     bool is_appended;
 
-    record.name = file_record_make(key, &value, is_garbage, manifest->ns, manifest->name,
-                                   cli_file_row_of(manifest).extents);
-    record.object = record_object(&object, slice_of(value.data, value.size));
+    record.name = file_record_key(key, is_garbage, manifest->ns, extents);
+    record.object = record_object(&object, file_record_value(&value, manifest->name, extents));
     is_appended = record.object.size > 0 && cli_rows_append(rows, &record);
     buffer_close(&value);
     buffer_close(&object);
