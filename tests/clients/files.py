@@ -125,7 +125,7 @@ class Cluster:
                 for name, value in headers.items():
                     self.send_header(name, value)
                 self.end_headers()
-                self.wfile.write(reply)
+                self.wfile.write(b"" if self.command == "HEAD" else reply)
             do_GET = do_HEAD = do_PUT = do_POST = forward
 
         with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
@@ -425,6 +425,19 @@ def test_a_restore_fails_if_its_bucket_is_emptied_and_the_next_one_repairs_the_f
     assert b"incomplete: wiped/f" in restore(lambda _, body: MANIFEST in body)
     c.tool("restore", backup)
     assert (c.read("wiped", "f"), len(c.keys("wiped"))) == (LARGE[:2 * MIB], 3)
+
+
+def test_a_restore_sends_no_record_to_a_peer_without_files(c):
+    c.api("/v1/files/older/f", "PUT", LARGE[:2 * MIB])
+    c.tool("backup", c.folder / "older", "--ns", "older")
+    bodies = []
+
+    def as_older_peer(request, body):
+        bodies.append(body)
+        return request.startswith(("/v1/s3", "/v1/files")) and 404
+    with c.relay(as_older_peer) as port:
+        assert b"upgrade" in c.tool("restore", c.folder / "older", port=port, code=4).stderr
+    assert not any(b"_files" in body for body in bodies)
 
 
 def test_a_restored_small_file_frees_the_chunks_of_a_large_one(c):

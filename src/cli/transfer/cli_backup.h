@@ -95,6 +95,7 @@ struct cli_restore_records {
     const struct cli *cli;
     struct buffer uploads, garbage; /* packed rows: those to renew, and those not yet written */
     time_t renewed;
+    bool has_checked_peer;
 };
 void cli_restore_records_open(struct cli_restore_records *records, const struct cli *cli);
 /* cli_restore_records_upload covers the chunks of a manifest before the first one is sent. */

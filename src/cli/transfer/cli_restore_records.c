@@ -89,11 +89,32 @@ static int records_write(const struct cli *cli, const struct buffer *rows, size_
     return code;
 }
 
+/* A peer without files would store a record as an eventually consistent row, which no other peer
+ * can read. Such a peer lacks the route for access keys, which came in the same release. */
+static int records_check_peer(struct cli_restore_records *records)
+{
+    struct cli_reply reply;
+    int code;
+
+    if (records->has_checked_peer)
+        return CLI_DONE;
+    records->has_checked_peer = true;
+    code = cli_ask_patiently(
+        records->cli, &(struct cli_request){.method = "HEAD", .path = "/v1/s3/keys"}, &reply);
+    if (code == CLI_DONE && reply.status == 404)
+        code = cli_fail(CLI_CONFLICT, "upgrade all peers, then run the restore again",
+                        "the peer runs a version that cannot restore files above 1 MiB");
+    cli_reply_close(&reply);
+    return code;
+}
+
 int cli_restore_records_upload(struct cli_restore_records *records, const struct row *manifest)
 {
     size_t start = records->uploads.size;
-    int code = record_append(&records->uploads, false, manifest);
+    int code = records_check_peer(records);
 
+    if (code == CLI_DONE)
+        code = record_append(&records->uploads, false, manifest);
     return code == CLI_DONE ? records_write(records->cli, &records->uploads, start, NULL) : code;
 }
 
