@@ -142,15 +142,18 @@ bool route_policy_read(struct slice text, enum route_policy *policy);
 #define SITE_SERVICE "_sites"
 #define SITE_HOST_MAX 120u /* bytes */
 #define SITE_ID_SIZE 16u   /* lowercase hex digits of a deployment's id */
-/* The file HOST/ID of the bucket exists while no file of that deployment has been deleted. These
- * follow that name in the paths of the deployment's files, and of their compressed variants. */
+/* These follow HOST/ID in the paths of a deployment's files, of their compressed variants, and of
+ * its inventory. The inventory holds site_path_hash of every file, as 8 big-endian bytes each. */
 #define SITE_FILES "/files/"
 #define SITE_GZIP "/gzip/"
+#define SITE_INVENTORY "/inventory"
 
 /* site_is_host returns whether a site may have this name: "*", "*.example.org" or "example.org", in
  * lower case and without a trailing dot. */
 bool site_is_host(struct slice host);
 bool site_is_id(struct slice id);
+/* site_path_hash hashes the path of a file within the published folder. Its results are stored. */
+uint64_t site_path_hash(struct slice path);
 
 /* --- the catalog */
 

@@ -2,6 +2,8 @@
  * or an escape, so both are safe as segments of a URL and of a file's path. */
 #include "catalog.h"
 
+#include "hash.h"
+
 static bool site_has_only(struct slice text, const char *allowed)
 {
     for (size_t i = 0; i < text.size; i++)
@@ -25,4 +27,9 @@ bool site_is_host(struct slice host)
 bool site_is_id(struct slice id)
 {
     return id.size == SITE_ID_SIZE && site_has_only(id, "0123456789abcdef");
+}
+
+uint64_t site_path_hash(struct slice path)
+{
+    return hash_xxh64(0, path.data, path.size);
 }

@@ -169,8 +169,26 @@ def test_an_interrupted_deployment_changes_nothing(c):
             process.kill()
     assert c.get(host, "/")[2] == b"old"
     assert "incomplete" in c.tool("site", "rollback", host, *c.stored(host) - {live}, fails=True)
-    c.api(f"/v1/files/sites/{host}/{live}", "DELETE")
-    assert c.get(host, "/other")[0] == 503
+
+
+def test_a_deployment_that_lacks_a_file_is_neither_published_nor_cached(c):
+    host = "restored.example"
+    first, second = (c.deploy(host, {"index.html": b"%d" % i, "p": b"p", "a.js": b"a"})
+                     for i in (1, 2))
+    for name, path, body in (("files/p", "/p", b"p"), ("files/a.js", "/a.js", b"a"),
+                             ("inventory", "/x", b"2")):
+        urls = [f"/v1/files/sites/{host}/{deployment}/{name}" for deployment in (first, second)]
+        contents = [c.api(url)[2] for url in urls]
+        for url in urls:  # the other file must not make up for the missing one
+            assert c.api(url, "DELETE")[0] == 204 and c.api(url + "-other", "PUT", b"")[0] == 201
+        assert "incomplete" in c.tool("site", "rollback", host, first, fails=True)
+        assert [row["state"] for row in c.tool("site", "ls", host)["deployments"]] == [
+            "live-incomplete", "incomplete"]
+        assert c.get(host, path)[0] == 503
+        for url, content in zip(urls, contents):
+            c.api(url, "PUT", content)
+        assert c.get(host, path)[::2] == (200, body)
+    assert c.switch("rollback", host) == first
 
 
 def test_a_deployment_that_would_be_wrong_is_refused(c):

@@ -20,14 +20,15 @@ static const char *const FILE_NAMES[] = {"files/index.html", "gzip/index.html", 
                                          "files/folder/index.html", "files/404.html"};
 static const char *const PATHS[] = {"/", "/page.html", "/page", "/folder", "/folder/", "/other"};
 
-/* The steps of a deployer. Each range has one step per file. */
+/* The steps of a deployer. Each range has one step per file. Files are deleted before the
+ * inventory, which is also the state of a deployment that is being restored. */
 enum {
-    STEP_MARK,
+    STEP_INVENTORY,
     STEP_UPLOAD,
     STEP_SWITCH = STEP_UPLOAD + SITE_FILE_COUNT,
-    STEP_UNMARK,
     STEP_DELETE,
-    STEP_END = STEP_DELETE + SITE_FILE_COUNT
+    STEP_DELETE_INVENTORY = STEP_DELETE + SITE_FILE_COUNT,
+    STEP_END
 };
 
 struct sites_state {
@@ -73,11 +74,34 @@ static void sites_content(uint32_t deployment, enum site_file file, char text[CO
 static void deploy_on_step(struct front_client *client, uint32_t tag,
                            const struct front_reply *reply)
 {
-    bool is_done = reply->status / 100 == 2 || (tag >= STEP_UNMARK && reply->status == 404);
+    bool is_done = reply->status / 100 == 2 || (tag >= STEP_DELETE && reply->status == 404);
 
     sites_own(client)->step += is_done;
     client->successes += is_done;
     client->step = is_done && tag != STEP_SWITCH; /* it continues without a pause */
+}
+
+/* Entries of other paths come first, so that the real ones are sometimes split between chunks. */
+static void deploy_inventory(struct front_client *client, struct front_request on,
+                             uint32_t deployment)
+{
+    uint8_t entries[2 * FILES_CHUNK_SIZE], bytes[FRONT_TEXT_SIZE];
+    struct writer body = writer_over(entries, sizeof entries),
+                  out = writer_over(bytes, sizeof bytes);
+    char head[FRONT_TEXT_SIZE] = "";
+
+    for (uint32_t i = 0; i < deployment * 5 % 14; i++)
+        write_u64(&body, i);
+    for (enum site_file file = INDEX; file < SITE_FILE_COUNT; file++)
+        if (file != INDEX_GZIP && sites_has(deployment, file))
+            write_u64(&body, site_path_hash(slice_text(strchr(FILE_NAMES[file], '/') + 1)));
+    front_add(head,
+              "PUT /v1/files/sites/" HOST "/%016x" SITE_INVENTORY
+              " HTTP/1.1\r\nHost: localhost\r\nContent-Length: %zu\r\n\r\n",
+              deployment, body.size);
+    write_slice(&out, slice_text(head));
+    write_slice(&out, writer_done(&body));
+    front_send(client, on, writer_done(&out));
 }
 
 static void deploy_next(struct front_client *client)
@@ -90,14 +114,14 @@ static void deploy_next(struct front_client *client)
         own->earlier = own->deployment;
         own->deployment = ++sites_state(client->front)->count;
         own->victim = prng_chance(&client->front->rng, 1, 3) ? own->deployment : own->earlier;
-        own->step = STEP_MARK;
+        own->step = STEP_INVENTORY;
     }
     while (own->step >= STEP_UPLOAD && own->step < STEP_SWITCH &&
            !sites_has(own->deployment, own->step - STEP_UPLOAD))
         own->step++;
     on = FRONT_ON(deploy_on_step, own->step);
-    if (own->step == STEP_MARK) {
-        front_http(client, on, "{}", "PUT /v1/files/sites/" HOST "/%016x", own->deployment);
+    if (own->step == STEP_INVENTORY) {
+        deploy_inventory(client, on, own->deployment);
     } else if (own->step < STEP_SWITCH) {
         sites_content(own->deployment, own->step - STEP_UPLOAD, body);
         front_http(client, on, body, "PUT /v1/files/sites/" HOST "/%016x/%s", own->deployment,
@@ -105,13 +129,14 @@ static void deploy_next(struct front_client *client)
     } else if (own->step == STEP_SWITCH) {
         front_add(body, "{\"host\":\"" HOST "\",\"deployment\":\"%016x\"}", own->deployment);
         front_http(client, on, body, "PUT /v1/routes/site");
-    } else if (own->step == STEP_UNMARK) {
+    } else if (own->step < STEP_DELETE_INVENTORY) {
         if (own->victim > sites_state(client->front)->last_victim)
             sites_state(client->front)->last_victim = own->victim;
-        front_http(client, on, "", "DELETE /v1/files/sites/" HOST "/%016x", own->victim);
-    } else {
         front_http(client, on, "", "DELETE /v1/files/sites/" HOST "/%016x/%s", own->victim,
-                   FILE_NAMES[STEP_END - 1 - own->step]);
+                   FILE_NAMES[STEP_DELETE_INVENTORY - 1 - own->step]);
+    } else {
+        front_http(client, on, "", "DELETE /v1/files/sites/" HOST "/%016x" SITE_INVENTORY,
+                   own->victim);
     }
 }
 
@@ -167,7 +192,7 @@ static void visit_on_reply(struct front_client *client, uint32_t tag,
     proxy_cache_leave(visit, reply->status != 0, NULL);
     if (reply->outcome == FRONT_DONE)
         visit_check(client, reply->status, slice_text(reply->body));
-    else if (strstr(reply->body, "has been deleted"))
+    else if (strstr(reply->body, "missing or incomplete"))
         front->errors--; /* the deployers cause this, not a fault */
 }
 

@@ -192,6 +192,26 @@ static int list_sites(const struct cli *cli)
     return code;
 }
 
+/* Replaces the members of a marker that are internal by the state that is shown. */
+static int list_describe(struct site *site, json_t *row)
+{
+    const char *id = cli_file_text(row, "id"), *state = NULL;
+    size_t missing = 0;
+    int code = strcmp(cli_file_text(row, "state"), SITE_UPLOADING) == 0
+                   ? CLI_DONE
+                   : cli_site_inventory_check(site, id, &missing);
+
+    if (strcmp(id, cli_site_live(site)) == 0)
+        state = missing > 0 ? "live-incomplete" : "live";
+    else if (missing > 0)
+        state = "incomplete";
+    if (state)
+        (void)json_object_set_new(row, "state", json_string(state));
+    (void)json_object_del(row, "etag");
+    (void)json_object_del(row, "nonce");
+    return code;
+}
+
 static int list_deployments(struct site *site)
 {
     static const struct cli_column columns[] = {{"DEPLOYMENT", "id", false},
@@ -199,17 +219,11 @@ static int list_deployments(struct site *site)
                                                 {"CREATED", "created", false},
                                                 {"FILES", "files", true},
                                                 {"BYTES", "bytes", true}};
-    json_t *rows = json_array(), *row;
+    json_t *rows = json_array();
     int code = cli_site_deployments(site, rows, NULL);
-    size_t at;
 
-    json_array_foreach(rows, at, row)
-    {
-        (void)json_object_del(row, "etag");
-        (void)json_object_del(row, "nonce");
-        if (strcmp(cli_file_text(row, "id"), cli_site_live(site)) == 0)
-            (void)json_object_set_new(row, "state", json_string("live"));
-    }
+    for (size_t i = 0; code == CLI_DONE && i < json_array_size(rows); i++)
+        code = list_describe(site, json_array_get(rows, i));
     if (code == CLI_DONE && !site->route && json_array_size(rows) == 0)
         code = site_missing(site);
     if (code == CLI_DONE)

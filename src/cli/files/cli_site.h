@@ -36,13 +36,17 @@ const char *cli_site_live(const struct site *site);
 int cli_site_route_delete(struct site *site);
 /* cli_site_route_delete_if_dead deletes the route if its deployment has no marker. */
 int cli_site_route_delete_if_dead(struct site *site);
-/* cli_site_switch makes a complete deployment live. The route keeps its other settings. */
+/* cli_site_switch makes a deployment live, unless it is incomplete. The route keeps its other
+ * settings. */
 int cli_site_switch(struct site *site, struct site_marker *marker);
 
 /* --- cli_site_store.c */
 
 /* cli_site_name returns the name HOST/ID in the bucket, followed by `suffix`. */
 struct file_name cli_site_name(const struct site *site, const char *id, const char *suffix);
+/* cli_site_ask is cli_file_ask for the file `name`. */
+int cli_site_ask(struct site *site, struct file_name name, struct cli_request request,
+                 struct cli_reply *reply, long expected);
 /* cli_site_marker_read leaves `json` NULL if the marker does not exist. */
 int cli_site_marker_read(struct site *site, const char *id, struct site_marker *marker);
 /* cli_site_marker_write returns CLI_CONFLICT, without a message, if the stored marker has changed.
@@ -57,11 +61,18 @@ int cli_site_discard(struct site *site, const char *id, const char *etag);
 /* cli_site_prune deletes old and abandoned deployments, or with `is_all` every one. */
 int cli_site_prune(struct site *site, bool is_all);
 
+/* --- cli_site_inventory.c */
+
+/* cli_site_inventory_write stores the inventory of a deployment that consists of `paths`. */
+int cli_site_inventory_write(struct site *site, const char *id, const json_t *paths);
+/* cli_site_inventory_check counts the missing files of a deployment. A missing inventory is one. */
+int cli_site_inventory_check(struct site *site, const char *id, size_t *missing);
+
 /* --- cli_site_upload.c */
 
 /* cli_site_scan appends the paths below the directory `root` that are published to `paths`. */
 int cli_site_scan(const struct site *site, int root, json_t *paths);
-/* cli_site_upload stores those files, and counts them in the marker's JSON. */
+/* cli_site_upload stores those files and their inventory, and counts them in the marker's JSON. */
 int cli_site_upload(struct site *site, int root, const json_t *paths, struct site_marker *marker);
 
 #endif

@@ -104,8 +104,16 @@ static int route_write_deployment(struct site *site, const char *deployment)
 int cli_site_switch(struct site *site, struct site_marker *marker)
 {
     struct file_name name = cli_site_name(site, marker->id, "");
-    int code = cli_site_marker_write(site, marker, SITE_SWITCHING);
+    size_t missing;
+    int code = cli_site_inventory_check(site, marker->id, &missing);
 
+    if (code != CLI_DONE)
+        return code;
+    if (missing > 0)
+        return cli_fail(CLI_CONFLICT, "deploy again, or finish the restore of a complete backup",
+                        "the deployment %s is incomplete (%zu missing), so the site is unchanged",
+                        marker->id, missing);
+    code = cli_site_marker_write(site, marker, SITE_SWITCHING);
     if (code == CLI_CONFLICT)
         return cli_fail(code, "run the command again",
                         "another command has changed or deleted the deployment %s", marker->id);

@@ -18,12 +18,9 @@ struct file_name cli_site_name(const struct site *site, const char *id, const ch
     return name;
 }
 
-/* --- markers */
-
-static int marker_ask(struct site *site, const char *id, struct cli_request request,
-                      struct cli_reply *reply, long expected)
+int cli_site_ask(struct site *site, struct file_name name, struct cli_request request,
+                 struct cli_reply *reply, long expected)
 {
-    struct file_name name = cli_site_name(site, id, "");
     char url[CLI_URL_MAX];
 
     cli_file_url(&name, url);
@@ -31,10 +28,13 @@ static int marker_ask(struct site *site, const char *id, struct cli_request requ
     return cli_file_ask(&site->client, &request, reply, expected);
 }
 
+/* --- markers */
+
 int cli_site_marker_read(struct site *site, const char *id, struct site_marker *marker)
 {
     struct cli_reply reply;
-    int code = marker_ask(site, id, (struct cli_request){.method = "GET"}, &reply, 404);
+    int code = cli_site_ask(site, cli_site_name(site, id, ""),
+                            (struct cli_request){.method = "GET"}, &reply, 404);
 
     *marker = (struct site_marker){0};
     snprintf(marker->id, sizeof(marker->id), "%s", id);
@@ -68,7 +68,7 @@ int cli_site_marker_write(struct site *site, struct site_marker *marker, const c
     if (!body)
         return cli_fail(CLI_FAILURE, NULL, "out of memory");
     request.body = slice_text(body);
-    code = marker_ask(site, marker->id, request, &reply, 412);
+    code = cli_site_ask(site, cli_site_name(site, marker->id, ""), request, &reply, 412);
     if (code != CLI_DONE)
         code = code == CLI_CONFLICT ? CLI_FAILURE : code; /* that one has had its message */
     else if (reply.status == 412)
@@ -152,7 +152,8 @@ static int store_delete_page(void *client, json_t *page)
     return code;
 }
 
-/* Deletes the files of a deployment if it has no marker. A deleted marker never returns. */
+/* Deletes the files of a deployment if it has no marker. If a restore writes the marker later, the
+ * deployment is incomplete, which its inventory shows. */
 static int store_sweep(struct site *site, const char *id)
 {
     struct file_listing listing = {
@@ -167,8 +168,9 @@ static int store_sweep(struct site *site, const char *id)
 int cli_site_discard(struct site *site, const char *id, const char *etag)
 {
     struct cli_reply reply;
-    int code = marker_ask(site, id, (struct cli_request){.method = "DELETE", .if_match = etag},
-                          &reply, CLI_FILE_REFUSALS);
+    int code = cli_site_ask(site, cli_site_name(site, id, ""),
+                            (struct cli_request){.method = "DELETE", .if_match = etag}, &reply,
+                            CLI_FILE_REFUSALS);
 
     cli_reply_close(&reply);
     return code == CLI_DONE ? store_sweep(site, id) : code;

@@ -155,5 +155,5 @@ int cli_site_upload(struct site *site, int root, const json_t *paths, struct sit
     (void)json_object_update_new(
         marker->json,
         json_pack("{s:I, s:I}", "files", (json_int_t)json_array_size(paths), "bytes", bytes));
-    return code;
+    return code == CLI_DONE ? cli_site_inventory_write(site, marker->id, paths) : code;
 }

@@ -1,14 +1,14 @@
 /* site_find.c: maps a request to a file of one deployment.
  *
- *   read the exact file --missing--> probe the other choices --> check the marker --> read
+ *   read the exact file --missing--> scan the inventory --> read the first choice that it lists
  *
- * A deployment that is being deleted lacks files, but its marker is deleted first. If the marker
- * exists after the probes, the files that they did not find were never part of the deployment. */
+ * A deployment lacks files while it is being deleted or restored. Therefore only its inventory
+ * decides whether it has a file, and a listed file that is missing is an error. */
 #include <stdlib.h>
 
 #include "site_impl.h"
 
-static flow_step find_on_read, find_on_probe, find_on_marker;
+static flow_step find_on_read, find_on_inventory;
 
 /* --- reads */
 
@@ -45,7 +45,7 @@ static struct slice find_name(struct site_request *request, const char *variant)
                                                                         : SLICE_NONE;
 }
 
-/* Only find_on_read receives content. The conditions and the range do not apply to a 404 page. */
+/* The conditions and the range apply neither to the inventory nor to a 404 page. */
 static bool find_start(struct site_request *request, struct slice name, flow_step *step)
 {
     struct edge_download *download = &request->download;
@@ -56,7 +56,7 @@ static bool find_start(struct site_request *request, struct slice name, flow_ste
         download->read.condition = (struct file_condition){0};
         download->range = download->if_range = SLICE_NONE;
     }
-    download->is_head |= step != find_on_read;
+    download->is_head &= step == find_on_read;
     edge_file_prepare(request->edge, &download->read.base, slice_text(SITE_BUCKET), name);
     file_read_start(&download->read);
     request->transfer.flow.step = step;
@@ -99,31 +99,35 @@ static bool find_is_app_path(struct site_request *request)
     return !has_extension || request->accepts_html;
 }
 
-static bool find_next(struct site_request *request)
+static bool find_inventory(struct site_request *request)
 {
-    while (++request->choice < SITE_NOTHING) {
-        struct slice name = find_name(request, SITE_FILES);
-        bool applies = request->choice == SITE_APP
-                           ? find_is_app_path(request)
-                           : request->choice == SITE_NOT_FOUND || !find_is_folder(request->path);
+    size_t prefix = request->deployment.size + strlen(SITE_FILES);
+    struct writer out = writer_over(request->name, sizeof request->name);
 
-        if (applies && name.size > 0)
-            return find_start(request, name, find_on_probe);
+    for (request->choice = SITE_EXACT; request->choice < SITE_NOTHING; request->choice++) {
+        struct slice name = find_name(request, SITE_FILES);
+
+        if (name.size > 0)
+            request->hashes[request->choice] =
+                site_path_hash(slice_of(name.data + prefix, name.size - prefix));
     }
-    return find_start(request, request->deployment, find_on_marker);
+    write_slice(&out, request->deployment);
+    write_slice(&out, slice_text(SITE_INVENTORY));
+    return find_start(request, writer_done(&out), find_on_inventory);
 }
 
+/* Only the exact choice can have an invalid name, because the others are listed. */
 static bool find_read(struct site_request *request, bool is_gzip)
 {
     struct slice name = find_name(request, is_gzip ? SITE_GZIP : SITE_FILES);
 
     request->is_gzip = is_gzip;
-    return name.size > 0 ? find_start(request, name, find_on_read) : find_next(request);
+    return name.size > 0 ? find_start(request, name, find_on_read) : find_inventory(request);
 }
 
 static bool find_gone(struct site_request *request)
 {
-    return find_fail(request, 503, "the deployment of this site has been deleted\n");
+    return find_fail(request, 503, "the deployment of this site is missing or incomplete\n");
 }
 
 static bool find_on_read(struct flow *flow, const struct result *result)
@@ -136,34 +140,50 @@ static bool find_on_read(struct flow *flow, const struct result *result)
         return false;
     if (request->is_gzip)
         return find_read(request, false);
-    return request->choice == SITE_EXACT ? find_next(request) : find_gone(request);
+    return request->choice == SITE_EXACT ? find_inventory(request) : find_gone(request);
 }
 
-static bool find_on_probe(struct flow *flow, const struct result *result)
+/* An entry may span two chunks of the inventory. */
+static void find_scan(struct site_request *request, struct slice bytes)
 {
-    struct site_request *request = (struct site_request *)flow;
-
-    if (find_resume(request, result))
-        return true;
-    if (request->error)
-        return false;
-    return find_is_missing(request) ? find_next(request)
-                                    : find_start(request, request->deployment, find_on_marker);
+    for (size_t at = 0; at < bytes.size; at++) {
+        request->entry = request->entry << 8 | bytes.data[at];
+        if (++request->scanned % sizeof request->entry != 0 || request->entry == 0)
+            continue;
+        for (unsigned choice = 0; choice < SITE_NOTHING; choice++)
+            request->is_listed[choice] |= request->entry == request->hashes[choice];
+    }
 }
 
-static bool find_on_marker(struct flow *flow, const struct result *result)
+static bool find_choose(struct site_request *request)
 {
-    struct site_request *request = (struct site_request *)flow;
-
-    if (find_resume(request, result))
-        return true;
-    if (request->error)
-        return false;
-    if (find_is_missing(request))
+    if (request->is_listed[SITE_EXACT])
         return find_gone(request);
-    if (request->choice == SITE_NOTHING)
-        return find_fail(request, 404, "not found\n");
-    return request->choice != SITE_FOLDER && find_read(request, request->accepts_gzip);
+    for (request->choice = SITE_FOLDER; request->choice < SITE_NOTHING; request->choice++) {
+        bool applies = request->choice == SITE_APP
+                           ? find_is_app_path(request)
+                           : request->choice == SITE_NOT_FOUND || !find_is_folder(request->path);
+
+        if (applies && request->is_listed[request->choice])
+            return request->choice != SITE_FOLDER && find_read(request, request->accepts_gzip);
+    }
+    return find_fail(request, 404, "not found\n");
+}
+
+static bool find_on_inventory(struct flow *flow, const struct result *result)
+{
+    struct site_request *request = (struct site_request *)flow;
+    bool continues = find_resume(request, result);
+
+    request->transfer.has_output = false;
+    if (request->error)
+        return false;
+    find_scan(request, request->download.read.output);
+    if (continues)
+        return true;
+    if (request->scanned == 0 || request->scanned % sizeof request->entry != 0)
+        return find_gone(request);
+    return find_choose(request);
 }
 
 /* --- the request */

@@ -34,6 +34,10 @@ struct site_request {
     char name[KEY_SIZE_MAX];       /* the path of that read */
     bool is_gzip;                  /* it is of the compressed variant */
     bool varies_by_accept;
+    /* The scan of the inventory. */
+    uint64_t hashes[SITE_NOTHING]; /* of each choice's path; 0 if no file can have that path */
+    bool is_listed[SITE_NOTHING];
+    uint64_t scanned, entry; /* the number of bytes so far, and the last 8 of them */
     /* If `error` is not NULL, it is the body of a response with this status. */
     const char *error;
     unsigned status;

@@ -1,20 +1,16 @@
 /* site_find_test.c: which file answers a request. The test is the store; a file's content is its
  * name within the deployment. */
+#include "catalog.h"
 #include "edge_client.h"
 
 #define DEPLOYMENT "a.example/0123456789abcdef"
-#define MARKER "" /* its name within the deployment */
 
-static const char *const SITE[] = {MARKER,
-                                   "/files/index.html",
-                                   "/gzip/index.html",
-                                   "/files/a b.html",
-                                   "/files/dir/index.html",
-                                   "/files/404.html",
-                                   NULL};
-static const char *const APP[] = {MARKER, "/files/index.html", NULL};
+static const char *const SITE[] = {"/files/index.html",     "/gzip/index.html", "/files/a b.html",
+                                   "/files/dir/index.html", "/files/404.html",  NULL};
+static const char *const APP[] = {"/files/index.html", NULL};
 
-static enum status store_status = STATUS_OK; /* of the files that exist, except the marker */
+static const char *faulty = ""; /* a read of this name gets `fault` */
+static enum status fault;
 static bool is_strong = true;
 
 static bool is_ordered(void *context, struct slice ns)
@@ -28,18 +24,26 @@ static void store_reply(struct client *client, const char *const *files)
     struct slice key = client->op.key;
     struct result_value value = {.type = TYPE_VALUE};
     struct result result = {.kind = OP_GET, .status = STATUS_MISSING, .values = &value};
+    uint8_t inventory[64];
+    struct writer out = writer_over(inventory, sizeof inventory);
+    struct slice name;
 
     assert_int_equal(client->op.kind, OP_GET);
     assert_slice(client->op.ns, "sites");
     assert_true(slice_has_prefix(key, slice_text(DEPLOYMENT)));
-    value.body = slice_of(key.data + strlen(DEPLOYMENT), key.size - strlen(DEPLOYMENT));
-    for (; *files; files++)
-        if (slice_equal(value.body, slice_text(*files))) {
+    name = slice_of(key.data + strlen(DEPLOYMENT), key.size - strlen(DEPLOYMENT));
+    for (; *files; files++) {
+        if (slice_has_prefix(slice_text(*files), slice_text(SITE_FILES)))
+            write_u64(&out, site_path_hash(slice_text(*files + strlen(SITE_FILES))));
+        if (slice_equal(name, slice_text(*files)))
             value.body = slice_text(*files);
-            value.size = (uint32_t)value.body.size;
-            result.status = value.size > 0 ? store_status : STATUS_OK;
-            result.value_count = result.status == STATUS_OK;
-        }
+    }
+    if (slice_equal(name, slice_text(SITE_INVENTORY)))
+        value.body = writer_done(&out);
+    value.size = (uint32_t)value.body.size;
+    if (value.size > 0)
+        result.status = slice_equal(name, slice_text(faulty)) ? fault : STATUS_OK;
+    result.value_count = result.status == STATUS_OK;
     client_reply(client, &result);
 }
 
@@ -109,6 +113,7 @@ TEST(test_other_methods_and_long_paths)
 
     assert_has(ask(SITE, "HEAD", "/", ""), "Content-Length: 17\r\n");
     assert_lacks(ask(SITE, "HEAD", "/", ""), "/files/");
+    assert_has(ask(SITE, "HEAD", "/a%20b", ""), "HTTP/1.1 200");
     assert_lacks(ask(APP, "HEAD", "/x.js", ""), "not found");
     assert_has(ask(SITE, "DELETE", "/index.html", ""), "Allow: GET, HEAD");
     memset(path + 1, 'a', sizeof path - 2);
@@ -117,12 +122,31 @@ TEST(test_other_methods_and_long_paths)
 
 TEST(test_V5_a_file_that_cannot_be_read_is_not_reported_as_missing)
 {
-    assert_has(ask(SITE + 1, "GET", "/x", ""), "HTTP/1.1 503");
-    store_status = STATUS_BUSY;
-    assert_has(ask(SITE, "GET", "/", ""), "HTTP/1.1 503");
-    assert_has(ask(SITE, "GET", "/dir", ""), "HTTP/1.1 503");
-    store_status = STATUS_OK;
+    static const struct {
+        const char *const *files;
+        const char *faulty, *path;
+    } rows[] = {{SITE, SITE_INVENTORY, "/x"},          {SITE, "/files/index.html", "/"},
+                {SITE, "/files/a b.html", "/a%20b"},   {SITE, "/files/a b.html", "/a%20b.html"},
+                {SITE, "/files/404.html", "/x"},       {APP, SITE_INVENTORY, "/users/7"},
+                {APP, "/files/index.html", "/users/7"}};
+
+    for (size_t i = 0; i < 2 * (sizeof rows / sizeof rows[0]); i++) {
+        const char *response;
+
+        faulty = rows[i / 2].faulty;
+        fault = i % 2 ? STATUS_BUSY : STATUS_MISSING;
+        response = ask(rows[i / 2].files, "GET", rows[i / 2].path, "");
+        assert_has(response, "HTTP/1.1 503");
+        assert_has(response, "no-store");
+        assert_has(response, i % 2 ? "cannot be read" : "missing or incomplete");
+    }
+    faulty = "";
     is_strong = false;
     assert_has(ask(SITE, "GET", "/", ""), "HTTP/1.1 503");
     is_strong = true;
+}
+
+TEST(test_the_hash_in_stored_inventories_does_not_change)
+{
+    assert_int_equal(site_path_hash(slice_text("a")), UINT64_C(0xe6c632b61e964e1f));
 }
