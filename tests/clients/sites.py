@@ -77,7 +77,7 @@ class Cluster:
         return self.switch("deploy", self.write(files), host)
 
     def stored(self, host):
-        """Returns the deployments of which the bucket has any file."""
+        """Returns the names directly below a host in the bucket."""
         files = json.loads(self.api(f"/v1/files/sites?prefix={host}/&limit=1000")[2])["files"]
         return {file["path"].split("/")[1] for file in files}
 
@@ -134,7 +134,7 @@ def test_rollback_undoes_deployments_and_old_ones_are_deleted(c):
     assert c.get(host, "/")[2] == b"2"
     assert json.loads(c.api(f"/v1/routes/site-{host}")[2])["cache_bytes"] == 1 << 20
     newest = [deploy(version) for version in range(4, 9)]
-    assert c.stored(host) == set(newest)
+    assert c.stored(host) == {"latest", *newest}
     assert {"host": host, "deployment": newest[-1]} in c.tool("site", "ls")["sites"]
     assert [row["state"] for row in c.tool("site", "ls", host)["deployments"]] == [
         "live", *4 * ["ready"]]
@@ -164,11 +164,12 @@ def test_an_interrupted_deployment_changes_nothing(c):
         file.truncate(1 << 36)  # it cannot finish in time
     with c.start("site", "deploy", large, host) as process:
         try:
-            wait_until("the upload has begun", lambda: len(c.stored(host)) == 2)
+            wait_until("the upload has begun", lambda: len(c.stored(host)) == 3)
         finally:
             process.kill()
     assert c.get(host, "/")[2] == b"old"
-    assert "incomplete" in c.tool("site", "rollback", host, *c.stored(host) - {live}, fails=True)
+    (cut,) = c.stored(host) - {"latest", live}
+    assert "incomplete" in c.tool("site", "rollback", host, cut, fails=True)
 
 
 def test_a_deployment_that_lacks_a_file_is_neither_published_nor_cached(c):
@@ -189,6 +190,30 @@ def test_a_deployment_that_lacks_a_file_is_neither_published_nor_cached(c):
             c.api(url, "PUT", content)
         assert c.get(host, path)[::2] == (200, body)
     assert c.switch("rollback", host) == first
+
+
+def test_commands_do_not_rely_on_an_outdated_route(c):
+    host, url, soon = "late.example", "/v1/routes/site-late.example", ("--timeout", "2s")
+    _, second, _ = (c.deploy(host, {"index.html": b"%d" % i}) for i in range(3))
+    c.api(url, "PUT", json.dumps({"host": host, "deployment": second}))  # as if it had missed one
+    assert "out of date" in c.tool("site", "rollback", host, *soon, fails=True)
+    last = c.switch("deploy", c.write({"index.html": b"3"}), host, *soon)
+    assert "no earlier" in c.tool("site", "rollback", host, fails=True)
+
+    def routes():
+        return {c.api(url, peer=i)[0] for i in range(3)}
+
+    c.api(url, "DELETE")
+    wait_until("no peer has the route", lambda: routes() == {404})
+    assert c.api("/v1/self/block", "PUT", json.dumps({"peers": ["peer-0", "peer-1"]}), 2)[0] < 300
+    try:  # only the peer that is cut off has the route
+        assert c.api(url, "PUT", json.dumps({"host": host, "deployment": last}), 2)[0] == 201
+        c.tool("site", "rm", host, "--yes")
+    finally:
+        c.api("/v1/self/block", "DELETE", peer=2)
+    wait_until("the peers agree", lambda: len(routes()) == 1)
+    assert routes() == {404}
+    wait_until("the peer is back", lambda: c.api("/v1/files/sites", peer=2)[0] == 200)
 
 
 def test_a_deployment_that_would_be_wrong_is_refused(c):

@@ -72,6 +72,7 @@ static int deploy_begin(struct site *site, struct site_marker *marker)
 static int deploy_run(struct site *site, int root, const json_t *paths, struct site_marker *marker)
 {
     int code = cli_site_prune(site, false);
+    bool is_current = false;
 
     if (code == CLI_DONE)
         code = deploy_begin(site, marker);
@@ -79,14 +80,18 @@ static int deploy_run(struct site *site, int root, const json_t *paths, struct s
         return code;
     code = cli_site_upload(site, root, paths, marker);
     if (code == CLI_DONE)
-        code = cli_site_route_read(site, true);
+        code = cli_site_route_await(site, &is_current);
     if (code != CLI_DONE) {
         if (code != CLI_UNREACHABLE)
             (void)cli_site_discard(site, marker->id, marker->etag);
         return cli_fail(code, NULL, "the deployment failed, and the site is unchanged");
     }
-    if (site->route)
+    if (is_current)
         (void)json_object_set_new(marker->json, "previous", json_string(cli_site_live(site)));
+    else if (site->route)
+        fputs("warning: this peer's route differs from the latest switch, so a rollback of this "
+              "deployment must name its target\n",
+              stderr);
     code = cli_site_switch(site, marker);
     if (code == CLI_CONFLICT) /* `site rm` has missed the files that were uploaded after it */
         (void)cli_site_prune(site, false);
@@ -122,25 +127,42 @@ int cli_site_deploy(struct cli *cli)
 
 /* --- rollback */
 
-/* Reads the marker of the deployment `id`, or of the one that the live deployment replaced. */
-static int rollback_find(struct site *site, const char *id, struct site_marker *marker)
-{
-    static const char hint[] = "`gossamer site ls HOST` lists the deployments";
-    struct site_marker live = {0};
-    int code = CLI_DONE;
+#define ROLLBACK_HINT "`gossamer site ls HOST` lists the deployments that you can name"
 
-    if (!id) {
-        code = site->route ? cli_site_marker_read(site, cli_site_live(site), &live)
-                           : site_missing(site);
-        id = cli_file_text(live.json, "previous");
-    }
+/* Reads the marker of the live deployment, which names the one that it replaced. */
+static int rollback_read_live(struct site *site, struct site_marker *live)
+{
+    bool is_current;
+    int code = cli_site_route_await(site, &is_current);
+
+    if (code != CLI_DONE)
+        return code;
+    if (!site->route)
+        return cli_fail(CLI_NOT_FOUND, ROLLBACK_HINT, "%s has no live deployment", site->host);
+    if (!is_current)
+        return cli_fail(CLI_CONFLICT, ROLLBACK_HINT,
+                        "the route of %s at this peer is out of date or was changed directly, so "
+                        "the earlier deployment is not known",
+                        site->host);
+    return cli_site_marker_read(site, cli_site_live(site), live);
+}
+
+/* Reads the marker of the deployment `named`, or of the one that the live deployment replaced. */
+static int rollback_find(struct site *site, const char *named, struct site_marker *marker)
+{
+    struct site_marker live = {0};
+    int code = named ? CLI_DONE : rollback_read_live(site, &live);
+    const char *id = named ? named : cli_file_text(live.json, "previous");
+
     if (code == CLI_DONE && site_is_id(slice_text(id)))
         code = cli_site_marker_read(site, id, marker);
+    if (code == CLI_DONE && !marker->json && named)
+        code = cli_fail(CLI_NOT_FOUND, ROLLBACK_HINT, "%s has no deployment %s", site->host, id);
     if (code == CLI_DONE && !marker->json)
-        code = cli_fail(CLI_NOT_FOUND, hint, "%s has no %s%s", site->host,
-                        id[0] ? "deployment " : "earlier deployment", id);
+        code = cli_fail(CLI_NOT_FOUND, ROLLBACK_HINT, "%s has no earlier deployment%s", site->host,
+                        id[0] ? " any more; it has been deleted" : " on record");
     if (code == CLI_DONE && strcmp(cli_file_text(marker->json, "state"), SITE_UPLOADING) == 0)
-        code = cli_fail(CLI_CONFLICT, hint, "the deployment %s is incomplete", id);
+        code = cli_fail(CLI_CONFLICT, ROLLBACK_HINT, "the deployment %s is incomplete", id);
     json_decref(live.json);
     return code;
 }

@@ -14,10 +14,14 @@
 #define SITE_SWITCHING "switching" /* complete, and a command is about to write the route */
 #define SITE_READY "ready"
 
+/* The file HOST/latest holds the id of the deployment to which a command last switched the site. */
+#define SITE_LATEST "latest"
+
 struct site {
     struct file_client client;
     char host[SITE_HOST_MAX + 1];
-    json_t *route; /* owned; as of the last cli_site_route_read, and NULL if there was none */
+    json_t *route;    /* owned; as of the last cli_site_route_read, and NULL if there was none */
+    bool is_id_taken; /* at that time, some route had the id site-HOST */
 };
 
 struct site_marker {
@@ -33,6 +37,10 @@ struct site_marker {
 int cli_site_route_read(struct site *site, bool must_be_free);
 /* cli_site_live returns the deployment that site->route names, or "". */
 const char *cli_site_live(const struct site *site);
+/* cli_site_route_await reads the route until it names the deployment of the latest switch, for at
+ * most the request timeout. `is_current` is false if it has not, or if there is no route. */
+int cli_site_route_await(struct site *site, bool *is_current);
+/* cli_site_route_delete deletes the route, even if this peer has not received it yet. */
 int cli_site_route_delete(struct site *site);
 /* cli_site_route_delete_if_dead deletes the route if its deployment has no marker. */
 int cli_site_route_delete_if_dead(struct site *site);

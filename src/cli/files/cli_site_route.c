@@ -1,9 +1,14 @@
-/* cli_site_route.c: the route of a site. Writing it is what switches the site to a deployment. */
+/* cli_site_route.c: the route of a site. Writing it is what switches the site to a deployment.
+ *
+ * A peer's routes are only eventually consistent, but reads of files are linearizable. Every switch
+ * is therefore also recorded in a file, which shows whether the peer's route is out of date. */
 #include "cli_site.h"
 
 #include <stdlib.h>
+#include <unistd.h>
 
 #define ROUTE_ID_PREFIX "site-"
+#define ROUTE_POLL_US 100000
 
 static int route_send(struct site *site, const char *method, const char *id, const char *body)
 {
@@ -37,6 +42,7 @@ int cli_site_route_read(struct site *site, bool must_be_free)
     cli_reply_close(&reply);
     json_decref(site->route);
     site->route = NULL;
+    site->is_id_taken = false;
     snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
     if (code == CLI_DONE && !json_is_array(json_object_get(json, "routes")))
         code = cli_fail(CLI_FAILURE, "is this address a Gossamer peer?",
@@ -46,6 +52,7 @@ int cli_site_route_read(struct site *site, bool must_be_free)
         bool is_same = strcmp(cli_file_text(route, "host"), site->host) == 0 &&
                        strcmp(cli_file_text(route, "path"), "/") == 0;
 
+        site->is_id_taken |= strcmp(cli_file_text(route, "id"), id) == 0;
         if (is_same && json_object_get(route, "deployment") && !site->route)
             site->route = json_incref(route);
         else if (is_same && strcmp(cli_file_text(route, "service"), SITE_SERVICE) == 0 &&
@@ -67,10 +74,68 @@ const char *cli_site_live(const struct site *site)
     return cli_file_text(site->route, "deployment");
 }
 
+/* Leaves `id` empty if no switch is recorded. */
+static int route_read_latest(struct site *site, char id[SITE_ID_SIZE + 1])
+{
+    struct cli_reply reply;
+    int code = cli_site_ask(site, cli_site_name(site, SITE_LATEST, ""),
+                            (struct cli_request){.method = "GET"}, &reply, 404);
+
+    id[0] = 0;
+    if (reply.status == 200 && site_is_id(slice_of(reply.body.data, reply.body.size)))
+        snprintf(id, SITE_ID_SIZE + 1, "%.*s", (int)SITE_ID_SIZE, (const char *)reply.body.data);
+    cli_reply_close(&reply);
+    return code;
+}
+
+static int route_write_latest(struct site *site, const char *id)
+{
+    struct cli_request request = {.method = "PUT", .type = "text/plain", .body = slice_text(id)};
+    struct cli_reply reply;
+    int code = cli_site_ask(site, cli_site_name(site, SITE_LATEST, ""), request, &reply, 0);
+
+    cli_reply_close(&reply);
+    return code;
+}
+
+int cli_site_route_await(struct site *site, bool *is_current)
+{
+    double deadline_s = cli_now_s() + (double)site->client.cli->timeout_ms / 1000;
+
+    for (;;) {
+        char latest[SITE_ID_SIZE + 1];
+        int code = route_read_latest(site, latest);
+        bool agrees;
+
+        if (code == CLI_DONE)
+            code = cli_site_route_read(site, true);
+        agrees = !latest[0] || strcmp(latest, cli_site_live(site)) == 0;
+        *is_current = agrees && site->route;
+        if (code != CLI_DONE || agrees || cli_now_s() >= deadline_s)
+            return code;
+        (void)usleep(ROUTE_POLL_US);
+    }
+}
+
+/* A peer records a deletion only for a route that it knows. This function therefore first creates
+ * a route that matches no request, unless a route of another kind has the id. */
+static int route_delete_unknown(struct site *site)
+{
+    char id[sizeof(ROUTE_ID_PREFIX) + SITE_HOST_MAX], latest[SITE_ID_SIZE + 1], body[80];
+    int code = route_read_latest(site, latest);
+
+    if (code != CLI_DONE || !latest[0] || site->is_id_taken)
+        return code;
+    snprintf(id, sizeof(id), ROUTE_ID_PREFIX "%s", site->host);
+    snprintf(body, sizeof(body), "{\"host\":\"%s.invalid\",\"service\":\"none\"}", latest);
+    code = route_send(site, "PUT", id, body);
+    return code == CLI_DONE ? route_send(site, "DELETE", id, NULL) : code;
+}
+
 int cli_site_route_delete(struct site *site)
 {
     return site->route ? route_send(site, "DELETE", cli_file_text(site->route, "id"), NULL)
-                       : CLI_DONE;
+                       : route_delete_unknown(site);
 }
 
 int cli_site_route_delete_if_dead(struct site *site)
@@ -121,7 +186,11 @@ int cli_site_switch(struct site *site, struct site_marker *marker)
         code = route_write_deployment(site, marker->id);
     if (code != CLI_DONE)
         return code;
-    code = cli_site_marker_write(site, marker, SITE_READY);
+    code = route_write_latest(site, marker->id);
+    if (code != CLI_DONE)
+        code = CLI_FAILURE; /* not to be taken for a conflict over the marker */
+    else
+        code = cli_site_marker_write(site, marker, SITE_READY);
     if (code != CLI_DONE && code != CLI_CONFLICT)
         return cli_fail(CLI_PARTIAL, NULL, "the deployment %s is live despite this error",
                         marker->id);

@@ -198,6 +198,7 @@ int cli_site_prune(struct site *site, bool is_all)
 {
     json_t *rows = json_array(), *folders = json_array();
     int code = cli_site_deployments(site, rows, folders);
+    struct file_name latest = cli_site_name(site, SITE_LATEST, "");
     const char *previous;
     unsigned complete = 0;
 
@@ -217,6 +218,8 @@ int cli_site_prune(struct site *site, bool is_all)
     for (size_t i = 0; code == CLI_DONE && i < json_array_size(folders); i++)
         if (!store_find(rows, json_string_value(json_array_get(folders, i))))
             code = store_sweep(site, json_string_value(json_array_get(folders, i)));
+    if (code == CLI_DONE && is_all && !cli_file_is_missing(&site->client, &latest))
+        code = cli_file_delete(&site->client, &latest);
     json_decref(rows);
     json_decref(folders);
     return code;
