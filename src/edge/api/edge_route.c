@@ -607,8 +607,10 @@ enum edge_verdict edge_call_begin(struct edge_call *call)
         metric_add(call->edge->config.metrics[0], METRIC_REJECTED, 1);
         return edge_call_fault(call, PROBLEM_OVERLOADED, call->limit_reason);
     }
-    if (verdict == VERDICT_FAULT && (call->fault->problem == PROBLEM_UNAUTHENTICATED ||
-                                     call->fault->problem == PROBLEM_FORBIDDEN))
+    /* A refused request has no transfer, so the limit below may not be that of its route. */
+    if (verdict == VERDICT_FAULT &&
+        (call->route || call->fault->problem == PROBLEM_UNAUTHENTICATED ||
+         call->fault->problem == PROBLEM_FORBIDDEN))
         return verdict;
     if (call->slot->transfer || head->length <= edge_call_body_max(call))
         return verdict;

@@ -21,4 +21,7 @@ TEST(test_body_limits_of_routes)
 {
     expect("PUT /v1/kv/app/k", "Content-Length: 1001\r\n", "at most 1000 bytes");
     expect("PUT /nowhere", "Content-Length: 1001\r\n", "HTTP/1.1 413 ");
+    expect("PUT /v1/files/b/f", "Content-Length: 5000\r\nContent-Range: bytes 1-5000/5001\r\n",
+           "Content-Range is not supported");
+    expect("PUT /v1/files/b/f?nonsense=1", "Content-Length: 5000\r\n", "HTTP/1.1 400 ");
 }
