@@ -179,13 +179,16 @@ static const char *proxy_field(const char *name, const json_t *value, struct rou
 }
 
 /* Completes the route of a site. Returns NULL, or why it cannot be one. */
-static const char *proxy_site(struct route *route)
+static const char *proxy_site(struct route *route, bool has_host)
 {
     if ((route->service.size > 0 && !slice_equal(route->service, slice_text(SITE_SERVICE))) ||
         !slice_equal(route->path, slice_text("/")) || route->port > 0 || route->max > 0 ||
         route->key.size + route->reads.size + route->writes.size > 0 || route->is_sticky ||
         route->is_hedged || route->policy != ROUTE_LEAST_CONN)
         return "a route with `deployment` can only set `host`, `rate`, `burst` and `cache_bytes`";
+    if (!has_host)
+        return "a route with `deployment` needs a `host`, which may be `*`; PUT replaces the whole "
+               "route";
     if (route->host.size > 0 && !site_is_host(route->host))
         return "the host of a site must be a DNS name of at most 120 bytes, without a trailing dot";
     route->service = slice_text(SITE_SERVICE);
@@ -201,7 +204,7 @@ static const char *proxy_clash(const struct route *route)
                    route->reads.size > 0 || route->policy == ROUTE_KEY;
 
     if (route->service.size == 0)
-        return "a route needs a service";
+        return "a route needs a service or a deployment; PUT replaces the whole route";
     if (route->port > 0 && is_http)
         return "a TCP route cannot have the fields `host`, `path`, `key`, `reads`, `rate`, "
                "`cache_bytes`, `hedge` or `sticky`";
@@ -258,7 +261,7 @@ enum edge_verdict edge_proxy_body(struct edge_call *call, struct slice body)
         wrong = proxy_field(name, value, &route);
         edge_text_copy(field, sizeof field, slice_text(name));
     }
-    clash = route.deployment.size > 0 ? proxy_site(&route) : NULL;
+    clash = route.deployment.size > 0 ? proxy_site(&route, json_object_get(json, "host")) : NULL;
     clash = clash ? clash : proxy_clash(&route);
     if (route.port > 0) {
         (void)snprintf(port, sizeof port, ":%u", route.port);

@@ -170,10 +170,12 @@ TEST_ANEW(test_a_second_route_of_a_host_and_path_is_refused)
 TEST_ANEW(test_the_route_of_a_site)
 {
     static const char *const refused[] = {
-        "{\"deployment\":\"../other\"}", "{\"deployment\":\"0123456789abcdef\",\"host\":\"a%2fb\"}",
-        "{\"deployment\":\"0123456789abcdef\",\"service\":\"shop\"}",
-        "{\"deployment\":\"0123456789abcdef\",\"path\":\"/docs\"}",
-        "{\"deployment\":\"0123456789abcdef\",\"tcp\":80}"};
+        "{\"deployment\":\"../other\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"host\":\"a%2fb\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"host\":\"a\",\"service\":\"shop\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"host\":\"a\",\"path\":\"/docs\"}",
+        "{\"deployment\":\"0123456789abcdef\",\"host\":\"*\",\"tcp\":80}",
+        "{\"deployment\":\"0123456789abcdef\",\"rate\":\"100/s\"}"};
     struct client client;
 
     open_client(&client);
