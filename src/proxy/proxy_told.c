@@ -30,6 +30,8 @@ void proxy_cache_tell(const struct proxy_visit *visit, struct proxy_head *head)
         head->status = visit->part.size > 0 ? 206 : 416;
         head->reason =
             slice_text(visit->part.size > 0 ? "Partial Content" : "Range Not Satisfiable");
+        if (visit->part.size == 0) /* an empty body is not valid in any coding */
+            proxy_field_drop(head, "content-encoding");
     }
 }
 

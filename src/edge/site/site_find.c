@@ -224,6 +224,8 @@ static bool find_parse(struct site_request *request, struct edge_call *call)
     request->accepts_gzip = find_accepts_gzip(call->head->fields[EDGE_FIELD_ACCEPT_ENCODING]);
     request->accepts_html = edge_accepts(call, "text/html");
     edge_download_init(&request->wanted, call);
+    if (call->slot->is_head) /* RFC 9110 defines ranges only for GET, and the cache follows it */
+        request->wanted.range = SLICE_NONE;
     /* A rollback makes files older, so their times say nothing about a client's copy. */
     request->wanted.read.condition.modified_since = 0;
     request->wanted.read.condition.unmodified_since = 0;

@@ -113,6 +113,7 @@ TEST(test_other_methods_and_long_paths)
 
     assert_has(ask(SITE, "HEAD", "/", ""), "Content-Length: 17\r\n");
     assert_lacks(ask(SITE, "HEAD", "/", ""), "/files/");
+    assert_has(ask(SITE, "HEAD", "/", "Range: bytes=7-\r\n"), "HTTP/1.1 200");
     assert_has(ask(SITE, "HEAD", "/a%20b", ""), "HTTP/1.1 200");
     assert_lacks(ask(APP, "HEAD", "/x.js", ""), "not found");
     assert_has(ask(SITE, "DELETE", "/index.html", ""), "Allow: GET, HEAD");
