@@ -207,6 +207,7 @@ def test_commands_do_not_rely_on_an_outdated_route(c):
 
     c.api(url, "DELETE")
     wait_until("no peer has the route", lambda: routes() == {404})
+    assert {"host": host, "deployment": None} in c.tool("site", "ls")["sites"]
     assert c.api("/v1/self/block", "PUT", json.dumps({"peers": ["peer-0", "peer-1"]}), 2)[0] < 300
     try:  # only the peer that is cut off has the route
         assert c.api(url, "PUT", json.dumps({"host": host, "deployment": last}), 2)[0] == 201

@@ -186,11 +186,35 @@ int cli_site_rollback(struct cli *cli)
 
 /* --- ls */
 
+/* Adds a row without a deployment for each host that has files but no row yet. */
+static int list_offline(void *rows, json_t *page)
+{
+    const json_t *folders = json_object_get(page, "prefixes");
+
+    for (size_t i = 0; i < json_array_size(folders); i++) {
+        const char *folder = json_string_value(json_array_get(folders, i));
+        struct slice host = slice_of(folder, folder ? strcspn(folder, "/") : 0);
+        bool is_new = site_is_host(host);
+
+        for (size_t at = 0; is_new && at < json_array_size(rows); at++)
+            is_new =
+                !slice_equal(host, slice_text(cli_file_text(json_array_get(rows, at), "host")));
+        if (is_new)
+            (void)json_array_append_new(
+                rows, json_pack("{s:s%, s:n}", "host", folder, host.size, "deployment"));
+    }
+    return CLI_DONE;
+}
+
 static int list_sites(const struct cli *cli)
 {
     static const struct cli_column columns[] = {{"HOST", "host", false},
                                                 {"DEPLOYMENT", "deployment", false}};
     json_t *json = NULL, *rows = json_array(), *route;
+    struct file_listing listing = {
+        .is_bucket_optional = true, .visit = list_offline, .context = rows};
+    struct file_client client;
+    struct file_name bucket;
     struct cli_reply reply;
     int code = cli_get_json(cli, "/v1/routes", &json, &reply);
     size_t at;
@@ -202,6 +226,10 @@ static int list_sites(const struct cli *cli)
                                                         cli_file_text(route, "host"), "deployment",
                                                         json_object_get(route, "deployment")));
     }
+    if (code == CLI_DONE)
+        code = cli_file_begin(&client, cli, SITE_BUCKET, &bucket);
+    if (code == CLI_DONE)
+        code = cli_file_list(&client, &bucket, &listing);
     if (code == CLI_DONE)
         code =
             cli->is_json

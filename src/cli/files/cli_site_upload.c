@@ -10,6 +10,7 @@
 #include <zlib.h>
 
 #define WELL_KNOWN ".well-known/"
+#define PROGRESS_FILES 1000u      /* between two lines that report progress */
 #define GZIP_SIZE_MIN 256         /* bytes */
 #define GZIP_SIZE_MAX (64L << 20) /* bytes; the compressed variant is made in memory */
 
@@ -151,6 +152,8 @@ int cli_site_upload(struct site *site, int root, const json_t *paths, struct sit
             close(fd);
         if (parent >= 0)
             close(parent);
+        if (code == CLI_DONE && (i + 1) % PROGRESS_FILES == 0)
+            fprintf(stderr, "uploaded %zu of %zu files\n", i + 1, json_array_size(paths));
     }
     (void)json_object_update_new(
         marker->json,
