@@ -92,6 +92,16 @@ async function showOne(root, acts, { ns, key, place, name, size }, reopen) {
     type = headers.get("Content-Type"),
     text = textOf(data),
     [fields] = kept(headers);
+  /* Changing this key would leave the file's chunks on the disk. */
+  if (type === "application/vnd.gossamer.manifest")
+    return void root.append(
+      el(
+        "p",
+        { class: "lead" },
+        "This key lists the chunks of a large file. ",
+        el("a", { href: to("file", ns, key) }, "Open the file"),
+      ),
+    );
   const where = el("span", {}, "…"),
     body = el("div", { class: "value" }, present(data, type ?? "")),
     ends = headers.get("Gossamer-Expires");

@@ -106,6 +106,8 @@ def test_a_site_works_without_configuration(c):
         assert (status, moved["Location"]) == (301, "/dir/?x=1")
     status, headers, _ = c.get(host, "/", Accept_Encoding="gzip, br, zstd", Range="bytes=99999-")
     assert (status, headers["Content-Encoding"]) == (416, None) and "hit" in headers["Cache-Status"]
+    (deployment,) = c.stored(host) - {"latest"}
+    assert "file get" in c.tool("get", f"sites/{host}/{deployment}/files/film.mp4", fails=True)
     assert c.get(host, "/a%20b/%C3%A4.css")[2] == b"p{}"
     assert c.get(host, "/.well-known/security.txt")[2] == b"contact"
     for path in ("/x", "/.env", "/.git/config", "/dir/.env", "/v1/routes", "/../gzip/index.html"):

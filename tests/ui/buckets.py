@@ -117,6 +117,11 @@ def test_files_preview(browser: Browser, cluster: Cluster) -> None:
     show("random.bin", LARGE)
     browser.see("Showing the first 1024 bytes of 3.0 MB.")
     assert download(browser, "random.bin") == LARGE
+    browser.open(f"{url}/ui/#/key/preview/random.bin")
+    browser.see("This key lists the chunks of a large file.")
+    assert "Delete" not in browser.text()
+    browser.click("Open the file")
+    browser.see("Showing the first 1024 bytes of 3.0 MB.")
     show("empty", b"")
     browser.see("This file is empty.")
     browser.click("Delete …")

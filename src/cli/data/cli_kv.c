@@ -103,6 +103,10 @@ int cli_kv_get(struct cli *cli)
 
     if (code == CLI_NOT_FOUND && reply.status == 404)
         kv_near(cli);
+    if (code == CLI_DONE && strcmp(reply.type, "application/vnd.gossamer.manifest") == 0)
+        code = cli_fail(CLI_FAILURE, "download it with `gossamer file get`",
+                        "%s is a large file, and its key holds only a list of chunks",
+                        cli->arguments[0]);
     if (code == CLI_DONE && isatty(STDOUT_FILENO) && !cli->is_json)
         kv_show(cli, &reply);
     else if (code == CLI_DONE && reply.body.size &&
