@@ -15,6 +15,8 @@ function folderForm(label, example, placeOf) {
     placeholder: example,
     spellcheck: "false",
     autocomplete: "off",
+    pattern: String.raw`(?!(.*\/)?((\.\.?|\s*)\/|(\.\.?|\s+)$)).*`,
+    title: "No part of the name may be blank, . or ..",
   });
   const submit = (event) => {
     event.preventDefault();
@@ -152,7 +154,9 @@ function openFolder(root, bucket, prefix) {
     if (mine !== latest) return;
     if (page.error) {
       status.textContent =
-        page.error.status === 404 ? "This bucket does not exist. The first upload creates it." : page.error.message;
+        page.error.status === 404
+          ? "This bucket does not exist. The first upload creates it, unless a namespace that is not strong has this name."
+          : page.error.message;
       again(root, page.error, () => mine === latest && load(after));
       return;
     }

@@ -127,16 +127,18 @@ function row(instance, update) {
 
 function routeTable(routes, services) {
   const byName = new Map(services.map((service) => [service.name.toLowerCase(), service]));
-  const rows = routes.map(({ id, tcp, host, path, service, policy }) => {
+  const rows = routes.map(({ id, tcp, host, path, service, policy, deployment }) => {
     const { healthy = 0, instances = [] } = byName.get(service.toLowerCase()) ?? {};
     return el(
       "tr",
       {},
       el("th", { scope: "row" }, id),
       el("td", {}, tcp ? `TCP port ${tcp}` : `${host || "*"}${path ?? ""}`),
-      el("td", {}, service),
-      el("td", {}, policy),
-      el("td", { class: healthy ? null : "bad" }, `${healthy} of ${instances.length}`),
+      el("td", {}, deployment ? `static site (${deployment})` : service),
+      el("td", {}, deployment ? "–" : policy),
+      deployment
+        ? el("td", {}, "–")
+        : el("td", { class: healthy ? null : "bad" }, `${healthy} of ${instances.length}`),
     );
   });
   const columns = ["Route", "Matches", "Service", "Load balancing", "Available instances"];

@@ -141,7 +141,10 @@ def test_files_upload(browser: Browser, cluster: Cluster) -> None:
     small.write_text("one")
     browser.open(f"{url}/ui/#/files")
     browser.see("Open or create")
-    browser.run("document.querySelector('#view input').value = 'uploads/2026'")
+    field = "document.querySelector('#view input')"
+    for name in ("a/../y", "a/ ", "/x", "a//b", "a/.", "a b/.c/", "uploads/2026"):
+        is_valid = browser.run(f"{field}.value = '{name}'; {field}.checkValidity()")
+        assert is_valid == (name in ("a b/.c/", "uploads/2026")), name
     browser.click("Open or create")
     browser.see("This bucket does not exist.")
     browser.ask("Network.enable")
@@ -173,6 +176,20 @@ def test_files_upload(browser: Browser, cluster: Cluster) -> None:
     _, fields, body = ask(f"{folder}/{quote(small.name)}")
     assert (body, fields["content-type"]) == (b"three", "text/plain")
     quiet(browser, 404, 412)
+
+
+def test_a_site_is_not_shown_as_an_outage(browser: Browser, cluster: Cluster) -> None:
+    """The route of a static site has no instances."""
+    url = cluster.peers[0].url
+    route = {"host": "site.example", "deployment": "0123456789abcdef"}
+    ask(f"{url}/v1/routes/site", "PUT", json.dumps(route).encode())
+    try:
+        browser.open(f"{url}/ui/#/services")
+        browser.see("static site (0123456789abcdef)")
+        assert "_sites" not in browser.text()
+    finally:
+        ask(f"{url}/v1/routes/site", "DELETE")
+    browser.quiet()
 
 
 def test_files_tokens(browser: Browser) -> None:
@@ -230,4 +247,5 @@ SHARED: list[Callable[[Browser, Cluster], None]] = [
     test_files_browse,
     test_files_preview,
     test_files_upload,
+    test_a_site_is_not_shown_as_an_outage,
 ]
