@@ -30,6 +30,7 @@ int cli_fail(int code, const char *hint, const char *format, ...)
     va_start(arguments, format);
     vsnprintf(text, sizeof(text), format, arguments);
     va_end(arguments);
+    flockfile(stderr); /* several threads may fail at once */
     tell_line("error:", "red", text);
     if (hint && strncmp(hint, "gossamer ", 9) == 0) { /* a command with placeholder names */
         snprintf(text, sizeof(text), "for example: %s", hint);
@@ -37,6 +38,7 @@ int cli_fail(int code, const char *hint, const char *format, ...)
     }
     if (hint)
         tell_line("hint:", "bold", hint);
+    funlockfile(stderr);
     errno = number;
     return code;
 }

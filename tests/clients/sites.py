@@ -147,6 +147,18 @@ def test_rollback_undoes_deployments_and_old_ones_are_deleted(c):
     assert not c.stored(host) and c.get(host, "/", peer=0)[0] == 404
 
 
+def test_parallel_uploads_count_every_file_and_report_a_failure(c):
+    files = {f"{i % 7}/{i}.txt": b"x" * i for i in range(50)}
+    report = c.tool("site", "deploy", c.write(files), "many.example")
+    assert (report["files"], report["bytes"]) == (50, sum(range(50)))
+    folder = c.write(files)
+    with (folder / "3/huge").open("wb") as file:
+        file.write(b"x")  # without any block, the client would not announce the size
+        file.truncate((1 << 40) + 1)
+    assert "unchanged" in c.tool("site", "deploy", folder, "many.example", fails=True)
+    assert c.stored("many.example") == {"latest", report["deployment"]}
+
+
 def test_concurrent_deployments_leave_a_whole_site(c):
     host, names = "busy.example", ["index.html", "404.html", "a.js", "b.js"]
     folders = [c.write(dict.fromkeys(names, b"%d" % i)) for i in range(8)]

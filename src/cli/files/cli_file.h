@@ -18,7 +18,8 @@ struct file_client {
     const struct cli *cli;
     struct cli_peer peers[CLI_ADDRESSES_MAX];
     unsigned count, at;
-    const char *type; /* of uploads whose remote path has no known extension; may be NULL */
+    const char *type;    /* of uploads whose remote path has no known extension; may be NULL */
+    bool hides_progress; /* only one of several threads may draw a progress bar */
 };
 
 /* --- cli_file_name.c */

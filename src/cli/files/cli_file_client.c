@@ -196,7 +196,8 @@ static int transfer_progress(void *context, curl_off_t to_receive, curl_off_t re
     if (received + sent != transfer->moved)
         transfer->active_s = now;
     transfer->moved = received + sent;
-    if (now - transfer->shown_s >= 0.1 && isatty(STDERR_FILENO) && !isatty(transfer->fd))
+    if (now - transfer->shown_s >= 0.1 && !transfer->client->hides_progress &&
+        isatty(STDERR_FILENO) && !isatty(transfer->fd))
         transfer_show(transfer, now);
     return (now - transfer->active_s) * 1000 >
            (double)(cli->options[OPTION_TIMEOUT] ? cli->timeout_ms : IDLE_DEFAULT_MS);

@@ -4,12 +4,15 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <pthread.h>
+#include <stdatomic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
 #include <unistd.h>
 #include <zlib.h>
 
 #define WELL_KNOWN ".well-known/"
+#define UPLOAD_THREADS 8u         /* an upload mostly waits for the disks of the peers */
 #define PROGRESS_FILES 1000u      /* between two lines that report progress */
 #define GZIP_SIZE_MIN 256         /* bytes */
 #define GZIP_SIZE_MAX (64L << 20) /* bytes; the compressed variant is made in memory */
@@ -134,29 +137,76 @@ static int upload_open_file(struct site *site, const char *id, const char *path,
     return code;
 }
 
+static int upload_path(struct site *site, const char *id, int root, const char *path,
+                       json_int_t *bytes)
+{
+    int parent = cli_file_parent(root, path, false);
+    int fd = parent < 0 ? -1
+                        : openat(parent, cli_file_base(path),
+                                 O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+    int code = fd < 0 ? cli_fail(CLI_FAILURE, NULL, "cannot read %s: %s", path, strerror(errno))
+                      : upload_open_file(site, id, path, fd, bytes);
+
+    if (fd >= 0)
+        close(fd);
+    if (parent >= 0)
+        close(parent);
+    return code;
+}
+
+/* The work that the threads share. No upload begins after one has failed. */
+struct upload_queue {
+    const struct site *site;
+    const char *id;
+    const json_t *paths;
+    int root;
+    atomic_size_t next, done;
+    _Atomic json_int_t bytes;
+    atomic_int code;
+};
+
+/* Each thread fails over on its own, so it has a copy of the client. */
+static void upload_work(struct upload_queue *queue, bool hides_progress)
+{
+    size_t count = json_array_size(queue->paths), at;
+    struct site site = *queue->site;
+
+    site.client.hides_progress = hides_progress;
+    while (queue->code == CLI_DONE && (at = queue->next++) < count) {
+        const char *path = json_string_value(json_array_get(queue->paths, at));
+        json_int_t bytes = 0;
+        int code = upload_path(&site, queue->id, queue->root, path, &bytes);
+        size_t done = ++queue->done;
+
+        queue->bytes += bytes;
+        if (code != CLI_DONE)
+            queue->code = code;
+        else if (done % PROGRESS_FILES == 0)
+            fprintf(stderr, "uploaded %zu of %zu files\n", done, count);
+    }
+}
+
+static void *upload_thread(void *queue)
+{
+    upload_work(queue, true);
+    return NULL;
+}
+
 int cli_site_upload(struct site *site, int root, const json_t *paths, struct site_marker *marker)
 {
-    json_int_t bytes = 0;
-    int code = CLI_DONE;
+    struct upload_queue queue = {
+        .site = site, .id = marker->id, .paths = paths, .root = root, .code = CLI_DONE};
+    pthread_t threads[UPLOAD_THREADS - 1];
+    unsigned count = 0;
 
-    for (size_t i = 0; code == CLI_DONE && i < json_array_size(paths); i++) {
-        const char *path = json_string_value(json_array_get(paths, i));
-        int parent = cli_file_parent(root, path, false);
-        int fd = parent < 0 ? -1
-                            : openat(parent, cli_file_base(path),
-                                     O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
-
-        code = fd < 0 ? cli_fail(CLI_FAILURE, NULL, "cannot read %s: %s", path, strerror(errno))
-                      : upload_open_file(site, marker->id, path, fd, &bytes);
-        if (fd >= 0)
-            close(fd);
-        if (parent >= 0)
-            close(parent);
-        if (code == CLI_DONE && (i + 1) % PROGRESS_FILES == 0)
-            fprintf(stderr, "uploaded %zu of %zu files\n", i + 1, json_array_size(paths));
-    }
-    (void)json_object_update_new(
-        marker->json,
-        json_pack("{s:I, s:I}", "files", (json_int_t)json_array_size(paths), "bytes", bytes));
-    return code == CLI_DONE ? cli_site_inventory_write(site, marker->id, paths) : code;
+    while (count < UPLOAD_THREADS - 1 && count + 1 < json_array_size(paths) &&
+           pthread_create(&threads[count], NULL, upload_thread, &queue) == 0)
+        count++;
+    upload_work(&queue, false);
+    while (count > 0)
+        (void)pthread_join(threads[--count], NULL);
+    (void)json_object_update_new(marker->json, json_pack("{s:I, s:I}", "files",
+                                                         (json_int_t)json_array_size(paths),
+                                                         "bytes", (json_int_t)queue.bytes));
+    return queue.code == CLI_DONE ? cli_site_inventory_write(site, marker->id, paths) : queue.code;
 }
