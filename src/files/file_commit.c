@@ -187,6 +187,8 @@ static bool commit_write(struct file_write *write, const struct result_value *ol
     struct manifest manifest = {.attributes = write->attributes,
                                 .extents = buffer_slice(&write->extents)};
 
+    if (write->info.parts > 0)
+        manifest.path = slice_of(write->upload, FILE_ID_SIZE);
     write->is_created = !old;
     if (write->kind != WRITE_UPDATE || write->touches)
         write->info.modified_ms = base->wall_ms + base->flow.elapsed / 1000;
@@ -221,6 +223,8 @@ static bool commit_update(struct file_write *write, const struct result_value *o
     write->attributes = buffer_slice(&write->upload_value);
     if (!write->info.is_chunked && !file_is_inlined(write->attributes))
         return file_fail_with(&write->base, STATUS_TOO_LARGE);
+    if (content->path.size == FILE_ID_SIZE)
+        memcpy(write->upload, content->path.data, FILE_ID_SIZE);
     file_keep(&write->extents, content->extents);
     file_keep(&write->chunk, write->info.is_chunked ? SLICE_NONE : old->body);
     return commit_write(write, old, SLICE_NONE);

@@ -157,6 +157,7 @@ static bool upload_file_read(struct flow *flow, const struct result *result)
     if (found == FILE_FAILED)
         return file_fail(&write->base, result);
     if (found != FILE_OK || file.parts != write->info.parts ||
+        !slice_equal(content.path, slice_of(write->upload, FILE_ID_SIZE)) ||
         memcmp(file.md5, write->info.md5, FILE_MD5_SIZE) != 0)
         return file_finish(&write->base, FILE_NO_UPLOAD);
     write->info = file;

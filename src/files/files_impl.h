@@ -24,7 +24,8 @@ struct extent {
 };
 #define EXTENT_SIZE (FILE_ID_SIZE + 12u)
 
-/* The value of a chunked file, of a part or of a record. Only a record has a path. */
+/* The value of a chunked file, of a part or of a record. Only a record has a path. A file that was
+ * uploaded in parts has the id of that upload in its place. */
 struct manifest {
     struct slice path, attributes, extents;
 };

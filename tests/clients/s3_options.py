@@ -173,6 +173,17 @@ def test_a_date_with_a_numeric_zone_and_an_unknown_expectation_are_accepted(c):
         assert send(c, "PUT", "headers/f", b"x", Expect=value)[0] == 200
 
 
+def test_only_the_upload_that_made_an_object_can_be_completed_again(c):
+    c.s3.create_bucket(Bucket="again")
+    aborted = upload(c, "again/f", [b"same"])
+    (open_upload,) = c.s3.list_multipart_uploads(Bucket="again")["Uploads"]
+    c.s3.abort_multipart_upload(Bucket="again", Key="f", UploadId=open_upload["UploadId"])
+    complete = upload(c, "again/f", [b"same"])
+    assert complete()[0] == 200
+    c.s3.delete_object_tagging(Bucket="again", Key="f")
+    assert (complete()[0], element(aborted(), "Code")) == (200, "NoSuchUpload")
+
+
 def test_a_copy_source_in_the_query_is_refused(c):
     for path in ("query/source", "query/f"):
         c.api(f"/v1/files/{path}", "PUT", path.encode())
