@@ -184,6 +184,30 @@ def test_only_the_upload_that_made_an_object_can_be_completed_again(c):
     assert (complete()[0], element(aborted(), "Code")) == (200, "NoSuchUpload")
 
 
+def test_a_header_that_would_have_no_effect_is_refused(c):
+    c.s3.create_bucket(Bucket="ignored")
+    target = "ignored/f?uploadId=" + element(
+        send(c, "POST", "ignored/f?uploads", x_amz_checksum_algorithm="CRC32"), "UploadId")
+    part, right = f"{target}&partNumber=1", encode(crc32(b""))
+    for method, url in (("POST", "ignored/f?uploads"), ("PUT", part), ("DELETE", target),
+                        ("DELETE", "ignored")):
+        assert send(c, method, url, If_None_Match="*")[0] == 501, url
+    assert send(c, "PUT", "ignored/g", x_amz_mp_object_size="9")[0] == 501
+    assert [send(c, "PUT", "ignored/g", x_amz_checksum_crc32=right,
+                 x_amz_checksum_algorithm=name)[0] for name in ("SHA1", "CRC32")] == [400, 200]
+    assert [send(c, "PUT", part, x_amz_copy_source="ignored/g", x_amz_checksum_algorithm=name)[0]
+            for name in ("SHA1", "CRC32")] == [400, 200]
+
+    def complete(name, *claims):
+        listed = "".join(f"<ChecksumCRC32>{claim}</ChecksumCRC32>" for claim in claims)
+        body = (f"<CompleteMultipartUpload><Part><PartNumber>1</PartNumber>{listed}<ETag>"
+                f"{hashlib.md5().hexdigest()}</ETag></Part></CompleteMultipartUpload>")
+        return send(c, "POST", target, body.encode(), x_amz_checksum_algorithm=name)[0]
+
+    assert [complete("SHA1"), complete("CRC32", right, "AAAAAQ=="), complete("CRC32", right)] == [
+        400, 400, 200]
+
+
 def test_a_copy_source_in_the_query_is_refused(c):
     for path in ("query/source", "query/f"):
         c.api(f"/v1/files/{path}", "PUT", path.encode())

@@ -20,6 +20,8 @@ static bool body_init_checksum(struct s3_request *request)
     struct s3_body *body = &request->body;
     const struct slice *trailer = s3_find(&request->headers, "x-amz-trailer");
     enum s3_algorithm algorithm = trailer ? s3_checksum_named(*trailer) : SUM_NONE;
+    enum s3_algorithm named =
+        s3_algorithm_named(s3_get(&request->headers, "x-amz-checksum-algorithm"));
 
     if (trailer && (algorithm == SUM_NONE || !body->is_chunked))
         return s3_fail(request, S3_InvalidRequest,
@@ -37,8 +39,12 @@ static bool body_init_checksum(struct s3_request *request)
     if (request->operation->flags & S3_JOINS && !trailer)
         algorithm = SUM_NONE;
     body->has_claim = algorithm != SUM_NONE;
-    if (!body->has_claim && request->operation->flags & S3_STREAMS)
-        algorithm = s3_algorithm_named(s3_get(&request->headers, "x-amz-checksum-algorithm"));
+    if (named != SUM_NONE && request->operation->flags & S3_STREAMS) {
+        if (body->has_claim && algorithm != named)
+            return s3_fail(request, S3_InvalidRequest,
+                           "the checksum does not match x-amz-checksum-algorithm");
+        algorithm = named;
+    }
     s3_checksum_begin(&body->checksum, algorithm, request->edge->states[LISTENER_S3]);
     return true;
 }

@@ -10,7 +10,7 @@ static const struct {
 } HEADERS[] = {
     {"date content-sha256 decoded-content-length trailer user-agent api-version te", ""},
     {"tagging copy-source copy-source-range copy-source-if-match copy-source-if-none-match", ""},
-    {"copy-source-if-modified-since copy-source-if-unmodified-since mp-object-size", ""},
+    {"copy-source-if-modified-since copy-source-if-unmodified-since", ""},
     {"checksum-crc32 checksum-crc32c checksum-crc64nvme checksum-sha1 checksum-sha256", ""},
     {"sdk-checksum-algorithm checksum-algorithm", "CRC32 CRC32C CRC64NVME SHA1 SHA256"},
     {"checksum-mode", "ENABLED"},
@@ -47,6 +47,18 @@ bool s3_header_add(struct s3_request *request, struct buffer *text, struct slice
     return true;
 }
 
+/* Of the operations that write, only those that change an object evaluate conditions. */
+static bool header_is_ignored(const struct s3_operation *operation, struct slice name)
+{
+    bool changes_object =
+        operation->flags & (S3_JOINS | S3_FORM) ||
+        (operation->target == TARGET_OBJECT &&
+         !slice_has_prefix(slice_text(operation->selector), slice_text("upload")));
+
+    return operation->flags & S3_WRITES && !changes_object &&
+           edge_words_have("if-match if-none-match if-unmodified-since", name);
+}
+
 bool s3_headers_are_supported(struct s3_request *request)
 {
     const struct slice amz = slice_text("x-amz-");
@@ -56,6 +68,8 @@ bool s3_headers_are_supported(struct s3_request *request)
         bool is_supported = !slice_has_prefix(header->name, amz) ||
                             slice_has_prefix(header->name, slice_text("x-amz-meta-"));
 
+        if (request->operation->flags & S3_JOINS)
+            is_supported |= s3_is(header->name, "x-amz-mp-object-size");
         if (request->operation->flags & S3_DELETES)
             is_supported |= edge_words_have("x-amz-if-match-size x-amz-if-match-last-modified-time",
                                             header->name);
@@ -64,7 +78,7 @@ bool s3_headers_are_supported(struct s3_request *request)
                 edge_words_have(HEADERS[k].name, slice_of(header->name.data + amz.size,
                                                           header->name.size - amz.size)) &&
                 (!HEADERS[k].values[0] || edge_words_have(HEADERS[k].values, header->value));
-        if (!is_supported)
+        if (!is_supported || header_is_ignored(request->operation, header->name))
             return s3_refuse(request, "header or value of", header->name);
     }
     return true;

@@ -59,6 +59,7 @@ static const struct slice *join_claim(const struct s3_request *request,
 bool s3_join_verify(struct s3_request *request)
 {
     const struct slice *type = s3_find(&request->headers, "x-amz-checksum-type");
+    const struct slice *named = s3_find(&request->headers, "x-amz-checksum-algorithm");
     struct s3_stored_sum stored = s3_checksum_stored(request->write.attributes);
     enum s3_algorithm algorithm = SUM_NONE;
     const struct slice *claim = join_claim(request, &algorithm);
@@ -68,6 +69,9 @@ bool s3_join_verify(struct s3_request *request)
         request->write.expected_size != request->write.info.size)
         return s3_fail(request, S3_InvalidRequest,
                        "the object does not match x-amz-mp-object-size");
+    if (named && s3_algorithm_named(*named) != stored.algorithm)
+        return s3_fail(request, S3_InvalidRequest,
+                       "the upload was not created with this checksum algorithm");
     if (type && !s3_is(*type, s3_checksum_type(stored.is_composite)))
         return s3_fail(request, S3_BadDigest, "the upload was created with another checksum type");
     if (claim && (algorithm != stored.algorithm ||
@@ -100,7 +104,11 @@ static bool join_verify_part(struct s3_request *request, const json_t *xml,
     {
         struct slice claim = s3_trim(s3_xml_text(json_array_get(elements, 0)));
 
-        if (strncmp(name, "Checksum", 8) != 0 || claim.size == 0)
+        if (strncmp(name, "Checksum", 8) != 0)
+            continue;
+        if (json_array_size(elements) > 1)
+            return s3_fail(request, S3_MalformedXML, "a listed part repeats a checksum");
+        if (claim.size == 0)
             continue;
         if (s3_algorithm_named(slice_text(name + 8)) != stored->algorithm ||
             !slice_equal(claim, stored->value))

@@ -33,8 +33,16 @@ static bool upload_select(struct s3_request *request)
 
 static bool upload_opened(struct s3_request *request)
 {
+    const struct slice *named = s3_find(&request->headers, "x-amz-checksum-algorithm");
+
     s3_join_read_plan(request);
-    return s3_succeeded(request, &request->write.base) && request->after_open(request);
+    if (!s3_succeeded(request, &request->write.base))
+        return false;
+    if (named && request->operation->flags & S3_COPIES &&
+        s3_algorithm_named(*named) != request->join.algorithm)
+        return s3_fail(request, S3_InvalidRequest,
+                       "the upload was not created with this checksum algorithm");
+    return request->after_open(request);
 }
 
 bool s3_upload_open(struct s3_request *request, bool has_part, s3_stage *then)
