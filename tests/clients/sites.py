@@ -202,7 +202,7 @@ def test_a_deployment_that_lacks_a_file_is_neither_published_nor_cached(c):
         assert [row["state"] for row in c.tool("site", "ls", host)["deployments"]] == [
             "live-incomplete", "incomplete"]
         assert c.get(host, path)[0] == 503
-        for url, content in zip(urls, contents):
+        for url, content in zip(urls, contents, strict=True):
             c.api(url, "PUT", content)
         assert c.get(host, path)[::2] == (200, body)
     assert c.switch("rollback", host) == first

@@ -4,7 +4,7 @@
 
 #include <stdlib.h>
 
-#define ENTRY_SIZE sizeof(uint64_t)
+#define ENTRY_SIZE ((size_t)8) /* bytes */
 
 int cli_site_inventory_write(struct site *site, const char *id, const json_t *paths)
 {
