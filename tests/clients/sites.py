@@ -239,6 +239,13 @@ def test_a_deployment_that_would_be_wrong_is_refused(c):
     assert "in the way" in c.tool("site", "deploy", folder, "shop.example", fails=True)
     assert "invalid host" in c.tool("site", "deploy", folder, "http://a.example", fails=True)
     assert "no files" in c.tool("site", "deploy", c.write({".env": b""}), "a.example", fails=True)
+    c.deploy("*.ttl.example", {"index.html": b"x"})
+    assert c.start("namespaces", "set", "sites", "ttl=1h").wait() == 0
+    try:
+        assert "ttl=none" in c.tool("site", "deploy", folder, "*.ttl.example", fails=True)
+    finally:
+        assert c.start("namespaces", "set", "sites", "ttl=none").wait() == 0
+    c.deploy("*.ttl.example", {"index.html": b"x"})
     (folder / "link").symlink_to("index.html")
     assert "link" in c.tool("site", "deploy", folder, "a.example", fails=True)
 

@@ -68,6 +68,23 @@ static int deploy_begin(struct site *site, struct site_marker *marker)
                : code;
 }
 
+/* The files of a deployment would expire if its marker does. Only /v1/kv reports an expiry. */
+static int deploy_check_ttl(struct site *site, const char *id)
+{
+    char url[CLI_URL_MAX];
+    struct cli_reply reply;
+    int code;
+
+    snprintf(url, sizeof(url), "/v1/kv/" SITE_BUCKET "/%s/%s", site->host, id);
+    code = cli_file_ask(&site->client, &(struct cli_request){.method = "HEAD", .path = url}, &reply,
+                        0);
+    if (code == CLI_DONE && reply.expires[0])
+        code = cli_fail(CLI_CONFLICT, "run `gossamer namespaces set " SITE_BUCKET " ttl=none`",
+                        "the bucket " SITE_BUCKET " has a ttl, so the site would expire");
+    cli_reply_close(&reply);
+    return code;
+}
+
 /* Pruning first frees the space of abandoned deployments, which might fill a quota. */
 static int deploy_run(struct site *site, int root, const json_t *paths, struct site_marker *marker)
 {
@@ -78,7 +95,9 @@ static int deploy_run(struct site *site, int root, const json_t *paths, struct s
         code = deploy_begin(site, marker);
     if (code != CLI_DONE)
         return code;
-    code = cli_site_upload(site, root, paths, marker);
+    code = deploy_check_ttl(site, marker->id);
+    if (code == CLI_DONE)
+        code = cli_site_upload(site, root, paths, marker);
     if (code == CLI_DONE)
         code = cli_site_route_await(site, &is_current);
     if (code != CLI_DONE) {
