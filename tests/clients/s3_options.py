@@ -208,6 +208,22 @@ def test_a_header_that_would_have_no_effect_is_refused(c):
         400, 400, 200]
 
 
+def test_tagging_does_not_make_an_object_expire(c):
+    c.s3.create_bucket(Bucket="lasting")
+    c.s3.put_object(Bucket="lasting", Key="f", Body=b"x")
+    assert c.api("/v1/namespaces/lasting", "PUT", b'{"conflict":"strong","ttl":"1h"}')[0] == 200
+
+    def expires(key):
+        return c.api(f"/v1/kv/lasting/{key}")[1]["Gossamer-Expires"]
+
+    wait_until("new objects expire",
+               lambda: c.s3.put_object(Bucket="lasting", Key="new") and expires("new"))
+    c.s3.put_object_tagging(Bucket="lasting", Key="f",
+                            Tagging={"TagSet": [{"Key": "k", "Value": "v"}]})
+    assert not expires("f") and c.read("lasting", "f") == b"x"
+    assert c.s3.get_object_tagging(Bucket="lasting", Key="f")["TagSet"]
+
+
 def test_a_copy_source_in_the_query_is_refused(c):
     for path in ("query/source", "query/f"):
         c.api(f"/v1/files/{path}", "PUT", path.encode())
