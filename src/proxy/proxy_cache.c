@@ -129,7 +129,7 @@ void proxy_page_heed(struct proxy_page *page)
     const uint64_t *counts = page->cache->proxy->invalidations;
     uint64_t count = counts[page->slots[0]] + counts[page->slots[1]];
 
-    if (count == page->heeded)
+    if (count == page->heeded || page->cache->is_immutable) /* no write can change a site */
         return;
     if (page->is_asked) { /* that request must still wake its waiters, and they come here again */
         page_forget_copies(page);

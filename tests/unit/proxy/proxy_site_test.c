@@ -31,6 +31,7 @@ TEST_ANEW(test_responses_are_cached_until_the_next_deployment)
     now += INSTANT_S(1000000);
     assert_string_equal(cached("GET /", NO_CACHE "Cookie: a=b\r\n"), "one");
     assert_string_equal(cached("POST /", ""), "");
+    proxy_rate_hear(proxy, &(struct spent){.name = ROUTE_CACHE_ALL}, now); /* a peer has died */
     assert_string_equal(cached("GET /", ""), "one");
     assert_int_equal(enter(&late, "GET /late", ""), PROXY_CACHE_ASK);
     deploy("0000000000000002");
