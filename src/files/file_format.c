@@ -12,7 +12,6 @@
 #include "files_impl.h"
 
 #define MANIFEST_FORMAT 1u
-#define MANIFEST_TYPE "application/vnd.gossamer.manifest"
 #define INFO_SIZE (8u + 8u + FILE_MD5_SIZE + 3u)
 #define INFO_CHUNKED 1u
 #define INFO_PLAIN 2u
@@ -100,11 +99,11 @@ struct slice file_meta_encode(struct buffer *out, const struct file_info *info,
     struct writer to;
 
     out->size = 0;
-    to = buffer_writer(out, 2 * TAG_SIZE + INFO_SIZE + sizeof MANIFEST_TYPE + attributes.size);
+    to = buffer_writer(out, 2 * TAG_SIZE + INFO_SIZE + sizeof FILE_MANIFEST_TYPE + attributes.size);
     if (info->is_chunked) {
         write_u8(&to, META_CONTENT_TYPE);
-        write_u16(&to, sizeof MANIFEST_TYPE - 1);
-        write_slice(&to, slice_text(MANIFEST_TYPE));
+        write_u16(&to, sizeof FILE_MANIFEST_TYPE - 1);
+        write_slice(&to, slice_text(FILE_MANIFEST_TYPE));
     } else {
         write_slice(&to, attributes);
     }

@@ -4,6 +4,7 @@
  * their collections. Expired values count, so that the digest does not depend on a clock.
  * Tombstones count only for strong keys, whose deletion may have reached just one replica and never
  * be chosen. Otherwise they are left out, because replicas drop them at different times. */
+#include "files.h"
 #include "date.h"
 #include "keyname.h"
 #include "redis.h"
@@ -324,6 +325,10 @@ static void document_begin(struct sql_extractor *x, struct slice name)
             document_put(x, &value);
         else if (!sql_json_begin(&x->json, x->winner.kind))
             x->status = STATUS_TOO_LARGE;
+    } else if (x->winner.meta.size >= sizeof FILE_MANIFEST_TYPE &&
+               memmem(x->winner.meta.data, x->winner.meta.size, FILE_MANIFEST_TYPE,
+                      sizeof FILE_MANIFEST_TYPE - 1)) {
+        document_put(x, &(struct sql_cell){.type = SQL_UNREADABLE, .bytes = name});
     } else if (x->winner.kind == CRDT_REDIS &&
                extractor_needs_contents(x, sql_is_hash(&x->winner))) {
         if (redis_has_chunks(x->winner.body) && x->is_final)

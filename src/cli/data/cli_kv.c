@@ -1,5 +1,6 @@
 /* cli_kv.c: one key: get, put, delete; and lists of keys. */
 #include "cli_room.h"
+#include "files.h"
 
 #include <stdio.h>
 #include <unistd.h>
@@ -103,7 +104,7 @@ int cli_kv_get(struct cli *cli)
 
     if (code == CLI_NOT_FOUND && reply.status == 404)
         kv_near(cli);
-    if (code == CLI_DONE && strcmp(reply.type, "application/vnd.gossamer.manifest") == 0)
+    if (code == CLI_DONE && strcmp(reply.type, FILE_MANIFEST_TYPE) == 0)
         code = cli_fail(CLI_FAILURE, "download it with `gossamer file get`",
                         "%s is a large file, and its key holds only a list of chunks",
                         cli->arguments[0]);

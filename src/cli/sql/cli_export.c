@@ -267,7 +267,8 @@ static int export_take(void *context, struct slice row, bool is_header)
         export->skipped++;
         fputs("skipped: ", stderr);
         cli_plain(stderr, record.key, false);
-        fputs(": tables, locks and Redis collections above 1 MiB cannot be exported\n", stderr);
+        fputs(": tables, locks, and files or Redis collections above 1 MiB cannot be exported\n",
+              stderr);
         return CLI_DONE;
     }
     export->rows++;

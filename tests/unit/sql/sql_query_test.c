@@ -512,6 +512,20 @@ TEST(test_maps_and_expiry)
     sql_fixture_close(&fixture);
 }
 
+TEST(test_a_manifest_is_not_taken_for_the_content_of_its_file)
+{
+    static const char META[] = "\1\0\41application/vnd.gossamer.manifest";
+
+    sql_fixture_open(&fixture);
+    sql_fixture_row(&fixture, "bucket", slice_text("large"),
+                    &(struct crdt_value){.kind = CRDT_VALUE,
+                                         .meta = slice_of(META, sizeof META - 1),
+                                         .body = slice_text("extents")});
+    expect("SELECT key FROM bucket", "[['large']]");
+    expect_error("SELECT size FROM bucket", STATUS_TOO_LARGE, "exceeds 1 MiB", "");
+    sql_fixture_close(&fixture);
+}
+
 /* Statements on hashes, each with its rows, or NULL if it must be refused. */
 static const char *const HASH_CASES[][2] = {
     /* A field that is only returned is the stored text. */
