@@ -1,9 +1,10 @@
 """A cluster of peers in memory for a benchmark, with its own ports and directories.
 
-    with cluster.Cluster("build", 5) as peers:      # dicts: process, and ports http, mesh, proxy, s3
+    with cluster.Cluster("build", 5) as peers:      # dicts: process; ports http, mesh, proxy, s3
         ...
 
-In a setting, {s3} stands for that port. It is there when every peer counts all of them and nothing moves any more.
+It is there when every peer counts all of them and nothing moves any more. In a setting, {s3} stands
+for that port.
 """
 import json
 import os

@@ -64,7 +64,7 @@ PROVIDES += bench-files
 .PHONY: bench-files
 bench-files: $(BUILD)/gossamerd $(BUILD)/gossamer $(BENCH_PROGRAMS) ## files and a site, compared with SeaweedFS and nginx
 	@.ci/deps nginx nghttp2-client
-	@tests/bench/files.py $(BUILD)
+	@tests/bench/objects.py $(BUILD)
 
 PROVIDES += bench-proxy
 .PHONY: bench-proxy

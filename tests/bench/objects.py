@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Files: what three peers spend on S3 requests and on a site, beside SeaweedFS and nginx.
 
-    tests/bench/files.py [BUILD]     a build directory with gossamerd, gossamer and bench/
+    tests/bench/objects.py [BUILD]     a build directory with gossamerd, gossamer and bench/
 
     PARTS="rates memory disk"        what to run
     ROUNDS=3                         of the rates; the table has their medians
@@ -82,11 +82,15 @@ def presign(verb: str, port: str, path: str) -> str:
     return f"{path}?{query}&X-Amz-Signature={signature.hex()}"
 
 
+def connect(port: str) -> http.client.HTTPConnection:
+    return http.client.HTTPConnection(f"127.0.0.1:{port}", timeout=120)
+
+
 def send(port: str, verb: str, target: str, body: bytes = b"") -> bytes:
     """Repeats a request until it succeeds, because the server may still be starting."""
     end = time.monotonic() + 120
     while True:
-        with contextlib.closing(http.client.HTTPConnection(f"127.0.0.1:{port}", timeout=60)) as link:
+        with contextlib.closing(connect(port)) as link:
             try:
                 link.request(verb, target, body)
                 reply = link.getresponse()
@@ -142,8 +146,8 @@ def seaweedfs(work: str, weed: str) -> Iterator[System]:
     master = "-master=127.0.0.1:{}.{}".format(*ports["master"])
     filer, s3 = ports["filer"][0], ports["s3"][0]
     with open(f"{work}/s3.json", "w", encoding="utf-8") as file:
-        json.dump({"identities": [{"name": KEY, "actions": ["Admin"],
-                                   "credentials": [{"accessKey": KEY, "secretKey": SECRET}]}]}, file)
+        keys = [{"accessKey": KEY, "secretKey": SECRET}]
+        json.dump({"identities": [{"name": KEY, "actions": ["Admin"], "credentials": keys}]}, file)
     for i in range(3):
         os.mkdir(f"{work}/weed{i}")
     commands = [[weed, "server", f"-dir={work}/weed0", "-ip=127.0.0.1", "-filer", "-s3",
@@ -273,7 +277,7 @@ def upload(port: str, path: str, size: int, piece: int = MB, pause_s: float = 0)
             yield numbered
             time.sleep(pause_s)
 
-    with contextlib.closing(http.client.HTTPConnection(f"127.0.0.1:{port}", timeout=120)) as link:
+    with contextlib.closing(connect(port)) as link:
         with contextlib.suppress(BrokenPipeError):  # the response names the cause
             link.request("PUT", f"/v1/files/{BUCKET}/{path}", blocks(),
                          {"Content-Length": str(size)})
@@ -284,7 +288,7 @@ def upload(port: str, path: str, size: int, piece: int = MB, pause_s: float = 0)
 
 
 def download(port: str, path: str) -> http.client.HTTPResponse:
-    link = http.client.HTTPConnection(f"127.0.0.1:{port}", timeout=120)
+    link = connect(port)
     link.sock = socket.socket()
     link.sock.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
     link.sock.connect(("127.0.0.1", int(port)))
@@ -306,11 +310,11 @@ def slow_clients(port: str) -> None:
     size = 8 * MB
     expected = upload(port, "slow", size)
     with ThreadPoolExecutor(SLOW_CLIENTS) as pool:
-        clients = [pool.submit(slow_download, port, expected) if i % 2 else
-                   pool.submit(upload, port, f"slow{i}", size, SLOW_RATE, 1)
-                   for i in range(SLOW_CLIENTS)]
-        for client in clients:
-            client.result()
+        for reader, writer in [(pool.submit(slow_download, port, expected),
+                                pool.submit(upload, port, f"slow{i}", size, SLOW_RATE, 1))
+                               for i in range(SLOW_CLIENTS // 2)]:
+            reader.result()
+            writer.result()
 
 
 def peak_mib(peers: Cluster) -> int:
@@ -329,8 +333,8 @@ def memory() -> None:
         print(f"a file of {LARGE_GB:g} GB: at most {peak_mib(peers)} MiB resident; "
               f"storage.memory is {BUDGET_MIB} MiB", flush=True)
         slow_clients(peers[0]["http"])
-        print(f"then {SLOW_CLIENTS} slow clients: at most {peak_mib(peers)} MiB; "
-              f"with the memory for clients, the budget is {BUDGET_MIB + CLIENT_MIB} MiB", flush=True)
+        print(f"then {SLOW_CLIENTS} slow clients: at most {peak_mib(peers)} MiB; with the memory "
+              f"for clients, the budget is {BUDGET_MIB + CLIENT_MIB} MiB", flush=True)
 
 
 def disk() -> None:
@@ -342,9 +346,9 @@ def disk() -> None:
             send(peers[i % 3]["http"], "DELETE", f"/v1/files/{BUCKET}/{i}")
         time.sleep(300)
         used = subprocess.run(["du", "-sB1", peers.work], check=True, capture_output=True).stdout
-        print(f"five minutes after half of {count} files of {size // MB} MB were deleted, the disks "
-              f"hold {int(used.split()[0]) / (3 * count / 2 * size):.2f} times the live data; "
-              "the target is 1.2", flush=True)
+        print(f"five minutes after half of {count} files of {size // MB} MB were deleted, the "
+              f"disks hold {int(used.split()[0]) / (3 * count / 2 * size):.2f} times the live "
+              "data; the target is 1.2", flush=True)
 
 
 def main() -> None:
