@@ -109,6 +109,8 @@ void node_leases_elapsed(struct node *node, const struct node_task *task, struct
 
 /* --- node_strong_space.c */
 
+/* Returns whether too few replicas of a task's key have space for new data. */
+bool node_strong_lacks_space(struct node *node, const struct node_task *task);
 /* Checks a task's change from `before` to `after` against free disk space and the quota of its
  * namespace. Returns OK, NO_SPACE or QUOTA. */
 enum status node_strong_admits(struct node *node, struct node_task *task,

@@ -79,6 +79,8 @@ enum status node_strong_restore(struct node *node, struct node_task *task,
     }
     if (value.kind == CRDT_TABLE && !archived_drop_events(node, &value, revision))
         return STATUS_BAD;
+    if (node_strong_lacks_space(node, task))
+        return STATUS_NO_SPACE;
     status = crdt_object_write(object, NULL, CRDT_SHOWN_ACTOR, revision, &value);
     task->coord.adds_data = task->coord.is_created = status == STATUS_OK;
     bytes_store_u64(answer + CRDT_RESTORED_SIZE, op->kv.archived.revision);

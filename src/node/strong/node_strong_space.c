@@ -54,6 +54,11 @@ static bool space_lacks_quorum(struct node *node, const struct node_task *task)
                         target < quorum_required(CONSISTENCY_QUORUM, owners.target_count));
 }
 
+bool node_strong_lacks_space(struct node *node, const struct node_task *task)
+{
+    return node_strong_round(node, task)->round.is_full || space_lacks_quorum(node, task);
+}
+
 enum status node_strong_admits(struct node *node, struct node_task *task,
                                const struct crdt_object *before, const struct crdt_object *after)
 {
@@ -63,7 +68,7 @@ enum status node_strong_admits(struct node *node, struct node_task *task,
                      !slice_equal(task->op.ns, slice_text(FILES_NAMESPACE));
     enum status status = STATUS_OK;
 
-    if (round->is_read_only || (adds_data && (round->is_full || space_lacks_quorum(node, task))))
+    if (round->is_read_only || (adds_data && node_strong_lacks_space(node, task)))
         return STATUS_NO_SPACE;
     /* Removing an element of a large collection makes its root longer. That is not growth. */
     if (node->quotas)

@@ -272,6 +272,21 @@ TEST(test_a_later_archive_supersedes_an_earlier_one)
     net_delete(net);
 }
 
+TEST(test_a_strong_key_is_refused_on_full_disks)
+{
+    struct op op = {.kind = OP_RESTORE};
+    struct net *net = strong_net(3);
+
+    assert_int_equal(strong_do(net, 0, OP_PUT, "saved")->status, STATUS_OK);
+    take(net, 0, LOCKS, 0);
+    op.restore.rows = slice_of(archive, archive_size);
+    assert_int_equal(strong_do(net, 0, OP_DELETE, NULL)->status, STATUS_OK);
+    for (unsigned i = 0; i < net->count; i++)
+        net->peers[i].is_full = true;
+    assert_int_equal(net_do(net, 0, &op)->status, STATUS_NO_SPACE);
+    net_delete(net);
+}
+
 TEST(test_strong_keys_are_replaced)
 {
     struct op op = {.kind = OP_RESTORE, .restore.replace_id = 7};
