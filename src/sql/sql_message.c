@@ -203,6 +203,8 @@ static const char *column_fault(const struct sql_plan *plan, const struct sql_co
                "AS numeric";
     if ((column->seen & SEEN_TEXT) && (column->uses & as_number))
         return "text, but is compared with a number; all text counts as greater";
+    if ((column->seen & SEEN_IN_HASH) && (column->seen & SEEN_WORDS) && (column->uses & USE_ORDER))
+        return "numbers and text, and all text counts as greater, even if it is empty";
     if ((column->seen & SEEN_WORDS) && (column->uses & USE_ARITHMETIC))
         return "text that is not a number; a calculation uses only its leading digits, so that "
                "'1,234' counts as 1 and 'n/a' as 0";

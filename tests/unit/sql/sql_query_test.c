@@ -634,6 +634,8 @@ TEST(test_converting_the_strings_of_hashes_never_changes_a_result)
     expect_warning("SELECT v FROM maps WHERE v > 1 ORDER BY v", "1.10 is returned as 1.1");
     expect_warning("SELECT min(v) FROM maps", "1.10 is returned as 1.1");
     expect_warning("SELECT json_array(v) FROM maps", "1.10 is returned as 1.1");
+    HASH("e", "3", "", "1");
+    expect_warning("SELECT max(zip) FROM maps", "even if it is empty");
     sql_fixture_put(&fixture, "maps", "d", "{\"v\":2}");
     expect_error("SELECT count(DISTINCT v) FROM maps", STATUS_BAD, "unclear", "");
     sql_fixture_close(&fixture);
