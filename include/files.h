@@ -31,7 +31,6 @@
 #define FILE_KEY_SIZE 128u /* bytes of the key of a chunk, a record or a part */
 /* The keys of a bucket that begin with this are not files. It is the row name of "\0files/". */
 #define FILE_RESERVED "\1\1files/"
-#define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest" /* of the key of a large file */
 #define FILE_CORS_KEY FILE_RESERVED "cors" /* the rules for cross-origin requests to a bucket */
 
 /* A field that is 0 has the default that its comment states. */

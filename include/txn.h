@@ -71,6 +71,8 @@ uint8_t txn_record_replicas(struct slice ns);
 
 /* Holds the records of files.h. It is strong, and is not backed up. */
 #define FILES_NAMESPACE "_files"
+/* The media type of the key of a large file, whose value is not the content. */
+#define FILE_MANIFEST_TYPE "application/vnd.gossamer.manifest"
 
 /* --- the requests of a script over several keys to its own peer (op.kv.txn.script) */
 

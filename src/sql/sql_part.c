@@ -4,11 +4,11 @@
  * their collections. Expired values count, so that the digest does not depend on a clock.
  * Tombstones count only for strong keys, whose deletion may have reached just one replica and never
  * be chosen. Otherwise they are left out, because replicas drop them at different times. */
-#include "files.h"
 #include "date.h"
 #include "keyname.h"
 #include "redis.h"
 #include "sql_private.h"
+#include "txn.h"
 #include "text.h"
 
 #define DATE_SIZE 23u

@@ -1,6 +1,6 @@
 /* cli_kv.c: one key: get, put, delete; and lists of keys. */
 #include "cli_room.h"
-#include "files.h"
+#include "txn.h"
 
 #include <stdio.h>
 #include <unistd.h>

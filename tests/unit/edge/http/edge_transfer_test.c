@@ -1,5 +1,4 @@
 /* edge_transfer_test.c: downloads while the memory for clients is exhausted. */
-#include "../files/files_impl.h"
 #include "edge_client.h"
 
 #define CHUNK 200000u
@@ -27,17 +26,12 @@ static const char *reply_with_chunk(struct client *client)
 /* Requests a file of three chunks, and answers the read of its manifest. */
 static void request_file(struct client *client)
 {
-    struct buffer meta = {.max = SIZE_MAX}, manifest = {.max = SIZE_MAX};
-    struct file_info info = {.size = UINT64_C(3) * CHUNK, .is_chunked = true};
-    uint8_t extent[EXTENT_SIZE];
+    /* In the formats of file_format.c: the size 600,000, and one extent with chunks of 200,000. */
+    static const uint8_t META[38] = {META_DESCRIPTION, 0, 35, [8] = 0x09, 0x27, 0xc0, [37] = 1};
+    static const uint8_t MANIFEST[35] = {1, [28] = 0x09, 0x27, 0xc0, 0, 0x03, 0x0d, 0x40};
 
-    extent_put(extent, &(struct extent){.size = info.size, .chunk_size = CHUNK});
     assert_true(client_ask(client, "GET /v1/files/strong/file", ""));
-    reply_with(
-        client, file_meta_encode(&meta, &info, SLICE_NONE),
-        manifest_encode(&manifest, &(struct manifest){.extents = slice_of(extent, EXTENT_SIZE)}));
-    buffer_close(&meta);
-    buffer_close(&manifest);
+    reply_with(client, slice_of(META, sizeof META), slice_of(MANIFEST, sizeof MANIFEST));
 }
 
 TEST(test_a_download_is_refused_at_its_start_or_not_at_all)
@@ -53,7 +47,7 @@ TEST(test_a_download_is_refused_at_its_start_or_not_at_all)
     assert_int_equal(strlen(reply_with_chunk(&client)), CHUNK);
     assert_int_equal(edge_conn_account(client.conn), 0);
     request_file(&client);
-    for (unsigned i = 0; i < RETRIES_MAX; i++)
+    for (unsigned i = 0; i < 4; i++) /* the flow retries */
         assert_string_equal(reply_with_chunk(&client), "");
     assert_has(reply_with_chunk(&client), "HTTP/1.1 503 ");
     client_close(&client);
