@@ -16,6 +16,7 @@
 
 #define TRY_US_MIN INSTANT_MS(50) /* an owner gets at least this long */
 #define ORDER_US INSTANT_MS(500)  /* the first owner of a key with one order gets no longer */
+#define LAST_US_MAX INSTANT_S(10) /* with more time left, a lost request would wait too long */
 #define BUSY_RTTS 32u /* round trips for which an owner that keeps talking is waited for */
 #define QUIET_RTTS 4u /* it may send nothing for so long while a transaction holds the lock */
 #define MARGIN 8      /* of a turn: for the way there, and clocks that run apart */
@@ -70,7 +71,7 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, boo
 {
     const struct op *op = &task->op;
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
-    uint64_t turn = is_last ? left : forward_turn(task, left);
+    uint64_t turn = is_last && left <= LAST_US_MAX ? left : forward_turn(task, left);
     instant until = forward_takes_turns(op) ? node->now + turn - turn / MARGIN : task->deadline;
 
     ensure(task->kind == TASK_CLIENT && task->away.to == 0);

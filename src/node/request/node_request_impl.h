@@ -33,7 +33,7 @@ bool node_gc_forgets(struct node *node, struct node_task *task, const struct crd
 bool node_forward_is_first(struct node *node, const struct node_task *task,
                            const struct place_owners *owners, uint8_t rank);
 bool node_forward_was_tried(const struct node_task *task, uint64_t id8);
-/* node_forward_to starts an attempt. The last one may take all the remaining time. */
+/* node_forward_to starts an attempt. The last one may take all of a short timeout. */
 bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, bool is_last);
 /* node_forward_owners writes the owners that a task may still go to, the best first. */
 uint8_t node_forward_owners(struct node *node, const struct node_task *task,
