@@ -180,10 +180,12 @@ void node_forget_ask(struct node *node, unsigned kind, uint64_t subject)
     }
 }
 
-/* A promise: for a while we agree to nothing else. */
+/* Promises to agree to nothing else for a while. The promise is new if the peer has died again,
+ * even if the layout has returned to that of the last one. */
 static void forget_promise(struct node *node, uint64_t subject)
 {
-    if (node->forget->acked != subject || node->forget->acked_layout != place_layout(node->place))
+    if (node->forget->acked != subject || node->forget->acked_layout != place_layout(node->place) ||
+        forget_dead_us(node, subject) < node->now - node->forget->acked_at)
         node->forget->acked_at = node->now;
     node->forget->acked = subject;
     node->forget->acked_layout = place_layout(node->place);
