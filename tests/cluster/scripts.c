@@ -11,6 +11,7 @@
 #define KINDS 7    /* of listeners */
 #define LENT 32768 /* from here on the kernel lends ports to whoever connects */
 #define USUAL 17000
+#define BASE_MIN 22000 /* below it, the scripts move ports that the usual cluster might need */
 
 static unsigned port_base;
 static char log_path[SCRATCH_SIZE + 8];
@@ -35,7 +36,7 @@ static void choose_ports(unsigned peers)
 
     while (!is_good) {
         port_base = proc_port() - 1u;
-        is_good = port_base + (KINDS - 1) * STEP + peers + 1 < LENT;
+        is_good = port_base >= BASE_MIN && port_base + (KINDS - 1) * STEP + peers + 1 < LENT;
         for (unsigned i = 0; is_good && i < KINDS * (peers + 1); i++)
             is_good = is_free(port_base + i % KINDS * STEP + i / KINDS + 1);
     }
