@@ -65,6 +65,14 @@ static int engine_open_file(sqlite3_vfs *vfs, const char *name, sqlite3_file *fi
     return SQLITE_CANTOPEN;
 }
 
+struct sql_engine *sql_engine_of(sqlite3 *db)
+{
+    sqlite3_vfs *vfs = NULL;
+
+    (void)sqlite3_file_control(db, NULL, SQLITE_FCNTL_VFS_POINTER, (void *)&vfs);
+    return vfs && vfs->xOpen == engine_open_file ? (struct sql_engine *)vfs : NULL;
+}
+
 static int engine_authorize(void *work, int action, const char *first, const char *second,
                             const char *database, const char *view)
 {

@@ -254,21 +254,26 @@ static bool warn_of_aliases(struct buffer *out, const struct work *work,
     return true;
 }
 
-bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out)
+bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out)
 {
-    static const char *const TEXTS[SQL_COUNTS] = {
+    static const char *const TEXTS[COUNT_MIXED] = {
         [COUNT_SIBLINGS] = "with concurrent values, of which the newest was used",
         [COUNT_PLAIN] = "whose value is not a JSON object, so that all fields are NULL",
         [COUNT_UNLISTED] = "with fields that SELECT * does not show; name them, or select `value`",
         [COUNT_SHADOWED] = "with a field that has the name of a built-in column; to read it, write",
         [COUNT_AMBIGUOUS] =
             "with several fields for one column, whose names differ at most in case"};
-    bool is_ok = buffer_append(out, "[", 1);
+    const struct work *work = engine->work;
+    bool is_ok = buffer_append(out, "[", 1), is_mixed = engine->has_mixed_types,
+         is_explained = false;
 
     for (uint32_t t = 0; t < plan->input_count; t++) {
         const struct sql_input *input = &plan->inputs[t];
 
-        for (unsigned i = COUNT_SIBLINGS; is_ok && i < SQL_COUNTS; i++) {
+        is_mixed |= input->counts[COUNT_MIXED] > 0;
+        for (uint32_t i = 0; i < input->table.count; i++)
+            is_explained |= column_fault(plan, &input->table.columns[i]) != NULL;
+        for (unsigned i = COUNT_SIBLINGS; is_ok && i < COUNT_MIXED; i++) {
             char text[256];
 
             if (input->counts[i] == 0 || (i == COUNT_PLAIN && !input_needs_fields(input)))
@@ -289,6 +294,10 @@ bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct b
                   warn_of_aliases(out, work, &plan->given_reduce, &input->output))) &&
                 warn_of_aliases(out, work, &plan->given, &input->table);
     }
+    if (is_ok && is_mixed && !is_explained)
+        is_ok =
+            warning_put(out, "the statement compares a number with text such as '25', which "
+                             "equals no number and counts as greater; CAST the text AS numeric");
     if (is_ok && plan->input_count > 0 && sql_usage_misses_key_alias(&plan->given))
         is_ok = warning_put(out, "GROUP BY key means the built-in column and not the alias, so "
                                  "choose another alias");

@@ -6,6 +6,7 @@
  * be chosen. Otherwise they are left out, because replicas drop them at different times. */
 #include "date.h"
 #include "keyname.h"
+#include "op.h"
 #include "redis.h"
 #include "sql_private.h"
 #include "txn.h"
@@ -298,6 +299,15 @@ static bool extractor_show(struct sql_extractor *x)
     return crdt_object_types(object) != 0;
 }
 
+/* The media type is the first tag of the metadata (enum meta_tag). */
+static bool value_is_manifest(const struct crdt_value *value)
+{
+    struct reader in = reader_over(crdt_copy_meta(value));
+
+    return read_u8(&in) == META_CONTENT_TYPE &&
+           slice_equal(read_slice(&in, read_u16(&in)), slice_text(FILE_MANIFEST_TYPE));
+}
+
 static void document_begin(struct sql_extractor *x, struct slice name)
 {
     struct crdt_object *object = &x->object;
@@ -325,9 +335,7 @@ static void document_begin(struct sql_extractor *x, struct slice name)
             document_put(x, &value);
         else if (!sql_json_begin(&x->json, x->winner.kind))
             x->status = STATUS_TOO_LARGE;
-    } else if (x->winner.meta.size >= sizeof FILE_MANIFEST_TYPE &&
-               memmem(x->winner.meta.data, x->winner.meta.size, FILE_MANIFEST_TYPE,
-                      sizeof FILE_MANIFEST_TYPE - 1)) {
+    } else if (value_is_manifest(&x->winner)) {
         document_put(x, &(struct sql_cell){.type = SQL_UNREADABLE, .bytes = name});
     } else if (x->winner.kind == CRDT_REDIS &&
                extractor_needs_contents(x, sql_is_hash(&x->winner))) {

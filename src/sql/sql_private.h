@@ -5,6 +5,7 @@
  *   sql_map        a map: sql_read reads rows, sql_part extracts columns, sql_value renders values
  *   sql_engine     a connection to SQLite, with sql_table, sql_stats, sql_words and sql_guard
  *   sql_cell       the encoding of values and sources; sql_real converts decimals
+ *   sql_compare    notices comparisons of text with numbers while a statement runs
  *   sql_index      the hashes of secondary indexes */
 #ifndef GOSSAMER_SQL_PRIVATE_H
 #define GOSSAMER_SQL_PRIVATE_H
@@ -181,6 +182,7 @@ enum sql_count {
     COUNT_UNLISTED,  /* documents with fields that are no columns */
     COUNT_SHADOWED,  /* documents with a field that has the name of a needed built-in column */
     COUNT_AMBIGUOUS, /* documents with two spellings of a needed column */
+    COUNT_MIXED,     /* maps that ended with `has_mixed_types` set in their engine */
     SQL_COUNTS
 };
 
@@ -196,6 +198,7 @@ struct sql_engine {
         struct sql_engine *engine;
         sqlite3_stmt *statement;
     } guards[SQL_GUARDS];
+    bool has_mixed_types; /* a statement has compared a number with text that begins like one */
     uint64_t wall_ms, memory;
     struct work *work;
     struct sql_error *error;
@@ -205,6 +208,8 @@ struct sql_engine {
 bool sql_engine_open(struct sql_engine *engine) MUST_USE;
 /* Closes the connection, if it is open. */
 void sql_engine_close(struct sql_engine *engine);
+/* Returns the engine that has opened a connection, or NULL. */
+struct sql_engine *sql_engine_of(sqlite3 *db);
 /* Sets the error from SQLite's last one, and returns false. */
 bool sql_engine_fail(struct sql_engine *engine);
 
@@ -459,7 +464,7 @@ bool sql_fail_namespace(struct sql_error *error, const char *name, struct slice 
 /* Returns false if converting the strings in hashes may have changed the result. It has then either
  * set `is_text` in the affected columns, so that the query must run again, or set the error. */
 bool sql_check_types(struct sql_plan *plan, bool may_repeat, struct sql_error *error);
-/* Appends the warnings of a finished query as a JSON array, unless `work` is cancelled. */
-bool sql_warnings(const struct sql_plan *plan, const struct work *work, struct buffer *out);
+/* Appends the warnings of a finished query as a JSON array, unless its work is cancelled. */
+bool sql_warnings(const struct sql_plan *plan, const struct sql_engine *engine, struct buffer *out);
 
 #endif

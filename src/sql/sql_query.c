@@ -273,7 +273,7 @@ static bool query_put_row(struct query *query, const struct sql_cell *cells, uin
 static void query_finish(struct query *query)
 {
     query->base.next = SQL_DONE;
-    if (!sql_warnings(&query->plan, &query->base.work, &query->base.warnings))
+    if (!sql_warnings(&query->plan, &query->engine, &query->base.warnings))
         (void)sql_fail_rows(&query->base.error);
 }
 
@@ -388,7 +388,7 @@ static void query_plan(struct query *query)
     struct sql_plan *plan = &query->plan;
     struct sql_input *wanted;
 
-    query->is_listing = false;
+    query->is_listing = query->engine.has_mixed_types = false;
     for (uint32_t i = 0; i < plan->input_count; i++)
         buffer_clear(&plan->inputs[i].cells, 0);
     if (sql_plan(plan, &query->engine, &query->base.columns, &wanted) == PLAN_FAILED)

@@ -234,6 +234,19 @@ static const char *const CASES[][2] = {
     {"SELECT 1 FROM users WHERE age = CAST(abs(30) AS text)", "users.age has numbers"},
     {"SELECT 1 FROM users WHERE 3 || 0 = age", "users.age has numbers"},
     {"SELECT 1 FROM users WHERE age = CAST('3' || 0 AS int) OR age > tags ->> 0", NULL},
+    {"SELECT 1 FROM users WHERE trim(age) > 35", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE 35.5 < replace(age, ',', '')", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE strftime('%Y', modified) = 2026", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE date(modified) > 1700000000", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE trim(age) IN (30, 31, 32)", "compares a number with text"},
+    {"SELECT 1 FROM users WHERE age + 0 IN ('30', '31', '32')", "compares a number with text"},
+    {"SELECT 1 FROM users GROUP BY city HAVING count(*) > '1'", "compares a number with text"},
+    {"SELECT 1 FROM orders WHERE value ->> 'sum' > 6", "compares a number with text"},
+    {"SELECT 1 FROM users a JOIN users b ON a.age + 0 = trim(b.age)",
+     "compares a number with text"},
+    {"SELECT 1 FROM users WHERE value ->> 'age' > 35 OR CAST(trim(age) AS numeric) > 35", NULL},
+    {"SELECT 1 FROM users WHERE trim(age) IN ('30', '31', '32') OR trim(age) + 0 > 35", NULL},
+    {"SELECT 1 FROM users WHERE iif(age > 35, age + 1, 'young') = 'young'", NULL},
     {"SELECT 1 FROM users WHERE action = 'true'", "users.action has numbers"},
     {"SELECT 1 FROM users WHERE city IS true", "users.city has text"},
     {"SELECT 1 FROM users WHERE age AND NOT city", "users.city has text that is not a number"},
@@ -515,12 +528,18 @@ TEST(test_maps_and_expiry)
 TEST(test_a_manifest_is_not_taken_for_the_content_of_its_file)
 {
     static const char META[] = "\1\0\41application/vnd.gossamer.manifest";
+    static const char USER[] = "\4\0\44a: application/vnd.gossamer.manifest";
 
     sql_fixture_open(&fixture);
     sql_fixture_row(&fixture, "bucket", slice_text("large"),
                     &(struct crdt_value){.kind = CRDT_VALUE,
                                          .meta = slice_of(META, sizeof META - 1),
                                          .body = slice_text("extents")});
+    sql_fixture_row(&fixture, "other", slice_text("small"),
+                    &(struct crdt_value){.kind = CRDT_VALUE,
+                                         .meta = slice_of(USER, sizeof USER - 1),
+                                         .body = slice_text("text")});
+    expect("SELECT size FROM other", "[[4]]");
     expect("SELECT key FROM bucket", "[['large']]");
     expect_error("SELECT size FROM bucket", STATUS_TOO_LARGE, "exceeds 1 MiB", "");
     sql_fixture_close(&fixture);

@@ -1,0 +1,94 @@
+/* sql_compare.c: notices when SQLite compares a number with text that begins like one.
+ *
+ * In SQLite, `trim(age) > 30` is true of every row, because all text is greater than every number.
+ * Only the running statement knows the type of such an expression. So the linker directs SQLite's
+ * two comparison functions here, and the query gets a warning. Results do not change. */
+#include "sql_private.h"
+
+#if SQLITE_VERSION_NUMBER < 3039000
+#error "SQLite 3.39 or later is required"
+#endif
+
+/* The first members of SQLite's Mem and UnpackedRecord (vdbeInt.h, sqliteInt.h). */
+struct vdbe_value {
+    int64_t number;
+    char *text;
+    int size;
+    uint16_t flags;
+    uint8_t encoding, subtype;
+    sqlite3 *db;
+};
+
+struct vdbe_key {
+    void *info;
+    sqlite3_value *first;
+};
+
+typedef int vdbe_compare(int size, const void *record, struct vdbe_key *key);
+
+static bool type_is_number(int type)
+{
+    return type == SQLITE_INTEGER || type == SQLITE_FLOAT;
+}
+
+/* Handles the comparison of a number with `text`. `operand` is either of the two. */
+static void compare_notice(sqlite3_value *operand, struct slice text)
+{
+    sqlite3 *db = ((const struct vdbe_value *)operand)->db;
+    struct sql_engine *engine;
+    size_t at = 0;
+
+    while (at < text.size && memchr(" +-.", text.data[at], 4))
+        at++;
+    if (at < text.size && text.data[at] >= '0' && text.data[at] <= '9' && db &&
+        (engine = sql_engine_of(db)))
+        engine->has_mixed_types = true;
+}
+
+static struct slice value_text(sqlite3_value *value)
+{
+    const struct vdbe_value *inner = (const struct vdbe_value *)value;
+
+    return slice_of(inner->text, (size_t)inner->size);
+}
+
+int __real_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b, const void *collation);
+int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b, const void *collation);
+
+/* SQLite calls this for operators, CASE, min, max and nullif. */
+__attribute__((used)) int __wrap_sqlite3MemCompare(sqlite3_value *a, sqlite3_value *b,
+                                                   const void *collation)
+{
+    int first = sqlite3_value_type(a), second = sqlite3_value_type(b);
+
+    if (first == SQLITE_TEXT && type_is_number(second))
+        compare_notice(a, value_text(a));
+    else if (second == SQLITE_TEXT && type_is_number(first))
+        compare_notice(b, value_text(b));
+    return __real_sqlite3MemCompare(a, b, collation);
+}
+
+vdbe_compare *__real_sqlite3VdbeFindCompare(struct vdbe_key *key);
+vdbe_compare *__wrap_sqlite3VdbeFindCompare(struct vdbe_key *key);
+
+/* Examines the first field of a record (https://www.sqlite.org/fileformat.html#record_format), if
+ * the size of the header and the field's serial type have one byte each. */
+static int compare_record(int size, const void *record, struct vdbe_key *key)
+{
+    const uint8_t *bytes = record;
+    int type = sqlite3_value_type(key->first);
+    unsigned serial = size > 1 && bytes[0] < 128 && bytes[1] < 128 ? bytes[1] : 0;
+
+    if (type == SQLITE_TEXT && serial >= 1 && serial <= 9)
+        compare_notice(key->first, value_text(key->first));
+    else if (type_is_number(type) && serial >= 13 && serial % 2 == 1)
+        compare_notice(key->first, slice_of(bytes + bytes[0], (serial - 13) / 2));
+    return __real_sqlite3VdbeFindCompare(key)(size, record, key);
+}
+
+/* SQLite calls this to search a temporary index, as for IN, EXCEPT and joins with subqueries. */
+__attribute__((used)) vdbe_compare *__wrap_sqlite3VdbeFindCompare(struct vdbe_key *key)
+{
+    (void)key;
+    return compare_record;
+}
