@@ -135,9 +135,11 @@ static bool host_admit_is_full(const struct host_admit *admit)
     return admit->working >= admit->limit || !list_is_empty(&admit->waiting);
 }
 
+/* A limit that has grown must be able to fall again without being reached. */
 bool host_admit_wants_look(const struct host_admit *admit, instant now)
 {
-    return (host_admit_is_full(admit) || admit->stalled_us > admit->stalled_before) &&
+    return (host_admit_is_full(admit) || admit->working >= LIMIT_START ||
+            admit->stalled_us > admit->stalled_before) &&
            now >= admit->looked + LOOK_US;
 }
 

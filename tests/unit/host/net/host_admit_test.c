@@ -104,6 +104,18 @@ TEST(test_idle)
     assert_true(model.good > 3000 * 30 * 7 / 10); /* 30 per ms when all are in work */
 }
 
+TEST(test_a_limit_above_the_number_of_clients_falls_when_the_peer_is_busy)
+{
+    struct model model = {.clients = 500, .speed = 4, .delay = 1};
+    struct host_admit admit;
+
+    host_admit_init(&admit, 1);
+    admit.limit = 2 * model.clients;
+    run(&model, &admit, 3000);
+    assert_true(admit.limit < 100);
+    assert_true(model.refused > 0);
+}
+
 /* Who waits is served in the order of coming. */
 TEST(test_order)
 {
