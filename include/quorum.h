@@ -131,6 +131,7 @@ struct quorum_output {
     struct slice object;  /* SEND_PUT, REPAIR_LOCAL; DONE of a GET that is OK: merged, or empty;
                              of a SCAN: n x (row key length u16 | row key | length u32 | object),
                              of a packed LIST likewise, with keys and heads */
+    struct blob *holder;  /* borrowed; DONE of a GET: it contains `object`, or is NULL */
     uint32_t gc; /* SEND_PUT, REPAIR_LOCAL, DONE: least number of all that is in `object` */
     struct hash16 digest;       /* SEND_GET: of the local copy, zero when missing */
     uint64_t ballot;            /* SEND_GET: to be promised; 0: none */

@@ -204,7 +204,10 @@ void node_quorum_emit(void *context, const struct quorum_output *output)
     fact->quorum = *output;
     fact->quorum.ns = effects_copy(node->fx, output->ns);
     fact->quorum.key = effects_copy(node->fx, output->key);
-    fact->quorum.object = effects_copy(node->fx, output->object);
+    if (output->holder)
+        effects_hold_blob(node->fx, blob_take(output->holder));
+    else
+        fact->quorum.object = effects_copy(node->fx, output->object);
     fact->quorum.prefix = effects_copy(node->fx, output->prefix);
     fact->quorum.after = effects_copy(node->fx, output->after);
     fact->quorum.from = effects_copy(node->fx, output->from);

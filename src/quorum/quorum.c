@@ -382,6 +382,8 @@ void quorum_op_tell(struct quorum *quorum, const struct quorum_op *op, enum stat
     }
     if (status == STATUS_OK)
         output.object = blob_slice(op->merged);
+    if (status == STATUS_OK && op->kind == QUORUM_GET)
+        output.holder = op->merged;
     output.search = op->search;
     output.is_settled = op->kind == QUORUM_GET && quorum_get_is_settled(op);
     if (status == STATUS_OK && op->scanning) {
