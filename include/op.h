@@ -222,6 +222,7 @@ struct op_kv {
     bool is_multi_row;
     bool is_emptied;    /* OP_DELETE: the elements of a collection have been removed already */
     bool has_removed;   /* OP_DELETE: and this request has removed some of them */
+    bool is_exclusive;  /* OP_PUT: no other client writes this key, so any owner may propose */
     bool is_again;      /* another owner may already have applied the write `once` */
     bool returns_value; /* the result reflects all earlier writes, and holds the new value */
     bool has_siblings;  /* OP_GET: the client sees every sibling, so the context covers them all */

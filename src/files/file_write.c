@@ -116,6 +116,7 @@ static bool write_chunk(struct file_write *write)
     file_op(base, write_chunk_stored, OP_PUT, base->bucket,
             chunk_key(base->key, write->id, write->written));
     base->flow.op.kv.body = buffer_slice(&write->chunk);
+    base->flow.op.kv.is_exclusive = true;
     return true;
 }
 

@@ -71,7 +71,10 @@ bool node_forward_to(struct node *node, struct node_task *task, uint64_t to, boo
 {
     const struct op *op = &task->op;
     uint64_t left = task->deadline > node->now ? task->deadline - node->now : 0;
-    uint64_t turn = is_last && left <= LAST_US_MAX ? left : forward_turn(task, left);
+    uint64_t turn = forward_turn(task, left), least = left < LAST_US_MAX ? left : LAST_US_MAX;
+
+    turn = is_last && turn < least ? least : turn;
+
     instant until = forward_takes_turns(op) ? node->now + turn - turn / MARGIN : task->deadline;
 
     ensure(task->kind == TASK_CLIENT && task->away.to == 0);
@@ -98,14 +101,15 @@ bool node_forward_all_own(const struct node *node, const struct place_owners *ow
     return listed == owners->base_count && owners->count == owners->base_count;
 }
 
-/* Which owner should make a change of ours, before all others; 0: the first one of the list. */
+/* Returns the owner that should propose a client's change, or 0 for the first one of the list. */
 static uint64_t forward_writer(struct node *node, const struct node_task *task,
                                const struct place_owners *owners)
 {
-    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0 ||
-        !node_forward_all_own(node, owners))
+    if (task->kind != TASK_CLIENT || task->op.kv.once.stamp == 0 || task->op.idempotency.size > 0)
         return 0;
-    return node->above->proposer(node, task);
+    if (task->op.kv.is_exclusive)
+        return node->self;
+    return node_forward_all_own(node, owners) ? node->above->proposer(node, task) : 0;
 }
 
 /* Returns whether an owner should not coordinate an eventual write. With a full disk, it would base
