@@ -237,6 +237,8 @@ void proxy_answered(struct proxy_target *target, uint32_t us, instant now);
  * there are not so many. */
 #define PROXY_TALLIES 100u
 const struct proxy_tally *proxy_tally(const struct proxy *proxy, unsigned index);
+/* proxy_tally_of returns the counters of a service, which last as long as the proxy. */
+struct proxy_tally *proxy_tally_of(struct proxy *proxy, struct slice service);
 /* proxy_target_at returns an instance by its catalog_name; NULL: no route leads there. */
 struct proxy_target *proxy_target_at(const struct proxy *proxy, uint64_t name);
 /* proxy_pace tells how many requests a second have ended there lately. */

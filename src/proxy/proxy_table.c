@@ -107,7 +107,7 @@ static void table_clear(struct proxy *proxy)
         list_entry(link, struct proxy_cache, in_caches)->is_routed = false;
 }
 
-static struct proxy_tally *tally_of(struct proxy *proxy, struct slice service)
+struct proxy_tally *proxy_tally_of(struct proxy *proxy, struct slice service)
 {
     struct proxy_tally *tally = proxy->tallies;
 
@@ -131,7 +131,7 @@ static bool service_fill(struct proxy *proxy, struct proxy_service *service, ins
     while (end < catalog_count(proxy->catalog) &&
            service_name_compare(catalog_at(proxy->catalog, end)->service.name, service->name) == 0)
         end++;
-    service->tally = tally_of(proxy, service->name);
+    service->tally = proxy_tally_of(proxy, service->name);
     service->targets = calloc(end - first + 1, sizeof(struct proxy_target *));
     for (uint32_t i = first; service->targets && i < end; i++) {
         struct proxy_target *target = target_take(proxy, catalog_at(proxy->catalog, i), now);

@@ -4,6 +4,7 @@ import gzip
 import http.client
 import json
 import random
+import re
 import subprocess
 import sys
 import tempfile
@@ -114,6 +115,8 @@ def test_a_site_works_without_configuration(c):
         assert c.get(host, path)[::2] == (404, b"lost"), path
     assert c.get(host, "/index.html", "PUT", body=b"defaced")[0] == 405
     assert c.get("other.example", "/")[0] == 404
+    answered = rb'\ngossamer_proxy_service_requests_total{service="_sites",result="answered"} [1-9]'
+    assert re.search(answered, c.api("/metrics", peer=1)[2])
 
 
 def test_rollback_undoes_deployments_and_old_ones_are_deleted(c):

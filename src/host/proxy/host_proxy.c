@@ -309,8 +309,7 @@ bool host_proxy_open(struct host *host, const struct host_sockets *sockets)
     entropy.fill(entropy.context, seed, sizeof seed);
     proxy->table = proxy_new(node_catalog(host->node), seed);
     list_init(&proxy->woken);
-    proxy->site = (struct proxy_target){
-        .id = slice_text(SITE_SERVICE), .is_live = true, .tally = &proxy->site_tally};
+    proxy->site = (struct proxy_target){.id = slice_text(SITE_SERVICE), .is_live = true};
     list_init(&proxy->site.idle);
     proxy->count_max = (uint32_t)host_config_number(host->config, SETTING_HTTP_MAX_CONNECTIONS);
     proxy->files_max = host_files_for_clients();

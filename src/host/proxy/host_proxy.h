@@ -178,7 +178,6 @@ struct host_proxy {
     struct proxy *table; /* owned */
     struct proxy_budget budget;
     struct proxy_target site; /* stands for the listener `site` of this peer */
-    struct proxy_tally site_tally;
     struct host_proxy_rooms rooms;
     struct list names;
     unsigned name_count;

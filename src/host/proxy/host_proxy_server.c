@@ -241,6 +241,8 @@ void host_proxy_ask(struct host_proxy_client *client, struct proxy_head *head)
     struct proxy_ask ask = {
         .head = head, .client = client->who.address, .port = client->port, .now = host->now};
 
+    if (client->is_site && !proxy->site.tally)
+        proxy->site.tally = proxy_tally_of(proxy->table, proxy->site.id);
     for (;;) {
         struct host_proxy_server *server;
         struct proxy_way way = {
