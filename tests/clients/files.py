@@ -302,10 +302,13 @@ def test_a_restore_of_one_file_brings_its_chunks_and_leaves_no_others(c):
     c.tool("restore", backup)
     assert c.read("undo", "d/f") == c.read("undo", "other") == LARGE[:2 * MIB]
     assert len(c.keys("undo")) == 6
+    assert b"is intact" in c.tool("backup", "--verify", backup).stdout
 
     c.api("/v1/kv/undo/" + c.keys("undo")[0]["key"], "DELETE")
     assert b"incomplete: undo/" in c.tool("backup", c.folder / "incomplete", "--ns", "undo",
                                           code=8).stderr
+    assert b"incomplete in the backup: undo/" in c.tool(
+        "backup", "--verify", c.folder / "incomplete", code=8).stderr
     c.api("/v1/kv/undo?confirm=undo", "DELETE")
     wait_until("the bucket is empty", lambda: not c.keys("undo"))
     c.tool("restore", c.folder / "incomplete", code=8)

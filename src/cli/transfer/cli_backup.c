@@ -8,6 +8,8 @@
 #include <sys/stat.h>
 #include <time.h>
 
+#include "rows.h"
+
 #define TRIES 10     /* of one page */
 #define PAUSE_MS 250 /* before the second; it grows up to PAUSE_MAX_MS */
 #define PAUSE_MAX_MS 4000
@@ -234,13 +236,31 @@ int cli_archive_verify(const char *path, struct archive_totals *totals, json_t *
     return code;
 }
 
+static void backup_survey(void *files, enum archive_kind kind, struct slice bytes)
+{
+    struct reader in = reader_over(bytes);
+
+    for (struct row row; kind == ARCHIVE_ROWS && row_read(&in, &row) == STATUS_OK;)
+        cli_restored_files_survey(files, &row, true);
+}
+
 static int backup_verify(const struct cli *cli)
 {
     struct archive_totals totals = {0};
+    struct cli_restored_files files;
     json_t *header = NULL;
     char room[32], more[32];
-    int code = cli_archive_verify(cli->arguments[0], &totals, &header, NULL, NULL);
+    unsigned incomplete;
+    int code;
 
+    cli_restored_files_open(&files, cli);
+    code = cli_archive_verify(cli->arguments[0], &totals, &header, backup_survey, &files);
+    if (code == CLI_DONE && files.lacks_memory)
+        code = cli_fail(CLI_FAILURE, NULL, "out of memory");
+    if (code == CLI_DONE && (incomplete = cli_restored_files_report(&files)) > 0)
+        code = cli_fail(CLI_PARTIAL, "all other data in it can be restored",
+                        "%u files are incomplete in %s", incomplete, cli->arguments[0]);
+    cli_restored_files_close(&files);
     if (code == CLI_DONE && cli->is_json)
         code = cli_put_json(json_pack(
             "{s:o?, s:I, s:I, s:O?, s:O?}", "file", json_string(cli->arguments[0]), "rows",

@@ -119,7 +119,6 @@ struct cli_restored_files {
     struct buffer manifests; /* the packed rows of `files` */
     struct buffer renamed;   /* one of them, with its ids in the cluster */
     struct cli_restore_records records;
-    unsigned incomplete;  /* files that lack chunks in the archive */
     bool has_sent_chunks; /* the caller sets it before it passes `manifests` once more */
     bool lacks_memory;
 };
@@ -135,6 +134,8 @@ void cli_restored_files_open(struct cli_restored_files *files, const struct cli 
 /* cli_restored_files_survey must see all rows of the archive before any is planned. */
 void cli_restored_files_survey(struct cli_restored_files *files, const struct row *row,
                                bool is_selected);
+/* cli_restored_files_report names the surveyed files that lack chunks, and returns their number. */
+unsigned cli_restored_files_report(const struct cli_restored_files *files);
 /* cli_restored_files_plan decides about the row that is to be sent next. */
 int cli_restored_files_plan(struct cli_restored_files *files, const struct row *row,
                             enum cli_file_plan *plan);

@@ -491,6 +491,7 @@ static int restore_report(const struct restore *restore)
 {
     const struct cli *cli = restore->cli;
     unsigned long long rows = restore->done.rows, unchanged = restore->unchanged;
+    unsigned incomplete = cli_restored_files_report(&restore->files);
     int code = CLI_DONE;
 
     if (cli->is_json)
@@ -518,10 +519,10 @@ static int restore_report(const struct restore *restore)
                         "backup may still be missing");
     if (restore->kept > 0)
         restore_report_kept(restore);
-    if (restore->files.incomplete > 0)
+    if (incomplete > 0)
         return cli_fail(CLI_PARTIAL, "restore them from another backup",
                         "%u files were not restored, because they are incomplete in the backup",
-                        restore->files.incomplete);
+                        incomplete);
     return code;
 }
 

@@ -103,6 +103,20 @@ void cli_restored_files_survey(struct cli_restored_files *files, const struct ro
     }
 }
 
+unsigned cli_restored_files_report(const struct cli_restored_files *files)
+{
+    struct reader in = reader_over(slice_of(files->manifests.data, files->manifests.size));
+    unsigned count = 0;
+
+    for (struct row row; row_read(&in, &row) == STATUS_OK;) {
+        if (number_of(entry_of(files->files, row.ns, row.name, false), "missing") > 0) {
+            cli_file_report("incomplete in the backup", &row);
+            count++;
+        }
+    }
+    return count;
+}
+
 /* --- new ids. An id is changed by XOR with the mask of its file. */
 
 struct renaming {
@@ -203,19 +217,16 @@ static int plan_compare(struct cli_restored_files *files, json_t *file, enum cli
 /* Returns the plan for a file. The first call makes it, and writes the upload record. */
 static int plan_of(struct cli_restored_files *files, json_t *file, enum cli_file_plan *plan)
 {
-    struct row manifest = manifest_of(files, file);
+    struct row manifest;
     int code = CLI_DONE;
 
     *plan = (enum cli_file_plan)number_of(file, "plan");
     if (*plan != PLAN_NO_FILE)
         return code;
-    if (number_of(file, "missing") > 0) {
-        cli_file_report("incomplete in the backup", &manifest);
-        files->incomplete++;
+    if (number_of(file, "missing") > 0)
         *plan = PLAN_SKIP;
-    } else {
+    else
         code = plan_compare(files, file, plan);
-    }
     number_add(file, "plan", *plan);
     if (code != CLI_DONE || *plan < PLAN_SEND)
         return code;
