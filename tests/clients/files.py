@@ -190,6 +190,26 @@ def test_a_multipart_upload_leaves_nothing_after_its_deletion(c):
     refused("404", c.s3.head_bucket, Bucket="parts")
 
 
+def test_sync_compares_the_content_of_files_whose_entity_tag_is_no_md5(c):
+    c.s3.create_bucket(Bucket="synced")
+    c.api("/v1/kv/synced/plain", "PUT", b"value", peer=0)
+    for key, bodies in (("parts", [LARGE, b"end"]), ("empty-end", [LARGE, b""]), ("one", [b"x"])):
+        at = {"Bucket": "synced", "Key": key}
+        at["UploadId"] = c.s3.create_multipart_upload(**at)["UploadId"]
+        c.s3.complete_multipart_upload(**at, MultipartUpload={"Parts": [
+            {"PartNumber": i, "ETag": c.s3.upload_part(**at, PartNumber=i, Body=body)["ETag"]}
+            for i, body in enumerate(bodies, 1)]})
+    folder = c.folder / "synced"
+    c.tool("file", "sync", "--download", "synced", folder)
+    assert b" 4 unchanged" in c.tool("file", "sync", folder, "synced").stderr
+    for path in folder.iterdir():
+        before = path.stat()
+        path.write_bytes(path.read_bytes()[:-1] + b"?")
+        os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
+    assert b"4 uploaded" in c.tool("file", "sync", folder, "synced", "--dry-run").stderr
+    assert b"4 downloaded" in c.tool("file", "sync", "--download", "synced", folder).stderr
+
+
 def test_listings_page_through_folders(c):
     paths = ["a", "b&<c>", *(f"dir/{i}" for i in range(40)), "dir0", "e/f/g"]
     for path in paths:

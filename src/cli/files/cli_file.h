@@ -3,6 +3,8 @@
 #ifndef GOSSAMER_CLI_FILE_H
 #define GOSSAMER_CLI_FILE_H
 
+#include <md5.h>
+
 #include "bounds.h"
 #include "cli_room.h"
 
@@ -35,8 +37,6 @@ bool cli_file_is_relative(const char *path);
 const char *cli_file_base(const char *path);
 /* cli_file_type returns the media type for the extension of a path, or NULL. */
 const char *cli_file_type(const char *path);
-/* cli_file_is_md5 returns whether an ETag, without its quotes, is an MD5 digest. */
-bool cli_file_is_md5(const char *etag);
 void cli_file_url(const struct file_name *name, char url[CLI_URL_MAX]);
 void cli_file_list_url(const struct file_name *prefix, bool is_recursive, const char *after,
                        char url[CLI_URL_MAX]);
@@ -62,6 +62,10 @@ int cli_file_download(struct file_client *client, const struct file_name *name, 
 #define CLI_FILE_REFUSALS (-1)
 int cli_file_ask(struct file_client *client, const struct cli_request *request,
                  struct cli_reply *reply, long expected);
+/* cli_file_try sends a request without a body, and prints nothing. It returns the status, or 0 if
+ * no complete response has arrived. The caller closes `reply`. */
+long cli_file_try(struct file_client *client, const char *method, const char *path,
+                  struct cli_reply *reply);
 /* cli_file_is_missing returns true if a peer replies that the file does not exist. */
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name);
 /* cli_file_delete also succeeds if the file does not exist. */
@@ -86,8 +90,8 @@ int cli_file_parent(int root, const char *path, bool creates);
 /* cli_file_save downloads to a temporary file in `directory` and renames it to `base`. */
 int cli_file_save(struct file_client *client, const struct file_name *name, int directory,
                   const char *base, json_t **file);
-/* cli_file_md5 computes the digest of an open file without moving its offset. */
-bool cli_file_md5(int fd, char md5[FILE_MD5_SIZE]);
+/* cli_file_md5 initializes `md5` and adds `size` bytes from the offset `at` of an open file. */
+bool cli_file_md5(int fd, uint64_t at, uint64_t size, MD5_CTX *md5);
 /* cli_file_walk adds a member to `found` for everything below `root` except directories: its path,
  * and whether it is a regular file. */
 int cli_file_walk(int root, json_t *found);

@@ -4,7 +4,6 @@
 
 #include <errno.h>
 #include <inttypes.h>
-#include <md5.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -93,17 +92,25 @@ int cli_file_ask(struct file_client *client, const struct cli_request *request,
     return is_expected ? CLI_DONE : client_check(client, outcome, reply);
 }
 
+long cli_file_try(struct file_client *client, const char *method, const char *path,
+                  struct cli_reply *reply)
+{
+    struct cli_request request = {.method = method, .path = path};
+    unsigned failures = 0;
+
+    return client_ask(client, &request, reply, &failures) == CURLE_OK ? reply->status : 0;
+}
+
 bool cli_file_is_missing(struct file_client *client, const struct file_name *name)
 {
     char url[CLI_URL_MAX];
     struct cli_reply reply;
-    unsigned failures = 0;
+    long status;
 
     cli_file_url(name, url);
-    (void)client_ask(client, &(struct cli_request){.method = "HEAD", .path = url}, &reply,
-                     &failures);
+    status = cli_file_try(client, "HEAD", url, &reply);
     cli_reply_close(&reply);
-    return reply.status == 404;
+    return status == 404;
 }
 
 int cli_file_delete(struct file_client *client, const struct file_name *name)

@@ -6,7 +6,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
-#include <md5.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <sys/random.h>
@@ -108,17 +107,21 @@ int cli_file_save(struct file_client *client, const struct file_name *name, int 
 
 /* --- comparing */
 
-bool cli_file_md5(int fd, char md5[FILE_MD5_SIZE])
+bool cli_file_md5(int fd, uint64_t at, uint64_t size, MD5_CTX *md5)
 {
     uint8_t data[65536];
-    MD5_CTX context;
-    ssize_t size;
 
-    MD5Init(&context);
-    for (off_t at = 0; (size = pread(fd, data, sizeof(data), at)) > 0; at += size)
-        MD5Update(&context, data, (size_t)size);
-    MD5End(&context, md5);
-    return size == 0;
+    MD5Init(md5);
+    while (size > 0) {
+        ssize_t got = pread(fd, data, size < sizeof(data) ? size : sizeof(data), (off_t)at);
+
+        if (got <= 0)
+            return false;
+        MD5Update(md5, data, (size_t)got);
+        at += (uint64_t)got;
+        size -= (uint64_t)got;
+    }
+    return true;
 }
 
 static int walk_fail(const char *path)

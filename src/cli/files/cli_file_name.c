@@ -101,11 +101,6 @@ const char *cli_file_type(const char *path)
     return NULL;
 }
 
-bool cli_file_is_md5(const char *etag)
-{
-    return strlen(etag) == FILE_MD5_SIZE - 1 && !strchr(etag, '-');
-}
-
 /* A URL holds at most two paths, and escaping triples their size. */
 _Static_assert(6 * KEY_SIZE_MAX + 512 < CLI_URL_MAX, "the URL of a listing fits");
 

@@ -5,9 +5,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
+
+#include "txn.h"
 
 #define NOT_REGULAR "the local path is not a regular file (symbolic links are not followed)"
 
@@ -72,21 +75,70 @@ static struct timespec sync_modified(const json_t *file)
     return time;
 }
 
-/* The ETag of a multipart upload is not an MD5. Such a file counts as unchanged only if the local
- * copy still has the modification time that a download gave it. */
-static bool sync_is_same(int fd, const json_t *file)
+/* Computes the ETag that `fd` would have if it were uploaded in the same parts as a file. Each
+ * extent of the file's manifest (see file_format.c) is one part. An empty last part has none. */
+static bool sync_md5_of_parts(int fd, struct slice manifest, unsigned long parts, MD5_CTX *md5)
 {
-    const char *etag = cli_file_text(file, "etag");
-    struct timespec modified = sync_modified(file);
-    char md5[FILE_MD5_SIZE];
-    struct stat about;
+    struct reader in = reader_over(manifest);
+    uint8_t digest[MD5_DIGEST_LENGTH];
+    MD5_CTX part;
 
-    if (!file || fstat(fd, &about) != 0 ||
-        about.st_size != json_integer_value(json_object_get(file, "size")))
+    (void)read_u8(&in);                   /* the format */
+    (void)read_slice(&in, read_u16(&in)); /* the path */
+    (void)read_slice(&in, read_u32(&in)); /* the attributes */
+    MD5Init(md5);
+    for (uint64_t at = 0, size; parts-- > 0; at += size) {
+        (void)read_slice(&in, 16); /* the id */
+        size = read_u64(&in);
+        (void)read_u32(&in); /* the size of a chunk */
+        if (!cli_file_md5(fd, at, size, &part))
+            return false;
+        MD5Final(digest, &part);
+        MD5Update(md5, digest, sizeof(digest));
+    }
+    return true;
+}
+
+/* Compares `fd` with a file whose ETag is not the MD5 of its content. The file's key holds either a
+ * manifest or, if another API has written it, the content itself. */
+static bool sync_matches_key(struct sync *sync, int fd, const json_t *file, uint64_t size)
+{
+    char url[CLI_URL_MAX], path[CLI_URL_MAX], local[FILE_MD5_SIZE], remote[FILE_MD5_SIZE];
+    const char *etag = cli_file_text(file, "etag");
+    struct file_name name = sync->folder;
+    struct cli_reply reply;
+    bool is_read;
+    MD5_CTX md5;
+
+    snprintf(name.path, sizeof(name.path), "%s", cli_file_text(file, "path"));
+    cli_file_url(&name, url);
+    snprintf(path, sizeof(path), "/v1/kv%s", url + strlen("/v1/files"));
+    is_read = cli_file_try(&sync->client, "GET", path, &reply) == 200;
+    if (strcmp(reply.type, FILE_MANIFEST_TYPE) == 0) {
+        snprintf(remote, sizeof(remote), "%s", etag);
+        is_read = is_read && sync_md5_of_parts(fd, slice_of(reply.body.data, reply.body.size),
+                                               strtoul(strchr(etag, '-') + 1, NULL, 10), &md5);
+    } else {
+        (void)MD5Data(reply.body.data, reply.body.size, remote);
+        is_read = is_read && cli_file_md5(fd, 0, size, &md5);
+    }
+    cli_reply_close(&reply);
+    return is_read && strcmp(MD5End(&md5, local), remote) == 0;
+}
+
+static bool sync_is_same(struct sync *sync, int fd, const json_t *file)
+{
+    json_int_t size = json_integer_value(json_object_get(file, "size"));
+    const char *etag = cli_file_text(file, "etag");
+    char local[FILE_MD5_SIZE];
+    struct stat about;
+    MD5_CTX md5;
+
+    if (!file || fstat(fd, &about) != 0 || about.st_size != size)
         return false;
-    if (cli_file_is_md5(etag))
-        return cli_file_md5(fd, md5) && strcmp(md5, etag) == 0;
-    return about.st_mtim.tv_sec == modified.tv_sec && about.st_mtim.tv_nsec == modified.tv_nsec;
+    if (strchr(etag, '-'))
+        return sync_matches_key(sync, fd, file, (uint64_t)size);
+    return cli_file_md5(fd, 0, (uint64_t)size, &md5) && strcmp(MD5End(&md5, local), etag) == 0;
 }
 
 static int sync_open(const struct sync *sync, const char *path)
@@ -126,7 +178,7 @@ static int sync_upload(struct sync *sync, const char *path)
 
     if (fd < 0)
         return sync_skip(sync, path, invalid ? invalid : strerror(errno));
-    if (sync_is_same(fd, json_object_get(sync->remote, path)))
+    if (sync_is_same(sync, fd, json_object_get(sync->remote, path)))
         sync->unchanged++;
     else
         code =
@@ -175,7 +227,7 @@ static int sync_download(struct sync *sync, const char *path)
     if (sync_is_special(sync, path))
         return sync_skip(sync, path, NOT_REGULAR);
     fd = json_object_get(sync->local, path) ? sync_open(sync, path) : -1;
-    is_same = fd >= 0 && sync_is_same(fd, listed);
+    is_same = fd >= 0 && sync_is_same(sync, fd, listed);
     if (fd >= 0)
         close(fd);
     sync->unchanged += is_same;

@@ -232,29 +232,3 @@ TEST(test_rm_reports_a_file_that_remains)
     assert_has(told.err, "still contains d/f");
     assert_int_equal(told.code, CLI_PARTIAL);
 }
-
-TEST(test_sync_compares_a_multipart_file_by_time)
-{
-#define PARTS HELLO_MD5 "-10000"
-#define LISTED(time)                                                                               \
-    {                                                                                              \
-        "GET /v1/files/b?", PAGE("{\"files\":[{\"path\":\"f\",\"size\":2,\"etag\":\"" PARTS        \
-                                 "\",\"modified\":\"2026-01-02T03:04:" time "Z\"}]}")              \
-    }
-    static const struct exchange script[] = {
-        LISTED("05.678"), {"GET /v1/files/b/f ", REPLY("200 OK", PARTS, 2, "v1")}, LISTED("05.678"),
-        LISTED("05.679"), {"GET /v1/files/b/f ", REPLY("200 OK", PARTS, 2, "v2")}, {NULL, NULL}};
-    static struct told told;
-    char directory[SCRATCH_SIZE];
-    struct stub peer;
-
-    scratch_make(directory);
-    script_open(&peer, script);
-    for (unsigned i = 0; i < 3; i++) {
-        tool(&told, "file", "sync", "--download", "b", directory, "--addr", peer.addr, NULL);
-        assert_int_equal(told.code, CLI_DONE);
-        assert_string_equal(told.out, i == 1 ? "" : "download f\n");
-    }
-    stub_close(&peer);
-    scratch_remove(directory);
-}
