@@ -210,6 +210,19 @@ def test_sync_compares_the_content_of_files_whose_entity_tag_is_no_md5(c):
     assert b"4 downloaded" in c.tool("file", "sync", "--download", "synced", folder).stderr
 
 
+def test_sync_continues_after_a_damaged_file(c):
+    for path, chunk in (("a", 0), ("b", 1)):
+        old = c.keys("damaged")
+        c.api(f"/v1/files/damaged/{path}", "PUT", LARGE[:2 * MIB])
+        new = [item["key"] for item in c.keys("damaged") if item not in old]
+        assert c.api("/v1/kv/damaged/" + new[chunk], "DELETE")[0] == 204
+    c.api("/v1/files/damaged/c", "PUT", b"intact")
+    folder = c.folder / "damaged"
+    done = c.tool("file", "sync", "--download", "damaged", folder, "-o", "json", code=8)
+    assert [row["path"] for row in json.loads(done.stdout)["skipped"]] == ["a", "b"]
+    assert [path.read_bytes() for path in folder.iterdir()] == [b"intact"]
+
+
 def test_listings_page_through_folders(c):
     paths = ["a", "b&<c>", *(f"dir/{i}" for i in range(40)), "dir0", "e/f/g"]
     for path in paths:

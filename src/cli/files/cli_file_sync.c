@@ -1,6 +1,6 @@
 /* cli_file_sync.c: `gossamer file sync`. Both sides are listed completely before anything changes.
- * A file that cannot exist on the other side is skipped and reported; any other error stops the
- * command. */
+ * A file that cannot exist on the other side or cannot be downloaded is skipped and reported. Any
+ * other error, such as an unreachable cluster, stops the command. */
 #include "cli_file.h"
 
 #include <errno.h>
@@ -195,6 +195,8 @@ static int sync_save(struct sync *sync, const char *path, const json_t *listed)
     int parent = cli_file_parent(sync->root, path, true), code;
     const char *base = cli_file_base(path);
     struct file_name name = sync->folder;
+    const struct cli *cli = sync->client.cli;
+    struct cli plain = *cli;
     struct stat about;
     json_t *file;
 
@@ -208,11 +210,16 @@ static int sync_save(struct sync *sync, const char *path, const json_t *listed)
         return sync_skip(sync, path, strerror(code));
     }
     snprintf(name.path, sizeof(name.path), "%s", cli_file_text(listed, "path"));
+    plain.is_json = false; /* an error document would precede the report */
+    sync->client.cli = &plain;
     code = cli_file_save(&sync->client, &name, parent, base, &file);
+    sync->client.cli = cli;
     if (code == CLI_DONE && strcmp(cli_file_text(file, "etag"), cli_file_text(listed, "etag")) == 0)
         (void)utimensat(parent, base, times, AT_SYMLINK_NOFOLLOW);
     json_decref(file);
     close(parent);
+    if (code == CLI_FAILURE || code == CLI_NOT_FOUND || code == CLI_CONFLICT)
+        return sync_skip(sync, path, "the download failed");
     return sync_note(sync, sync->copied, path, code);
 }
 
