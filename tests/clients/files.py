@@ -487,6 +487,38 @@ def test_a_restored_small_file_frees_the_chunks_of_a_large_one(c):
     wait_until("the chunks are deleted", lambda: len(c.keys("shrink")) == 1)
 
 
+def write_site(c, name, count=1):
+    folder = c.folder / name
+    folder.mkdir()
+    for i in range(count):
+        (folder / f"{i}.html").write_text(name)
+    return folder
+
+
+def deployments(c, host):
+    listing = json.loads(c.tool("site", "ls", host, "-o", "json").stdout)
+    return [row["state"] for row in listing["deployments"]]
+
+
+def test_a_deploy_during_a_restore_keeps_the_restored_files(c):
+    host, backup, new = "restored.example", c.folder / "site-backup", write_site(c, "new")
+    old = write_site(c, "old", 20)
+    for _ in range(3):  # the order of rows in a backup depends on the random ids
+        c.tool("site", "deploy", old, host)
+    c.tool("backup", backup, "--ns", "sites")
+    c.tool("site", "rm", host, "--yes")
+    requests = []
+
+    def deploy(request, _):
+        if request.startswith("/v1/restore"):
+            requests.append(request)
+            if len(requests) in (2, 3):
+                c.tool("site", "deploy", new, host)
+    with c.relay(deploy) as port:
+        c.tool("restore", backup, port=port)
+    assert deployments(c, host) == ["live", *4 * ["ready"]]
+
+
 def test_metrics_count_transfers_and_collected_chunks(c):
     names = ['file_bytes_total{dir="in"}', 'file_bytes_total{dir="out"}',
              's3_requests_total{code="2xx"}', 's3_requests_total{code="4xx"}']

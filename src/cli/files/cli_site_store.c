@@ -152,8 +152,7 @@ static int store_delete_page(void *client, json_t *page)
     return code;
 }
 
-/* Deletes the files of a deployment if it has no marker. If a restore writes the marker later, the
- * deployment is incomplete, which its inventory shows. */
+/* Deletes the files of a deployment if it has no marker. */
 static int store_sweep(struct site *site, const char *id)
 {
     struct file_listing listing = {

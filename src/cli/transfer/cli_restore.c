@@ -10,6 +10,7 @@
 #include <sys/random.h>
 #include <time.h>
 
+#include "catalog.h"
 #include "keyname.h"
 #include "redis.h"
 #include "rows.h"
@@ -35,6 +36,8 @@ struct restore {
     /* Large collections by NS/KEY: the archived revision, later whether they are sent. */
     json_t *large;
     struct cli_restored_files files;
+    struct buffer markers; /* packed rows: the selected markers of sites' deployments */
+    bool has_sent_markers;
     /* Progress: */
     struct buffer request;
     unsigned request_rows;
@@ -72,6 +75,17 @@ static bool restore_is_deletion(const struct row *row)
            crdt_object_decode(row->object, &object) == STATUS_OK &&
            crdt_object_is_dead(&object, (uint64_t)time(NULL) * 1000) &&
            cli_file_row_of(row).kind != ROW_UNUSED;
+}
+
+/* Returns whether a row is the marker sites/HOST/ID of a deployment. Markers are sent before all
+ * other rows, because `site deploy` deletes the files of a deployment that has none. */
+static bool restore_is_marker(const struct row *row)
+{
+    const uint8_t *slash = memchr(row->name.data, '/', row->name.size);
+
+    return slice_equal(row->ns, slice_text(SITE_BUCKET)) && slash &&
+           site_is_id(slice_of(slash + 1, (size_t)(row->name.data + row->name.size - slash - 1))) &&
+           cli_file_row_of(row).kind == ROW_STRONG && cli_large_body(row->object).size == 0;
 }
 
 /* Reads --ns, --key and --prefix. With --ns, a key or prefix is given without its namespace. */
@@ -165,6 +179,8 @@ static void restore_survey(void *context, enum archive_kind kind, struct slice b
         if (!is_selected)
             continue;
         restore->selected++;
+        if (restore_is_marker(&row))
+            restore->files.lacks_memory |= !cli_rows_append(&restore->markers, &row);
         restore->deletions += restore_is_deletion(&row);
         if (crdt_object_decode(row.object, &object) != STATUS_OK)
             continue; /* the cluster will refuse it */
@@ -379,6 +395,8 @@ static int restore_block(struct restore *restore, struct slice rows)
     struct row row;
 
     while (code == CLI_DONE && row_read(&in, &row) == STATUS_OK) {
+        if (restore->has_sent_markers && restore_is_marker(&row))
+            continue;
         if (!restore->is_replacing || !restore_is_deletion(&row))
             code = restore_add(restore, &row);
         else if (!cli_rows_append(&deletions, &row))
@@ -433,7 +451,11 @@ static int restore_rows(struct restore *restore, struct archive *archive, unsign
         if (status == STATUS_OK && kind == ARCHIVE_SETTINGS)
             code = cli_settings_set(restore->cli, rows, restore->ns[0] ? restore->ns : NULL,
                                     restore->is_replacing && restore->name.size == 0);
-        if (status == STATUS_OK && kind == ARCHIVE_ROWS)
+        if (status == STATUS_OK && kind == ARCHIVE_ROWS && !restore->has_sent_markers) {
+            code = restore_block(restore, slice_of(restore->markers.data, restore->markers.size));
+            restore->has_sent_markers = true;
+        }
+        if (code == CLI_DONE && status == STATUS_OK && kind == ARCHIVE_ROWS)
             code = restore_block(restore, rows);
         if (status == STATUS_END)
             code = restore_manifests(restore);
@@ -542,6 +564,7 @@ int cli_restore(struct cli *cli)
     restore.kept_keys = json_array();
     buffer_init(&restore.request, ARCHIVE_BLOCK_MAX);
     buffer_init(&restore.seeded, ARCHIVE_BLOCK_MAX);
+    buffer_init(&restore.markers, SIZE_MAX);
     code = restore_select(&restore);
     if (code == CLI_DONE)
         code = cli_archive_verify(cli->arguments[0], &totals, &header, restore_survey, &restore);
@@ -561,6 +584,7 @@ int cli_restore(struct cli *cli)
     json_decref(header);
     buffer_close(&restore.request);
     buffer_close(&restore.seeded);
+    buffer_close(&restore.markers);
     json_decref(restore.kept_keys);
     json_decref(restore.large);
     cli_restored_files_close(&restore.files);
