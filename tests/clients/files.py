@@ -120,13 +120,14 @@ class Cluster:
                 if not status:
                     status, headers, reply = cluster.api(
                         self.path, self.command, body or None, peer=0,
-                        Content_Type=self.headers["Content-Type"] or "application/json")
+                        Content_Type=self.headers["Content-Type"] or "application/json",
+                        **{k: v for k, v in self.headers.items() if k.startswith("If-")})
                 self.send_response_only(status)
                 for name, value in headers.items():
                     self.send_header(name, value)
                 self.end_headers()
                 self.wfile.write(b"" if self.command == "HEAD" else reply)
-            do_GET = do_HEAD = do_PUT = do_POST = forward
+            do_GET = do_HEAD = do_PUT = do_POST = do_DELETE = forward
 
         with http.server.HTTPServer(("127.0.0.1", 0), Handler) as server:
             threading.Thread(target=server.serve_forever, args=(0.01,)).start()
@@ -517,6 +518,31 @@ def test_a_deploy_during_a_restore_keeps_the_restored_files(c):
     with c.relay(deploy) as port:
         c.tool("restore", backup, port=port)
     assert deployments(c, host) == ["live", *4 * ["ready"]]
+
+
+def test_a_deploy_that_spans_a_removal_leaves_a_later_deployment_live(c):
+    folder = write_site(c, "stalled")
+
+    def stall(host, deploy_at):
+        """Removes the site before the first write of the route, and deploys before write n."""
+        writes = []
+
+        def interfere(request, _):
+            if request.startswith("/v1/routes/"):
+                writes.append(request)
+                if len(writes) == 1:
+                    c.tool("site", "rm", host, "--yes")
+                if len(writes) == deploy_at:
+                    c.tool("site", "deploy", folder, host)
+        with c.relay(interfere) as port:
+            c.tool("site", "deploy", folder, host, port=port, code=4)
+
+    for host, deploy_at in (("first.example", 1), ("second.example", 2)):
+        stall(host, deploy_at)
+        assert deployments(c, host) == ["live"]
+        assert c.api(f"/v1/files/sites/{host}/latest")[2] in c.tool("site", "ls", host).stdout
+    stall("never.example", None)
+    assert b"never.example" not in c.tool("site", "ls").stdout
 
 
 def test_metrics_count_transfers_and_collected_chunks(c):

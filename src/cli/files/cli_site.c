@@ -340,7 +340,7 @@ static int remove_run(struct site *site)
     if (code == CLI_DONE)
         code = cli_site_prune(site, true);
     if (code == CLI_DONE) /* a concurrent deployment may have written the route again */
-        code = cli_site_route_delete_if_dead(site);
+        code = cli_site_route_repair_if_dead(site);
     if (code == CLI_DONE && cli->is_json)
         return cli_put_json(json_pack("{s:s, s:s}", "done", "removed", "host", site->host));
     if (code == CLI_DONE)

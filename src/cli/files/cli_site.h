@@ -42,8 +42,9 @@ const char *cli_site_live(const struct site *site);
 int cli_site_route_await(struct site *site, bool *is_current);
 /* cli_site_route_delete deletes the route, even if this peer has not received it yet. */
 int cli_site_route_delete(struct site *site);
-/* cli_site_route_delete_if_dead deletes the route if its deployment has no marker. */
-int cli_site_route_delete_if_dead(struct site *site);
+/* cli_site_route_repair_if_dead does nothing unless the route's deployment has no marker. It then
+ * switches to the newest remaining deployment, or deletes the route if there is none. */
+int cli_site_route_repair_if_dead(struct site *site);
 /* cli_site_switch makes a deployment live, unless it is incomplete. The route keeps its other
  * settings. */
 int cli_site_switch(struct site *site, struct site_marker *marker);

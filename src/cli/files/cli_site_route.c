@@ -138,16 +138,6 @@ int cli_site_route_delete(struct site *site)
                        : route_delete_unknown(site);
 }
 
-int cli_site_route_delete_if_dead(struct site *site)
-{
-    int code = cli_site_route_read(site, false);
-    struct file_name marker = cli_site_name(site, cli_site_live(site), "");
-
-    return code == CLI_DONE && site->route && cli_file_is_missing(&site->client, &marker)
-               ? cli_site_route_delete(site)
-               : code;
-}
-
 static int route_write_deployment(struct site *site, const char *deployment)
 {
     json_t *route = site->route ? json_copy(site->route) : json_pack("{s:s}", "host", site->host);
@@ -164,6 +154,51 @@ static int route_write_deployment(struct site *site, const char *deployment)
     free(body);
     json_decref(route);
     return code;
+}
+
+/* Finds the remaining deployment that was switched to last. `id` is empty if there is none. */
+static int route_find_newest(struct site *site, char id[SITE_ID_SIZE + 1])
+{
+    json_t *rows = json_array();
+    int code = cli_site_deployments(site, rows, NULL);
+    size_t at = 0;
+
+    while (strcmp(cli_file_text(json_array_get(rows, at), "state"), SITE_UPLOADING) == 0)
+        at++;
+    snprintf(id, SITE_ID_SIZE + 1, "%s", cli_file_text(json_array_get(rows, at), "id"));
+    json_decref(rows);
+    return code;
+}
+
+/* Replaces a route to a deleted deployment by one to the newest deployment, or deletes it. Routes
+ * have no conditional writes, so this repeats until no other command has switched meanwhile. */
+static int route_repair(struct site *site)
+{
+    struct file_name latest = cli_site_name(site, SITE_LATEST, "");
+    char id[SITE_ID_SIZE + 1], written[SITE_ID_SIZE + 1] = "none";
+    int code;
+
+    while ((code = route_find_newest(site, id)) == CLI_DONE && strcmp(id, written) != 0) {
+        code = cli_site_route_read(site, false);
+        if (code == CLI_DONE)
+            code = id[0] ? route_write_deployment(site, id) : cli_site_route_delete(site);
+        if (code == CLI_DONE)
+            code = id[0] ? route_write_latest(site, id) : cli_file_delete(&site->client, &latest);
+        if (code != CLI_DONE)
+            break;
+        memcpy(written, id, sizeof(id));
+    }
+    return code;
+}
+
+int cli_site_route_repair_if_dead(struct site *site)
+{
+    int code = cli_site_route_read(site, false);
+    struct file_name marker = cli_site_name(site, cli_site_live(site), "");
+
+    return code == CLI_DONE && site->route && cli_file_is_missing(&site->client, &marker)
+               ? route_repair(site)
+               : code;
 }
 
 int cli_site_switch(struct site *site, struct site_marker *marker)
@@ -196,6 +231,6 @@ int cli_site_switch(struct site *site, struct site_marker *marker)
                         marker->id);
     if (code == CLI_DONE || !cli_file_is_missing(&site->client, &name))
         return CLI_DONE; /* a conflict means that another command has chosen it too */
-    (void)cli_site_route_delete_if_dead(site);
+    (void)route_repair(site);
     return cli_fail(CLI_CONFLICT, NULL, "the site was removed during this command");
 }
